@@ -1,6 +1,7 @@
 # The roles: one folder per role, interfaces.hpp as the map of all messages.
 pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
   SOURCES
+    direct_delivery.cpp
     late_sync.cpp
     log_loan.cpp
     log_status.cpp

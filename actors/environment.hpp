@@ -2,6 +2,7 @@
 // Nothing here is a singleton, so a test or the simulator can have several side by side.
 #pragma once
 
+#include "actors/direct_delivery.hpp"
 #include "persistence/commit_service.hpp"
 #include "persistence/partition_log.hpp"
 #include "persistence/storage_env.hpp"
@@ -59,6 +60,7 @@ struct environment {
   routing_table* routes = nullptr;
   peer_sender* peers = nullptr; // the other nodes; null: there are none
   actor_counters* counters = nullptr;
+  direct_delivery direct; // to leaders and followers
 
   // The leader of the metadata log, as far as this node knows: the cluster's controller. -1: none. Written by the controller
   // actor, for metrics and health; the broker copies it into the routes.

@@ -99,7 +99,7 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
       caf::anon_send(leader,
                      std::make_shared<actors::fetch_abandoned>(actors::fetch_abandoned{std::move(open)}));
   });
-  caf::anon_send(*leader, std::move(command));
+  node_.env->direct.send(*leader, std::move(command));
   return kj::mv(made.promise)
       .then([answered](result<actors::fetched> outcome) {
         *answered = true;

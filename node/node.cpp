@@ -89,6 +89,7 @@ ec run_node(const node_settings& settings) {
   seams.log = log.get();
   seams.boot = machine_boot();
   seams.make_pool = make_thread_pool;
+  seams.direct_delivery = true;
   seams.fatal = [](const std::string& what) {
     // Not through the log, whose thread may not write it before the process ends.
     std::fprintf(stderr,

@@ -2,8 +2,6 @@
 
 #include "actors/type_ids.hpp"
 
-#include <caf/send.hpp>
-
 #include <algorithm>
 #include <utility>
 
@@ -35,14 +33,14 @@ void outbox::send(const actors::leader_actor& to, std::shared_ptr<actors::produc
 void outbox::flush() {
   due_ = false;
   for (auto& next : std::exchange(trains_, {}))
-    caf::anon_send(next.to, std::move(next.first));
+    direct_.send(next.to, std::move(next.first));
 }
 
 std::shared_ptr<outbox> outbox_by_loop::on(io_loop& loop) {
   std::lock_guard guard{mutex_};
   auto& known = made_[&loop];
   if (auto there = known.lock()) return there;
-  auto made = std::make_shared<outbox>();
+  auto made = std::make_shared<outbox>(direct_);
   known = made;
   return made;
 }

@@ -4,6 +4,7 @@
 // On its loop. The senders share it; when the last one releases it, the waiting batches are sent.
 #pragma once
 
+#include "actors/direct_delivery.hpp"
 #include "actors/interfaces.hpp"
 #include "schema/seams/io_loop.hpp"
 
@@ -18,6 +19,7 @@ namespace pessoa::node {
 
 class outbox {
 public:
+  explicit outbox(const actors::direct_delivery& direct) : direct_(direct) {}
   ~outbox() { flush(); }
 
   // Batches for one partition arrive in the order of these calls.
@@ -32,6 +34,7 @@ private:
   };
   void flush();
 
+  const actors::direct_delivery& direct_;
   std::vector<train> trains_;
   bool due_ = false;
   kj::Promise<void> flushing_ = nullptr;
@@ -40,9 +43,11 @@ private:
 // One for each loop, as long as the loop has a reference to it. Any thread.
 class outbox_by_loop {
 public:
+  explicit outbox_by_loop(const actors::direct_delivery& direct) : direct_(direct) {}
   std::shared_ptr<outbox> on(io_loop& loop);
 
 private:
+  const actors::direct_delivery& direct_;
   std::mutex mutex_;
   std::map<io_loop*, std::weak_ptr<outbox>> made_;
 };

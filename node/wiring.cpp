@@ -49,6 +49,7 @@ running_node::running_node(const node_settings& settings, node_seams seams)
     : settings_(settings), seams_(std::move(seams)) {}
 
 running_node::~running_node() {
+  env_.direct.close();
   // Listeners, actors, pending answers, loops: in this order.
   http_.reset();
   metric_handles_.clear();
@@ -305,6 +306,7 @@ void running_node::make_actor_system() {
   actor_config_.set("scheduler.max-threads", static_cast<size_t>(workers));
   if (seams_.configure_actors) seams_.configure_actors(actor_config_);
   system_ = std::make_unique<caf::actor_system>(actor_config_);
+  if (seams_.direct_delivery) env_.direct.open();
 }
 
 result<void> running_node::start_actors() {
@@ -321,7 +323,7 @@ result<void> running_node::start_actors() {
   services_.controller = system_->spawn(actors::controller, &env_, box, first);
   services_.gateway = system_->spawn(actors::gateway, &env_, services_.controller);
   services_.elsewhere = std::make_shared<elsewhere_by_loop>();
-  services_.outboxes = std::make_shared<outbox_by_loop>();
+  services_.outboxes = std::make_shared<outbox_by_loop>(env_.direct);
   services_.cluster = directory_->identity().cluster;
   services_.auto_create = settings_.auto_create;
   services_.default_partitions = static_cast<int32_t>(settings_.default_partitions);

@@ -47,6 +47,8 @@ struct node_seams {
   std::function<std::unique_ptr<thread_pool>(size_t threads, std::string name)> make_pool;
   // The last word on the actor system's configuration (the simulator brings its own scheduler). May be empty.
   std::function<void(caf::actor_system_config&)> configure_actors;
+  // Other threads may run actors too (actors/direct_delivery.hpp). Not with a scheduler that must see each step.
+  bool direct_delivery = false;
   // Hears of every actor (actors/environment.hpp). May be empty.
   std::function<void(const caf::actor_addr&)> born;
   // An internal error. Must not return in production.

@@ -75,7 +75,7 @@ void leader_state::perform(protocol::read_for_follower& read) {
       env->peers->send(read.to, peer::replica_refused{asked.key, asked.epoch, asked.life, why.code});
     }
     log = nullptr; // the loan ends before anybody hears of it
-    caf::anon_send(me, std::make_shared<follower_read>(follower_read{read.to}));
+    env->direct.send(me, std::make_shared<follower_read>(follower_read{read.to}));
   });
 }
 

@@ -300,8 +300,8 @@ void leader_state::write_waiting() {
   auto size = std::exchange(waiting_bytes_, 0);
   env_->commits->commit(
       log_, std::exchange(waiting_, {}),
-      [me = leader_actor{self}, size](persistence::commit_outcome outcome) {
-        caf::anon_send(me, std::make_shared<commit_done>(commit_done{std::move(outcome), size}));
+      [me = leader_actor{self}, env = env_, size](persistence::commit_outcome outcome) {
+        env->direct.send(me, std::make_shared<commit_done>(commit_done{std::move(outcome), size}));
       });
 }
 

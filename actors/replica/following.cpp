@@ -174,8 +174,8 @@ void following::write() {
   used_since_upkeep_ = files_open_ = true;
   options_.env->commits->commit(
       options_.log, std::exchange(waiting_, {}),
-      [me = options_.replica, role = options_.role](persistence::commit_outcome outcome) {
-        caf::anon_send(me, std::make_shared<log_job_done>(log_job_done{role, std::move(outcome), {}}));
+      [me = options_.replica, role = options_.role, env = options_.env](persistence::commit_outcome outcome) {
+        env->direct.send(me, std::make_shared<log_job_done>(log_job_done{role, std::move(outcome), {}}));
       });
 }
 

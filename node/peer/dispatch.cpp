@@ -40,7 +40,7 @@ private:
   void route(const actors::routing_snapshot& routes, const peer::replica_fetch& message,
              const word_ptr& word) const {
     if (auto* route = route_of(routes, message.key); route != nullptr && route->local)
-      return caf::anon_send(route->local, word);
+      return env_->direct.send(route->local, word);
     // The follower waits until its metadata is as new as ours, or asks again.
     env_->peers->send(word->from.node,
                       peer::replica_message{peer::replica_refused{message.key, message.epoch, message.life,
@@ -50,13 +50,13 @@ private:
              const word_ptr& word) const {
     // Without a leader here it is dropped, and the follower's next fetch is refused.
     if (auto* route = route_of(routes, message.key); route != nullptr && route->local)
-      caf::anon_send(route->local, word);
+      env_->direct.send(route->local, word);
   }
   // To the follower. A copy that is not open yet asks again once it is.
   template <class Message>
   void route(const actors::routing_snapshot& routes, const Message& message, const word_ptr& word) const {
     if (auto* route = route_of(routes, message.key); route != nullptr && route->hosted)
-      caf::anon_send(route->hosted, word);
+      env_->direct.send(route->hosted, word);
   }
 
   const actors::environment* env_;
