@@ -5,18 +5,16 @@
 // that once, and lets the segments follow in the background; then the journal is trimmed. So a thousand
 // partitions with little traffic cost one sync.
 //
-// Callers keep at most two commits per log in flight: one that runs, and one whose frames are still gathered. `done` runs on a
-// storage thread, exactly once per request, or is destroyed unrun when the service dies first.
+// Callers keep one commit per log in flight. `done` runs on a storage thread, exactly once per request, or is
+// destroyed unrun when the service dies first. A commit that `done` requests goes with the next round.
 #pragma once
 
 #include "persistence/partition_log.hpp"
 #include "schema/seams/clock.hpp"
 #include "schema/seams/thread_pool.hpp"
 
-#include <algorithm>
-#include <iterator>
+#include <functional>
 #include <map>
-#include <mutex>
 #include <utility>
 
 namespace pessoa::persistence {
@@ -45,38 +43,6 @@ struct commit_counters { // cumulative; for /metrics and the benches
   std::vector<uint64_t> write_micros_histogram;
 };
 
-// The frames of a log's next commit. The log's writer may add to them until the round takes them. So what comes while a commit
-// runs is written as soon as it is over, and the writer need not hear of its end first. Any thread.
-class frame_queue {
-public:
-  // Moves `frames` behind those that wait. True if no commit has been requested that will take them.
-  [[nodiscard]] bool add(std::vector<frame_input> frames) {
-    std::lock_guard lock{mutex_};
-    if (frames_.empty())
-      frames_.swap(frames);
-    else
-      std::move(frames.begin(), frames.end(), std::back_inserter(frames_));
-    return !std::exchange(requested_, true);
-  }
-  std::vector<frame_input> take() {
-    std::lock_guard lock{mutex_};
-    requested_ = false;
-    return std::exchange(frames_, {});
-  }
-  [[nodiscard]] uint64_t bytes() const {
-    std::lock_guard lock{mutex_};
-    uint64_t sum = 0;
-    for (auto& frame : frames_)
-      sum += frame.batch.size();
-    return sum;
-  }
-
-private:
-  mutable std::mutex mutex_;
-  std::vector<frame_input> frames_;
-  bool requested_ = false;
-};
-
 class commit_service {
 public:
   // Opens the journal in `directory` and reads what an unclean stop left there. Blocking.
@@ -93,16 +59,10 @@ public:
   // Every log that will come back has taken its frames and synced them: the old journal can go. Blocking.
   virtual result<void> recovery_complete() = 0;
 
-  // Writes and syncs to `log` what `frames` holds when the round begins. Never blocks. The shared pointer is the loan: it is
-  // let go of before `done` runs. When a commit was refused, frames that were to follow its own are refused, too.
-  virtual void commit(std::shared_ptr<partition_log> log, std::shared_ptr<frame_queue> frames,
+  // Writes and syncs `frames` to `log`. Never blocks. The shared pointer is the loan: it is let go of before
+  // `done` runs.
+  virtual void commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
                       std::function<void(commit_outcome)> done) = 0;
-  void commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
-              std::function<void(commit_outcome)> done) {
-    auto queue = std::make_shared<frame_queue>();
-    (void)queue->add(std::move(frames));
-    commit(std::move(log), std::move(queue), std::move(done));
-  }
   // Syncs every segment that leans on the journal, and trims it: before a clean stop. Blocking.
   virtual result<void> flush() = 0;
   // A log is about to be closed or deleted: its segments no longer lean on the journal when this returns.

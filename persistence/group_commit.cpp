@@ -54,11 +54,14 @@ result<void> group_commit::open() {
 
 // -- the queue ---
 
-void group_commit::commit(std::shared_ptr<partition_log> log, std::shared_ptr<frame_queue> frames,
+void group_commit::commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
                           std::function<void(commit_outcome)> done) {
+  uint64_t bytes = 0;
+  for (auto& frame : frames)
+    bytes += frame.batch.size();
   std::lock_guard lock{mutex_};
   ++counters_.requests;
-  waiting_.push_back({std::move(log), std::move(frames), std::move(done)});
+  waiting_.push_back({std::move(log), std::move(frames), std::move(done), bytes});
   if (!running_ && !stopping_) post_round();
 }
 
@@ -98,9 +101,6 @@ void group_commit::run_round(const std::shared_ptr<round>& current) {
     waiting_ = std::move(later);
     ++counters_.rounds;
     for (auto& r : current->requests) {
-      r.frames = r.queue->take();
-      for (auto& frame : r.frames)
-        r.bytes += frame.batch.size();
       counters_.frames += r.frames.size();
       counters_.bytes += r.bytes;
     }
@@ -281,7 +281,7 @@ commit_counters group_commit::counters() const {
   std::lock_guard lock{mutex_};
   auto all = counters_;
   for (auto& r : waiting_)
-    all.queued_bytes += r.queue->bytes();
+    all.queued_bytes += r.bytes;
   all.sync_micros_histogram = sync_times_.counts();
   all.write_micros_histogram = write_times_.counts();
   return all;

@@ -26,8 +26,7 @@ public:
   journal_frames recovered(const partition_key& key) override;
   void recovered_in_vain(const partition_key& key) override;
   result<void> recovery_complete() override;
-  using commit_service::commit;
-  void commit(std::shared_ptr<partition_log> log, std::shared_ptr<frame_queue> frames,
+  void commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
               std::function<void(commit_outcome)> done) override;
   result<void> flush() override;
   result<void> detach(partition_log& log) override;
@@ -39,9 +38,8 @@ public:
 private:
   struct request {
     std::shared_ptr<partition_log> log;
-    std::shared_ptr<frame_queue> queue;
+    std::vector<frame_input> frames;
     std::function<void(commit_outcome)> done;
-    std::vector<frame_input> frames; // since the round began
     uint64_t bytes = 0;
     commit_outcome outcome{offset{0}, 0};
   };

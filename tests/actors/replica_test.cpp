@@ -170,13 +170,13 @@ TEST_CASE_METHOD(replica_fixture, "replica: batches that arrive during a commit 
                  "[actors][partition]") {
   lead(0);
   produce(leader(), "a");
-  CHECK(commits.begin() == 1);
+  CHECK(commits.batch_count() == 1);
   produce(leader(), "b");
   auto last = produce(leader(), "c");
   commits.finish();
   run();
   REQUIRE(commits.waiting.size() == 1);
-  CHECK(commits.begin() == 2);
+  CHECK(commits.batch_count() == 2);
   commits.finish();
   run();
   REQUIRE(last->size() == 1);

@@ -114,52 +114,6 @@ TEST_CASE_METHOD(service_fixture, "commit: what arrives during a round forms the
   CHECK(counters.queued_bytes == 0);
 }
 
-namespace {
-
-struct gathering_fixture : service_fixture {
-  std::shared_ptr<frame_queue> frames = std::make_shared<frame_queue>();
-  bool add(int64_t at) { return frames->add({{make_batch(offset{at}, leader_epoch{0}), timestamp{1000}}}); }
-  std::shared_ptr<answer> commit_gathered() {
-    auto a = std::make_shared<answer>();
-    service->commit(logs[0], frames, [a](commit_outcome outcome) { *a = {true, std::move(outcome)}; });
-    return a;
-  }
-};
-
-} // namespace
-
-TEST_CASE_METHOD(gathering_fixture, "commit: frames are gathered until their round begins",
-                 "[persistence][commit]") {
-  start(1);
-  REQUIRE(add(0));
-  auto a = commit_gathered();
-  pool.run_job();
-  REQUIRE(add(1)); // the first commit has what it takes
-  auto b = commit_gathered();
-  CHECK_FALSE(add(2)); // goes with the second
-  pool.run();
-  CHECK(a->outcome.durable_end.value() == offset{1});
-  CHECK(b->outcome.durable_end.value() == offset{3});
-  CHECK(service->counters().rounds == 2);
-}
-
-TEST_CASE_METHOD(gathering_fixture, "commit: what follows on a refused commit is refused, too",
-                 "[persistence][commit][disk_full]") {
-  start(1);
-  disk.set_capacity(disk.bytes_used() + 900); // below the reserve
-  REQUIRE(add(0));
-  auto a = commit_gathered();
-  pool.run_job();
-  disk.set_capacity(1ull << 40);
-  REQUIRE(add(1));
-  auto b = commit_gathered();
-  pool.run();
-  CHECK(a->outcome.durable_end.error().code == ec::disk_full);
-  CHECK_FALSE(b->outcome.durable_end.ok());
-  CHECK(logs[0]->log_end() == offset{0});
-  CHECK_FALSE(logs[0]->failed());
-}
-
 TEST_CASE_METHOD(service_fixture, "commit: the loan is let go of before the answer",
                  "[persistence][commit]") {
   start(1);

@@ -13,12 +13,10 @@ public:
   persistence::journal_frames recovered(const partition_key&) override { return {}; }
   void recovered_in_vain(const partition_key&) override {}
   result<void> recovery_complete() override { return {}; }
-  using persistence::commit_service::commit;
   void commit(std::shared_ptr<persistence::partition_log> log,
-              std::shared_ptr<persistence::frame_queue> frames,
+              std::vector<persistence::frame_input> frames,
               std::function<void(persistence::commit_outcome)> done) override {
-    // One that runs, and one whose frames are gathered.
-    PESSOA_ASSERT(std::count_if(waiting.begin(), waiting.end(), [&](auto& r) { return r.log == log; }) < 2);
+    PESSOA_ASSERT(std::none_of(waiting.begin(), waiting.end(), [&](auto& r) { return r.log == log; }));
     waiting.push_back({std::move(log), std::move(frames), std::move(done)});
   }
   result<void> flush() override { return {}; }
@@ -28,20 +26,16 @@ public:
   std::optional<persistence::space_info> space() const override { return std::nullopt; }
   void look_at_space() const override {}
 
-  // The oldest waiting commit begins: what comes from now on goes with the next one. How many batches it has.
-  size_t begin() {
+  // Of the oldest waiting commit.
+  [[nodiscard]] size_t batch_count() const {
     PESSOA_ASSERT(!waiting.empty());
-    auto& next = waiting.front();
-    auto more = next.frames->take();
-    next.begun.insert(next.begun.end(), more.begin(), more.end());
-    return next.begun.size();
+    return waiting.front().frames.size();
   }
   // Writes and syncs it, as the real one does.
   void finish() {
-    begin();
     auto next = take();
     auto generation = next.log->generation();
-    auto written = next.log->write(next.begun);
+    auto written = next.log->write(next.frames);
     auto synced = written ? next.log->sync() : result<offset>{written.error()};
     answer(std::move(next), {std::move(synced), generation});
   }
@@ -58,9 +52,8 @@ public:
 
   struct request {
     std::shared_ptr<persistence::partition_log> log;
-    std::shared_ptr<persistence::frame_queue> frames;
+    std::vector<persistence::frame_input> frames;
     std::function<void(persistence::commit_outcome)> done;
-    std::vector<persistence::frame_input> begun;
   };
   std::deque<request> waiting;
   std::optional<error> full; // what refusing() says
