@@ -113,7 +113,7 @@ void group_commit::run_round(const std::shared_ptr<round>& current) {
     bytes += r->bytes;
   auto logs = current->to_commit.size();
   bool pays = logs >= settings_.journal_from_logs && bytes <= logs * settings_.journal_bytes_per_log_max;
-  if (pays && journal_->usable() && !journal_->full())
+  if (pays && journal_->usable() && !journal_->full() && !refusing())
     run_journal(*current);
   else
     run_files(current);
@@ -144,6 +144,8 @@ void group_commit::check_space(round& current) {
     bytes += r.bytes;
   auto refused = short_of_space(2 * bytes); // segments and journal
   if (refused && journal_->remove_spares()) refused = short_of_space(2 * bytes);
+  // The journal holds only copies, so it gives up its space before a write is refused.
+  if (refused && journal_->bytes() > 0 && journal_->flush()) refused = short_of_space(2 * bytes);
   {
     std::lock_guard lock{mutex_};
     if (refusing_ && !refused) PESSOA_PROBE("full_disk_ended");

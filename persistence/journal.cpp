@@ -3,7 +3,26 @@
 #include "schema/crc32c.hpp"
 #include "schema/probes.hpp"
 
+#include <algorithm>
+
 namespace pessoa::persistence {
+
+namespace {
+
+// A small round that makes a file longer writes zeros behind itself. The syncs of the next rounds then find
+// their blocks and the file's length on the disk, as in a spare. Larger rounds would gain less than the
+// zeros cost.
+constexpr size_t zeros_ahead_max = 256u << 10;
+constexpr size_t rounds_ahead_min = 8;
+
+byte_view zeros_behind(uint64_t round_bytes, uint64_t file_bytes, uint64_t file_bytes_max) {
+  static const std::vector<uint8_t> zeros(zeros_ahead_max);
+  // At most as many as the file has bytes, so that a quiet node keeps a small journal.
+  auto size = std::min({zeros_ahead_max, file_bytes, file_bytes_max - std::min(file_bytes, file_bytes_max)});
+  return byte_view{zeros}.first(size >= rounds_ahead_min * round_bytes ? size : 0);
+}
+
+} // namespace
 
 journal::journal(storage_env& env, std::string directory, const clock& time, uint64_t next_number,
                  uint64_t previous_bytes, limits sizes)
@@ -84,6 +103,12 @@ result<uint64_t> journal::write(std::vector<entry>& round) {
       parts.push_back(piece.view());
     bytes += length;
   }
+  auto room = to->room;
+  if (auto end = to->size + bytes; end > room) {
+    auto zeros = zeros_behind(bytes, end, sizes_.file_bytes_max);
+    if (!zeros.empty()) parts.push_back(zeros);
+    room = end + zeros.size();
+  }
   {
     // Before the write: a failed write may have reached the disk.
     std::lock_guard lock{mutex_};
@@ -96,10 +121,8 @@ result<uint64_t> journal::write(std::vector<entry>& round) {
   std::lock_guard lock{mutex_};
   to->size += bytes;
   to->last_crc = previous_crc;
-  if (to->size > to->room) {
-    bytes_ += to->size - to->room;
-    to->room = to->size;
-  }
+  bytes_ += room - to->room;
+  to->room = room;
   for (auto& entry : round) {
     auto& key = entry.record.key;
     if (entry.record.kind == journal_kind::forget) {

@@ -68,8 +68,8 @@ private:
   };
   struct file {
     uint64_t number;
-    uint64_t size = 0; // of what was synced
-    uint64_t room = 0; // its length on the disk: `size`, or that of the file it is written over
+    uint64_t size = 0;                 // of what was synced
+    uint64_t room = 0;                 // its length on the disk: zeros or old content may lie behind `size`
     std::unique_ptr<random_file> open; // the newest
     uint32_t tag = 0;
     uint32_t last_crc = 0;

@@ -22,6 +22,7 @@ public:
   result<void> write_at(uint64_t position, std::span<const byte_view> parts) override;
   result<size_t> read_at(uint64_t position, uint8_t* into, size_t size) const override;
   result<void> sync() override;
+  void start_write_back() override { file_->start_write_back(); }
   result<void> truncate(uint64_t size) override;
   result<uint64_t> size() const override;
 

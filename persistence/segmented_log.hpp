@@ -213,7 +213,8 @@ private:
   std::optional<error> failed_;
 
   tail tail_;
-  std::vector<bytes> written_; // of the last write, until it is durable
+  std::vector<bytes> written_;    // of the last write, until it is durable
+  uint64_t journalled_bytes_ = 0; // since the last write-back began
   bool producers_loaded_ = false;
   bool touched_ = false;           // recovery changed the active file
   bool is_new_ = false;            // nothing of it was there before it was opened

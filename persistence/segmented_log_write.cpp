@@ -13,6 +13,9 @@ namespace pessoa::persistence {
 namespace {
 
 constexpr uint8_t zeros[frame_alignment] = {};
+// Journalled frames follow to their segment's disk in pieces of this size. Otherwise a trim of the journal
+// would write a hundred megabytes at once, and every commit would wait behind them.
+constexpr uint64_t write_back_bytes = 1u << 20;
 
 } // namespace
 
@@ -328,6 +331,12 @@ result<void> segmented_log::save_epochs_if_new() {
 }
 
 void segmented_log::note_durable_in_journal(offset end) {
+  for (auto& piece : written_)
+    journalled_bytes_ += piece.size();
+  if (journalled_bytes_ >= write_back_bytes) {
+    journalled_bytes_ = 0;
+    if (auto file = runs_.back().file->file()) (*file)->start_write_back();
+  }
   written_.clear();
   {
     std::lock_guard lock{facts_};

@@ -40,6 +40,8 @@ public:
   // Data and length are durable when it returns ok. After an error, whatever its code, any write since the last sync may be
   // lost, and the next sync may succeed all the same.
   virtual result<void> sync() = 0;
+  // A hint: the disk may begin to write what is not synced. Promises nothing; the next sync reports errors.
+  virtual void start_write_back() {}
   virtual result<void> truncate(uint64_t size) = 0;
   virtual result<uint64_t> size() const = 0;
 

@@ -129,6 +129,9 @@ public:
     return {};
   }
 
+  // Without the flags that wait, the call leaves a write error for fdatasync to report.
+  void start_write_back() override { (void)::sync_file_range(*fd_, 0, 0, SYNC_FILE_RANGE_WRITE); }
+
   result<void> truncate(uint64_t size) override {
     int done;
     do

@@ -203,7 +203,7 @@ const std::vector<row>& rows() {
       {{"opens-in-parallel", "count", "1 to 1000", "8", "Logs that are recovered in parallel at a start.",
         "1", "100"},
        set_count<&s::opens_in_parallel, 1, 1000>},
-      {{"journal-from-logs", "count", "1 to 1000000", "4",
+      {{"journal-from-logs", "count", "1 to 1000000", "1",
         "Number of logs with new records from which on one journal is synced instead of each log.", "1",
         "1000000"},
        set_count<&s::journal_from_logs, 1, 1'000'000>},

@@ -68,7 +68,7 @@ struct node_settings {
   // -- logs ---
   duration upkeep_interval = std::chrono::seconds{30};
   uint32_t opens_in_parallel = 8;
-  uint32_t journal_from_logs = 4;
+  uint32_t journal_from_logs = 1;
   uint64_t journal_bytes_max = 256ull << 20;
   uint64_t index_interval_bytes = 64 << 10;
   uint64_t producer_snapshot_bytes = 64 << 10;
