@@ -7,9 +7,9 @@
 
 #include <caf/abstract_actor.hpp>
 #include <caf/actor_cast.hpp>
+#include <caf/check_typed_input.hpp>
 #include <caf/mailbox_element.hpp>
 #include <caf/response_type.hpp>
-#include <caf/check_typed_input.hpp>
 
 #include <atomic>
 #include <shared_mutex>

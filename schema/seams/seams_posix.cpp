@@ -65,7 +65,11 @@ public:
       std::lock_guard guard{mutex_};
       jobs_.push_back({std::move(job), std::move(done)});
     }
-    wake_.notify_one();
+    // A thread in `done` is about to look for work, so it takes one job that it posts without a wake-up.
+    if (finishing_for_ == this)
+      finishing_for_ = nullptr;
+    else
+      wake_.notify_one();
   }
 
 private:
@@ -84,9 +88,13 @@ private:
         jobs_.pop_front();
       }
       next.job();
+      finishing_for_ = this;
       if (next.done) next.done();
+      finishing_for_ = nullptr;
     }
   }
+
+  static inline thread_local const thread_pool_posix* finishing_for_ = nullptr;
 
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -13,7 +13,7 @@ public:
   // post(). Jobs of one pool may run side by side and in any order, and other jobs may run between a job and its
   // `done`: the simulator draws the two moments apart, which is what makes races between I/O and actors show.
   // A pool that is destroyed runs or drops what waits; dropping destroys both functions, so a shared object they hold
-  // can answer from its destructor.
+  // can answer from its destructor. `done` must not block: a job that it posts may wait for its return.
   virtual void post(std::function<void()> job, std::function<void()> done = {}) = 0;
 };
 
