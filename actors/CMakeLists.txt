@@ -26,6 +26,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     leader/leader_state.cpp
     leader/leader_state_invariants.cpp
     leader/newest_record.cpp
+    leader/tail_cache.cpp
     replica/following.cpp
     replica/replica.cpp
     replica/replica_state.cpp

@@ -13,6 +13,12 @@ namespace {
 // How long a question for offsets waits until they may be told. An election is over long before.
 constexpr duration offsets_wait_max = std::chrono::seconds{10};
 
+peer::replica_data answer_to(const protocol::read_for_follower& read, const persistence::read_batches& data) {
+  auto& asked = read.fetch;
+  return {asked.key,        asked.epoch,         asked.life,     asked.from,      data.data,
+          data.append_time, read.high_watermark, read.log_start, read.held_by_all};
+}
+
 } // namespace
 
 void leader_state::hear(const peer_word& word) {
@@ -57,15 +63,16 @@ void leader_state::perform(protocol::tell_offsets& told) {
 }
 
 void leader_state::perform(protocol::read_for_follower& read) {
+  if (auto cached = tail_.read(read.fetch.from, read.limit, read.bytes_max)) {
+    env_->peers->send(read.to, answer_to(read, *cached));
+    return perform(leader_->follower_read(read.to, env_->time->now()));
+  }
   used_since_upkeep_ = files_open_ = true;
   env_->reads->post([log = log_, read, env = env_, replica = replica_, me = leader_actor{self}]() mutable {
     auto data = log->read(read.fetch.from, read.limit, read.bytes_max);
     auto& asked = read.fetch;
     if (data) {
-      peer::replica_data answer{asked.key,           asked.epoch,    asked.life,
-                                asked.from,          data->data,     data->append_time,
-                                read.high_watermark, read.log_start, read.held_by_all};
-      env->peers->send(read.to, std::move(answer));
+      env->peers->send(read.to, answer_to(read, *data));
     } else {
       auto why = after_failed_read(data.error(), asked.key, *env, replica);
       // The log may have lost its beginning since this was decided. The follower asks again.

@@ -184,6 +184,7 @@ void leader_state::apply(const topic_config& config) {
 
 void leader_state::carry_out(protocol::effects effects) {
   perform(std::move(effects));
+  tail_.drop_below(leader_->high_watermark());
   next_job();
   if (!committing_) late_sync_->look(env_->time->now());
   schedule_tick();
@@ -236,11 +237,27 @@ void leader_state::perform(answer_produce& answer) {
   if (!still_needed) open_.erase(found);
 }
 
+bool leader_state::answer_from_tail(const read_log& read, fetch_command& command) {
+  auto cached = tail_.read(read.from, read.limit, read.bytes_max);
+  if (!cached) return false;
+  auto size = cached->data.size();
+  std::shared_ptr<void> charge;
+  if (command.reserve && !(charge = command.reserve(size))) return false;
+  persistence::stored_extent there;
+  there.first_bytes = parse_batch_header(cached->data).value().size();
+  there.bytes_left = size;
+  env_->counters->bytes_out.fetch_add(size, std::memory_order_relaxed);
+  command.reply->answer(fetched{std::move(cached->data), cached->next, read.high_watermark, read.log_start,
+                                std::move(charge), there});
+  return true;
+}
+
 void leader_state::perform(read_log& read) {
   auto found = open_.find(read.id);
   PESSOA_ASSERT(found != open_.end(), read.id);
   auto command = std::get<ptr<fetch_command>>(found->second.command);
   open_.erase(found);
+  if (answer_from_tail(read, *command)) return;
   used_since_upkeep_ = files_open_ = true;
   env_->reads->post([log = log_, command, read, env = env_, replica = replica_] {
     auto fail = [&](const error& why) {
@@ -297,6 +314,7 @@ void leader_state::write_waiting() {
   if (waiting_.empty()) return;
   committing_ = true;
   used_since_upkeep_ = files_open_ = true;
+  if (!leader_->in_sync().followers().empty() || leader_->parked_fetches() > 0) tail_.add(waiting_);
   auto size = std::exchange(waiting_bytes_, 0);
   env_->commits->commit(
       log_, std::exchange(waiting_, {}),
@@ -316,6 +334,7 @@ void leader_state::commit_finished(const commit_done& done) {
   // Batches behind the refused write were never passed to the log.
   waiting_.clear();
   waiting_bytes_ = 0;
+  tail_.clear();
   if (why.code == ec::disk_full && !log_->failed())
     return carry_out(leader_->refused(why, log_->log_end(), log_->producers()));
   log_failed(why);

@@ -11,6 +11,7 @@
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/late_sync.hpp"
+#include "actors/leader/tail_cache.hpp"
 #include "actors/log_loan.hpp"
 
 #include <deque>
@@ -102,6 +103,7 @@ private:
   void perform(protocol::tell_follower& word);
   void perform(protocol::propose_in_sync& proposal);
 
+  bool answer_from_tail(const protocol::read_log& read, fetch_command& command);
   void tell_of_late_syncs() const;
   void next_job();
   void write_waiting();
@@ -126,6 +128,7 @@ private:
   std::map<protocol::request_id, ptr<offset_query>> waiting_queries_; // until offsets may be told
   std::vector<persistence::frame_input> waiting_;                     // stamped, in order of offset
   size_t waiting_bytes_ = 0;
+  tail_cache tail_;
   bool committing_ = false;
   bool upkeep_running_ = false;
   std::deque<waiting_deletion> waiting_deletes_;

@@ -3,8 +3,10 @@ pessoa_test(actors CAF
     broker_test.cpp
     controller_cluster_test.cpp
     controller_test.cpp
+    direct_delivery_test.cpp
     group_coordinator_test.cpp
     metadata_snapshots_test.cpp
     replica_test.cpp
     replication_test.cpp
+    tail_cache_test.cpp
   LINK pessoa_actors pessoa_sim_disk)

@@ -1,0 +1,41 @@
+// Copies of a leader's newest commits, until the high watermark has passed them.
+//
+// Followers and consumers that wait at the end of the log get their batches from here, which saves a storage
+// thread and a read for each. The cache is optional: on a miss the leader reads the log.
+#pragma once
+
+#include "persistence/partition_log.hpp"
+
+#include <optional>
+#include <vector>
+
+namespace pessoa::actors {
+
+class tail_cache {
+public:
+  // Beside larger commits a read costs little.
+  static constexpr size_t bytes_max = 256u << 10;
+  // Of all leaders of the process together: a follower that stalls holds up thousands of high watermarks.
+  static constexpr size_t total_bytes_max = 8u << 20;
+  static constexpr size_t commits_max = 16;
+
+  tail_cache() = default;
+  tail_cache(const tail_cache&) = delete;
+  tail_cache& operator=(const tail_cache&) = delete;
+  ~tail_cache() { clear(); }
+
+  // Keeps a commit if there is room. Requires: stamped batches without gaps, above all that are kept.
+  void add(const std::vector<persistence::frame_input>& frames);
+  // Exactly the batches from `from` to `limit`, if they are whole commits of at most `read_bytes_max`.
+  [[nodiscard]] std::optional<persistence::read_batches> read(offset from, offset limit,
+                                                              size_t read_bytes_max) const;
+  void drop_below(offset end);
+  // After a refused write, whose offsets go to other batches.
+  void clear();
+
+private:
+  std::vector<persistence::read_batches> commits_; // by offset
+  size_t bytes_ = 0;
+};
+
+} // namespace pessoa::actors
