@@ -20,7 +20,8 @@ std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, 
         f.news_due.reset(); // a fetch from before did not know them yet
         continue;
       }
-      if (!f.news_due) f.news_due = now + news_delay;
+      // All partitions use the same moments, so that their news share one wake-up and one write to the link.
+      if (!f.news_due) f.news_due = now - now.time_since_epoch() % news_delay + news_delay;
       if (now < *f.news_due) continue;
     }
     f.news_due.reset();
