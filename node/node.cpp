@@ -69,6 +69,7 @@ ec fail(const error& why) {
 
 ec run_node(const node_settings& settings) {
   keep_standard_streams();
+  keep_freed_buffers();
   auto descriptors = raise_descriptor_limit();
   auto stop_signals = block_stop_signals();
   auto log = make_stderr_log(settings.log_level);

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <fstream>
 #include <initializer_list>
+#include <malloc.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -17,6 +18,12 @@ void keep_standard_streams() {
   // The lowest free number is the one that is missing, because those below are there by now.
   for (int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
     if (::fcntl(fd, F_GETFD) < 0) (void)::open("/dev/null", O_RDWR);
+}
+
+void keep_freed_buffers() {
+  constexpr int bytes_per_arena = 16 << 20; // two answers of the largest size
+  ::mallopt(M_MMAP_THRESHOLD, bytes_per_arena);
+  ::mallopt(M_TRIM_THRESHOLD, bytes_per_arena);
 }
 
 uint64_t raise_descriptor_limit() {

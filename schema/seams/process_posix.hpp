@@ -11,6 +11,10 @@ namespace pessoa {
 // written into it.
 void keep_standard_streams();
 
+// Makes the allocator keep some freed memory. By default it returns the buffers of each large fetch to the kernel,
+// and the page faults of the next fetch cost as much as all its other work.
+void keep_freed_buffers();
+
 // Raises the soft limit of open files to the hard one: it is low for programs that use select(). Returns what holds now.
 uint64_t raise_descriptor_limit();
 [[nodiscard]] uint64_t descriptor_limit();
