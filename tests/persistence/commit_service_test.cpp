@@ -516,6 +516,38 @@ TEST_CASE_METHOD(journal_fixture, "commit: a nearly full disk gets the spare jou
   CHECK_FALSE(service->refusing());
 }
 
+TEST_CASE_METHOD(journal_fixture, "commit: the journal gives up its space before a write is refused",
+                 "[persistence][commit][journal][disk_full]") {
+  start(2);
+  for (int i = 0; i < 20; ++i)
+    round();
+  disk.set_capacity(disk.bytes_used() + settings.reserve_bytes);
+  round();
+  CHECK_FALSE(service->refusing());
+  crash();
+  disk.set_capacity(1ull << 40);
+  start(2);
+  for (auto& log : logs)
+    CHECK(log->log_end() == offset{21});
+}
+
+TEST_CASE_METHOD(journal_fixture,
+                 "commit: few small rounds make the journal longer, and its zeros are no damage",
+                 "[persistence][commit][journal]") {
+  settings.journal_from_logs = 1;
+  start(1);
+  std::set<size_t> lengths;
+  for (int i = 0; i < 300; ++i) {
+    round();
+    lengths.insert(disk.content("data/journal/" + journal_files().back())->size());
+  }
+  CHECK(lengths.size() < 20);
+  CHECK(service->counters().segment_syncs == 0);
+  crash();
+  start(1);
+  CHECK(logs[0]->log_end() == offset{300});
+}
+
 TEST_CASE_METHOD(journal_fixture, "commit: flush leaves no journal, and every segment synced",
                  "[persistence][commit][journal]") {
   start(10);

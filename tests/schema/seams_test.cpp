@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <future>
 #include <mutex>
 #include <sys/random.h>
 #include <sys/syscall.h>
@@ -83,6 +84,20 @@ TEST_CASE("seams: seeded randomness keeps the contract, and a seed is one sequen
 TEST_CASE("seams: the system's thread pool keeps the contract", "[seams]") {
   for (size_t threads : {size_t{1}, size_t{4}})
     check_pool([&] { return make_thread_pool(threads, "contract"); }, by_asking);
+}
+
+TEST_CASE("seams: jobs that are posted at the end of another one run side by side", "[seams]") {
+  std::promise<void> second_ran;
+  std::promise<std::future_status> first_saw;
+  auto second = second_ran.get_future();
+  auto seen = first_saw.get_future();
+  auto pool = make_thread_pool(2, "follow");
+  pool->post([] {},
+             [&] {
+               pool->post([&] { first_saw.set_value(second.wait_for(std::chrono::seconds{60})); });
+               pool->post([&] { second_ran.set_value(); });
+             });
+  CHECK(seen.get() == std::future_status::ready);
 }
 
 TEST_CASE("seams: the pool that a test steps keeps the contract", "[seams]") {
