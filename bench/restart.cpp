@@ -4,6 +4,9 @@
 //
 // The bar: ready in less than 5 s. The last line is `ready after X s, Y MiB read of Z GiB`, the slowest of the kills; exit status 1
 // when the bar is missed. A kill leaves the page cache as it is; --cold empties it of these files first.
+//
+// With --against-tenth a node with a tenth of the bytes and partitions runs first. The bar is then growth: the time to write, the
+// memory and the median start may each grow 12 times, as in `growth`.
 #include "bench/command.hpp"
 #include "bench/log_doubt.hpp"
 #include "bench/processes.hpp"
@@ -24,7 +27,7 @@ using namespace pessoa::bench;
 namespace fs = std::filesystem;
 
 constexpr double mib = 1 << 20, gib = 1 << 30;
-constexpr double allowed_seconds = 5;
+constexpr double allowed_seconds = 5, allowed_growth = 12;
 constexpr double patience_seconds = 600; // for the producer to write what a kill waits for
 
 struct arguments {
@@ -34,11 +37,24 @@ struct arguments {
   int running_mib = 256; // that the producer has written when the kill comes
   int record_size = 4096;
   bool cold = false;
+  bool against_tenth = false;
   bool json = false;
 };
 
 struct kill_figures {
   double ready = 0, recovery = 0, read = 0, journal = 0, segments = 0, total = 0;
+};
+
+struct run_figures {
+  double write_seconds = 0, resident_bytes = 0; // the memory after the writes, without that of an empty node
+  std::vector<kill_figures> kills;
+
+  [[nodiscard]] double median_ready() const {
+    std::vector<double> seconds;
+    for (auto& kill : kills)
+      seconds.push_back(kill.ready);
+    return median(seconds);
+  }
 };
 
 // The journal at its largest, the reserve below which a node refuses writes, and some room for others.
@@ -124,24 +140,25 @@ kill_figures look_at(const std::string& data, const arguments& o) {
   return out;
 }
 
-int measure(const arguments& o) {
+run_figures fill_and_kill(const arguments& o) {
   scratch_directory home;
   check_room(home.path(), o);
   auto log = home.path() + "/client.log";
   auto data = home.path() + "/data";
   auto node = std::make_unique<node_process>(home.path());
+  auto empty_bytes = footprint_of(node->process.pid()).resident_bytes;
   run({pessoa_binary(), "topic", "create", "much", "-b", node->rpc, "-p", std::to_string(o.partitions)}, log);
   auto records = static_cast<uint64_t>(o.gibibytes * gib / o.record_size);
   auto filled = run(produce(*node, o, {"--records", std::to_string(records)}), log);
+  run_figures out{
+      json_number(filled, "seconds"), footprint_of(node->process.pid()).resident_bytes - empty_bytes, {}};
   std::fprintf(stderr, "%.2f GiB in %d partitions, written in %.1f s\n", bytes_below(data) / gib,
-               o.partitions, json_number(filled, "seconds"));
+               o.partitions, out.write_seconds);
 
-  std::vector<kill_figures> all;
   for (int kill = 1; kill <= o.kills; ++kill) {
     kill_at_work(*node, o, log);
     node.reset();
-    all.push_back(look_at(data, o));
-    auto& f = all.back();
+    auto& f = out.kills.emplace_back(look_at(data, o));
     node = std::make_unique<node_process>(home.path());
     f.ready = node->ready_seconds;
     auto metrics = node->metrics();
@@ -165,7 +182,32 @@ int measure(const arguments& o) {
                              + " records were acknowledged before the kills, and the logs hold "
                              + std::to_string(there));
   if (node->stop().status != 0) throw std::runtime_error("the node did not stop in order");
+  return out;
+}
 
+int measure_growth(const arguments& whole) {
+  auto tenth = whole;
+  tenth.gibibytes /= 10;
+  tenth.partitions /= 10;
+  auto run_one = [](const arguments& o) {
+    auto f = fill_and_kill(o);
+    std::fprintf(stderr, "%d partitions: %.0f MB/s, %.1f KiB of memory each, ready after %.2f s\n",
+                 o.partitions, o.gibibytes * gib / 1e6 / f.write_seconds,
+                 f.resident_bytes / 1024 / o.partitions, f.median_ready());
+    return f;
+  };
+  auto small = run_one(tenth), large = run_one(whole);
+  auto writing = large.write_seconds / small.write_seconds;
+  auto memory = large.resident_bytes / small.resident_bytes;
+  auto start = large.median_ready() / small.median_ready();
+  std::printf(whole.json ? "{\"writeGrowth\":%.2f,\"memoryGrowth\":%.2f,\"startGrowth\":%.2f}\n"
+                         : "ten times the work: writing %.1f times, memory %.1f times, start %.1f times\n",
+              writing, memory, start);
+  return std::max({writing, memory, start}) <= allowed_growth ? 0 : 1;
+}
+
+int measure(const arguments& o) {
+  auto all = fill_and_kill(o).kills;
   auto& worst = *std::max_element(all.begin(), all.end(), [](auto& a, auto& b) { return a.ready < b.ready; });
   if (o.json)
     std::printf(
@@ -191,10 +233,11 @@ int main(int argc, char** argv) {
        {"--running-mib", "M", &o.running_mib},
        {"--record-size", "B", &o.record_size},
        {"--cold", "", &o.cold},
+       {"--against-tenth", "", &o.against_tenth},
        {"--output", "json", &o.json}},
       [&] {
-        return o.partitions >= 1 && o.gibibytes > 0 && o.kills >= 1 && o.running_mib >= 0
-               && o.record_size >= 1;
+        return o.partitions >= (o.against_tenth ? 10 : 1) && o.gibibytes > 0 && o.kills >= 1
+               && o.running_mib >= 0 && o.record_size >= 1;
       },
-      [&] { return measure(o); });
+      [&] { return o.against_tenth ? measure_growth(o) : measure(o); });
 }

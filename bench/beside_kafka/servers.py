@@ -1,0 +1,122 @@
+"""Clusters of Pessoa and of Apache Kafka on loopback, behind one interface."""
+import base64
+import os
+import re
+import socket
+import subprocess
+import time
+from pathlib import Path
+
+from confluent_kafka.admin import AdminClient, NewTopic
+
+HOST = "127.0.0.1"
+PATIENCE_SECONDS = 120
+# The options of Kafka's own start script, with a heap of 2 GB.
+BROKER_JVM = ["-server", "-Xms2G", "-Xmx2G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
+              "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15"]
+
+
+def free_ports(count: int) -> list[int]:
+    listeners = [socket.create_server((HOST, 0)) for _ in range(count)]
+    ports = [each.getsockname()[1] for each in listeners]
+    for each in listeners:
+        each.close()
+    return ports
+
+
+class Cluster:
+    """Server processes. Every topic has a replica on each of them."""
+
+    def __init__(self, home: Path) -> None:
+        home.mkdir()
+        self.home = home
+        self.processes: list[subprocess.Popen[str]] = []
+        self.addresses: list[str] = []
+        self.topics_made = 0
+
+    @property
+    def bootstrap(self) -> str:
+        return ",".join(self.addresses)
+
+    def start_pessoa(self, command: list[str], nodes: int) -> None:
+        entry = ["--new"]
+        for node in range(nodes):
+            listeners = [word for flag in ("listen", "peer-listen", "kafka-listen", "http-listen") for word in (f"--{flag}", f"{HOST}:0")]
+            log = self.home / f"{node}.log"
+            with log.open("w") as errors:
+                process = subprocess.Popen([*command, "--data", str(self.home / str(node)), *entry, *listeners],
+                                           stdout=subprocess.PIPE, stderr=errors, text=True)
+            self.processes.append(process)
+            assert process.stdout is not None
+            ready = dict(re.findall(r"(\w+)=(\S+)", process.stdout.readline()))
+            if not ready:
+                raise RuntimeError(f"{' '.join(command)} did not start: {log.read_text()}")
+            self.addresses.append(ready["kafka"])
+            entry = ["--join", ready["peer"]]
+
+    def start_kafka(self, jars: str, nodes: int) -> None:
+        ports = free_ports(2 * nodes)
+        voters = ",".join(f"{node}@{HOST}:{ports[nodes + node]}" for node in range(nodes))
+        cluster_id = base64.urlsafe_b64encode(b"beside kafka....").decode().rstrip("=")
+        for node in range(nodes):
+            self.addresses.append(f"{HOST}:{ports[node]}")
+            settings = {
+                "process.roles": "broker,controller",
+                "node.id": node,
+                "controller.quorum.voters": voters,
+                "controller.listener.names": "CONTROLLER",
+                "listeners": f"PLAINTEXT://{self.addresses[node]},CONTROLLER://{HOST}:{ports[nodes + node]}",
+                "log.dirs": self.home / str(node),
+                "log.segment.delete.delay.ms": 1000,  # a deleted topic must not fill the disk for the next round
+                "log.initial.task.delay.ms": 1000,
+            }
+            file = self.home / f"{node}.properties"
+            file.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
+            subprocess.run(["java", "-cp", jars, "kafka.tools.StorageTool", "format", "-t", cluster_id, "-c", str(file)],
+                           check=True, capture_output=True)
+            with (self.home / f"{node}.log").open("w") as log:
+                self.processes.append(subprocess.Popen(["java", *BROKER_JVM, "-cp", jars, "kafka.Kafka", str(file)],
+                                                       stdout=log, stderr=log, text=True))
+        admin = self.admin()
+        for _ in range(PATIENCE_SECONDS):
+            if len(admin.list_topics(timeout=PATIENCE_SECONDS).brokers) == nodes:
+                return
+            time.sleep(1)
+        raise RuntimeError(f"Kafka did not start: {(self.home / '0.log').read_text()}")
+
+    def stop(self) -> None:
+        for process in self.processes:
+            process.kill()
+            process.wait()
+
+    def admin(self) -> AdminClient:
+        return AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0})
+
+    def create_topic(self, partitions: int, settings: dict[str, str]) -> str:
+        self.topics_made += 1
+        name = f"t{self.topics_made}"
+        replicas = len(self.processes)
+        admin = self.admin()
+        wanted = NewTopic(name, partitions, replicas, config={"min.insync.replicas": str(replicas // 2 + 1), **settings})
+        admin.create_topics([wanted], operation_timeout=30)[name].result()
+        time.sleep(0.3 + partitions * replicas / 150)  # Kafka answers before its brokers have made the logs
+        return name
+
+    def delete_topic(self, name: str) -> None:
+        admin = self.admin()
+        admin.delete_topics([name], operation_timeout=30)[name].result()
+
+    def leader_port(self, topic: str) -> int:
+        known = self.admin().list_topics(topic, timeout=PATIENCE_SECONDS)
+        return known.brokers[known.topics[topic].partitions[0].leader].port
+
+    def cpu_seconds(self) -> float:
+        ticks = 0
+        for process in self.processes:
+            fields = Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()
+            ticks += int(fields[11]) + int(fields[12])
+        return ticks / os.sysconf("SC_CLK_TCK")
+
+    def resident_mb(self) -> float:
+        pages = sum(int(Path(f"/proc/{process.pid}/statm").read_text().split()[1]) for process in self.processes)
+        return pages * os.sysconf("SC_PAGE_SIZE") / 1e6
