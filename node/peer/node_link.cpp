@@ -11,10 +11,9 @@ namespace {
 // After a link that held for this long the next attempt comes at once.
 constexpr duration good_link = std::chrono::seconds{1};
 // A life that was heard within so many heartbeats is not displaced by another that claims to be the same node.
-constexpr int heartbeats_alive = 5;
-// Heartbeats between two signs of life. Every connection shows now and then that it still works. Whether the other node is there
-// is for the control lanes to say, and any message says so as well: so an idle cluster sends little.
-constexpr uint64_t beats_per_proof = 10, beats_per_sign = 2;
+constexpr int heartbeats_alive = 3;
+// Every connection shows now and then that it still works.
+constexpr uint64_t beats_per_proof = 5;
 
 kj::Duration to_kj(duration d) { return d.count() * kj::NANOSECONDS; }
 
@@ -256,6 +255,8 @@ void node_link::warn_once(const std::string& line) {
 void node_link::beat(instant now) {
   auto passed = std::min<duration>(now - beat_at_, context_.limits.liveness.heartbeat * 3 / 2);
   beat_at_ = now;
+  // Any message shows that the node is there, so it is asked only after a whole beat without one.
+  const bool silent = liveness_.silence() > duration{0};
   if (auto change = liveness_.look(now)) {
     tell(*change);
     if (whole_) return renew(change->why);
@@ -267,8 +268,8 @@ void node_link::beat(instant now) {
     // A connection may be dead in one direction while the others are well.
     if (lane->silence >= context_.limits.liveness.half_open)
       return renew("one of the connections to it was silent");
-    bool silent = heartbeats_ % beats_per_sign == 0 && lane == out_[control] && !std::exchange(spoke_, false);
-    if (silent || heartbeats_ % beats_per_proof == 0) lane->push(wire::link_heartbeat{heartbeats_});
+    if ((silent && lane == out_[control]) || heartbeats_ % beats_per_proof == 0)
+      lane->push(wire::link_heartbeat{heartbeats_});
   }
 }
 
@@ -289,7 +290,6 @@ void node_link::send(const peer::message& what) {
     return context_.log.fail("peer", "a message of " + std::to_string(size) + " bytes to " + name()
                                          + " is larger than nodes take: it is not sent");
   }
-  spoke_ = spoke_ || lane == control;
   auto waiting = out_[lane]->queued_bytes(); // without this one, which may be larger than the limit
   out_[lane]->push(std::move(parts));
   if (waiting > context_.limits.queue_bytes_max[lane]) {

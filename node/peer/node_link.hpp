@@ -80,7 +80,6 @@ private:
   protocol::node_liveness liveness_;
   instant beat_at_;
   uint64_t heartbeats_ = 0;
-  bool spoke_ = false; // on the control lane, since it was last looked at
 
   uint64_t generation_ = 0; // of our connections; the link's, once it is whole
   bool whole_ = false;

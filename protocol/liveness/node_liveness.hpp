@@ -17,7 +17,7 @@
 namespace pessoa::protocol {
 
 struct liveness_settings {
-  duration heartbeat = std::chrono::milliseconds{100}; // between two signs of life, and two looks at the time
+  duration heartbeat = std::chrono::milliseconds{200}; // between two looks at the time
   duration lease = std::chrono::seconds{1};            // without a byte: the node is down
   duration half_open = std::chrono::seconds{3}; // it is heard, but no whole link stands for so long: down too
 };

@@ -37,12 +37,14 @@ std::string in_words(strong<Tag, Rep> id) {
 }
 
 struct raft_settings {
-  duration heartbeat = std::chrono::milliseconds{100}; // of a leader that has nothing to say
-  duration ask_again = std::chrono::milliseconds{50};  // whether one would be elected
+  // Of a leader that has nothing to say. Links report a dead leader at once, so this can be rare: heartbeats are most of
+  // the cost of an idle cluster.
+  duration heartbeat = std::chrono::milliseconds{300};
+  duration ask_again = std::chrono::milliseconds{50}; // whether one would be elected
   // A follower that hears nothing for a random time between these stands for election; a leader that hears no majority for
   // the longer one steps down.
-  duration election_min = std::chrono::milliseconds{300};
-  duration election_max = std::chrono::milliseconds{600};
+  duration election_min = std::chrono::milliseconds{650};
+  duration election_max = std::chrono::milliseconds{950};
   size_t append_bytes_max = 1 << 20; // of entries in one message, beside a larger single one
   size_t snapshot_part_bytes =
       256 << 10; // one is under way to a node at a time, so that heartbeats wait little

@@ -10,7 +10,7 @@ namespace {
 
 struct observer {
   instant now{1h};
-  liveness_settings settings;
+  liveness_settings settings{.heartbeat = 100ms};
   node_liveness node{settings, now};
 
   // Looks every heartbeat; nothing is heard.

@@ -103,7 +103,10 @@ struct raft_cluster {
     peer::raft_message what;
   };
 
-  raft_settings settings;
+  // The scripts count in these times.
+  raft_settings settings{.heartbeat = std::chrono::milliseconds{100},
+                         .election_min = std::chrono::milliseconds{300},
+                         .election_max = std::chrono::milliseconds{600}};
   std::vector<int> first_voters;
   std::set<int> old_releases; // these nodes know nothing of snapshots
   uint64_t seed = 1;
