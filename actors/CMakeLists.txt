@@ -20,6 +20,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     gateway/gateway.cpp
     group/group_coordinator.cpp
     group/group_coordinator_state.cpp
+    leader/consumer_read.cpp
     leader/failed_read.cpp
     leader/leader.cpp
     leader/leader_followers.cpp

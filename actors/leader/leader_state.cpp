@@ -1,5 +1,6 @@
 #include "actors/leader/leader_state.hpp"
 
+#include "actors/leader/consumer_read.hpp"
 #include "actors/leader/failed_read.hpp"
 #include "actors/leader/newest_record.hpp"
 #include "actors/log_status.hpp"
@@ -24,6 +25,7 @@ void leader_state::start(leader_options options) {
   env_ = options.env;
   replica_ = std::move(options.replica);
   log_ = std::move(options.log);
+  files_open_ = options.files_open;
   PESSOA_ASSERT(log_->durable_end() == log_->log_end(), log_->durable_end(), log_->log_end());
   leader_start begin;
   begin.key = log_->key();
@@ -260,27 +262,13 @@ void leader_state::perform(read_log& read) {
   if (answer_from_tail(read, *command)) return;
   used_since_upkeep_ = files_open_ = true;
   env_->reads->post([log = log_, command, read, env = env_, replica = replica_] {
-    auto fail = [&](const error& why) {
+    auto data = read_for_consumer(*log, read, *command);
+    if (!data) {
       env->counters->fetch_errors.fetch_add(1, std::memory_order_relaxed);
-      command->reply->answer(after_failed_read(why, log->key(), *env, replica));
-    };
-    auto there = log->measure(read.from, read.limit);
-    if (!there) return fail(there.error());
-    bool fits = there->first_bytes <= read.bytes_max;
-    if (there->first_bytes == 0 || (!fits && !command->whole_batch))
-      return command->reply->answer(fetched{{}, read.from, read.high_watermark, read.log_start, {}, *there});
-    // Reserves the bytes that will be in memory: a first batch may be larger than the limit, and there may be
-    // less.
-    auto bytes_max =
-        std::max<size_t>(there->first_bytes, std::min<uint64_t>(read.bytes_max, there->bytes_left));
-    std::shared_ptr<void> charge;
-    if (command->reserve && !(charge = command->reserve(bytes_max)))
-      return fail({ec::overloaded, "answers that are not sent yet fill the memory for requests"});
-    auto data = log->read(there->begin.value_or(read.from), read.limit, bytes_max);
-    if (!data) return fail(data.error());
-    env->counters->bytes_out.fetch_add(data->data.size(), std::memory_order_relaxed);
-    command->reply->answer(
-        fetched{data->data, data->next, read.high_watermark, read.log_start, std::move(charge), *there});
+      return command->reply->answer(after_failed_read(data.error(), log->key(), *env, replica));
+    }
+    env->counters->bytes_out.fetch_add(data->batches.size(), std::memory_order_relaxed);
+    command->reply->answer(std::move(data));
   });
 }
 

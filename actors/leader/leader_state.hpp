@@ -31,6 +31,7 @@ struct leader_options {
   topic_config config;
   protocol::committed_partition partition{}; // as the controller has it
   offset high_watermark{0};                  // known from following
+  bool files_open = true;                    // an earlier role may have used the log
 };
 
 struct leader_state {

@@ -40,7 +40,8 @@ following::following(following_options options)
                   [me = options_.replica](ptr<compaction_done> done) { caf::anon_send(me, std::move(done)); },
                   options_.wake}),
       late_sync_(*options_.env->reads, options_.log,
-                 [me = options_.replica] { caf::anon_send(me, upkeep_atom::value); }) {}
+                 [me = options_.replica] { caf::anon_send(me, upkeep_atom::value); }),
+      files_open_(options_.files_open) {}
 
 void following::begin() { carry_out(rules_.begin(options_.env->time->now())); }
 

@@ -30,6 +30,7 @@ struct following_options {
   offset high_watermark{0};
   topic_config config;
   std::function<void(duration)> wake; // then say compact()
+  bool files_open = true;             // an earlier role may have used the log
 };
 
 class following {

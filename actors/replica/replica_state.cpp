@@ -116,7 +116,8 @@ void replica_state::lead(const role_command& role) {
                          epoch_,
                          config_,
                          {role.state, role.lives},
-                         high_watermark_};
+                         high_watermark_,
+                         roles_ > 1};
   auto partition = self->spawn(leader, std::move(options));
   life_ = leading{partition};
   self->send(broker_, std::make_shared<partition_leading>(partition_leading{key_, epoch_, partition}));
@@ -128,7 +129,7 @@ void replica_state::follow(const role_command& role) {
   life_.emplace<following>(following_options{
       env_, replica_actor{self}, roles_, lend(std::move(log), replica_actor{self}), role.state.leader, epoch_,
       protocol::contains(role.state.isr, env_->self), own_life_, high_watermark_, config_,
-      [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); }});
+      [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); }, roles_ > 1});
   std::get<following>(life_).begin();
   look_after_follower();
 }

@@ -1,6 +1,7 @@
 pessoa_test(actors CAF
   SOURCES
     broker_test.cpp
+    consumer_read_test.cpp
     controller_cluster_test.cpp
     controller_test.cpp
     direct_delivery_test.cpp

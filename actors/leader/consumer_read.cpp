@@ -1,0 +1,54 @@
+#include "actors/leader/consumer_read.hpp"
+
+#include <algorithm>
+
+namespace pessoa::actors {
+
+namespace {
+
+// Bounds the time for which one fetch keeps a storage thread.
+constexpr size_t segments_max = 64;
+
+result<fetched> read_segment(const persistence::partition_log& log, const protocol::read_log& read,
+                             const fetch_command& command, bool whole_batch) {
+  PESSOA_TRY(auto there, log.measure(read.from, read.limit));
+  fetched out{{}, read.from, read.high_watermark, read.log_start, {}, there};
+  if (there.first_bytes == 0 || (there.first_bytes > read.bytes_max && !whole_batch)) return out;
+  // Reserves the bytes that will be in memory: a first batch may be larger than the limit, and there may be
+  // less.
+  auto bytes_max = std::max<size_t>(there.first_bytes, std::min<uint64_t>(read.bytes_max, there.bytes_left));
+  if (command.reserve && !(out.charge = command.reserve(bytes_max)))
+    return error{ec::overloaded, "answers that are not sent yet fill the memory for requests"};
+  PESSOA_TRY(auto data, log.read(there.begin.value_or(read.from), read.limit, bytes_max));
+  out.batches = std::move(data.data);
+  out.next = data.next;
+  return out;
+}
+
+} // namespace
+
+// A fetch that has waited for `bytes_min` reads on into the next segments. Otherwise its consumer would wait
+// again for each small segment, although the records are there.
+result<fetched> read_for_consumer(const persistence::partition_log& log, const protocol::read_log& read,
+                                  const fetch_command& command) {
+  PESSOA_TRY(auto out, read_segment(log, read, command, command.whole_batch));
+  const auto wanted = std::min(command.bytes_min, read.bytes_max);
+  if (out.batches.empty() || out.batches.size() >= wanted || out.next >= read.limit) return out;
+  std::vector<uint8_t> all(out.batches.view().begin(), out.batches.view().end());
+  auto charges = std::make_shared<std::vector<std::shared_ptr<void>>>(1, out.charge);
+  while (all.size() < wanted && out.next < read.limit && charges->size() < segments_max) {
+    auto rest = read;
+    rest.from = out.next;
+    rest.bytes_max -= all.size();
+    auto more = read_segment(log, rest, command, false);
+    if (!more || more->batches.empty()) break; // the next fetch begins there, and reports an error
+    all.insert(all.end(), more->batches.view().begin(), more->batches.view().end());
+    charges->push_back(std::move(more->charge));
+    out.next = more->next;
+  }
+  out.batches = bytes::take(std::move(all));
+  out.charge = std::move(charges);
+  return out;
+}
+
+} // namespace pessoa::actors
