@@ -15,7 +15,7 @@ namespace {
 constexpr uint8_t zeros[frame_alignment] = {};
 // Journalled frames follow to their segment's disk in pieces of this size. Otherwise a trim of the journal
 // would write a hundred megabytes at once, and every commit would wait behind them.
-constexpr uint64_t write_back_bytes = 1u << 20;
+constexpr uint64_t write_back_bytes = 256u << 10;
 
 } // namespace
 
