@@ -51,7 +51,7 @@ std::optional<std::string> durability_check::look(const partition_key& key, offs
     }
     auto length = frame.header.frame_length;
     if (!disk_.is_durable(path, seen.at, seen.at + length)
-        && !in_journal(key, frame.header.base, rest.first(length)))
+        && !in_journal(key, frame.header.base, rest.first(length), seen))
       return "offset " + std::to_string(frame.header.base.value()) + " lies at byte "
              + std::to_string(seen.at) + " of its segment, of which "
              + std::to_string(disk_.durable_prefix(path)) + " are durable, and no journal holds it";
@@ -61,26 +61,35 @@ std::optional<std::string> durability_check::look(const partition_key& key, offs
   return std::nullopt;
 }
 
-bool durability_check::in_journal(const partition_key& key, offset base, byte_view frame) const {
+bool durability_check::in_journal(const partition_key& key, offset base, byte_view frame,
+                                  position& seen) const {
   auto directory = data_ + "/journal";
-  for (auto& file : disk_.names_in(directory)) {
+  auto holds = [&](const std::string& file, uint64_t at) {
     auto number = parse_journal_file_name(file);
     auto path = directory + "/" + file;
     auto data = disk_.content(path);
-    if (!number || !data) continue;
-    for (uint64_t at = journal_file_header_size; at + journal_record_header_size <= data->size();) {
+    if (!number || !data) return false;
+    while (at + journal_record_header_size <= data->size()) {
       auto record = parse_journal_record(data->subspan(at), *number);
       if (!record || record->length > data->size() - at) break;
       auto body = data->subspan(at, record->length);
       if (record->kind == journal_kind::frames && record->key == key && record->base <= base
           && base < record->end
           && std::search(body.begin(), body.end(), frame.begin(), frame.end()) != body.end()
-          && disk_.is_durable(path, 0, at + record->length))
+          && disk_.is_durable(path, 0, at + record->length)) {
+        seen.journal_file = file;
+        seen.journal_at = at;
         return true;
+      }
       at += record->length;
     }
-  }
-  return false;
+    return false;
+  };
+  // A frame usually lies shortly behind the one before it.
+  if (!seen.journal_file.empty() && holds(seen.journal_file, seen.journal_at)) return true;
+  auto files = disk_.names_in(directory);
+  return std::any_of(files.rbegin(), files.rend(),
+                     [&](auto& file) { return holds(file, journal_file_header_size); });
 }
 
 } // namespace pessoa::sim

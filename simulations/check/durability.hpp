@@ -29,11 +29,13 @@ public:
 
 private:
   struct position {
-    offset segment{-1}; // base of the file; -1: none yet
-    uint64_t at = 0;    // of the next frame
-    offset next{0};     // its offset
+    offset segment{-1};       // base of the file; -1: none yet
+    uint64_t at = 0;          // of the next frame
+    offset next{0};           // its offset
+    std::string journal_file; // that held the frame before
+    uint64_t journal_at = 0;  // of its record
   };
-  [[nodiscard]] bool in_journal(const partition_key& key, offset base, byte_view frame) const;
+  [[nodiscard]] bool in_journal(const partition_key& key, offset base, byte_view frame, position& seen) const;
 
   const sim_disk& disk_;
   std::string data_;
