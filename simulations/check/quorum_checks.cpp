@@ -1,5 +1,6 @@
 #include "simulations/check/quorum_checks.hpp"
 
+#include "persistence/vote_file.hpp"
 #include "schema/seams/io_loop.hpp"
 
 #include <algorithm>
@@ -10,7 +11,7 @@ namespace pessoa::sim {
 
 namespace {
 
-constexpr int32_t lost_terms_max = 12; // in a row; votes are split now and then
+constexpr int32_t lost_terms_max = 6; // in a row; votes are split now and then
 // A controller that lives speaks several times a second. After a longer silence it has been standing still.
 constexpr world_time looks_apart_max = 500 * millisecond;
 // Until then a leader without a majority has ended, and a silent node is known to be down (docs/protocols/links.md).
@@ -18,6 +19,26 @@ constexpr world_time deposed_max = 2 * second, silence_max = 3 * second;
 constexpr uint64_t room_min = 1 << 20; // for the record that says so
 
 std::string text(leader_epoch term) { return std::to_string(term.value()); }
+
+// Opening a vote file writes to it, so this opens a copy.
+leader_epoch term_on_disk(const node_place& node) {
+  auto content = node.disk().content(node.settings().data + "/metadata/vote");
+  if (!content) return no_epoch;
+  seeded_random random{0};
+  sim_disk copy{random};
+  persistence::replace_file(copy.env(), "vote", *content).value();
+  auto file = persistence::vote_file::open(copy.env(), "vote");
+  return file ? (*file)->last().term : no_epoch;
+}
+
+void check_votes_are_written(world& in, const protocol::raft& elected) {
+  auto written = std::count_if(in.nodes().begin(), in.nodes().end(),
+                               [&](auto& node) { return term_on_disk(node) >= elected.term(); });
+  if (2 * static_cast<size_t>(written) <= elected.voters().voters.size())
+    in.fail("votes_are_written", "term " + text(elected.term())
+                                     + " has a leader, and is in the vote files of only "
+                                     + std::to_string(written) + " nodes");
+}
 
 } // namespace
 
@@ -42,7 +63,10 @@ void quorum_checks::look_at_term(const protocol::raft& raft, const node_place& o
                                             + ", and nobody was elected after term " + text(won));
   if (!raft.leads()) return;
   auto [known, fresh] = terms_.try_emplace(raft.term(), &of);
-  if (fresh) tell_(moment::controller, of);
+  if (fresh) {
+    check_votes_are_written(world_, raft);
+    tell_(moment::controller, of);
+  }
   auto* first = known->second;
   if (first != &of)
     world_.fail("one_controller_a_term", "nodes " + first->on().address() + " and " + of.on().address()

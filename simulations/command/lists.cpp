@@ -88,6 +88,8 @@ const named_list& checkers() {
         {"the_oldest_sets_the_level", "a cluster has no higher feature level than each of its nodes"},
         {snapshot_check::name, snapshot_check::about},
         {"the_silent_are_replaced", "the controller knows within seconds that a node is down"},
+        {"votes_are_written",
+         "a node leads the metadata log only in a term that a majority has written to disk"},
         {"terms_are_won", "a node that could not win an election of the metadata log begins no term"},
         {"what_stands_is_found", "no producer is told that there is no topic that was there before it asked"},
     };
