@@ -27,7 +27,7 @@ ROWS: dict[str, Callable[[Loads, Contestant], Figures]] = {
     "waiting-100": partial(Loads.waiting, clients=100),
 }
 NEVER = str(2**63 - 1)  # Kafka's default of both settings
-MODES = {"synced": {}, "unsynced": {"flush.messages": NEVER, "flush.ms": NEVER}}
+MODES: dict[str, dict[str, str]] = {"synced": {}, "unsynced": {"flush.messages": NEVER, "flush.ms": NEVER}}
 
 
 def read_arguments() -> argparse.Namespace:

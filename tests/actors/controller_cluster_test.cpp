@@ -49,7 +49,7 @@ CLUSTER_TEST("all are killed at once and serve again by themselves") {
   for (int id : {1, 2, 3})
     start(id);
   auto entered = enter(2); // waits for a leader
-  CHECK(until([&] { return done(entered); }) <= milliseconds{700});
+  CHECK(until([&] { return done(entered); }) <= protocol::raft_settings{}.election_max + milliseconds{100});
   CHECK(at(2).told.find("orders") != nullptr);
   // A node that is connected and not yet registered gets a moment.
   int late = leader() == 1 ? 3 : 1;

@@ -243,7 +243,7 @@ TEST_CASE("rpc: a full disk refuses batches with the figures, and takes them aga
   REQUIRE(n.start().ok());
   rpc_session c{n};
   c.create("t");
-  n.disk.set_capacity(n.disk.bytes_used() + n.settings.disk_reserve_bytes);
+  n.disk.set_capacity(n.settings.disk_reserve_bytes); // also without the journal
   auto refused = c.produce("t", 1);
   CHECK(name_of(refused.getError()) == "disk_full");
   CHECK_THAT(message_of(refused.getError()), Contains("reserve"));
