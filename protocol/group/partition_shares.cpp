@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <queue>
 
 namespace pessoa::protocol {
 
@@ -28,9 +29,7 @@ public:
       if (part.owner) give(part, *part.owner);
     for (auto& part : parts_)
       if (!part.owner) give(part, part.pool->begin()->second);
-    while (racks_ && move_some(true)) {
-    }
-    while (move_some(false)) {
+    while (move_some()) {
     }
     if (racks_) bring_near(at_once);
     std::map<std::string, topic_parts> out;
@@ -88,19 +87,44 @@ private:
     change_load(to, true);
   }
 
-  // Each move makes two members more equal, so there is an end. `far_ones`: only partitions without a replica in the rack of
-  // the member that has them.
-  bool move_some(bool far_ones) {
+  // Each move makes two members more equal, so there is an end. The member with the most gives first: otherwise one would
+  // fall below its share, and be filled up again with partitions that could have stayed.
+  bool move_some() {
+    auto offers = offers_by_member();
+    std::priority_queue<std::pair<size_t, size_t>> givers; // load, member
+    for (size_t who = 0; who < members_.size(); ++who)
+      givers.emplace(loads_[who], who);
     bool moved = false;
-    for (auto& part : parts_) {
-      auto [least, who] = *part.pool->begin();
-      if (loads_[part.next] <= least + 1) continue;
-      if (far_ones && racks_(part.name).contains(members_[part.next].rack)) continue;
-      change_load(part.next, false);
-      give(part, who);
-      moved = true;
+    while (!givers.empty()) {
+      auto giver = givers.top().second;
+      givers.pop();
+      if (offers[giver].empty()) continue;
+      auto& offer = *offers[giver].back();
+      offers[giver].pop_back();
+      if (auto [least, taker] = *offer.pool->begin(); loads_[giver] > least + 1) {
+        change_load(giver, false);
+        give(offer, taker);
+        moved = true;
+      }
+      givers.emplace(loads_[giver], giver);
     }
     return moved;
+  }
+
+  // The partitions of each member; it gives from the back. Those that it does not read yet go first, then those without a
+  // replica in its rack.
+  std::vector<std::vector<part*>> offers_by_member() {
+    std::vector<std::vector<part*>> offers(members_.size());
+    for (auto at = parts_.rbegin(); at != parts_.rend(); ++at)
+      offers[at->next].push_back(&*at);
+    for (auto& of_one : offers) {
+      auto owned_end =
+          std::stable_partition(of_one.begin(), of_one.end(), [](auto* p) { return p->owner == p->next; });
+      if (racks_)
+        std::stable_partition(of_one.begin(), owned_end,
+                              [&](auto* p) { return racks_(p->name).contains(members_[p->next].rack); });
+    }
+    return offers;
   }
 
   // The partitions that are given out change places with each other, so every member keeps its number of them.

@@ -174,3 +174,17 @@ TEST_CASE("shares: whatever the members want, rounds end with every partition re
             CHECK(rich.owned.size() <= poor.owned.size() + 1);
   }
 }
+
+TEST_CASE("shares: members give a newcomer only what is above their fair share", "[group]") {
+  std::vector<p::share_claim> members;
+  for (int32_t who = 0; who < 10; ++who) {
+    auto& member = members.emplace_back(p::share_claim{std::to_string(who), {"t"}, {}});
+    for (int32_t i = 0; i < 90; ++i)
+      member.owned.insert({"t", who * 90 + i});
+  }
+  members.push_back({"new", {"t"}, {}});
+  size_t kept = 0;
+  for (auto& [member, parts] : p::share_partitions(members, sizes({{"t", 900}})))
+    kept += parts.size();
+  CHECK(kept == 900 - 900 / 11);
+}
