@@ -68,6 +68,7 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     rpc/admin.cpp
     rpc/consumer.cpp
     rpc/elsewhere.cpp
+    rpc/group_watchers.cpp
     rpc/groups.cpp
     rpc/membership.cpp
     rpc/producer.cpp

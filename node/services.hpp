@@ -15,6 +15,7 @@
 namespace pessoa::node {
 
 class elsewhere_by_loop;
+class group_watchers;
 class outbox_by_loop;
 
 struct services {
@@ -25,6 +26,7 @@ struct services {
   std::shared_ptr<byte_budget> replies; // batches that were read and are not on their way to the client yet
   std::shared_ptr<elsewhere_by_loop> elsewhere; // the other nodes' sessions
   std::shared_ptr<outbox_by_loop> outboxes;     // batches on their way to partitions
+  std::shared_ptr<group_watchers> watchers;     // native members of the groups here
   cluster_id cluster;
   bool auto_create = false;
   int32_t default_partitions = 1;

@@ -13,6 +13,7 @@
 #include "node/peer/dispatch.hpp"
 #include "node/peer/join_cluster.hpp"
 #include "node/peer/peer_metrics.hpp"
+#include "node/rpc/group_watchers.hpp"
 #include "node/rpc/rpc_listener.hpp"
 #include "node/rpc/session.hpp"
 #include "protocol/metadata/node_rules.hpp"
@@ -324,6 +325,7 @@ result<void> running_node::start_actors() {
   services_.gateway = system_->spawn(actors::gateway, &env_, services_.controller);
   services_.elsewhere = std::make_shared<elsewhere_by_loop>();
   services_.outboxes = std::make_shared<outbox_by_loop>(env_.direct);
+  services_.watchers = std::make_shared<group_watchers>();
   services_.cluster = directory_->identity().cluster;
   services_.auto_create = settings_.auto_create;
   services_.default_partitions = static_cast<int32_t>(settings_.default_partitions);

@@ -1,6 +1,7 @@
 #include "node/rpc/membership.hpp"
 
 #include "kafka/handlers/offsets_topic.hpp"
+#include "node/rpc/group_watchers.hpp"
 #include "node/rpc/groups.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
@@ -125,16 +126,32 @@ private:
       tell([this, parts = std::move(orders.take_up)] { return assign(parts, now() + topic_patience); });
     if (!orders.give_up.empty())
       tell([this, parts = std::move(orders.give_up), lost = orders.lost] { return revoke(parts, lost); });
-    if (orders.ask)
-      question_ = to_.ask_group(group_, std::move(*orders.ask))
-                      .then([this](outcome answer) {
-                        member_.answered(answer, now());
-                        wake();
-                      })
-                      .eagerlyEvaluate(nullptr);
+    if (orders.ask) ask(std::move(*orders.ask));
     if (member_.over()) return finish(std::move(orders.end));
     auto rest = std::max<duration>(member_.next_deadline() - now(), std::chrono::milliseconds{1});
     alarm_ = to_.after(rest).then([this] { wake(); }).eagerlyEvaluate(nullptr);
+  }
+
+  void ask(protocol::group_request request) {
+    const bool rebalances = std::holds_alternative<protocol::join_group>(request)
+                            || std::holds_alternative<protocol::leave_group>(request);
+    auto& watchers = *caller_->node.watchers;
+    if (rebalances)
+      watch_ = nullptr;
+    else if (!watch_)
+      watch_ = watchers.watch(group_, to_.loop(), [this] {
+        watch_ = nullptr;
+        member_.group_changes();
+        wake();
+      });
+    question_ = to_.ask_group(group_, std::move(request))
+                    .then([this](outcome answer) {
+                      member_.answered(answer, now());
+                      wake();
+                    })
+                    .eagerlyEvaluate(nullptr);
+    // The request is in the coordinator's mailbox by now, ahead of the heartbeats that follow from this.
+    if (rebalances) watchers.notify(group_);
   }
 
   void finish(std::optional<error> why) {
@@ -304,6 +321,7 @@ private:
   front to_;
   protocol::group_member member_;
   std::optional<error> over_;
+  std::shared_ptr<void> watch_; // for a rebalance that another member begins
   bool awake_ = false;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> leaving_;
   kj::Promise<void> told_;

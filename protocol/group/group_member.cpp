@@ -115,7 +115,10 @@ group_member::orders group_member::next(instant now, const topic_sizes& sizes, c
     // member would get them.
     if (!without(claimed_, held_).empty()) rejoin();
   }
+  // A member that gives partitions up joins when it has done so, which saves the group a round.
+  if (changes_ && step_ == step::settled && leaving_.empty()) ask_at_ = now;
   out.ask = question(now, sizes, racks);
+  if (out.ask) changes_ = false;
   asking_ = asking_ || out.ask;
   if (step_ == step::over) out.end = std::exchange(end_, std::nullopt);
   return out;

@@ -55,6 +55,8 @@ public:
   void answered(const result<group_answer>& answer, instant now);
   void given_up(const topic_parts& parts);
   void heard(instant now) { heard_ = now; } // the client lives
+  // Another member has asked to join or to leave: a settled one sends its next heartbeat at once.
+  void group_changes() { changes_ = true; }
   void subscribe(std::vector<std::string> topics);
   void leave();
 
@@ -116,6 +118,7 @@ private:
   std::vector<member_metadata> members_; // if this member leads: those to assign partitions to
   std::map<std::string, int32_t> sizes_; // of the topics then
 
+  bool changes_ = false; // since the last request
   bool asking_ = false;
   instant ask_at_, heard_, settled_at_{}, release_until_{};
   std::optional<error> end_; // to be told

@@ -395,3 +395,19 @@ TEST_CASE("group member: it shares with members of Kafka's newer protocol as wit
   w.pass(2s);
   CHECK(w.shares() == std::vector<size_t>{3, 3});
 }
+
+TEST_CASE("group member: word of a change spares the wait for the next heartbeat", "[group]") {
+  // Several moments, because one of them may lie just before a heartbeat.
+  auto settled_for = GENERATE(5000ms, 5100ms, 5200ms);
+  members_world w;
+  w.connect(1);
+  w.connect(2);
+  w.pass(settled_for);
+  REQUIRE(w.clients[1].reads.size() == 3);
+  w.clients[2].reads.clear();
+  w.clients[2].member->leave();
+  w.pass(20ms);
+  w.clients[1].member->group_changes();
+  w.pass(20ms);
+  CHECK(w.clients[1].reads.size() == 6);
+}
