@@ -6,13 +6,13 @@
 
 namespace pessoa::sim {
 
-process_loop::~process_loop() { PESSOA_ASSERT(!entered_); }
+process_loop::~process_loop() { PESSOA_ASSERT(!entered()); }
 
 void process_loop::enter(const std::function<void()>& work) {
-  if (entered_) return work(); // a destructor of the process that ends something of its own
+  if (entered()) return work(); // a destructor of the process that ends something of its own
   kj::WaitScope scope{events_};
-  entered_ = true;
-  auto leave = kj::defer([this] { entered_ = false; });
+  scope_ = &scope;
+  auto leave = kj::defer([this] { scope_ = nullptr; });
   auto now = kj::origin<kj::TimePoint>() + on_.now().time_since_epoch().count() * kj::NANOSECONDS;
   if (now >= timer_.now()) timer_.advanceTo(now); // also what is due at this very moment
   work();
@@ -54,6 +54,8 @@ void process_loop::drop(const void* of) {
 
 void process_loop::drop_all() {
   enter([this] {
+    // Cap'n Proto detaches the calls that it serves. They would go on when their node is gone.
+    scope_->cancelAllDetached();
     while (!posted_.empty() || !woken_.empty()) { // destructors may post
       auto posted = std::move(posted_);
       auto woken = std::move(woken_);

@@ -52,7 +52,7 @@ public:
   kj::Timer& timer() { return timer_; }
   [[nodiscard]] const machine& on() const { return on_; }
   // Whether code of this process runs at the moment.
-  [[nodiscard]] bool entered() const { return entered_; }
+  [[nodiscard]] bool entered() const { return scope_ != nullptr; }
 
 private:
   struct port final : kj::EventPort {
@@ -73,7 +73,7 @@ private:
   kj::EventLoop events_{port_};
   std::deque<task> posted_;
   std::vector<std::function<void()>> woken_;
-  bool entered_ = false;
+  kj::WaitScope* scope_ = nullptr; // while it is entered
 };
 
 } // namespace pessoa::sim

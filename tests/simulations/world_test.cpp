@@ -62,3 +62,17 @@ TEST_CASE("world: a node is ready, dies, is ready again and stops", "[world]") {
     CHECK(first != a_life_and_another(seed + 1));
   }
 }
+
+TEST_CASE("world: a detached task that is due when its node is killed does not run", "[world]") {
+  world w{1};
+  auto& n = w.add_node(w.add_machine("10.0.0.1"), quiet_settings("10.0.0.1"));
+  n.start();
+  REQUIRE(w.run_while_not([&] { return n.ready(); }, 5 * second));
+  bool ran = false;
+  auto& loop = n.life()->loop();
+  loop.enter([&] {
+    loop.timer().afterDelay(0 * kj::SECONDS).then([&] { ran = true; }).detach([](kj::Exception&&) {});
+  });
+  n.kill(false);
+  CHECK_FALSE(ran);
+}
