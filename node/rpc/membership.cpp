@@ -30,6 +30,14 @@ void write(const topic_parts& parts, capnp::List<wire::TopicPartition>::Builder 
   }
 }
 
+// Kafka's clients may commit without an epoch. The present one then keeps the reader away from a deposed leader,
+// which would call the offset out of range and send the reader back to the start.
+leader_epoch epoch_to_read_in(const protocol::fetched_offset& committed, const actors::topic_route& topic) {
+  auto index = static_cast<size_t>(committed.partition.index.value());
+  if (committed.epoch != no_epoch || index >= topic.partitions.size()) return committed.epoch;
+  return topic.partitions[index].epoch;
+}
+
 class membership final : public wire::GroupMembership::Server, private kj::TaskSet::ErrorHandler {
 public:
   membership(std::shared_ptr<rpc_caller> caller, join_group_request asked,
@@ -221,7 +229,7 @@ private:
       auto found = known.find({route->id, partition_id{partition}});
       if (found != known.end()) {
         out.setOffset(found->second->next.value());
-        out.setEpoch(found->second->epoch.value());
+        out.setEpoch(epoch_to_read_in(*found->second, *route).value());
       } else {
         out.setFromStart(read.contains(route->id));
       }

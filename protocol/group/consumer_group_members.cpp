@@ -149,6 +149,7 @@ void consumer_group::replace(request_id id, members::iterator old, const join_gr
   members_.erase(old);
   auto name = at.ids.next(asked.client_id);
   who.known.member = name;
+  who.committed_on = 0; // the new process may have connected before the old one last did
   for (auto& [partition, owner] : owners_)
     if (owner.member == before) owner.member = name;
   bool leads = leader_ == before;

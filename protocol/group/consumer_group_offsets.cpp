@@ -53,9 +53,9 @@ group_error consumer_group::check_commit(const offset_to_commit& what, const com
     return reconciled_.belongs_to_another(what.partition, asked.who.member) ? group_error::illegal_generation
                                                                             : group_error::none;
   auto found = owners_.find({what.topic, what.partition.index.value()});
-  // A member that has slept through a change would put the partition back for its new owner.
-  if (found != owners_.end() && found->second.member != asked.who.member
-      && members_.contains(found->second.member))
+  // A member that has slept through a change would put the partition back for its new owner, or undo the
+  // commits of one that has left since.
+  if (found != owners_.end() && found->second.member != asked.who.member)
     return group_error::illegal_generation;
   return group_error::none;
 }

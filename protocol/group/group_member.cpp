@@ -307,7 +307,10 @@ std::optional<commit_offsets> group_member::commit(std::vector<offset_to_commit>
 bool group_member::may_pass(group_error why, int32_t asked_in) const {
   if (step_ == step::over || id().empty()) return false;
   if (why == group_error::rebalance_in_progress) return true;
-  return why == group_error::illegal_generation && (asked_in != generation_ || step_ != step::settled);
+  // Without a join under way the generation is right, so the partition is another member's. A retry would hold up
+  // the group, because the client gives nothing up before its commit is answered.
+  bool joins = step_ != step::settled && !waits_for_client();
+  return why == group_error::illegal_generation && (asked_in != generation_ || joins);
 }
 
 } // namespace pessoa::protocol

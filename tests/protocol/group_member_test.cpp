@@ -1,5 +1,6 @@
 #include "protocol/group/group_member.hpp"
 
+#include "schema/consumer_assignment.hpp"
 #include "tests/protocol/group_fixture.hpp"
 
 #include <numeric>
@@ -410,4 +411,18 @@ TEST_CASE("group member: word of a change spares the wait for the next heartbeat
   w.clients[1].member->group_changes();
   w.pass(20ms);
   CHECK(w.clients[1].reads.size() == 6);
+}
+
+TEST_CASE("group member: a refused commit is not repeated while the group waits for its client", "[group]") {
+  members_world w;
+  w.connect(1);
+  w.pass(1s);
+  w.clients[1].slow = true;
+  auto eager = w.group.send(join({}, write_consumer_subscription({{"t"}, {}})));
+  w.pass(1s);
+  w.group.send(leave(w.group.take<p::group_joined>(eager).member));
+  w.pass(1s);
+  REQUIRE(w.clients[1].to_give_up.size() == 6);
+  auto& member = *w.clients[1].member;
+  CHECK_FALSE(member.may_pass(group_error::illegal_generation, member.generation()));
 }

@@ -386,3 +386,29 @@ TEST_CASE("group: all that counts can be written again, and what lay before it r
   w.fail_over();
   CHECK(w.groups->records() == known);
 }
+
+TEST_CASE("group: a static member's new process commits on a connection older than its predecessor's",
+          "[group]") {
+  group_world w;
+  auto asked = join();
+  asked.who.instance = "i";
+  auto first = w.send(asked, 9);
+  w.pass(1s);
+  auto before = w.take<p::group_joined>(first);
+  w.ask<p::group_synced>(sync(before.generation, before.member), 9);
+  const std::vector stored{group_error::none};
+  REQUIRE(w.ask<p::offsets_committed>(commit(before.generation, before.member, 0, 7), 9).offsets == stored);
+  auto after = w.ask<p::group_joined>(asked, 8);
+  CHECK(w.ask<p::offsets_committed>(commit(after.generation, after.member, 0, 8), 8).offsets == stored);
+}
+
+TEST_CASE("group: the partition of a member that has left takes no commit before it is assigned again",
+          "[group]") {
+  group_world w;
+  two_members two{w};
+  w.ask<p::offsets_committed>(commit(two.generation, two.second, 1, 408));
+  w.ask<p::group_left>(leave(two.second));
+  CHECK(w.ask<p::offsets_committed>(commit(two.generation, two.first, 1, 403)).offsets
+        == std::vector{group_error::illegal_generation});
+  CHECK(w.ask<p::offsets_fetched>(fetch(1)).offsets.at(0).next == offset{408});
+}
