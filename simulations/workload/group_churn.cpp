@@ -49,6 +49,7 @@ void group_churn::start() {
 
 void group_churn::live(slot& in) {
   world_.say(in.name + " begins");
+  ++in.lives;
   in.of == kind::native ? live_natively(in) : live_in_kafka(in);
 }
 
@@ -115,9 +116,8 @@ void group_churn::change(slot& of) {
   }
   world_.say(of.name + " leaves");
   of.leaves = true;
-  auto* life = of.process.get();
-  auto over = [this, &of, life] {
-    if (of.process.get() == life) bury(of);
+  auto over = [this, &of, life = of.lives] {
+    if (of.lives == life) bury(of);
   };
   world_.time().after(leave_max, over); // no wait is without end
   of.process->loop().enter([&] {

@@ -51,6 +51,7 @@ private:
     std::string name;
     kind of = kind::native;
     machine* on = nullptr;
+    uint64_t lives = 0; // a later process may have the address of an earlier one
     bool leaves = false;
     std::unique_ptr<program> process; // null: it does not run
     std::unique_ptr<group_member> member;
