@@ -185,7 +185,17 @@ result<std::unique_ptr<random_file>> journal::make_file(byte_view header, uint64
 
 bool journal::wants_trim() const {
   std::lock_guard lock{mutex_};
-  return !stuck_ && files_.size() > 1 && bytes_ >= sizes_.bytes_max / 2;
+  if (stuck_ || files_.size() < 2) return false;
+  auto& newest = *files_.back();
+  // Trimming begins with the file that will make the journal half full.
+  if (bytes_ - newest.room + std::max(newest.room, sizes_.file_bytes_max) < sizes_.bytes_max / 2)
+    return false;
+  auto& oldest = *files_.front();
+  if (oldest.leans.empty() || bytes_ >= sizes_.bytes_max / 4 * 3) return true;
+  // The oldest file's logs are synced at the pace at which the newest file fills. A thousand syncs in a row would
+  // slow every commit down for seconds.
+  auto room_left = sizes_.file_bytes_max - std::min(newest.size, sizes_.file_bytes_max);
+  return oldest.leans.size() * sizes_.file_bytes_max >= oldest.holds.size() * room_left;
 }
 
 result<bool> journal::trim_step() {

@@ -511,7 +511,9 @@ TEST_CASE_METHOD(journal_fixture, "commit: a nearly full disk gets the spare jou
     round(2);
   // Without the spare there is room for one more round above the reserve.
   disk.set_capacity(disk.bytes_used() + settings.reserve_bytes);
-  round();
+  auto alone = commit(0); // without the journal, whose trim would make another spare
+  pool.run();
+  CHECK(alone->outcome.durable_end.value() == logs[0]->log_end());
   CHECK(spares() == 0);
   CHECK_FALSE(service->refusing());
 }
@@ -546,6 +548,24 @@ TEST_CASE_METHOD(journal_fixture,
   crash();
   start(1);
   CHECK(logs[0]->log_end() == offset{300});
+}
+
+TEST_CASE_METHOD(journal_fixture, "commit: the syncs that trim the journal are spread over many rounds",
+                 "[persistence][commit][journal]") {
+  settings.journal_bytes_max = 1 << 20;
+  start(40);
+  auto synced_logs = [&] {
+    return std::count_if(logs.begin(), logs.end(),
+                         [](auto& log) { return log->background_sync()->synced_end().value() > offset{0}; });
+  };
+  std::set<ptrdiff_t> counts;
+  for (int i = 0; i < 100; ++i) {
+    round();
+    counts.insert(synced_logs());
+  }
+  CHECK(counts.contains(40));
+  CHECK(counts.size() > 5);
+  CHECK(service->counters().segment_syncs == 0); // the journal was never full
 }
 
 TEST_CASE_METHOD(journal_fixture, "commit: flush leaves no journal, and every segment synced",
