@@ -326,11 +326,11 @@ void broker_state::check_ready() {
 // -- life ---
 
 // Spreads the upkeep of thousands of logs over the whole interval: closing files all at once would delay
-// readers and writers. Ten thousand logs take longer than that: no more than a portion a second, so that they
+// readers and writers. Ten thousand logs take longer than that: at most a portion in two seconds, so that they
 // cost little while nobody uses them.
 void broker_state::upkeep() {
   constexpr size_t portion = 100;
-  constexpr duration pause_min = std::chrono::seconds{1};
+  constexpr duration pause_min = std::chrono::seconds{2};
   if (stopping_) return;
   if (auto now = env_->time->now(); now >= next_look_) {
     next_look_ = now + env_->upkeep_interval;
