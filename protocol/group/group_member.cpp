@@ -104,6 +104,8 @@ group_member::orders group_member::next(instant now, const topic_sizes& sizes, c
     if (!out.give_up.empty()) {
       leaving_.insert(out.give_up.begin(), out.give_up.end());
       release_until_ = now + options_.release;
+      // An early heartbeat would make it join with these partitions, and the group would need one more round.
+      if (step_ == step::settled) ask_at_ = now + heartbeat_interval();
     }
   }
   if (step_ == step::settled) {
