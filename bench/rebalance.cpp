@@ -5,7 +5,7 @@
 // installed.
 //
 // A figure is the time from the blow until every partition that moves was read by its new reader and all members have an even share. A
-// partition has a new record every quarter of a second, so up to that much of a figure may be waiting for it. Beside it stands the
+// partition has a new record every quarter of a second (--rate), so up to that much of a figure may be waiting for it. Beside it stands the
 // longest time without a record of a partition that did not move, and the same of quiet times: those in which a member is paused
 // and the group has not noticed it yet.
 //
@@ -32,13 +32,13 @@ namespace {
 using namespace pessoa::bench;
 
 constexpr int partitions = 900, group_size = 10, nodes_wanted = 3;
-constexpr int records_per_second = partitions * 4;
 constexpr double patience_seconds = 60; // for anything that a group should do by itself
 constexpr double settling_seconds = 0.25;
 constexpr double allowed_gap_ms = 100; // above that of the quiet times
 
 struct arguments {
   int rounds = 20;
+  int records_per_second = partitions * 4; // each is a request of its own, which keeps two slow cores busy
   std::string only;
   bool json = false;
 };
@@ -240,7 +240,7 @@ int measure(const arguments& o) {
        nodes.bootstrap()},
       log);
   child writer{{pessoa_binary(), "bench", "produce", "--topic", "parts", "--record-size", "100", "--rate",
-                std::to_string(records_per_second), "--partitions-touched", std::to_string(partitions),
+                std::to_string(o.records_per_second), "--partitions-touched", std::to_string(partitions),
                 "--duration", "24h", "-b", nodes.bootstrap()},
                log};
   std::string json;
@@ -277,7 +277,13 @@ int main(int argc, char** argv) {
   arguments o;
   return run(
       argc, argv,
-      {{"--rounds", "N", &o.rounds}, {"--only", "native|classic", &o.only}, {"--output", "json", &o.json}},
-      [&] { return o.rounds >= 1 && (o.only.empty() || o.only == "native" || o.only == "classic"); },
+      {{"--rounds", "N", &o.rounds},
+       {"--rate", "R", &o.records_per_second},
+       {"--only", "native|classic", &o.only},
+       {"--output", "json", &o.json}},
+      [&] {
+        return o.rounds >= 1 && o.records_per_second >= 1
+               && (o.only.empty() || o.only == "native" || o.only == "classic");
+      },
       [&] { return measure(o); });
 }
