@@ -33,6 +33,12 @@ error place_lost(const std::string& group) {
           "this member's session has expired, and its partitions went to others in consumer group " + group};
 }
 
+error commit_dropped(const topic_partition& at) {
+  return {ec::invalid_argument,
+          "the commit was not completed: " + to_string(at)
+              + " was reassigned meanwhile, and is read again from the group's last commit"};
+}
+
 // An answer that says nothing but whether it worked.
 template <class Answer>
 result<bool> done(const Answer& answer) {
@@ -101,7 +107,7 @@ void group_engine::confirm(const group_change& change, std::vector<group_positio
                          processed = std::move(processed)]() mutable {
     if (self->ended_) return;
     for (auto& at : lost)
-      self->to_commit_.erase(at);
+      self->drop_commit(at);
     if (!lost.empty()) return self->let_go(id);
     // The next owner of the partitions begins at these offsets.
     self->cluster_->run(
@@ -309,9 +315,7 @@ void group_engine::assigned(uint64_t life, wire::GroupListener::AssignParams::Re
                             part.getFromStart(),
                             part.getEpoch()};
     cluster_->follow(position.at.topic);
-    // Drops pending commits for the partition: the group may have read further since.
-    to_commit_.erase(position.at);
-    renewed_.insert(position.at);
+    drop_commit(position.at);
     change.taken_up.push_back(std::move(position));
   }
   {
@@ -377,10 +381,12 @@ void group_engine::lose_all() {
     for (auto& part : held_)
       all.push_back(part.first);
   }
-  cluster_->run(give_up(std::move(all), true).then([self = shared_from_this()] {
+  auto join_again = [self = shared_from_this()] {
     self->out_ = false;
     self->join();
-  }));
+  };
+  // The promise breaks when the program closes the consumer first.
+  cluster_->run(give_up(std::move(all), true).then(kj::mv(join_again), [](kj::Exception&&) {}));
 }
 
 void group_engine::fail(error why) {
@@ -408,6 +414,15 @@ kj::Promise<result<bool>> group_engine::commit(std::vector<group_position> proce
   waiters_.push_back(kj::mv(made.fulfiller));
   send_commits();
   return kj::mv(made.promise);
+}
+
+// The group may have read further in a partition that was lost or assigned anew, so its pending offset is not
+// stored. The callers that wait must not be told that it was.
+void group_engine::drop_commit(const topic_partition& at) {
+  renewed_.insert(at);
+  if (to_commit_.erase(at) == 0) return;
+  for (auto& waiter : std::exchange(waiters_, {}))
+    waiter->fulfill(result<bool>{commit_dropped(at)});
 }
 
 void group_engine::send_commits() {
@@ -450,8 +465,13 @@ void group_engine::committed(const result<bool>& answer, std::map<topic_partitio
     return send_commits();
   }
   // The commit may have been stored: it is repeated, with the next membership if this one has ended.
-  for (auto& [at, position] : sent)
-    if (!renewed_.contains(at)) to_commit_.emplace(at, std::move(position));
+  for (auto& [at, position] : sent) {
+    if (!renewed_.contains(at))
+      to_commit_.emplace(at, std::move(position));
+    else
+      for (auto& waiter : std::exchange(waiters, {}))
+        waiter->fulfill(result<bool>{commit_dropped(at)});
+  }
   std::move(waiters_.begin(), waiters_.end(), std::back_inserter(waiters));
   waiters_ = std::move(waiters);
 }

@@ -92,6 +92,7 @@ private:
   void lose_all();
   void fail(error why);
 
+  void drop_commit(const topic_partition& at);
   void send_commits();
   void committed(const result<bool>& answer, std::map<topic_partition, group_position> sent,
                  std::vector<waiter> waiters);
@@ -113,7 +114,7 @@ private:
   int32_t epoch_ = -1;
   std::map<uint64_t, kj::Own<kj::PromiseFulfiller<void>>> confirmed_;
   std::map<topic_partition, group_position> to_commit_;
-  std::set<topic_partition> renewed_; // assigned again while a commit was under way
+  std::set<topic_partition> renewed_; // lost or assigned again while a commit was under way
   std::vector<waiter> waiters_;
   bool committing_ = false;
   alarm alarm_, topics_alarm_;

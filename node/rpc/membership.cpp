@@ -131,7 +131,7 @@ private:
     };
     auto orders = member_.next(now(), sizes, racks);
     if (orders.assigned)
-      tell([this, parts = std::move(orders.take_up)] { return assign(parts, now() + topic_patience); });
+      tell([this, parts = std::move(orders.take_up)] { return assign_after_commits(parts); });
     if (!orders.give_up.empty())
       tell([this, parts = std::move(orders.give_up), lost = orders.lost] { return revoke(parts, lost); });
     if (orders.ask) ask(std::move(*orders.ask));
@@ -183,6 +183,12 @@ private:
   template <class Call>
   void tell(Call call) {
     told_ = kj::mv(told_).then(std::move(call)).eagerlyEvaluate(nullptr);
+  }
+
+  // A commit that waited for the rebalance may be for a partition that comes back. Stored after its offset
+  // was read, it would lie ahead of the member's next commit.
+  kj::Promise<void> assign_after_commits(const topic_parts& parts) {
+    return committed_.addBranch().then([this, parts] { return assign(parts, now() + topic_patience); });
   }
 
   // With the offset where each begins, which its last owner has committed by now.
@@ -267,7 +273,8 @@ private:
 
   kj::Promise<result<void>> store(commit_in_doubt open) {
     if (member_.over()) return result<void>{why_over()};
-    if (member_.lost())
+    // Without a generation the member owns nothing: the offsets are from before it lost its place.
+    if (member_.lost() || member_.generation() < 0)
       return result<void>{error{ec::invalid_argument,
                                 "this member's session has expired, and its partitions went to others in"
                                 " consumer group "
