@@ -25,8 +25,11 @@ result<segmented_log::recovered_producers> segmented_log::replay_producers(offse
   offset from = std::max(loaded.first, base);
   unsnapshot_bytes_ = replay_bytes_ = 0;
   snapshot_end_ = loaded.first;
-  for (auto& r : runs_)
-    if (r.facts.end > from) PESSOA_CHECK(replay_run(r, from, table, report));
+  for (auto& r : runs_) {
+    if (r.facts.end <= from) continue;
+    PESSOA_CHECK(replay_run(r, from, table, report));
+    if (&r != &runs_.back()) r.file->release();
+  }
   return recovered_producers{from, std::move(table)};
 }
 
