@@ -33,7 +33,10 @@ public:
       self->ended_ = true;
       self->setup_.socket = nullptr;
       if (!self->room_) return done();
-      self->room_->stop([self, done] {
+      // The room keeps this function, so a strong reference would be a cycle.
+      self->room_->stop([weak = std::weak_ptr{self}, done] {
+        auto self = weak.lock();
+        if (!self) return;
         // Posted, because the caller is inside an object that will be destroyed.
         self->setup_.loop->post([self, done] {
           self->room_ = nullptr;
