@@ -94,6 +94,7 @@ struct environment {
   // The data directory's partitions (persistence/data_directory.hpp); blocking, safe from several storage threads.
   std::function<result<std::string>(const partition_key&)> create_partition; // its path; ok when it is there
   std::function<result<void>(const partition_key&)> delete_partition;        // gone for every later start
+  std::function<void()> retry_deletions = [] {}; // frees, in the background, what a failed one has left
   std::function<result<std::vector<partition_key>>()> list_partitions;
   // Any thread. Sends requests of leaders and the broker to the controller; null in tests without one.
   std::function<void(std::shared_ptr<controller_command>)> ask_controller;

@@ -44,6 +44,20 @@ connection_limits connection_limits_of(const node_settings& settings) {
   return {settings.connections_max, settings.connections_per_address_max};
 }
 
+join_request join_request_of(const node_settings& settings, uint64_t process) {
+  join_request out;
+  for (auto& address : settings.join)
+    out.addresses.push_back({address.host, address.port});
+  out.process = process;
+  return out;
+}
+
+bool names_a_node(const actors::metadata_log& log) {
+  return !log.state.image.nodes().empty()
+         || std::any_of(log.records.begin(), log.records.end(),
+                        [](auto& record) { return std::holds_alternative<node_registered>(record); });
+}
+
 } // namespace
 
 running_node::running_node(const node_settings& settings, node_seams seams)
@@ -96,7 +110,9 @@ result<void> running_node::open() {
   make_actor_system();
   if (directory_->is_fresh()) return {}; // join() goes on
   PESSOA_CHECK(open_stores());
-  return start_actors();
+  PESSOA_CHECK(start_actors());
+  if (!knows_a_node_ && !settings_.join.empty() && env_.self != node_id{1}) ask_for_addresses();
+  return {};
 }
 
 // -- the data directory ---
@@ -127,13 +143,9 @@ result<void> running_node::lock_directory() {
 
 // An empty directory becomes one of the cluster's when a node of it has given it an id.
 void running_node::join(std::function<void(result<void>)> on_ready) {
-  join_request request;
-  for (auto& address : settings_.join)
-    request.addresses.push_back({address.host, address.port});
-  request.process = process_;
   seams_.log->info("node",
                    "asking " + to_string(settings_.join.front()) + " to let this node join its cluster");
-  joining_ = join_cluster(*peer_loop_, *seams_.random, std::move(request),
+  joining_ = join_cluster(*peer_loop_, *seams_.random, join_request_of(settings_, process_),
                           [this, on_ready](result<cluster_entry> entry) {
                             if (!entry) return on_ready(entry.error());
                             read_pool_->post([this, on_ready, entry = std::move(*entry)] {
@@ -141,6 +153,22 @@ void running_node::join(std::function<void(result<void>)> on_ready) {
                               register_self(on_ready);
                             });
                           });
+}
+
+// A node that was killed just after it got its id knows no address, and no other node knows its own. It asks
+// again; the id that comes with the addresses stays unused.
+void running_node::ask_for_addresses() {
+  joining_ = join_cluster(
+      *peer_loop_, *seams_.random, join_request_of(settings_, process_), [this](result<cluster_entry> entry) {
+        std::lock_guard life{life_mutex_};
+        if (stopping_) return;
+        if (!entry)
+          return seams_.log->warn("node", "no other node is known, and --join led to none: "
+                                              + to_string(entry.error()));
+        // The handshake refuses the nodes of another cluster, and says so.
+        for (auto& [node, address] : entry->peers)
+          peers_->set_address(node, address);
+      });
 }
 
 result<void> running_node::enter(const cluster_entry& entry) {
@@ -196,6 +224,13 @@ result<void> running_node::open_stores() {
   // Opening the log makes its directory, and durably. Made here, one after the other, thousands of partitions would wait.
   env_.create_partition = [this](const partition_key& key) { return directory_->partition_path(key); };
   env_.delete_partition = [this](const partition_key& key) { return delete_partition(key); };
+  env_.retry_deletions = [this] {
+    if (!freeing_failed_.exchange(false)) return;
+    read_pool_->post([this] {
+      if (auto freed = free_deleted(); !freed)
+        seams_.log->warn("node", "deleted partitions still take space: " + to_string(freed.error()));
+    });
+  };
   env_.list_partitions = [this]() -> result<std::vector<partition_key>> {
     std::lock_guard guard{directory_mutex_};
     PESSOA_TRY(auto list, directory_->partitions());
@@ -209,12 +244,19 @@ result<void> running_node::open_stores() {
   return {};
 }
 
-// Freeing a large partition takes long, and may block only one storage thread. A deletion that comes while another one frees
-// leaves its files to that one.
 result<void> running_node::delete_partition(const partition_key& key) {
   {
     std::lock_guard guard{directory_mutex_};
     PESSOA_CHECK(directory_->delete_partition(key));
+  }
+  return free_deleted();
+}
+
+// Freeing a large partition takes long, and may block only one storage thread. A deletion that comes while
+// another one frees leaves its files to that one.
+result<void> running_node::free_deleted() {
+  {
+    std::lock_guard guard{directory_mutex_};
     if (std::exchange(freeing_, true)) {
       free_again_ = true;
       return {};
@@ -225,7 +267,8 @@ result<void> running_node::delete_partition(const partition_key& key) {
     std::lock_guard guard{directory_mutex_};
     if (freed && std::exchange(free_again_, false)) continue;
     freeing_ = free_again_ = false;
-    if (!freed) return freed.error(); // it is gone by name; its bytes go at the next start
+    freeing_failed_ = !freed;
+    if (!freed) return freed.error(); // it is gone by name; the broker's upkeep retries
     return {};
   }
 }
@@ -316,6 +359,7 @@ result<void> running_node::start_actors() {
                               *seams_.disk, directory_->metadata_path(), *commits_, env_.clean_stop, report,
                               {settings_.metadata_snapshot_bytes, settings_.cut_metadata_log}));
   link_peers();
+  knows_a_node_ = names_a_node(opened);
   auto first = std::make_shared<cluster_created>(cluster_created{directory_->identity().cluster, ""});
   auto box = std::make_shared<actors::metadata_log>(std::move(opened));
   services_.env = &env_;

@@ -87,6 +87,7 @@ private:
   result<void> bind_peers();
   void make_actor_system();
   void join(std::function<void(result<void>)> on_ready);
+  void ask_for_addresses();
   result<void> enter(const cluster_entry& cluster);
   result<void> open_stores();
   result<void> start_actors();
@@ -99,6 +100,7 @@ private:
   void serve_kafka();
   void serve_http();
   result<void> delete_partition(const partition_key& key);
+  result<void> free_deleted();
   void hand_over(std::function<void()> done);
   void stop_clients(std::function<void()> done);
   void stop_actors(std::function<void(result<void>)> on_stopped);
@@ -119,6 +121,7 @@ private:
   std::unique_ptr<persistence::data_directory> directory_;
   std::mutex directory_mutex_;                // several storage threads create and delete partitions
   bool freeing_ = false, free_again_ = false; // under it: one thread frees what was deleted
+  std::atomic<bool> freeing_failed_{false};
   std::unique_ptr<thread_pool> commit_pool_, read_pool_;
   std::unique_ptr<persistence::commit_service> commits_;
   actors::routing_table routes_;
@@ -138,6 +141,7 @@ private:
   caf::actor_system_config actor_config_;
   std::unique_ptr<caf::actor_system> system_;
   std::unique_ptr<peer_links> peers_;
+  bool knows_a_node_ = false;     // from the metadata log at the start
   std::shared_ptr<void> joining_; // the attempt, until this node ends
   services services_;
   metrics_registry metrics_;

@@ -334,6 +334,7 @@ void broker_state::upkeep() {
   if (stopping_) return;
   if (auto now = env_->time->now(); now >= next_look_) {
     next_look_ = now + env_->upkeep_interval;
+    env_->retry_deletions();
     look_after_node();
   }
   auto next = looked_after_ ? local_.upper_bound(*looked_after_) : local_.begin();
