@@ -352,7 +352,7 @@ kj::Promise<result<fetched>> consumer_engine::fetch(std::shared_ptr<fetch_call> 
 }
 
 void consumer_engine::follow_up(const fetch_plan::effect& effect) {
-  if (effect.refresh) cluster_->leader_moved();
+  if (effect.refresh) cluster_->leader_refused();
   if (effect.ready) changed();
   pump();
 }

@@ -9,6 +9,7 @@ namespace pessoa::client {
 
 namespace {
 constexpr duration news_time = std::chrono::seconds{30}; // how long questions for changes follow one another
+constexpr duration refusals_max = std::chrono::seconds{2}; // before the source of metadata counts as stale
 } // namespace
 
 engine::engine(environment env, client_config config)
@@ -393,6 +394,18 @@ void engine::leader_moved() {
   refresh();
   news_until_ = now() + news_time;
   await_news();
+}
+
+// A node that is cut off, or whose disk hangs, answers promptly and never names the new leader.
+void engine::leader_refused() {
+  if (!refusals_ || refusals_->index != cache_.index() || now() - refusals_->last > news_time)
+    refusals_ = refusals{cache_.index(), now(), now()};
+  refusals_->last = now();
+  if (auto at = control(); at && cache_.nodes().size() > 1 && now() - refusals_->first >= refusals_max) {
+    refusals_.reset();
+    leave_control(at);
+  }
+  leader_moved();
 }
 
 void engine::await_news() {

@@ -81,6 +81,8 @@ public:
   // A request went to a node that does not lead, or does not answer: refresh(), and hear of the next decision as soon as the
   // cluster has made it.
   void leader_moved();
+  // The same after a refusal. Refusals that go on without new metadata make the client ask another node.
+  void leader_refused();
   // Why the last refresh failed, if it did.
   [[nodiscard]] const std::optional<error>& metadata_trouble() const { return metadata_trouble_; }
 
@@ -232,7 +234,7 @@ private:
     return guarded<T>(at, kj::evalNow([&] { return state->ask_at(*at, *known); }))
         .then([this, state](result<T> answer) -> kj::Promise<result<T>> {
           if (answer.ok()) return answer;
-          if (judge(answer.error()) == next_step::refresh) leader_moved();
+          if (judge(answer.error()) == next_step::refresh) leader_refused();
           return leader_again_or_end<T>(state, answer.error());
         });
   }
@@ -346,7 +348,12 @@ private:
   bool probing_ = false;
   instant news_asked_{};
   uint32_t news_failures_ = 0; // in a row
-  instant news_until_{};       // a call waits for a new leader: until then every change is reported at once
+  struct refusals {
+    metadata_index index; // the newest that was known during them
+    instant first, last;
+  };
+  std::optional<refusals> refusals_;
+  instant news_until_{}; // a call waits for a new leader: until then every change is reported at once
   std::map<int32_t, uint32_t> slow_nodes_; // calls that wait for longer than they should
   instant last_refresh_{};
   std::optional<error> metadata_trouble_;

@@ -339,7 +339,7 @@ void producer_engine::carry_out(const sink_ptr& sink, partition_queue::actions&&
   }
   for (auto& e : actions.ends)
     call_back(sink, e);
-  if (actions.want_metadata) cluster_->leader_moved();
+  if (actions.want_metadata) cluster_->leader_refused();
   if (actions.want_identity && !sink->wants_id) give_identity(sink);
   schedule(sink);
 }
