@@ -2,6 +2,7 @@
 //
 //   PESSOA_SLOW_SYNC_MS           every sync of a regular file takes so much longer
 //   PESSOA_SLOW_BYTES_PER_SECOND  writes into regular files move so many bytes a second, all threads together
+//   PESSOA_SLOW_HANG_FILE         no sync of a regular file ends while this file exists
 //
 // A write takes the next free piece of the disk's time, under a lock, and sleeps to the end of it, outside
 // the lock; then the real call is made. Sockets, pipes and terminals are as they are. The C library's own
@@ -63,6 +64,10 @@ void wait_for_platter(int fd) {
   static const double sync_ms = number_of("PESSOA_SLOW_SYNC_MS");
   if (sync_ms > 0 && is_file(fd))
     std::this_thread::sleep_for(std::chrono::duration<double, std::milli>(sync_ms));
+  static const char* const hang_file = std::getenv("PESSOA_SLOW_HANG_FILE");
+  keep_errno kept;
+  while (hang_file != nullptr && is_file(fd) && ::access(hang_file, F_OK) == 0)
+    std::this_thread::sleep_for(std::chrono::milliseconds{10});
 }
 
 size_t size_of(const iovec* parts, int count) {

@@ -12,6 +12,8 @@ namespace {
 // How long a new leader waits before it declares silent nodes lost. A node that has just been restarted will
 // register within that time, and its partitions then change leaders once, not twice.
 constexpr duration lease = std::chrono::seconds{1};
+// Added to replica-lag-max, so that the busy leaders of a stalled node hand over, and know it, before the fence.
+constexpr duration stall_margin = std::chrono::seconds{5};
 constexpr duration look_interval = std::chrono::seconds{1};
 constexpr duration candidates_wait = std::chrono::milliseconds{20};
 constexpr size_t together_max = 1000; // changes of in-sync sets in one proposal
@@ -26,6 +28,7 @@ bool only_validates(const controller_request& what) {
 } // namespace
 
 void controller_state::begin_term() {
+  stalled_ = {};
   // The record with the cluster's id comes first.
   if (raft().log_end() == offset{0}) return propose({first_}, {});
   propose({term_began{env_->self}}, {});
@@ -209,7 +212,9 @@ std::set<node_id> controller_state::lost() const {
 
 controller_state::records controller_state::fence_and_unfence() {
   for (auto& [id, node] : image_.nodes()) {
-    bool alive = lives(node);
+    stalled_.look(id, raft().known_end(id), raft().committed_end(), now());
+    const bool stalled = stalled_.stalled(id, now() - env_->replica_lag_max - stall_margin);
+    bool alive = lives(node) && !stalled;
     if (!alive && !node.fenced) {
       auto link = links_.find(id);
       bool may_come = link == links_.end() || link->second.up;
@@ -218,7 +223,8 @@ controller_state::records controller_state::fence_and_unfence() {
       auto out = protocol::fence(id, image_);
       if (!out.empty()) {
         env_->log->warn("controller", "node " + std::to_string(id.value())
-                                          + " is down: its partitions get new leaders, "
+                                          + (stalled ? " stores no metadata" : " is down")
+                                          + ": its partitions get new leaders, "
                                           + std::to_string(out.size() - 1) + " partitions change");
         return out;
       }

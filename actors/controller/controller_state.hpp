@@ -10,6 +10,7 @@
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
 #include "protocol/metadata/candidates.hpp"
+#include "protocol/metadata/stalled_nodes.hpp"
 
 #include <deque>
 #include <functional>
@@ -147,6 +148,7 @@ private:
   std::optional<proposal> proposed_;
   std::deque<reading> readings_;
   protocol::candidates candidates_; // for partitions without a leader
+  protocol::stalled_nodes stalled_;
   instant leading_since_{};
   instant next_look_{};
   bool look_after_ = false; // nodes have changed since the last look

@@ -91,6 +91,10 @@ void leader_state::perform(protocol::tell_follower& word) {
 }
 
 void leader_state::perform(protocol::propose_in_sync& proposal) {
+  if (leader_->hands_over())
+    env_->log->warn("partition", to_string(leader_->key())
+                                     + ": the disk has finished no write within replica-lag-max, so another "
+                                       "replica is asked to lead; check the disk");
   auto command = std::make_shared<controller_command>();
   command->what = std::move(proposal.request);
   command->reply = make_responder<controller_outcome>(

@@ -57,7 +57,10 @@ std::string wrong_in(const change_in_sync_request& request, const partition_stat
     members.push_back(member.node);
   }
   if (members.empty()) return "nobody would be in sync";
-  if (!request.swap) return contains(members, now.leader) ? "" : "the leader would not be in sync";
+  if (!request.swap) {
+    bool enough = members.size() >= static_cast<size_t>(now.min_in_sync);
+    return enough || contains(members, now.leader) ? "" : "too few would be in sync without the leader";
+  }
   if (now.adding.empty() && now.removing.empty()) return "no replica is to come or to go";
   for (auto node : now.adding)
     if (!contains(members, node)) return joined("node ", node, " is to come, and not in sync yet");
@@ -106,7 +109,9 @@ partition_decision change_in_sync(const change_in_sync_request& request, const m
     for (auto node : now.adding)
       if (image.load(now.leader).leaders > image.load(node).leaders + 1) draft.prefer(node);
   } else {
+    const bool hands_over = !contains(isr, now.leader);
     draft.set_in_sync(std::move(isr));
+    if (hands_over) draft.elect_any();
   }
   return committed(draft);
 }

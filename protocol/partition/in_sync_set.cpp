@@ -182,6 +182,17 @@ std::optional<change_in_sync_request> in_sync_set::propose(offset log_start, off
   bool swap = false;
   auto next = wanted(log_start, std::max(high_watermark, begin_), own_end, lag_max, now, swap);
   if (next == members_ && !swap) return std::nullopt;
+  return open_proposal(next, swap);
+}
+
+change_in_sync_request in_sync_set::propose_hand_over() {
+  PESSOA_ASSERT(!proposal_ && can_spare_leader());
+  auto others = members_;
+  std::erase(others, self_);
+  return open_proposal(others, false);
+}
+
+change_in_sync_request in_sync_set::open_proposal(const std::vector<node_id>& next, bool swap) {
   auto life_of = [&](node_id node) {
     auto known = committed_.lives.find(node);
     return member_life{node, known == committed_.lives.end() ? incarnation{} : known->second};

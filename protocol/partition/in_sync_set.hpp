@@ -80,6 +80,13 @@ public:
   // elected, it would bring removed records back.
   std::optional<change_in_sync_request> propose(offset log_start, offset high_watermark, offset own_end,
                                                 duration lag_max, instant now);
+  // Whether the other members are enough for acks=all.
+  [[nodiscard]] bool can_spare_leader() const {
+    return size() > static_cast<size_t>(std::max<int>(needed(), 1));
+  }
+  // Proposes the set without this node, which makes the controller elect another. Requires: none is
+  // outstanding, and can_spare_leader().
+  change_in_sync_request propose_hand_over();
   [[nodiscard]] const std::optional<change_in_sync_request>& outstanding() const { return proposal_; }
   // When the next member has lagged for too long, if it says nothing until then.
   [[nodiscard]] std::optional<instant> next_deadline(offset own_end, duration lag_max) const;
@@ -95,6 +102,7 @@ private:
   [[nodiscard]] bool admissible(node_id node, offset log_start, offset needed) const;
   [[nodiscard]] std::vector<node_id> wanted(offset log_start, offset needed, offset own_end, duration lag_max,
                                             instant now, bool& swap) const;
+  change_in_sync_request open_proposal(const std::vector<node_id>& next, bool swap);
   void take(const partition_state& state);
 
   partition_key key_;

@@ -112,6 +112,7 @@ effects partition_leader::append(const produce_input& input, timestamp wall) {
 
   producers_.apply(header, wall);
   refused_.admitted(header);
+  if (log_end_ == durable_end_) disk_waits_since_ = now_;
   auto base = log_end_;
   log_end_ = header.next_offset();
   appended_.append(log_end_, header.size(), high_watermark_);
@@ -216,6 +217,7 @@ effects partition_leader::await_offsets(request_id id, instant deadline, instant
 effects partition_leader::committed(offset durable_end, instant now) {
   PESSOA_ASSERT(durable_end <= log_end_, durable_end, log_end_);
   now_ = std::max(now_, now);
+  disk_waits_since_ = now_;
   if (durable_end > durable_end_) in_sync_.leader_goes_on(std::exchange(durable_end_, durable_end), now_);
   effects out;
   advance(out);
@@ -350,8 +352,10 @@ std::optional<instant> partition_leader::next_deadline() const {
   see(followers_.next_deadline());
   see(ask_again_);
   // While the controller is asked, or soon will be again, nothing else is proposed.
-  if (!failure_ && !asking_ && !ask_again_)
+  if (!failure_ && !asking_ && !ask_again_) {
     see(in_sync_.next_deadline(durable_end_, settings_.replica_lag_max));
+    see(hand_over_deadline());
+  }
   return first;
 }
 

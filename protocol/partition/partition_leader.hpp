@@ -251,6 +251,8 @@ public:
   // Whether consumers may be told offsets and records: only once the high watermark has reached the beginning
   // of the epoch. Otherwise it could go back for consumers of an earlier leader.
   [[nodiscard]] bool serves() const { return high_watermark_ >= begin_; }
+  // A successor was asked for, and may have told a higher high watermark by now.
+  [[nodiscard]] bool hands_over() const { return hands_over_ && in_sync_.outstanding(); }
   [[nodiscard]] const in_sync_set& in_sync() const { return in_sync_; }
   // Error: not_enough_replicas, for what every member of the set has to do.
   [[nodiscard]] result<void> check_in_sync() const;
@@ -278,6 +280,9 @@ private:
   // Answers followers that are due, and proposes what the in-sync set should be.
   void feed(effects& out);
   void consider(effects& out);
+  // When this node's disk has stood still for too long; nullopt while nothing waits for it, or no other
+  // replica could lead.
+  [[nodiscard]] std::optional<instant> hand_over_deadline() const;
   void refuse_follower(effects& out, node_id to, const peer::replica_fetch& fetch, ec why) const;
   [[nodiscard]] error out_of_range(offset from) const;
   [[nodiscard]] error not_serving() const;
@@ -294,7 +299,9 @@ private:
   offset wanted_start_{0}; // that the followers are told: this log's own, or a later one
   offset log_end_{0};
   offset high_watermark_{0};
-  offset durable_end_{0}; // here
+  offset durable_end_{0};      // here
+  instant disk_waits_since_{}; // the last commit, or the first append after it
+  bool hands_over_ = false;    // the newest proposal leaves this node out
   producer_table producers_;
   leader_settings settings_;
   std::optional<error> failure_;

@@ -100,6 +100,12 @@ effects partition_leader::proposal_answered(const std::optional<partition_change
   asking_ = false;
   effects out;
   if (ended_) return out;
+  if (hands_over_ && committed) {
+    // This node cannot store the record about its successor, so the answer has to send the clients on.
+    if (committed->epoch > epoch_) return end();
+    // Each refusal is a record, and a controller of an earlier release always refuses.
+    disk_waits_since_ = now;
+  }
   auto& proposal = in_sync_.outstanding();
   const bool accepted =
       !proposal
@@ -144,12 +150,22 @@ void partition_leader::feed(effects& out) {
   }
 }
 
+std::optional<instant> partition_leader::hand_over_deadline() const {
+  if (log_end_ == durable_end_ || !in_sync_.can_spare_leader()) return std::nullopt;
+  return disk_waits_since_ + settings_.replica_lag_max;
+}
+
 void partition_leader::consider(effects& out) {
   if (ended_ || asking_ || (ask_again_ && now_ < *ask_again_)) return;
   ask_again_.reset();
   auto request = in_sync_.outstanding();
-  if (!request && !failure_)
+  if (!request && !failure_) {
     request = in_sync_.propose(wanted_start_, high_watermark_, durable_end_, settings_.replica_lag_max, now_);
+    // Members that lag or have lost records leave first, so that none of them is elected.
+    auto due = hand_over_deadline();
+    hands_over_ = !request && due && *due <= now_;
+    if (hands_over_) request = in_sync_.propose_hand_over();
+  }
   if (!request) return;
   asking_ = true;
   out.push_back(propose_in_sync{*request});

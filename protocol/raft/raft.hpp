@@ -46,6 +46,8 @@ struct raft_settings {
   duration election_min = std::chrono::milliseconds{650};
   duration election_max = std::chrono::milliseconds{950};
   size_t append_bytes_max = 1 << 20; // of entries in one message, beside a larger single one
+  // A leader hands over when its disk stands still for this long behind the majority.
+  duration disk_lag_max = std::chrono::seconds{3};
   size_t snapshot_part_bytes =
       256 << 10; // one is under way to a node at a time, so that heartbeats wait little
   duration refused_write_pause = std::chrono::milliseconds{500};
@@ -259,6 +261,7 @@ private:
   void leave(instant now);
   [[nodiscard]] instant majority_heard() const;
   void check_majority(instant now);
+  void check_disk(instant now);
   void find_heir(instant now);
   void tell_heir();
 
@@ -275,6 +278,11 @@ private:
   offset committed_{0};
   offset delivered_{0};
   offset durable_end_{0};
+  struct stall {
+    offset durable_end;
+    instant since;
+  };
+  std::optional<stall> disk_stall_; // of a leader whose disk is behind the majority
 
   // The write under way, and what the disk will hold after it.
   bool writing_ = false;

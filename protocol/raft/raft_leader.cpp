@@ -168,6 +168,7 @@ void raft::check_majority(instant now) {
     say("node " + in_words(heir_->node) + " has not taken over");
     heir_.reset();
   }
+  check_disk(now);
   auto heard = majority_heard();
   if (heard == instant::max() || now - heard < settings_.election_max) return;
   say("no majority of the voters was heard for "
@@ -200,6 +201,17 @@ raft_effects raft::hand_over(instant now) {
     tell_heir();
   }
   return finish();
+}
+
+// A node applies only entries that it has stored, so a leader on a hung disk would stop every decision.
+void raft::check_disk(instant now) {
+  if (committed_ <= durable_end_) return disk_stall_.reset();
+  if (!disk_stall_ || disk_stall_->durable_end != durable_end_) disk_stall_ = stall{durable_end_, now};
+  if (now - disk_stall_->since < settings_.disk_lag_max) return;
+  disk_stall_.reset();
+  say("this node's disk has not stored what a majority has, so another voter is asked to lead");
+  find_heir(now);
+  tell_heir();
 }
 
 void raft::find_heir(instant now) {

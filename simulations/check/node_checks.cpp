@@ -26,6 +26,8 @@ using broker_self = caf::stateful_actor<actors::broker_state, actors::broker_act
 constexpr world_time looks_apart = 2 * second;
 // A commit that was let in while there was room may take so long.
 constexpr world_time commit_max = 8 * second;
+// `replica-lag-max`, and the time to notice it.
+constexpr world_time stall_max = 14 * second;
 
 } // namespace
 
@@ -53,6 +55,11 @@ void node_checks::look(process& ran) {
     images_.clear();
   }
   if (node_.disk().is_cut()) return; // dead in a moment
+  // The time of a pause does not count as overdue.
+  if (world_.now() - std::exchange(last_step_, world_.now()) > looks_apart / 2) {
+    overdue_.clear();
+    resumed_ = world_.now();
+  }
   if (node_.disk().free_bytes() >= node_.settings().disk_reserve_bytes)
     short_since_.reset();
   else if (!short_since_)
@@ -73,6 +80,7 @@ void node_checks::look_at_partition(const caf::abstract_actor& actor) {
     return world_.fail("invariants", to_string(leader->key()) + ": " + *broken);
   look_at_epoch(*leader, actor.id());
   look_at_turns(partition->state);
+  look_at_disk(partition->state);
   if (partition->state.log_failed()) failed_.insert(leader->key());
   auto damaged = damaged_(leader->key());
   auto now = leader->high_watermark();
@@ -82,7 +90,6 @@ void node_checks::look_at_partition(const caf::abstract_actor& actor) {
     return world_.fail(loss_check::name, to_string(leader->key()) + ": " + *lost);
   if (damaged != damage::none) return; // records that the disk has damaged are not checked
   if (!together_.look_at(*leader, node_)) return;
-  look_at_reserve(leader->key());
   auto why = durable_.look(leader->key(), now);
   if (why) { // a segment may have been compacted since
     durable_.forget(leader->key());
@@ -152,7 +159,23 @@ void node_checks::look_at_stop() {
       world_.fail("clean_means_closed", "a stop was clean, and the log of " + to_string(key) + " had failed");
 }
 
-// `key` has just shown that more is durable.
+void node_checks::look_at_disk(const actors::leader_state& partition) {
+  auto& leader = *partition.leader();
+  auto& seen = disks_[leader.key()];
+  const bool same_epoch = seen.epoch == leader.epoch(), synced = leader.durable_end() > seen.durable_end;
+  if (same_epoch && synced) look_at_reserve(leader.key());
+  auto& set = leader.in_sync();
+  const bool blocks_others = leader.log_end() > leader.durable_end() && !partition.log_failed()
+                             && static_cast<int64_t>(set.size()) > set.needed() && !set.outstanding();
+  if (!same_epoch || synced || !blocks_others) seen = {leader.epoch(), leader.durable_end(), std::nullopt};
+  if (!blocks_others) return;
+  if (!seen.waits_since) seen.waits_since = world_.now();
+  if (world_.now() - std::max(*seen.waits_since, resumed_) > stall_max)
+    world_.fail("slow_leaders_hand_over",
+                to_string(leader.key()) + " waits for its leader's disk, although others could lead");
+}
+
+// The leader of `key` has just synced more.
 void node_checks::look_at_reserve(const partition_key& key) {
   if (!short_since_ || world_.now() - *short_since_ < commit_max) return;
   world_.fail("reserve_is_kept",
@@ -173,8 +196,6 @@ std::optional<std::string> node_checks::leftover() const {
 }
 
 void node_checks::look_at_all() {
-  // The time of a pause does not count as overdue.
-  if (world_.now() - std::exchange(last_step_, world_.now()) > looks_apart / 2) overdue_.clear();
   if (world_.now() - looked_ < looks_apart) return;
   looked_ = world_.now();
   look_for_overdue();

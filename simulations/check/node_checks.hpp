@@ -48,6 +48,8 @@ private:
   void look_at_turns(const actors::leader_state& partition);
   // A stop is called clean only when every log was closed in order.
   void look_at_stop();
+  // A leader whose disk stands still asks for a successor.
+  void look_at_disk(const actors::leader_state& partition);
   // Nothing is written for long while less than the reserve is free.
   void look_at_reserve(const partition_key& key);
   void look_for_overdue();
@@ -72,10 +74,16 @@ private:
     offset since{0}; // what was on the leader's disk when it was first seen
   };
   std::map<partition_key, waiting> deletions_;
+  struct disk_progress {
+    leader_epoch epoch = no_epoch;
+    offset durable_end{0};
+    std::optional<world_time> waits_since;
+  };
+  std::map<partition_key, disk_progress> disks_;
   std::set<partition_key> failed_;                 // logs, in this life
   std::map<caf::actor_id, metadata_index> images_; // how far each actor's metadata were looked at
   std::optional<world_time> short_since_;          // of room on the disk
-  world_time looked_ = 0, last_step_ = 0;
+  world_time looked_ = 0, last_step_ = 0, resumed_ = 0;
   std::map<partition_key, instant> overdue_; // that the last look found
   uint64_t life_ = 0;
 };

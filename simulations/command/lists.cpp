@@ -82,6 +82,8 @@ const named_list& checkers() {
         {resources::rest, resources::rest_about},
         {"same_seed_same_trace", "a second run of a seed goes the same way"},
         {"sequences_hold", "an idempotent producer is told that a batch is missing only when one is"},
+        {"slow_leaders_hand_over",
+         "a leader whose disk stands still asks for a successor, if enough replicas are in sync"},
         {"stored_once", "a record of an idempotent producer is stored once"},
         {progress_check::name, progress_check::about},
         {"the_deposed_step_down", "a leader of the metadata log that no majority hears leads no longer"},

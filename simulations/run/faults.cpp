@@ -22,6 +22,7 @@ const std::vector<fault_kind>& fault_kinds() {
       {"slow_cpu", "each step of a node takes long"},
       {"slow_disk", "input and output take long"},
       {"stuck_disk", "nothing that the disk was asked for ends for a while"},
+      {"hung_disk", "the same, for longer than a replica may lag", 0},
       {"write_error", "writes fail now and then"},
       {"sync_error", "a sync fails once, and what it should have kept is forgotten"},
       {"remove_error", "files cannot be removed now and then"},

@@ -38,14 +38,19 @@ void faults::arrange_disks(const scenario& what) {
       node.set_speed(slow);
       return true;
     });
-  if (auto* random = on(what, "stuck_disk"))
-    repeat(*random, "stuck_disk", 2, [this, random] {
-      auto& node = any_node(*random);
-      auto stuck = node.speed();
-      stuck.stuck_until = world_.now() + between(*random, 200, 5000) * millisecond;
-      node.set_speed(stuck);
-      return true;
-    });
+  struct stall_kind {
+    const char* name;
+    int64_t ms_min, ms_max;
+  };
+  for (auto kind : {stall_kind{"stuck_disk", 200, 5000}, stall_kind{"hung_disk", 9000, 25000}})
+    if (auto* random = on(what, kind.name))
+      repeat(*random, kind.name, 2, [this, random, kind] {
+        auto& node = any_node(*random);
+        auto stuck = node.speed();
+        stuck.stuck_until = world_.now() + between(*random, kind.ms_min, kind.ms_max) * millisecond;
+        node.set_speed(stuck);
+        return true;
+      });
   struct error_kind {
     const char* name;
     disk_operation operation;

@@ -17,9 +17,10 @@ import tempfile
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 import network
-from cluster import Cluster, Node, Place, Trouble, loopback_places, until
+from cluster import BINARY, PATIENCE, Cluster, Node, Place, Trouble, environment, loopback_places, until
 from judge import judge
 from witness import Witness
 
@@ -27,6 +28,7 @@ SECONDS = float(os.environ.get("PESSOA_CHAOS_SECONDS", "15"))
 NODES = int(os.environ.get("PESSOA_CHAOS_NODES", "3"))
 SEED = int(os.environ.get("PESSOA_CHAOS_SEED", str(random.SystemRandom().randrange(1 << 32))))
 TOPIC = "chaos"
+PROBES = "probes"  # a topic for records that the judge does not know
 PARTITIONS = 3
 SKIPPED = 77  # for ctest
 
@@ -180,6 +182,31 @@ def broken_disk(run: Run) -> None:
         node.start()
 
 
+def hung_disk(run: Run) -> None:
+    """The syncs of a node hang while it answers heartbeats. The first victim is the controller, and the clients' first address."""
+    run.cluster.create_topic(PROBES, PARTITIONS)
+    run.cluster.await_health(PROBES)
+    while run.goes_on():
+        node = run.victim() if run.blows else run.cluster.nodes[0]
+        run.say(f"the disk of {names([node])} hangs")
+        switch = hang_file(run.cluster.root, node.place)
+        switch.touch()
+        began = time.monotonic()
+        for partition in range(PARTITIONS):
+            command = run.cluster.command("produce", PROBES, "-p", str(partition), "--delivery-timeout", f"{PATIENCE:.0f}s")
+            done = subprocess.run(command, input="probe\n", capture_output=True, text=True, check=False, env=environment())
+            if done.returncode != 0:
+                raise Trouble(f"partition {partition} takes no record while the disk of node {node.id} hangs: {done.stderr}")
+        print(f"chaos: every partition took a record within {time.monotonic() - began:.1f} s", flush=True)
+        run.progress(f"while the disk of node {node.id} hangs")
+        switch.unlink()
+        run.cluster.await_health(PROBES)
+
+
+def hang_file(root: str, place: Place) -> Path:
+    return Path(root, f"hang-{place.port}")
+
+
 def names(nodes: Sequence[Node]) -> str:
     return ("node " if len(nodes) == 1 else "nodes ") + ", ".join(str(node.id) for node in nodes)
 
@@ -193,6 +220,13 @@ def on_loopback(_: str) -> tuple[list[Place], list[str]]:
 def with_failing_writes(_: str) -> tuple[list[Place], list[str]]:
     """A write beyond the limit of a file's size gives an error, and no signal that ends the process."""
     return [replace(place, inside=("env", "--ignore-signal=XFSZ")) for place in loopback_places(NODES)], []
+
+
+def with_hanging_syncs(root: str) -> tuple[list[Place], list[str]]:
+    preload = f"LD_PRELOAD={Path(BINARY).resolve().parent / 'bench' / 'libslow_disk.so'}"
+    places = [replace(place, inside=("env", preload, f"PESSOA_SLOW_HANG_FILE={hang_file(root, place)}"))
+              for place in loopback_places(NODES)]
+    return places, ["--replica-lag-max", "2s"]
 
 
 def in_namespaces(_: str) -> tuple[list[Place], list[str]]:
@@ -218,6 +252,7 @@ SCENARIOS: dict[str, Scenario] = {  # what it does, where its nodes live, the na
     "cuts": (cuts, in_namespaces, "net"),
     "disk": (disk, on_small_disks, "mount"),
     "broken_disk": (broken_disk, with_failing_writes, ""),
+    "hung_disk": (hung_disk, with_hanging_syncs, ""),
 }
 
 

@@ -1,4 +1,5 @@
 // Nodes that are lost, return and leave; in-sync sets; elections; replicas that come as nodes join.
+#include "protocol/metadata/stalled_nodes.hpp"
 #include "tests/protocol/metadata_fixture.hpp"
 
 #include <set>
@@ -128,6 +129,31 @@ IN_SYNC_TEST("a leader's proposal is taken once, at its epochs") {
   CHECK(log().eligible.empty());
 }
 
+IN_SYNC_TEST("a leader that proposes the set without itself gets a successor") {
+  lay(3, 3);
+  auto request = proposal({2, 3});
+  CHECK(ask(request).refused.code == ec::none);
+  CHECK(log().leader == node_id{2});
+  CHECK(log().epoch == leader_epoch{1});
+  CHECK(log().isr == std::vector{node_id{2}, node_id{3}});
+  CHECK(log().eligible.empty());
+  CHECK(ask(request).refused.code == ec::fenced_leader_epoch);
+}
+
+TEST_CASE("metadata: a node is stalled while it lacks committed records and stores none", "[protocol]") {
+  const node_id node{2};
+  const instant first{std::chrono::seconds{1}}, later{std::chrono::seconds{20}};
+  stalled_nodes nodes;
+  nodes.look(node, offset{5}, offset{6}, first);
+  nodes.look(node, offset{5}, offset{9}, later);
+  CHECK(nodes.stalled(node, first));
+  CHECK_FALSE(nodes.stalled(node, instant{}));
+  SECTION("it catches up slowly") { nodes.look(node, offset{6}, offset{9}, later); }
+  SECTION("it has everything") { nodes.look(node, offset{9}, offset{9}, later); }
+  SECTION("its link is down") { nodes.look(node, std::nullopt, offset{9}, later); }
+  CHECK_FALSE(nodes.stalled(node, first));
+}
+
 IN_SYNC_TEST("a refusal that came in time raises the partition epoch") {
   lay(4, 3);
   std::string reason;
@@ -150,8 +176,8 @@ IN_SYNC_TEST("a refusal that came in time raises the partition epoch") {
     reason = "nobody would be in sync";
   }
   SECTION("without the leader") {
-    request = proposal({2, 3});
-    reason = "the leader would not be in sync";
+    request = proposal({2});
+    reason = "too few would be in sync without the leader";
   }
   SECTION("the end of a move that was not begun") {
     request.swap = true;

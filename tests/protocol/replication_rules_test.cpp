@@ -337,6 +337,54 @@ TEST_CASE_METHOD(replicated_fixture,
   CHECK((!due || *due > now));
 }
 
+TEST_CASE_METHOD(replicated_fixture, "replication: a leader whose disk stands still hands over",
+                 "[protocol][replication]") {
+  join_all();
+  now += 1h;
+  produce(plain_batch());
+  now += settings.replica_lag_max - 1ms;
+  auto waiting = produce(plain_batch());
+  note(leader->tick(now, wall));
+  REQUIRE(proposals.empty());
+  REQUIRE(leader->next_deadline() == now + 1ms);
+  SECTION("not when the write ends in time") {
+    commit_all();
+    note(leader->tick(now += 1ms, wall));
+    CHECK(proposals.empty());
+  }
+  SECTION("not when the others are too few") {
+    partition.lives.erase(node_id{3});
+    set_in_sync({node_id{1}, node_id{2}});
+    note(leader->tick(now += 1ms, wall));
+    CHECK_FALSE(leader->in_sync().outstanding());
+  }
+  SECTION("otherwise") {
+    note(leader->tick(now += 1ms, wall));
+    REQUIRE(proposals.size() == 1);
+    REQUIRE(proposals[0].isr.size() == 2);
+    CHECK(proposals[0].isr[0].node == node_id{2});
+    partition_changed answer;
+    answer.replicas = answer.isr = partition.state.replicas;
+    answer.partition_epoch = partition.state.partition_epoch + 1;
+    SECTION("the news of a successor ends its epoch") {
+      answer.leader = node_id{2};
+      answer.epoch = leader_epoch{4};
+      note(leader->proposal_answered(answer, now));
+      CHECK(error_of(waiting) == ec::unknown_result);
+      CHECK(error_of(produce(plain_batch())) == ec::not_leader);
+    }
+    SECTION("after a refusal it waits as long again") {
+      answer.leader = node_id{1};
+      answer.epoch = leader_epoch{3};
+      note(leader->proposal_answered(answer, now));
+      note(leader->tick(now += settings.replica_lag_max - 1ms, wall));
+      CHECK_FALSE(leader->in_sync().outstanding());
+      note(leader->tick(now += 1ms, wall));
+      CHECK(leader->in_sync().outstanding());
+    }
+  }
+}
+
 // -- the follower ---
 
 namespace {

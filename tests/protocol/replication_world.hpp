@@ -439,6 +439,10 @@ private:
       set_in_sync(p, isr);
     else
       ++p.partition_epoch;
+    if (!has(p.isr, p.leader)) { // the leader hands over
+      p.leader = p.isr.front();
+      ++p.epoch;
+    }
     history.push_back(next);
     partition_changed out;
     out.leader = p.leader;
