@@ -99,6 +99,7 @@ struct partition_status {
 struct status_query {
   responder_ptr<partition_status> reply;
   std::vector<offset> unread = {}; // also answers when the batches with these offsets begin; -1: not known
+  bool confirmed = false;          // the high watermark is -1 unless the followers confirm the leader
 };
 
 struct delete_records_command {

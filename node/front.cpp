@@ -139,13 +139,14 @@ kj::Promise<result<offset>> front::delete_records(const topic_id& topic, partiti
   return kj::mv(made.promise);
 }
 
-kj::Promise<result<partition_status>> front::status(const actors::partition_route& route) {
+kj::Promise<result<partition_status>> front::status(const actors::partition_route& route, bool confirmed) {
   if (route.local == nullptr) {
     auto why = route.offline.value_or(error{ec::leader_not_available, "it has no leader here yet"});
     return result<partition_status>{std::move(why)};
   }
   auto made = bridge<partition_status>(loop_, leader_ended);
-  caf::anon_send(route.local, std::make_shared<actors::status_query>(actors::status_query{made.reply}));
+  caf::anon_send(route.local,
+                 std::make_shared<actors::status_query>(actors::status_query{made.reply, {}, confirmed}));
   return kj::mv(made.promise);
 }
 

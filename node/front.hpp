@@ -65,7 +65,8 @@ public:
                  std::shared_ptr<actors::epoch_query> query) override;
   kj::Promise<result<offset>> delete_records(const topic_id& topic, partition_id partition,
                                              offset before) override;
-  kj::Promise<result<actors::partition_status>> status(const actors::partition_route& route);
+  kj::Promise<result<actors::partition_status>> status(const actors::partition_route& route,
+                                                       bool confirmed = false);
   kj::Promise<result<actors::partition_status>> copy_status(const actors::partition_route& route) override;
   // The same, with the times of the batches that have these offsets.
   kj::Promise<result<actors::partition_status>> copy_status(const actors::partition_route& route,

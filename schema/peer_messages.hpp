@@ -151,10 +151,20 @@ struct replica_progress {
   incarnation life;
   offset durable_end{0};
   offset log_start{0}; // on its disk; no_offset from earlier releases
+  int64_t round = 0;   // of the newest replica_confirm that it has heard; no_round from earlier releases
   friend bool operator==(const replica_progress&, const replica_progress&) = default;
 };
-using replica_message =
-    std::variant<replica_fetch, replica_data, replica_diverged, replica_refused, replica_progress>;
+inline constexpr int64_t no_round = -1;
+// The leader asks whether the follower still follows it. The answer is a replica_progress.
+struct replica_confirm {
+  partition_key key;
+  leader_epoch epoch;
+  incarnation life;
+  int64_t round = 0;
+  friend bool operator==(const replica_confirm&, const replica_confirm&) = default;
+};
+using replica_message = std::variant<replica_fetch, replica_data, replica_diverged, replica_refused,
+                                     replica_progress, replica_confirm>;
 
 using message = std::variant<raft_message, ask_controller, controller_answered, replica_message>;
 

@@ -12,6 +12,8 @@ namespace {
 
 // How long a question for offsets waits until they may be told. An election is over long before.
 constexpr duration offsets_wait_max = std::chrono::seconds{10};
+// A description is useful without its high watermark, too.
+constexpr duration status_wait_max = std::chrono::seconds{2};
 
 peer::replica_data answer_to(const protocol::read_for_follower& read, const persistence::read_batches& data) {
   auto& asked = read.fetch;
@@ -44,11 +46,12 @@ void leader_state::answered(const proposal_answered& answer) {
                                        env_->time->now()));
 }
 
-void leader_state::wait_for_offsets(const ptr<offset_query>& query) {
+void leader_state::wait_for_offsets(waiting_query query) {
+  auto patience = std::holds_alternative<ptr<status_query>>(query) ? status_wait_max : offsets_wait_max;
   auto id = next_id_++;
-  waiting_queries_.emplace(id, query);
+  waiting_queries_.emplace(id, std::move(query));
   auto now = env_->time->now();
-  carry_out(leader_->await_offsets(id, now + offsets_wait_max, now));
+  carry_out(leader_->await_offsets(id, now + patience, now));
 }
 
 void leader_state::perform(protocol::tell_offsets& told) {
@@ -56,10 +59,7 @@ void leader_state::perform(protocol::tell_offsets& told) {
   PESSOA_ASSERT(found != waiting_queries_.end(), told.id);
   auto waiting = std::move(found->second);
   waiting_queries_.erase(found);
-  if (told.outcome)
-    query(waiting);
-  else
-    waiting->reply->answer(told.outcome.error());
+  std::visit([&](auto& query) { answer(query, told.outcome); }, waiting);
 }
 
 void leader_state::perform(protocol::read_for_follower& read) {

@@ -113,13 +113,18 @@ void leader_state::abandon(const ptr<fetch_command>& command) {
 }
 
 void leader_state::query(const ptr<offset_query>& query) {
-  auto log_end = leader_->log_end();
   if (auto checked = leader_->check_epoch(query->known_epoch); !checked)
     return query->reply->answer(checked.error());
   if (leader_->hands_over())
     return query->reply->answer(
         error{ec::leader_not_available, to_string(leader_->key()) + " is getting another leader"});
-  if (query->at != offset_query::place::start && !leader_->serves()) return wait_for_offsets(query);
+  if (query->at == offset_query::place::start) return answer(query, {});
+  wait_for_offsets(query);
+}
+
+void leader_state::answer(const ptr<offset_query>& query, const result<void>& confirmed) {
+  if (!confirmed) return query->reply->answer(confirmed.error());
+  auto log_end = leader_->log_end();
   switch (query->at) {
   case offset_query::place::start: {
     auto start = leader_->log_start();
@@ -167,8 +172,14 @@ std::vector<protocol::epoch_begin> leader_state::lineage() const {
 }
 
 void leader_state::status(const ptr<status_query>& query) {
+  if (query->confirmed && leader_->serves()) return wait_for_offsets(query);
+  answer(query, {});
+}
+
+void leader_state::answer(const ptr<status_query>& query, const result<void>& confirmed) {
   // Until its epoch is confirmed, this leader may know a lower high watermark than an earlier leader told.
-  auto high_watermark = leader_->serves() && !leader_->hands_over() ? leader_->high_watermark() : no_offset;
+  auto high_watermark =
+      confirmed && leader_->serves() && !leader_->hands_over() ? leader_->high_watermark() : no_offset;
   if (!query->unread.empty()) used_since_upkeep_ = files_open_ = true;
   answer_status(query,
                 partition_status{leader_->key(), leader_->epoch(), leader_->log_start(), high_watermark,

@@ -92,7 +92,10 @@ private:
 
   [[nodiscard]] std::vector<protocol::epoch_begin> lineage() const;
   [[nodiscard]] protocol::leader_settings settings(const topic_config& config) const;
-  void wait_for_offsets(const ptr<offset_query>& query);
+  using waiting_query = std::variant<ptr<offset_query>, ptr<status_query>>;
+  void wait_for_offsets(waiting_query query);
+  void answer(const ptr<offset_query>& query, const result<void>& confirmed);
+  void answer(const ptr<status_query>& query, const result<void>& confirmed);
   void carry_out(protocol::effects effects);
   void perform(protocol::effects effects);
   void perform(protocol::append_batch& decided);
@@ -126,8 +129,8 @@ private:
 
   protocol::request_id next_id_ = 1;
   std::map<protocol::request_id, open_request> open_;
-  std::map<protocol::request_id, ptr<offset_query>> waiting_queries_; // until offsets may be told
-  std::vector<persistence::frame_input> waiting_;                     // stamped, in order of offset
+  std::map<protocol::request_id, waiting_query> waiting_queries_; // until offsets may be told
+  std::vector<persistence::frame_input> waiting_;                 // stamped, in order of offset
   size_t waiting_bytes_ = 0;
   tail_cache tail_;
   bool committing_ = false;

@@ -53,6 +53,8 @@ void following::hear(const peer::replica_message& word) {
     carry_out(rules_.hear(*diverged, now));
   else if (auto* refused = std::get_if<peer::replica_refused>(&word))
     carry_out(rules_.hear(*refused, now));
+  else if (auto* confirm = std::get_if<peer::replica_confirm>(&word))
+    carry_out(rules_.hear(*confirm, now));
 }
 
 void following::ask_again() { carry_out(rules_.ask_again(options_.env->time->now())); }

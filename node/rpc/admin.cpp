@@ -192,7 +192,7 @@ private:
     }
     if (partition.local == nullptr && !partition.offline)
       return result<partition_status>{ec::leader_not_available, why_not_served(partition, routes, self)};
-    return caller_->to.status(partition);
+    return caller_->to.status(partition, /*confirmed=*/true);
   }
 
   // Adds why replicas have failed: each node knows that of its own copy, and is asked if that is out of sync.

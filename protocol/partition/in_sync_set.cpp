@@ -1,5 +1,7 @@
 #include "protocol/partition/in_sync_set.hpp"
 
+#include "schema/peer_messages.hpp"
+
 #include "schema/assert.hpp"
 
 #include <algorithm>
@@ -102,7 +104,21 @@ void in_sync_set::begins_at(node_id node, offset log_start) {
   follower.log_start = log_start == no_offset ? unsaid : std::max(follower.log_start, log_start);
 }
 
+void in_sync_set::confirms(node_id node, int64_t round) {
+  auto& known = followers_.at(node).round;
+  known = round == peer::no_round ? std::numeric_limits<int64_t>::max() : std::max(known, round);
+}
+
 // -- what follows ---
+
+bool in_sync_set::confirmed(int64_t round) const {
+  auto silent = [&](node_id node) { return followers_.at(node).round < round; };
+  // A successor comes from the set, unless the set is too small and other replicas are eligible.
+  if (enough() && std::none_of(counted_.begin(), counted_.end(), silent)) return true;
+  // A successor commits nothing with fewer than min.insync.replicas, so one slow member delays nobody.
+  return std::count_if(followers_.begin(), followers_.end(), [&](auto& entry) { return silent(entry.first); })
+         < needed();
+}
 
 bool in_sync_set::enough() const {
   return static_cast<int64_t>(members_.size()) >= committed_.state.min_in_sync;

@@ -34,6 +34,7 @@ public:
     incarnation life;
     offset durable_end{0}; // reported in this epoch by this life
     offset log_start{0};   // likewise; the largest there is, if its release does not say
+    int64_t round = 0;     // the newest that it has confirmed; the largest there is, if its release cannot
     bool fetched = false;  // its log was found to match in this epoch
     offset owed{0};        // reported by earlier incarnations in this epoch: less than that is a loss
     bool reported = false; // this life has said what it has
@@ -64,8 +65,12 @@ public:
   void progressed(node_id node, offset durable_end, offset leader_end, instant now);
   // After hear(): its log begins there, on its disk. no_offset: it cannot say.
   void begins_at(node_id node, offset log_start);
+  // After hear(): it followed this epoch when that round reached it.
+  void confirms(node_id node, int64_t round);
 
   // -- what follows ---
+  // Whether the followers' answers prove that no later epoch had committed a record when this round began.
+  [[nodiscard]] bool confirmed(int64_t round) const;
   // Has the committed set enough members for acks=all?
   [[nodiscard]] bool enough() const;
   [[nodiscard]] size_t size() const { return members_.size(); } // of the committed set

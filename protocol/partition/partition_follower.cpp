@@ -94,6 +94,7 @@ void partition_follower::report(follower_effects& out) const {
   progress.life = start_.life;
   progress.durable_end = durable_end_;
   progress.log_start = durable_start_;
+  progress.round = round_;
   out.push_back(send_to_leader{start_.leader, progress});
 }
 
@@ -192,6 +193,14 @@ follower_effects partition_follower::hear(const peer::replica_diverged& diverged
 follower_effects partition_follower::hear(const peer::replica_refused& refused, instant now) {
   if (means_this(refused.epoch, refused.life) && asked_) retry_later(now);
   return {};
+}
+
+follower_effects partition_follower::hear(const peer::replica_confirm& confirm, instant) {
+  follower_effects out;
+  if (!means_this(confirm.epoch, confirm.life)) return out;
+  round_ = std::max(round_, confirm.round);
+  report(out);
+  return out;
 }
 
 follower_effects partition_follower::ask_again(instant now) {

@@ -96,6 +96,7 @@ public:
   follower_effects hear(const peer::replica_data& data, instant now);
   follower_effects hear(const peer::replica_diverged& diverged, instant now);
   follower_effects hear(const peer::replica_refused& refused, instant now);
+  follower_effects hear(const peer::replica_confirm& confirm, instant now);
   // Earlier requests may be lost.
   follower_effects ask_again(instant now);
   // This node knows newer metadata about the partition, and the leader may as well: what it refused before is asked again.
@@ -156,6 +157,7 @@ private:
   offset leader_start_{0};  // where all logs are to begin, likewise
   offset held_by_all_{0};
   offset begun_at_{0}; // the leader's start, when this log had to begin anew
+  int64_t round_ = 0;  // of the newest replica_confirm
   bool matched_ = false;
   bool cutting_ = false; // the log is being cut, and nothing is asked until it is
   bool stopped_ = false;

@@ -161,6 +161,10 @@ error partition_leader::out_of_range(offset from) const {
 }
 
 error partition_leader::not_serving() const {
+  if (serves())
+    return {ec::leader_not_available,
+            joined("too few replicas of ", to_string(key_),
+                   " confirm that this node still leads it, so its end is unknown")};
   return {ec::leader_not_available,
           joined("epoch ", epoch_, " of ", to_string(key_), " begins at offset ", begin_,
                  ", and the in-sync replicas have confirmed only what lies below ", high_watermark_)};
@@ -205,11 +209,14 @@ void partition_leader::forget_fetch(request_id id) { parked_.forget(id); }
 
 effects partition_leader::await_offsets(request_id id, instant deadline, instant now) {
   if (auto checked = check_epoch(std::nullopt); !checked.ok()) return {tell_offsets{id, checked.error()}};
-  if (serves()) return {tell_offsets{id, {}}};
+  now_ = now;
+  if (serves() && in_sync_.confirmed(round_ + 1)) return {tell_offsets{id, {}}};
   if (deadline <= now || waiting_offsets_.size() >= settings_.parked_fetches_max)
     return {tell_offsets{id, not_serving()}};
-  waiting_offsets_.emplace(id, deadline);
-  return {};
+  waiting_offsets_.emplace(id, offsets_request{deadline, round_ + 1});
+  effects out;
+  confirm_epoch(out);
+  return out;
 }
 
 // -- the log ---
@@ -242,8 +249,6 @@ void partition_leader::advance(effects& out) {
     if (!item.answered) answer(out, item);
   }
   if (!serves()) return; // nothing of this epoch is committed, and consumers are told nothing
-  for (auto& [id, deadline] : std::exchange(waiting_offsets_, {}))
-    out.push_back(tell_offsets{id, {}});
   auto position = appended_.position(high_watermark_);
   PESSOA_ASSERT(position, high_watermark_, log_end_);
   committed_position_ = *position;
@@ -327,7 +332,7 @@ effects partition_leader::tick(instant now, timestamp wall) {
     read_or_nothing(out, fetch.id, fetch.from, fetch.bytes_max);
   }
   for (auto at = waiting_offsets_.begin(); at != waiting_offsets_.end();) {
-    if (at->second > now) {
+    if (at->second.deadline > now) {
       ++at;
       continue;
     }
@@ -346,8 +351,8 @@ std::optional<instant> partition_leader::next_deadline() const {
   };
   see(waiting_.next_deadline());
   see(parked_.next_deadline());
-  for (auto& [id, deadline] : waiting_offsets_)
-    see(deadline);
+  for (auto& [id, request] : waiting_offsets_)
+    see(std::min(request.deadline, repeat_round_));
   if (ended_) return first;
   see(followers_.next_deadline());
   see(ask_again_);
@@ -386,7 +391,7 @@ effects partition_leader::end() {
   auto over = check_epoch(std::nullopt).error();
   for (auto& fetch : parked_.take_all())
     out.push_back(answer_fetch{fetch.id, over});
-  for (auto& [id, deadline] : std::exchange(waiting_offsets_, {}))
+  for (auto& [id, request] : std::exchange(waiting_offsets_, {}))
     out.push_back(tell_offsets{id, over});
   for (auto& due : followers_.take_all())
     refuse_follower(out, due.follower, due.fetch, ec::not_leader);

@@ -178,8 +178,8 @@ public:
   // `bytes_min` above `bytes_max` counts as `bytes_max`. Errors: not_leader, fenced_leader_epoch,
   // unknown_leader_epoch, offset_out_of_range (below the log start, above the log end).
   effects fetch(const fetch_input& input, instant now);
-  // Exactly one tell_offsets follows for `id`: ok as soon as offsets and records may be told to consumers
-  // (serves()), else leader_not_available at the deadline, or not_leader.
+  // Exactly one tell_offsets follows for `id`: ok as soon as this leader serves() and the followers have
+  // confirmed its epoch anew, else leader_not_available at the deadline, or not_leader.
   effects await_offsets(request_id id, instant deadline, instant now);
   // The client of a parked fetch has gone. No effect follows for it any more. No-op when it is not parked.
   void forget_fetch(request_id id);
@@ -277,6 +277,9 @@ private:
   void advance(effects& out);
   void answer(effects& out, const waiting_produce& item);
   void read_or_nothing(effects& out, request_id id, offset from, size_t bytes_max) const;
+  // Answers the requests for offsets that are confirmed, and asks the followers about the others.
+  void confirm_epoch(effects& out);
+  void ask_to_confirm(effects& out, node_id follower) const;
   // Answers followers that are due, and proposes what the in-sync set should be.
   void feed(effects& out);
   void consider(effects& out);
@@ -309,8 +312,14 @@ private:
   std::vector<epoch_begin> lineage_; // ends with this epoch
   in_sync_set in_sync_;
   follower_fetches followers_;
-  std::map<request_id, instant> waiting_offsets_; // deadlines
-  bool asking_ = false;                           // the controller has not answered the outstanding proposal
+  struct offsets_request {
+    instant deadline;
+    int64_t round = 0; // the first that begins after the request
+  };
+  std::map<request_id, offsets_request> waiting_offsets_;
+  int64_t round_ = 0;      // the newest that the followers were asked to confirm
+  instant repeat_round_{}; // a link that breaks loses messages
+  bool asking_ = false;    // the controller has not answered the outstanding proposal
   std::optional<instant> ask_again_;
 
   appended_bytes appended_;

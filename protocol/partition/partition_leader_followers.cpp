@@ -10,6 +10,7 @@ namespace {
 // A proposal that found no controller is sent again after this; so is another one after a refusal, because
 // this node may not have applied the reason yet.
 constexpr duration proposal_retry = std::chrono::milliseconds{500};
+constexpr duration confirm_retry = std::chrono::milliseconds{250};
 
 } // namespace
 
@@ -71,8 +72,11 @@ effects partition_leader::follower_reports(node_id follower, const peer::replica
   now_ = now;
   effects out;
   if (ended_ || progress.epoch != epoch_ || !in_sync_.hear(follower, progress.life, now)) return out;
+  const bool first = !in_sync_.followers().at(follower).reported;
   in_sync_.progressed(follower, progress.durable_end, durable_end_, now);
   in_sync_.begins_at(follower, progress.log_start);
+  in_sync_.confirms(follower, progress.round);
+  if (first && !waiting_offsets_.empty()) ask_to_confirm(out, follower);
   advance(out);
   feed(out);
   consider(out);
@@ -128,8 +132,37 @@ effects partition_leader::proposal_answered(const std::optional<partition_change
   return out;
 }
 
+// Only a report shows that the follower's release knows the message.
+void partition_leader::ask_to_confirm(effects& out, node_id follower) const {
+  auto& known = in_sync_.followers().at(follower);
+  if (known.reported && known.round < round_)
+    out.push_back(tell_follower{follower, peer::replica_confirm{key_, epoch_, known.life, round_}});
+}
+
+// A leader that is cut off does not hear of its successor, and would report an end that consumers have passed.
+void partition_leader::confirm_epoch(effects& out) {
+  bool wants_round = false;
+  for (auto at = waiting_offsets_.begin(); at != waiting_offsets_.end();) {
+    if (serves() && in_sync_.confirmed(at->second.round)) {
+      out.push_back(tell_offsets{at->first, {}});
+      at = waiting_offsets_.erase(at);
+    } else {
+      wants_round = wants_round || at->second.round > round_;
+      ++at;
+    }
+  }
+  // All requests that arrive during one round share the next.
+  if (waiting_offsets_.empty() || (now_ < repeat_round_ && !(wants_round && in_sync_.confirmed(round_))))
+    return;
+  if (wants_round) ++round_;
+  repeat_round_ = now_ + confirm_retry;
+  for (auto& [follower, known] : in_sync_.followers())
+    ask_to_confirm(out, follower);
+}
+
 void partition_leader::feed(effects& out) {
   if (ended_) return;
+  confirm_epoch(out);
   for (auto& due : followers_.take_due(wanted_start_, durable_end_, high_watermark_, now_)) {
     if (due.data) {
       out.push_back(read_for_follower{due.follower, due.fetch, durable_end_,

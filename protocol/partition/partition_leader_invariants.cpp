@@ -56,7 +56,8 @@ std::optional<std::string> partition_leader::check_invariants() const {
   auto fetches_max = std::max(settings_.parked_fetches_max, parked_fetches_allowed_);
   if (parked_.size() > fetches_max)
     return joined(parked_.size(), " fetches are parked, at most ", fetches_max, " may be");
-  if (serves() && !waiting_offsets_.empty()) return joined("offsets wait to be told that may be");
+  for (auto& [id, request] : waiting_offsets_)
+    if (serves() && in_sync_.confirmed(request.round)) return joined("offsets wait to be told that may be");
   if (auto first = parked_.next_position(); first && serves() && *first <= committed_position_) {
     return joined("a parked fetch is due at ", *first, ", committed is ", committed_position_);
   }

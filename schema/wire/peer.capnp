@@ -69,6 +69,7 @@ struct PeerMessage {
     replicaProgress @11 :ReplicaProgress;
     snapshotPart @12 :SnapshotPart;
     snapshotAnswer @13 :SnapshotAnswer;
+    replicaConfirm @14 :ReplicaConfirm;
   }
 }
 
@@ -182,4 +183,6 @@ struct ReplicaProgress {
   life @2 :Int64;
   durableEnd @3 :Int64;
   logStart @4 :Int64 = -1;         # -1: of a release that does not say it
+  round @5 :Int64 = -1;            # -1: of a release that does not know ReplicaConfirm
 }
+struct ReplicaConfirm { key @0 :PartitionKey; epoch @1 :Int32; life @2 :Int64; round @3 :Int64; }

@@ -225,10 +225,15 @@ struct message_writer {
     b.setIndex(index.value());
   }
   void operator()(const peer::replica_progress& m) {
-    auto& [key, epoch, life, durable_end, log_start] = m;
+    auto& [key, epoch, life, durable_end, log_start, round] = m;
     auto b = about(key, epoch, life, out.initReplicaProgress());
     b.setDurableEnd(durable_end.value());
     b.setLogStart(log_start.value());
+    b.setRound(round);
+  }
+  void operator()(const peer::replica_confirm& m) {
+    auto& [key, epoch, life, round] = m;
+    about(key, epoch, life, out.initReplicaConfirm()).setRound(round);
   }
 };
 
@@ -360,7 +365,11 @@ peer::message read_refused(ReplicaRefused::Reader in) {
 peer::message read_progress(ReplicaProgress::Reader in) {
   return peer::replica_message{peer::replica_progress{read_key(in.getKey()), leader_epoch{in.getEpoch()},
                                                       incarnation{in.getLife()}, offset{in.getDurableEnd()},
-                                                      offset{in.getLogStart()}}};
+                                                      offset{in.getLogStart()}, in.getRound()}};
+}
+peer::message read_confirm(ReplicaConfirm::Reader in) {
+  return peer::replica_message{peer::replica_confirm{read_key(in.getKey()), leader_epoch{in.getEpoch()},
+                                                     incarnation{in.getLife()}, in.getRound()}};
 }
 
 peer::message read_append(AppendRequest::Reader in, bytes batches) {
@@ -423,6 +432,8 @@ result<peer::message> read_message(PeerMessage::Reader in, bytes batches) {
     return read_refused(in.getReplicaRefused());
   case PeerMessage::REPLICA_PROGRESS:
     return read_progress(in.getReplicaProgress());
+  case PeerMessage::REPLICA_CONFIRM:
+    return read_confirm(in.getReplicaConfirm());
   case PeerMessage::SNAPSHOT_PART:
     return read_snapshot_part(in.getSnapshotPart(), std::move(batches));
   case PeerMessage::SNAPSHOT_ANSWER:

@@ -130,6 +130,12 @@ void history::read(const place& at, int64_t offset, const std::string& name) {
   partitions_[at].seen.insert(offset);
 }
 
+int64_t history::read_end(const place& at) const {
+  auto found = partitions_.find(at);
+  if (!shown_ || found == partitions_.end() || found->second.seen.empty()) return 0;
+  return *found->second.seen.rbegin() + 1;
+}
+
 void history::seen(const partition_key& key, int64_t offset) {
   if (!shown_ || is_damaged(to_string(key)) || offset < shown_(key).value()) return;
   world_.fail("reads_are_durable", to_string(key) + ": offset " + std::to_string(offset)

@@ -57,6 +57,8 @@ public:
   void read(const place& at, int64_t offset, const std::string& name);
   // A reader was given the record there. `shown` knows the highest high watermark that a partition's leaders have had.
   void seen(const partition_key& key, int64_t offset);
+  // The offset behind the newest record that any reader was given; 0 where such records may be lost.
+  [[nodiscard]] int64_t read_end(const place& at) const;
   void high_watermarks(std::function<offset(const partition_key&)> shown) { shown_ = std::move(shown); }
 
   // -- what is allowed to go ---

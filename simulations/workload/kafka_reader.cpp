@@ -118,6 +118,7 @@ kj::Promise<void> kafka_reader::find(kafka_session& to, int64_t timestamp) {
     auto& partition = topic.partitions.emplace_back();
     partition.partition_index = at.partition;
     partition.timestamp = timestamp;
+    from.end_floor = std::max(from.furthest, history_.read_end(at));
     from.floor = history_.start_of(at);
   }
   if (asked.topics.empty()) return kj::READY_NOW;
@@ -143,10 +144,10 @@ void kafka_reader::take_offsets(kafka_session& by, const kafka::list_offsets_res
         if (from.next < 0) from.next = told.offset;
         if (std::exchange(from.start, told.offset) != told.offset) from.refused_there = 0;
       }
-      if (timestamp == the_end && told.offset < from.furthest && !dropped(at))
+      if (timestamp == the_end && told.offset < from.end_floor && !dropped(at))
         fail("high_watermark_stays", at,
              "it ends at " + std::to_string(told.offset) + ", and a reader was at "
-                 + std::to_string(from.furthest));
+                 + std::to_string(from.end_floor));
     }
 }
 

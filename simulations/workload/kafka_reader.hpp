@@ -35,6 +35,7 @@ private:
     int64_t start = -1;    // it was told last
     int refused_there = 0; // how often in a row that was then out of range
     int16_t error = 0;     // that the last answer had
+    int64_t end_floor = 0; // the furthest that any reader had come before the request
     int64_t floor = 0;     // the largest start that was reported to any client before the request
   };
 

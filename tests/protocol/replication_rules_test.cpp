@@ -52,6 +52,10 @@ struct replicated_fixture : partition_fixture {
     progress.durable_end = offset{durable_end};
     note(leader->follower_reports(node_id{node}, progress, now));
   }
+  void confirm(int node, int64_t round) {
+    note(leader->follower_reports(
+        node_id{node}, {{}, leader_epoch{3}, incarnation{10 + node}, offset{0}, offset{0}, round}, now));
+  }
   // Both followers are there and have all.
   void join_all() {
     for (int node : {2, 3}) {
@@ -110,8 +114,53 @@ TEST_CASE_METHOD(replicated_fixture,
   CHECK(fetch_error_of(hasty) == ec::leader_not_available);
   join_all();
   CHECK(reads.contains(patient));
+  confirm(2, 1);
   REQUIRE(offset_answers.contains(900));
   CHECK(offset_answers.at(900).ok());
+}
+
+TEST_CASE_METHOD(replicated_fixture,
+                 "replication: a leader reports its end only when followers confirm its epoch afterwards",
+                 "[protocol][replication]") {
+  join_all();
+  told.clear();
+  note(leader->await_offsets(900, now + 1s, now));
+  note(leader->await_offsets(901, now + 1s, now));
+  REQUIRE(told.size() == 2);
+  CHECK(std::get<peer::replica_confirm>(told[0].what).round == 1);
+  report(2, 0);
+  CHECK(offset_answers.empty());
+  SECTION("one of two is enough, and a round serves only earlier requests") {
+    confirm(2, 1);
+    CHECK(offset_answers.at(900).ok());
+    CHECK_FALSE(offset_answers.contains(901));
+    CHECK(std::get<peer::replica_confirm>(told.back().what).round == 2);
+    confirm(3, 2);
+    CHECK(offset_answers.at(901).ok());
+  }
+  SECTION("a leader that is cut off asks again, and then refuses") {
+    pass(300);
+    CHECK(told.size() == 4);
+    pass(800);
+    CHECK(offset_answers.at(900).error().code == ec::leader_not_available);
+  }
+  SECTION("where one replica may commit alone, every member has to answer") {
+    partition.state.min_in_sync = 1;
+    set_in_sync(partition.state.isr);
+    confirm(2, 1);
+    CHECK(offset_answers.empty());
+    set_in_sync({node_id{1}, node_id{2}});
+    CHECK(offset_answers.at(900).ok());
+  }
+  SECTION("a set that is too small proves nothing") {
+    set_in_sync({node_id{1}});
+    CHECK(offset_answers.empty());
+  }
+  SECTION("a follower of an earlier release is not asked") {
+    confirm(2, peer::no_round);
+    CHECK(offset_answers.at(901).ok());
+    CHECK(told.size() == 2);
+  }
 }
 
 TEST_CASE_METHOD(replicated_fixture,

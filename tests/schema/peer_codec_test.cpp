@@ -59,7 +59,8 @@ std::vector<peer::message> one_of_each_message() {
       peer::replica_diverged{key, leader_epoch{9}, incarnation{44}, leader_epoch{7}, offset{800}, offset{10}},
       peer::replica_refused{key, leader_epoch{9}, incarnation{44}, ec::unknown_leader_epoch,
                             metadata_index{70}},
-      peer::replica_progress{key, leader_epoch{9}, incarnation{44}, offset{1001}},
+      peer::replica_progress{key, leader_epoch{9}, incarnation{44}, offset{1001}, offset{10}, 6},
+      peer::replica_confirm{key, leader_epoch{9}, incarnation{44}, 7},
   };
   uint64_t id = 0;
   for (auto& request : one_of_each_request())
