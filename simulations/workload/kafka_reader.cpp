@@ -81,7 +81,9 @@ void kafka_reader::ask_next() {
   auto find_both = [this](kafka_session& at) {
     return find(at, the_start).then([this, &at] { return find(at, the_end); });
   };
-  auto found = lost ? ask_each(find_both) : kj::Promise<void>{kj::READY_NOW};
+  // Like a lag monitor, so that a leader is also asked while it is cut off.
+  bool curious = cluster_.sessions().size() > 1 && !catching_up_ && chance(random(), 20);
+  auto found = lost || curious ? ask_each(find_both) : kj::Promise<void>{kj::READY_NOW};
   program_.run(
       found.then([this] { return ask_each([this](kafka_session& at) { return fetch(at); }); }).then([this] {
         rest(around(random(), catching_up_ ? millisecond : options_.pause_mean));
