@@ -60,6 +60,7 @@ struct routing_snapshot {
   int32_t feature_level = 0; // that all nodes have (schema/feature_level.hpp)
   node_id controller{-1};
   std::vector<node_id> voters; // on the metadata log
+  cluster_recovered recovery;
   std::map<node_id, node_route> nodes;
   snapshot_map<topic_id, std::shared_ptr<const topic_route>> topics;
   snapshot_map<std::string, topic_id> by_name;

@@ -49,6 +49,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     records/growth_watch.cpp
     records/input_source.cpp
     records/produce.cpp
+    recover.cpp
     simulate.cpp
     start.cpp
     topic/topic.cpp

@@ -1,9 +1,11 @@
-// pessoa cluster info|health
+// pessoa cluster info|health|acknowledge
 #include "cli/command/interrupt.hpp"
 #include "cli/command/table.hpp"
 #include "cli/command/values.hpp"
 #include "cli/connection.hpp"
 #include "cli/json.hpp"
+
+#include <pessoa/admin.hpp>
 
 namespace pessoa::cli {
 
@@ -137,6 +139,15 @@ int health(console& term, const cluster_options& o) {
   }
 }
 
+int acknowledge(console& term, const cluster_options& o) {
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  announce(term, *cluster);
+  if (auto done = client::admin{*cluster}.acknowledge_recovery(); !done) return fail(term, done.error());
+  term.say("the recovery is acknowledged");
+  return exit_ok;
+}
+
 } // namespace
 
 void add_cluster(command root, invocation& inv) {
@@ -156,6 +167,10 @@ void add_cluster(command root, invocation& inv) {
   add_output(check, o->as_json);
   add_connection(check, o->connection);
   check.callback([&inv, o] { inv.run = [&term = inv.term, o] { return health(term, *o); }; });
+
+  auto seen = app.add_subcommand("acknowledge", "End the health warning after 'pessoa recover'");
+  add_connection(seen, o->connection);
+  seen.callback([&inv, o] { inv.run = [&term = inv.term, o] { return acknowledge(term, *o); }; });
 }
 
 } // namespace pessoa::cli

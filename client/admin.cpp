@@ -18,6 +18,13 @@ result<void> admin::delete_topic(std::string_view name) const {
   return {};
 }
 
+result<void> admin::acknowledge_recovery() const {
+  auto done =
+      cluster_.internals()->wait<int64_t>([](engine& core) { return client::acknowledge_recovery(core); });
+  if (!done.ok()) return done.error();
+  return {};
+}
+
 result<topic_info> admin::alter_topic(const topic_change& change) const {
   return cluster_.internals()->wait<topic_info>(
       [change](engine& core) { return client::alter_topic(core, change); });

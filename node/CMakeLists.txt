@@ -65,6 +65,7 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     node.cpp
     outbox.cpp
     peer/dispatch.cpp
+    recover.cpp
     rpc/admin.cpp
     rpc/consumer.cpp
     rpc/elsewhere.cpp

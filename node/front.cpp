@@ -367,6 +367,23 @@ kj::Promise<result<committed_change>> front::delete_topic(topic_id id) {
   return change(std::move(command));
 }
 
+kj::Promise<result<metadata_index>> front::acknowledge_recovery() {
+  // A controller of an earlier release does not know the request, and cannot be part of a recovered cluster.
+  if (routes()->recovery.removed.empty())
+    return result<metadata_index>{ec::not_found,
+                                  "this cluster was never recovered, so there is nothing to acknowledge"};
+  auto made = bridge<controller_outcome>(loop_, node_stops);
+  auto command = std::make_shared<actors::controller_command>();
+  command->what = acknowledge_recovery_request{};
+  command->reply = made.reply;
+  caf::anon_send(node_.controller, std::move(command));
+  return kj::mv(made.promise)
+      .then([this](result<controller_outcome> done) -> kj::Promise<result<metadata_index>> {
+        if (!done) return result<metadata_index>{done.error()};
+        return applied(done->index, wait_ms_max);
+      });
+}
+
 kj::Promise<void> front::all_ready() {
   // Enough for thousands of new partitions, and shorter than the timeouts of clients.
   constexpr auto patience = 20 * kj::SECONDS;

@@ -1,7 +1,7 @@
 // Durability as a service of the data directory, shared by all its partitions (docs/protocols/durability.md).
 //
-// All waiting requests are taken together as one *round*. With few dirty logs the round writes and syncs
-// their segments; with many it writes the segments without sync, puts the same frames into one journal, syncs
+// All waiting requests are taken together as one *round*. With much data for each log, the round writes and syncs
+// their segments. Otherwise it writes the segments without sync, puts the same frames into one journal, syncs
 // that once, and lets the segments follow in the background; then the journal is trimmed. So a thousand
 // partitions with little traffic cost one sync.
 //

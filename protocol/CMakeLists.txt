@@ -24,6 +24,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/node_rules.cpp
     metadata/partition_draft.cpp
     metadata/placement.cpp
+    metadata/recovery_rules.cpp
     metadata/topic_rules.cpp
     partition/append_checks.cpp
     partition/appended_bytes.cpp

@@ -101,10 +101,15 @@ struct leave_request {
   friend bool operator==(const leave_request&, const leave_request&) = default;
 };
 
+// An operator has seen that the cluster was recovered.
+struct acknowledge_recovery_request {
+  friend bool operator==(const acknowledge_recovery_request&, const acknowledge_recovery_request&) = default;
+};
+
 using controller_request =
     std::variant<create_topic_request, alter_topic_request, delete_topic_request, register_node_request,
                  allocate_producer_ids_request, reserve_node_id_request, change_in_sync_request,
-                 replica_failed_request, leave_request>;
+                 replica_failed_request, leave_request, acknowledge_recovery_request>;
 
 // The decision. Each request fills its own fields; `index` is that of the newest record behind the answer.
 struct controller_outcome {

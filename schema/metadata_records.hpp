@@ -136,9 +136,16 @@ struct voters_changed {
   friend bool operator==(const voters_changed&, const voters_changed&) = default;
 };
 
+// An operator has given up nodes with `pessoa recover`, or has acknowledged that. Each record replaces the last.
+struct cluster_recovered {
+  std::vector<node_id> removed; // by all recoveries; these nodes never return
+  bool acknowledged = true;
+  friend bool operator==(const cluster_recovered&, const cluster_recovered&) = default;
+};
+
 using metadata_record =
     std::variant<cluster_created, node_registered, topic_created, topic_deleted, topic_config_changed,
                  partitions_added, partition_changed, producer_ids_allocated, feature_level_raised,
-                 term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed>;
+                 term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered>;
 
 } // namespace pessoa

@@ -63,6 +63,7 @@ std::shared_ptr<const routing_snapshot> route_book::next(const protocol::metadat
   newest_.cluster = image.cluster();
   newest_.feature_level = image.feature_level();
   newest_.controller = controller;
+  newest_.recovery = image.recovery();
   newest_.voters.clear();
   for (auto& voter : image.voters().voters)
     newest_.voters.push_back(voter.node);

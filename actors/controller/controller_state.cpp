@@ -33,7 +33,7 @@ void controller_state::subscribe(const broker_actor& broker) {
 }
 
 void controller_state::hear(const peer_word& word) {
-  if (closed_) return;
+  if (closed_ || removed_.contains(word.from.node)) return;
   if (auto* m = std::get_if<peer::raft_message>(&word.what))
     return react(consensus_->hear(word.from.node, *m));
   if (auto* m = std::get_if<peer::ask_controller>(&word.what)) return hear_request(word.from, *m);
@@ -98,14 +98,19 @@ bool controller_state::apply(const metadata_record& record) {
   return applied.ok();
 }
 
-// Connects to the address that the node has registered.
-void controller_state::note_address(const metadata_record& record) const {
+// Connects to the address that the node has registered, and shuts out the nodes that a recovery has removed.
+void controller_state::note_address(const metadata_record& record) {
+  if (env_->peers == nullptr) return;
+  if (auto* recovered = std::get_if<cluster_recovered>(&record))
+    for (auto node : recovered->removed)
+      if (removed_.insert(node).second) env_->peers->set_address(node, "");
   auto* registered = std::get_if<node_registered>(&record);
-  if (registered == nullptr || env_->peers == nullptr || registered->node == env_->self) return;
+  if (registered == nullptr || registered->node == env_->self || removed_.contains(registered->node)) return;
   if (!registered->peer.empty()) env_->peers->set_address(registered->node, registered->peer);
 }
 
-void controller_state::note_addresses() const {
+void controller_state::note_addresses() {
+  note_address(image_.recovery());
   for (auto& [id, node] : image_.nodes())
     note_address(node.registration);
 }

@@ -84,8 +84,8 @@ private:
   void take_installed(const protocol::raft_snapshot& snapshot);
   void take_committed(const std::vector<protocol::raft_entry>& entries);
   [[nodiscard]] bool apply(const metadata_record& record);
-  void note_address(const metadata_record& record) const;
-  void note_addresses() const;
+  void note_address(const metadata_record& record);
+  void note_addresses();
   void tell(metadata_committed news) const;
   void take_snapshot_if_due();
   result<records> records_of(const protocol::raft_entry& entry) const;
@@ -148,6 +148,7 @@ private:
   std::optional<proposal> proposed_;
   std::deque<reading> readings_;
   protocol::candidates candidates_; // for partitions without a leader
+  std::set<node_id> removed_;       // by a recovery, committed or not
   protocol::stalled_nodes stalled_;
   instant leading_since_{};
   instant next_look_{};

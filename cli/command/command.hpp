@@ -22,6 +22,7 @@ struct invocation {
 };
 
 void add_bench(command root, invocation& inv);
+void add_recover(command root, invocation& inv);
 void add_cluster(command root, invocation& inv);
 void add_completion(command root, invocation& inv);
 void add_consume(command parent, invocation& inv);

@@ -65,6 +65,17 @@ kj::Promise<result<int64_t>> delete_topic(engine& core, std::string_view name) {
       });
 }
 
+kj::Promise<result<int64_t>> acknowledge_recovery(engine& core) {
+  return ask_admin<int64_t>(
+      core, "acknowledging the recovery", engine::repeat::always, [](engine&, wire::Admin::Client& to) {
+        return to.acknowledgeRecoveryRequest().send().then(
+            [](capnp::Response<wire::Admin::AcknowledgeRecoveryResults>&& r) -> result<int64_t> {
+              if (r.hasError()) return error_of(r.getError());
+              return r.getIndex();
+            });
+      });
+}
+
 kj::Promise<result<topic_info>> alter_topic(engine& core, const topic_change& change) {
   return ask_admin<topic_info>(
       core, "changing topic " + change.name, engine::repeat::when_certain,

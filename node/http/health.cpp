@@ -96,6 +96,10 @@ health_verdict judge_health(const actors::environment& env) {
   if (routes->index < metadata_index{0}) verdict.reasons.push_back("the metadata log has not been read yet");
   if (env.metadata_leader.load() == node_id{-1})
     verdict.reasons.push_back("no node leads the metadata log: topics and leaders stay as they are");
+  if (!routes->recovery.acknowledged)
+    verdict.reasons.push_back(
+        "the cluster was recovered without " + names_of(routes->recovery.removed)
+        + ", and records may be missing: check the data, then run 'pessoa cluster acknowledge'");
   for (auto& [id, node] : routes->nodes) {
     if (!node.fenced) continue;
     verdict.nodes_down.push_back(id);

@@ -126,6 +126,13 @@ public:
     });
   }
 
+  kj::Promise<void> acknowledgeRecovery(AcknowledgeRecoveryContext context) override {
+    return caller_->to.acknowledge_recovery().then([context](result<metadata_index> done) mutable {
+      if (!done) return refuse(context, done.error());
+      context.getResults().setIndex(done->value());
+    });
+  }
+
   kj::Promise<void> listGroups(ListGroupsContext context) override {
     return list_groups(caller_->to, context);
   }

@@ -3,6 +3,7 @@
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/partition_draft.hpp"
 #include "protocol/metadata/placement.hpp"
+#include "protocol/metadata/recovery_rules.hpp"
 
 namespace pessoa::protocol {
 
@@ -62,6 +63,7 @@ struct decider {
   decision operator()(const replica_failed_request& request) const {
     return of(replica_failed(request, image));
   }
+  decision operator()(const acknowledge_recovery_request&) const { return of(acknowledge_recovery(image)); }
   decision operator()(const leave_request& request) const {
     auto out = of(leave(request.node, image));
     out.outcome.node = request.node.node;

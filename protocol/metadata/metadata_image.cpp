@@ -84,6 +84,7 @@ result<void> metadata_image::take(const cluster_created& r, metadata_index) {
 result<void> metadata_image::take(const node_registered& r, metadata_index index) {
   if (r.node < node_id{1}) return wrong("node ", r.node, " is registered");
   if (r.directory.is_nil()) return wrong("node ", r.node, " is registered without a directory");
+  if (contains(recovery_.removed, r.node)) return wrong("node ", r.node, " is registered after its removal");
   // A node is its directory: with another one it would be a voter and a replica that has forgotten everything
   // (failures C22, R22).
   for (auto& [id, known] : nodes_) {
@@ -132,6 +133,17 @@ result<void> metadata_image::take(const node_id_reserved& r, metadata_index) {
 result<void> metadata_image::take(const voters_changed& r, metadata_index) {
   if (r.voters.empty()) return wrong("the list of voters is empty");
   voters_ = r;
+  return {};
+}
+
+result<void> metadata_image::take(const cluster_recovered& r, metadata_index) {
+  if (r.removed.empty()) return wrong("a recovery removes no node");
+  for (auto node : r.removed)
+    if (load(node).replicas > 0) return wrong("node ", node, " is removed, and has replicas");
+  auto removed = [&](auto& entry) { return contains(r.removed, entry.first); };
+  if (std::all_of(nodes_.begin(), nodes_.end(), removed)) return wrong("a recovery leaves no node");
+  std::erase_if(nodes_, removed);
+  recovery_ = r;
   return {};
 }
 
@@ -408,6 +420,10 @@ uint64_t metadata_image::digest() const {
   out.add(static_cast<int64_t>(deleted_.size()));
   for (auto& id : deleted_)
     out.add(id);
+  if (!recovery_.removed.empty()) { // other images keep the digest of earlier releases
+    out.add(recovery_.removed);
+    out.add(recovery_.acknowledged ? 1 : 0);
+  }
   return out.value();
 }
 

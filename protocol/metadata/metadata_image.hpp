@@ -103,6 +103,7 @@ public:
   // The committed voters on the metadata log; empty before the first voters_changed: then the only node
   // votes.
   [[nodiscard]] const voters_changed& voters() const { return voters_; }
+  [[nodiscard]] const cluster_recovered& recovery() const { return recovery_; }
 
   [[nodiscard]] node_load load(node_id node) const;
 
@@ -135,6 +136,7 @@ private:
   result<void> take(const node_unfenced& r, metadata_index index);
   result<void> take(const node_id_reserved& r, metadata_index index);
   result<void> take(const voters_changed& r, metadata_index index);
+  result<void> take(const cluster_recovered& r, metadata_index index);
   result<node_state*> present_life(node_id node, incarnation life);
   void count(const std::vector<partition_state>& partitions, bool come);
   void remember_deleted(const topic_id& id);
@@ -154,6 +156,7 @@ private:
   producer_id next_producer_id_{0};
   node_id next_node_id_{1};
   voters_changed voters_;
+  cluster_recovered recovery_;
   std::map<node_id, node_state> nodes_;
   std::map<node_id, node_load> loads_;
   std::map<topic_id, topic_state> topics_;

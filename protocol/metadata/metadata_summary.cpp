@@ -54,6 +54,7 @@ metadata_records metadata_image::summary() const {
   if (last_reserved >= node_id{1} && !find_node(last_reserved))
     out.emplace_back(node_id_reserved{last_reserved});
   if (!voters_.voters.empty()) out.emplace_back(voters_);
+  if (!recovery_.removed.empty()) out.emplace_back(recovery_);
   if (next_producer_id_ > producer_id{0})
     out.emplace_back(producer_ids_allocated{nodes_.begin()->first, next_producer_id_});
   for (auto& id : deleted_)

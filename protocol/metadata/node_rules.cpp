@@ -34,6 +34,9 @@ void each_replica(node_id node, const metadata_image& image, const living_nodes&
 result<void> check_registration(const node_registered& r, const metadata_image& image) {
   if (r.node < node_id{1}) return refusal(ec::invalid_argument, "node id ", r.node, " is below 1");
   if (r.directory.is_nil()) return refusal(ec::invalid_argument, "node ", r.node, " names no directory");
+  if (contains(image.recovery().removed, r.node))
+    return refusal(ec::denied, "node ", r.node,
+                   " was given up by 'pessoa recover': join with an empty directory");
   for (auto* text : {&r.rpc, &r.peer, &r.kafka, &r.http, &r.rack, &r.version}) {
     if (text->size() > node_address_bytes_max) {
       return refusal(ec::invalid_argument, "node ", r.node, " registers a text of ", text->size(),

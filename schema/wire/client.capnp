@@ -238,6 +238,8 @@ interface Admin {
   describeGroup @8 (group :Text) -> (description :GroupDescription, error :Error);
   deleteGroup @9 (group :Text) -> (error :Error);     # and its offsets; refused while it has members
   seekGroup @10 (group :Text, offsets :List(GroupPosition)) -> (error :Error); # likewise
+  # Health reports a `pessoa recover` until this call. not_found: there was none.
+  acknowledgeRecovery @11 () -> (index :Int64, error :Error);
 }
 
 struct GroupListing { id @0 :Text; state @1 :Text; protocolType @2 :Text; }

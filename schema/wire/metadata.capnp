@@ -24,6 +24,7 @@ struct MetadataRecord {
     nodeUnfenced @12 :NodeLife;
     nodeIdReserved @13 :NodeIdReserved;
     votersChanged @14 :VotersChanged;
+    clusterRecovered @15 :ClusterRecovered;
   }
 }
 
@@ -73,3 +74,4 @@ struct NodeLife { node @0 :Int32; life @1 :Int64; left @2 :Bool; }
 struct NodeIdReserved { node @0 :Int32; }
 struct Voter { node @0 :Int32; directory @1 :Client.Uuid; }
 struct VotersChanged { voters @0 :List(Voter); leaving @1 :List(Voter); }
+struct ClusterRecovered { removed @0 :List(Int32); acknowledged @1 :Bool; }

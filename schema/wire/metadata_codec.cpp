@@ -124,6 +124,11 @@ struct writer {
   }
   void operator()(const node_unfenced& r) { fill_life(r.node, r.life, out.initNodeUnfenced()); }
   void operator()(const node_id_reserved& r) { out.initNodeIdReserved().setNode(r.node.value()); }
+  void operator()(const cluster_recovered& r) {
+    auto b = out.initClusterRecovered();
+    fill_nodes(r.removed, b.initRemoved(static_cast<unsigned>(r.removed.size())));
+    b.setAcknowledged(r.acknowledged);
+  }
   void operator()(const voters_changed& r) {
     auto b = out.initVotersChanged();
     fill_voters(r.voters, b.initVoters(static_cast<unsigned>(r.voters.size())));
@@ -232,6 +237,13 @@ result<metadata_record> read_voters_changed(VotersChanged::Reader in) {
   return metadata_record{std::move(r)};
 }
 
+metadata_record read_recovered(ClusterRecovered::Reader in) {
+  cluster_recovered r{{}, in.getAcknowledged()};
+  for (auto node : in.getRemoved())
+    r.removed.emplace_back(node);
+  return r;
+}
+
 result<metadata_record> read_record(MetadataRecord::Reader in) {
   if (in.getVersion() > record_version)
     return {ec::unsupported_version, "metadata record of version " + std::to_string(in.getVersion())};
@@ -270,6 +282,8 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   }
   case MetadataRecord::NODE_ID_RESERVED:
     return metadata_record{node_id_reserved{node_id{in.getNodeIdReserved().getNode()}}};
+  case MetadataRecord::CLUSTER_RECOVERED:
+    return read_recovered(in.getClusterRecovered());
   case MetadataRecord::VOTERS_CHANGED:
     return read_voters_changed(in.getVotersChanged());
   }

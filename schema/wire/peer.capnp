@@ -106,6 +106,7 @@ struct AskController {
     changeInSync @7 :ChangeInSync;
     replicaFailed @8 :ReplicaFailed;
     leave @9 :MemberLife;
+    acknowledgeRecovery @10 :Void;
   }
 }
 struct CreateTopic {

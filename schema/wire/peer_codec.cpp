@@ -70,6 +70,7 @@ struct request_writer {
     out.setAllocateProducerIds(node.value());
   }
   void operator()(const reserve_node_id_request&) { out.setReserveNodeId(); }
+  void operator()(const acknowledge_recovery_request&) { out.setAcknowledgeRecovery(); }
   void operator()(const change_in_sync_request& r) {
     auto& [key, leader, epoch, partition_epoch, isr, swap, candidate] = r;
     auto b = out.initChangeInSync();
@@ -311,6 +312,8 @@ result<controller_request> read_request(AskController::What::Reader in) {
     return controller_request{allocate_producer_ids_request{node_id{in.getAllocateProducerIds()}}};
   case what::RESERVE_NODE_ID:
     return controller_request{reserve_node_id_request{}};
+  case what::ACKNOWLEDGE_RECOVERY:
+    return controller_request{acknowledge_recovery_request{}};
   case what::CHANGE_IN_SYNC:
     return read_change_in_sync(in.getChangeInSync());
   case what::REPLICA_FAILED: {

@@ -69,7 +69,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(14)) {
+    switch (draw(15)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test"};
     case 1:
@@ -96,6 +96,8 @@ struct any_records : metadata_fixture {
       return node_id_reserved{node_id{image.next_node_id().value() + small(2)}};
     case 12:
       return any_voters();
+    case 13:
+      return cluster_recovered{{draw(2) == 0 ? node : node_id{99}}, draw(2) == 0};
     default:
       return any_change();
     }

@@ -41,6 +41,7 @@ std::vector<metadata_record> one_of_each() {
       node_id_reserved{node_id{4}},
       voters_changed{{{node_id{1}, directory_id{id()}}, {node_id{2}, directory_id{id()}}},
                      {{node_id{1}, directory_id{id()}}}},
+      cluster_recovered{{node_id{2}, node_id{3}}, true},
   };
 }
 

@@ -28,6 +28,7 @@ std::vector<controller_request> one_of_each_request() {
       change_in_sync_request{key, member, leader_epoch{9}, 31, {member, {node_id{1}, incarnation{2}}}, true},
       replica_failed_request{key, member, "the disk failed"},
       leave_request{member},
+      acknowledge_recovery_request{},
   };
 }
 
@@ -144,7 +145,7 @@ TEST_CASE("peer codec: a kind of a newer release is refused as such", "[schema][
   };
   auto message = wire::encode_peer(peer::take_over{leader_epoch{1}}).message;
   REQUIRE(wire::decode_peer(with_tag(message, 4), {}).ok());
-  CHECK(wire::decode_peer(with_tag(message, 14), {}).error().code == ec::unsupported_version);
+  CHECK(wire::decode_peer(with_tag(message, 15), {}).error().code == ec::unsupported_version);
   CHECK(wire::decode_peer(with_tag(message, 65535), some_batches(8)).error().code == ec::unsupported_version);
 }
 

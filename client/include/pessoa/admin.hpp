@@ -104,6 +104,8 @@ public:
 
   result<cluster_info> info() const { return cluster_.info(); }
   result<cluster_health> health() const { return cluster_.health(); }
+  // Health reports a `pessoa recover` until this call. Error: not_found, if there was none.
+  result<void> acknowledge_recovery() const;
 
 private:
   cluster cluster_;

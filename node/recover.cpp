@@ -1,0 +1,65 @@
+#include "node/recover.hpp"
+
+#include "actors/controller/metadata_log.hpp"
+#include "persistence/data_directory.hpp"
+#include "schema/seams/seams_posix.hpp"
+
+namespace pessoa::node {
+
+namespace {
+
+result<void> apply_all(const protocol::metadata_records& records, protocol::metadata_image& image) {
+  for (auto& record : records)
+    PESSOA_CHECK(image.apply(record, image.last() + 1));
+  return {};
+}
+
+result<recover_report> recover_log(actors::metadata_log& opened, node_id self, const recover_options& options,
+                                   timestamp now) {
+  auto& image = opened.state.image;
+  auto& log = *opened.log;
+  // The records may begin below the snapshot.
+  auto unapplied = log.log_end().value() - image.last().value() - 1;
+  PESSOA_CHECK(apply_all({opened.records.end() - unapplied, opened.records.end()}, image));
+  recover_report out{self, std::max(log.last_epoch(), opened.state.snapshot.last_term), image.last(), {}};
+  PESSOA_TRY(out.plan, protocol::plan_recovery(image, actors::voters_of(image), self, options.lost));
+  // A record that the image rejects would stop the node at every start.
+  PESSOA_CHECK(apply_all(out.plan.records, image));
+  if (!options.apply) return out;
+  leader_epoch term{std::max(out.term, opened.votes->last().term).value() + protocol::recovery_epoch_gap};
+  PESSOA_CHECK(opened.votes->write({term, std::nullopt}));
+  PESSOA_CHECK(
+      log.write({actors::frame_of(actors::encode_proposal(out.plan.records, log.log_end(), term, now))}));
+  PESSOA_TRY([[maybe_unused]] auto durable_end, log.sync());
+  return out;
+}
+
+} // namespace
+
+result<recover_report> recover(const recover_options& options) {
+  using namespace persistence;
+  auto disk = make_posix_storage_env();
+  PESSOA_TRY(auto kind, data_directory::inspect(*disk, options.data));
+  if (kind != directory_kind::known)
+    return error{ec::invalid_argument,
+                 options.data + " holds no node: give --data the directory of a surviving node"};
+  PESSOA_TRY(auto directory, data_directory::open(*disk, options.data));
+  const bool clean = directory->was_clean_stop();
+  PESSOA_CHECK(directory->begin_writing());
+  auto time = make_system_clock();
+  auto pool = make_thread_pool(1, "pessoa-commit");
+  // The journal is only read: the partitions need it at the next start.
+  PESSOA_TRY(auto commits, commit_service::open(*disk, directory->journal_path(), *pool, *time, {}));
+  recovery_report ignored;
+  PESSOA_TRY(auto opened,
+             actors::open_metadata_log(*disk, directory->metadata_path(), *commits, clean, ignored, {}));
+  auto report = recover_log(opened, directory->identity().node, options, time->wall());
+  // Without the mark, a start after a reboot would suspect a power loss.
+  if (clean && !opened.log->failed()) {
+    PESSOA_CHECK(opened.log->checkpoint());
+    PESSOA_CHECK(directory->mark_clean_stop());
+  }
+  return report;
+}
+
+} // namespace pessoa::node
