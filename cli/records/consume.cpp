@@ -73,6 +73,7 @@ public:
       if (std::find(all.begin(), all.end(), at) == all.end()) all.push_back(at);
     }
     PESSOA_CHECK(consumer_.assign(all));
+    if (o_.range.from == place{} && !o_.range.to && !o_.stop_at_end) return follow_from_start(all);
     PESSOA_TRY(auto logs, consumer_.offsets_of(all));
     PESSOA_TRY(auto begins, places_in(o_.range.from, all, logs));
     std::vector<int64_t> ends;
@@ -131,6 +132,14 @@ public:
   [[nodiscard]] bool grows() const { return follows_ && o_.partitions.empty(); }
 
 private:
+  // The end is not asked for: a leader that has lost its followers cannot report it, and still serves records.
+  client::result<void> follow_from_start(const std::vector<client::topic_partition>& all) {
+    for (auto& at : all)
+      open_[at.partition] = {};
+    follows_ = true;
+    return consumer_.seek_to_start();
+  }
+
   // The offsets that a place means in partitions whose logs are known.
   client::result<std::vector<int64_t>> places_in(const place& where,
                                                  const std::vector<client::topic_partition>& partitions,

@@ -35,6 +35,17 @@ class Cluster(World):
             told = self.ok("topic", "describe", "plain", "-b", node.rpc, "--output", "json").json()["partitions"]
             self.assertEqual([partition["highWatermark"] for partition in told], [5 * done] * 6)
 
+    def test_a_leader_that_is_alone_serves_its_records_and_reports_no_end(self):
+        self.ok("topic", "create", "orders", "-p", "1")
+        self.ok("produce", "orders", stdin=b"one\ntwo\n")
+        leader = self.nodes[self.partitions("orders")[0]["leader"] - 1]
+        self.env["PESSOA_BOOTSTRAP"] = leader.rpc
+        for node in self.nodes:
+            if node is not leader:
+                node.end(signal.SIGKILL)
+        self.assertEqual(self.partitions("orders")[0]["highWatermark"], -1)
+        self.assertEqual(self.ok("consume", "orders", "-n", "2").out, b"one\ntwo\n")
+
     def test_a_node_that_stops_hands_over_and_no_producer_sees_an_error(self):
         self.ok("topic", "create", "orders", "-p", "6")
         ended = []
