@@ -107,8 +107,14 @@ class Cluster:
         admin.delete_topics([name], operation_timeout=30)[name].result()
 
     def leader_port(self, topic: str) -> int:
-        known = self.admin().list_topics(topic, timeout=PATIENCE_SECONDS)
-        return known.brokers[known.topics[topic].partitions[0].leader].port
+        # The broker that answers may not have heard of a new topic yet.
+        for _ in range(PATIENCE_SECONDS):
+            known = self.admin().list_topics(topic, timeout=PATIENCE_SECONDS)
+            first = known.topics[topic].partitions.get(0)
+            if first is not None and first.leader in known.brokers:
+                return known.brokers[first.leader].port
+            time.sleep(1)
+        raise RuntimeError(f"topic {topic} has no leader")
 
     def cpu_seconds(self) -> float:
         ticks = 0
