@@ -67,6 +67,7 @@ pessoa_library(pessoa_kafka PRECOMPILED pessoa_actor_headers
     handlers/incremental_alter_configs.cpp
     handlers/init_producer_id.cpp
     handlers/join_group.cpp
+    handlers/leader_hints.cpp
     handlers/leave_group.cpp
     handlers/list_groups.cpp
     handlers/list_offsets.cpp

@@ -43,6 +43,12 @@ result<advertised_apis> advertised_apis::limited(std::string_view text) {
       part.remove_suffix(1);
     PESSOA_CHECK(out.limit(part));
   }
+  // Some clients would fetch with the ids that they could not learn, all zeros.
+  auto metadata = out.find(static_cast<int16_t>(api_key::metadata));
+  auto fetch = out.find(static_cast<int16_t>(api_key::fetch));
+  bool has_ids = metadata && metadata->max >= first_metadata_with_topic_ids;
+  if (!has_ids && fetch && fetch->max >= first_fetch_with_topic_ids)
+    PESSOA_CHECK(out.cap("Fetch", first_fetch_with_topic_ids - 1));
   return out;
 }
 

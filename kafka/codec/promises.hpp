@@ -18,10 +18,10 @@ struct api_promise {
 
 inline constexpr std::array api_promises{
     // From 0, although 0-2 are refused when used: librdkafka before 2.11.1 turns compression off without it.
-    // To 9: sarama of 2021 sends 9 without asking; 10 and more bring addresses of new leaders and topic ids.
-    api_promise{api_key::produce, {0, 9}},
-    // From 4: batch v2. To 12: 13 names topics by id only.
-    api_promise{api_key::fetch, {4, 12}},
+    // To 11: 12 adds partitions to transactions.
+    api_promise{api_key::produce, {0, 11}},
+    // From 4: batch v2. To 16: 17 and 18 are about replicas only.
+    api_promise{api_key::fetch, {4, 16}},
     // From 1: 0 has another form of answer. To 10: 11 asks about uploads to tiered storage.
     api_promise{api_key::list_offsets, {1, 10}},
     // From 10 on topic ids are in the answers, and they are real.
@@ -56,6 +56,9 @@ inline constexpr std::array api_promises{
     api_promise{api_key::consumer_group_heartbeat, {0, 1}},
     api_promise{api_key::consumer_group_describe, {0, 1}},
 };
+
+// Fetch names topics by id only from this version on, and a client learns the ids from Metadata.
+inline constexpr int16_t first_fetch_with_topic_ids = 13, first_metadata_with_topic_ids = 10;
 
 // An empty range when nothing is promised.
 constexpr version_range promised(api_key key) {

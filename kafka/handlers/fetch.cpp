@@ -5,6 +5,7 @@
 // no transactions: the last stable offset is the high watermark, and nothing was ever aborted.
 #include "kafka/handlers/fetch_reads.hpp"
 #include "kafka/handlers/handlers.hpp"
+#include "kafka/handlers/leader_hints.hpp"
 #include "schema/limits.hpp"
 
 namespace pessoa::kafka {
@@ -32,6 +33,14 @@ size_t bytes_of(int32_t asked, size_t most) {
   return std::min(static_cast<size_t>(std::max(asked, 0)), most);
 }
 
+// Errors: unknown_topic for a name, unknown_topic_id for an id.
+result<const actors::topic_route*> find_topic(const exchange& x, const actors::routing_snapshot& routes,
+                                              const fetch_request::topic& wanted) {
+  if (x.version < first_fetch_with_topic_ids) return topic_named(routes, wanted.topic);
+  if (auto* found = routes.find(wanted.topic_id)) return found;
+  return error{ec::unknown_topic_id, "there is no topic with the id " + to_string(wanted.topic_id)};
+}
+
 partition_read read_of(const exchange& x, const fetch_request& asked,
                        const result<const actors::topic_route*>& topic,
                        const fetch_request::topic::partition& in) {
@@ -41,7 +50,7 @@ partition_read read_of(const exchange& x, const fetch_request& asked,
   out.bytes_max = bytes_of(in.partition_max_bytes, fetch_bytes_max);
   if (in.current_leader_epoch >= 0) out.known_epoch = leader_epoch{in.current_leader_epoch};
   if (x.version >= 12 && in.last_fetched_epoch >= 0) out.last_epoch = leader_epoch{in.last_fetched_epoch};
-  if (asked.replica_id >= 0)
+  if (asked.replica_id >= 0 || asked.replica_state.replica_id >= 0) // up to version 14, and from 15 on
     out.failed = error{ec::invalid_argument,
                        "replicas do not use the Kafka protocol here: leave the replica id at -1"};
   else if (!topic)
@@ -49,18 +58,6 @@ partition_read read_of(const exchange& x, const fetch_request& asked,
   else
     out.topic = (*topic)->id;
   return out;
-}
-
-// The present leader, for a client with outdated metadata (12).
-void tell_leader(const exchange& x, const partition_read& from, partition_entry& out) {
-  auto code = from.failed->code;
-  if (code != ec::not_leader && code != ec::fenced_leader_epoch) return;
-  auto routes = x.to().routes();
-  auto* topic = routes->find(from.topic);
-  auto index = static_cast<size_t>(from.partition.value());
-  if (topic == nullptr || from.partition.value() < 0 || index >= topic->partitions.size()) return;
-  out.current_leader.leader_id = topic->partitions[index].leader.value();
-  out.current_leader.leader_epoch = topic->partitions[index].epoch.value();
 }
 
 partition_entry entry_of(const open_request& r, const partition_read& from) {
@@ -71,7 +68,6 @@ partition_entry entry_of(const open_request& r, const partition_read& from) {
   if (from.failed) {
     out.error_code = r.x.number_of(from.failed->code);
     out.high_watermark = -1;
-    tell_leader(r.x, from, out);
     return out;
   }
   if (from.diverging) {
@@ -106,14 +102,19 @@ void count(counters& to, const std::vector<partition_read>& reads, const encoded
 answer finish(open_request& r) {
   fetch_response out;
   answer made;
+  leader_hints hints{r.x};
   size_t i = 0;
   auto& reads = r.reads->all();
   for (auto& topic : r.asked.topics) {
     auto& entry = out.topics.emplace_back();
     entry.topic = topic.topic;
-    for (size_t n = topic.partitions.size(); n > 0; --n)
-      entry.partitions.push_back(entry_of(r, reads[i++]));
+    entry.topic_id = topic.topic_id;
+    for (size_t n = topic.partitions.size(); n > 0; --n) {
+      auto& read = reads[i++];
+      hints.add(read.topic, read.partition.value(), entry.partitions.emplace_back(entry_of(r, read)));
+    }
   }
+  hints.write_endpoints(out.node_endpoints);
   if (r.reads->held_back()) {
     out.throttle_time_ms = static_cast<int32_t>(held_back_pause.count());
     made.mute = held_back_pause;
@@ -146,7 +147,7 @@ kj::Promise<answer> fetch_handler::handle(exchange x, fetch_request asked) {
   std::vector<partition_read> all;
   all.reserve(*count);
   for (auto& topic : asked.topics) {
-    auto found = topic_named(*routes, topic.topic);
+    auto found = find_topic(x, *routes, topic);
     for (auto& partition : topic.partitions)
       all.push_back(read_of(x, asked, found, partition));
   }

@@ -1,7 +1,7 @@
 // A handler serves one API: its versions are in its type, and its function turns a decoded request into a
 // promised answer.
 //
-//   using fetch_handler = handler<fetch_request, 4, 12>;                         // kafka/handlers/handlers.hpp
+//   using fetch_handler = handler<fetch_request, 4, 16>;                         // kafka/handlers/handlers.hpp
 //   template <> kj::Promise<answer> fetch_handler::handle(exchange x, fetch_request asked) { ... }   // fetch.cpp
 //
 // A handler speaks to the gateway and to nothing else. It answers every error in the request's version; it

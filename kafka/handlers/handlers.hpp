@@ -6,8 +6,8 @@
 
 namespace pessoa::kafka {
 
-using produce_handler = handler<produce_request, 0, 9>;
-using fetch_handler = handler<fetch_request, 4, 12>;
+using produce_handler = handler<produce_request, 0, 11>;
+using fetch_handler = handler<fetch_request, 4, 16>;
 using list_offsets_handler = handler<list_offsets_request, 1, 10>;
 using metadata_handler = handler<metadata_request, 0, 12>;
 using find_coordinator_handler = handler<find_coordinator_request, 0, 4>;

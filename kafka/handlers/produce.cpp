@@ -3,6 +3,7 @@
 //
 // Checks stand in Kafka's order (docs/formats/record-batch.md): the topic, the batch's form, acks, then what the partition decides.
 #include "kafka/handlers/handlers.hpp"
+#include "kafka/handlers/leader_hints.hpp"
 #include "schema/group_records.hpp"
 #include "schema/limits.hpp"
 
@@ -131,8 +132,10 @@ private:
   }
   void finish();
   [[nodiscard]] answer build();
+  void add_leader_hints(produce_response& out);
 
   exchange exchange_;
+  std::weak_ptr<caller> caller_; // in place of exchange_.from, once the batches are sent
   io_loop& loop_;
   produce_request asked_;
   std::shared_ptr<answer_listener> to_;
@@ -156,7 +159,7 @@ void open_produce::begin() {
     }
   }
   exchange_.frame = {};
-  exchange_.from.reset(); // the connection need not wait for its partitions
+  caller_ = std::exchange(exchange_.from, nullptr); // the connection need not wait for its partitions
   if (open_.fetch_sub(1) == 1) finish();
 }
 
@@ -216,7 +219,19 @@ answer open_produce::build() {
     if (wrong != wrong_records_.end() && exchange_.version >= first_with_record_errors)
       told.record_errors.push_back({wrong->second, done.error().message});
   });
+  add_leader_hints(out);
   return reply(exchange_, out);
+}
+
+void open_produce::add_leader_hints(produce_response& out) {
+  exchange_.from = caller_.lock();
+  if (!exchange_.from) return; // the connection has ended, and its gateway with it
+  KJ_DEFER(exchange_.from.reset());
+  leader_hints hints{exchange_};
+  for (auto& topic : out.topics)
+    for (auto& partition : topic.partitions)
+      hints.add(topic.name, partition.index, partition);
+  hints.write_endpoints(out.node_endpoints);
 }
 
 // Requests that are refused as a whole.

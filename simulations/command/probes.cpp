@@ -65,6 +65,8 @@ const named_list& probes() {
       {"producer_ids_allocated", "a block of producer ids was allocated"},
       {"stale_epoch_refused", "a request of an older epoch was refused"},
       // -- the world ---
+      {"kafka_fetch_by_topic_id", "a Kafka client's fetch named its topics by id"},
+      {"kafka_leader_hint_followed", "a Kafka client learned of a new leader from an error"},
       {"power_cut_in_write", "the power went in the middle of a change of the disk"},
       {"recovery_interrupted", "a life after the first ended before it was ready"},
       {"start_failed", "a start gave up"},

@@ -485,21 +485,20 @@ kj::Promise<void> group_kafka_member::fetch_from(size_t index) {
     from->emplace(at, known.next);
   }
   if (from->empty()) return fetch_from(index + 1);
-  return to.ask(asked, options_.max_wait_ms * millisecond)
-      .then([this, index, from](result<kafka::fetch_response> got) {
-        if (got)
-          for (auto& topic : got->topics)
-            for (auto& partition : topic.partitions) {
-              topic_part at{topic.topic, partition.partition_index};
-              auto known = parts_.find(at);
-              auto asked_at = from->find(at);
-              // It may have been given up since, and even come back.
-              if (known == parts_.end() || asked_at == from->end() || known->second.next != asked_at->second)
-                continue;
-              take(at, known->second, partition);
-            }
-        return fetch_from(index + 1);
-      });
+  return records_.fetch(to, std::move(asked)).then([this, index, from](result<kafka::fetch_response> got) {
+    if (got)
+      for (auto& topic : got->topics)
+        for (auto& partition : topic.partitions) {
+          topic_part at{topic.topic, partition.partition_index};
+          auto known = parts_.find(at);
+          auto asked_at = from->find(at);
+          // It may have been given up since, and even come back.
+          if (known == parts_.end() || asked_at == from->end() || known->second.next != asked_at->second)
+            continue;
+          take(at, known->second, partition);
+        }
+    return fetch_from(index + 1);
+  });
 }
 
 void group_kafka_member::take(const topic_part& at, part& from,

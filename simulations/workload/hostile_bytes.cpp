@@ -32,7 +32,10 @@ template <class Request>
 raw_bytes kafka_frame(random_source& random, const Request& asked) {
   auto promise = kafka::promised(Request::message_key);
   auto lowest = std::max<int16_t>(promise.min, Request::message_key == kafka::api_key::produce ? 3 : 0);
-  auto version = static_cast<int16_t>(between(random, lowest, promise.max));
+  // It knows topics by name only.
+  auto highest =
+      Request::message_key == kafka::api_key::fetch ? kafka::first_fetch_with_topic_ids - 1 : promise.max;
+  auto version = static_cast<int16_t>(between(random, lowest, highest));
   auto number = static_cast<int32_t>(random.below(1 << 20));
   auto made = kafka::encode_request(asked, version, number, "hostile");
   PESSOA_ASSERT(made.ok(), made.error());

@@ -1,10 +1,18 @@
 #include "simulations/workload/kafka_cluster.hpp"
 
 #include "kafka/codec/promises.hpp"
+#include "schema/probes.hpp"
 
 #include <algorithm>
 
 namespace pessoa::sim {
+
+namespace {
+
+constexpr int16_t first_fetch_with_endpoints = 16;
+constexpr int16_t not_leader = 6, fenced_leader_epoch = 74;
+
+} // namespace
 
 kafka_cluster::kafka_cluster(program& in, const history& past, kafka_session_options options) {
   for (auto& promise : kafka::api_promises) {
@@ -13,6 +21,10 @@ kafka_cluster::kafka_cluster(program& in, const history& past, kafka_session_opt
       lowest = std::max(lowest, own->second);
     wishes_[promise.key] =
         static_cast<int16_t>(between(in.of().random().knobs, lowest, promise.versions.max));
+  }
+  if (wishes_.at(kafka::api_key::fetch) >= kafka::first_fetch_with_topic_ids) {
+    auto& metadata = wishes_.at(kafka::api_key::metadata);
+    metadata = std::max(metadata, kafka::first_metadata_with_topic_ids);
   }
   options.versions = wishes_;
   for (auto& node : options.nodes) {
@@ -53,6 +65,64 @@ void kafka_cluster::refresh() {
     auto& next = *sessions_[asked_++ % sessions_.size()];
     if (next.up()) return next.refresh();
   }
+}
+
+// `endpoints` is null where the version has none.
+template <class Partition, class Endpoints>
+void kafka_cluster::follow_hint(kafka_session& from, const place& at, const Partition& told,
+                                const Endpoints* endpoints) {
+  auto& hint = told.current_leader;
+  if (hint.leader_id < 0) return;
+  if (told.error_code != not_leader && told.error_code != fenced_leader_epoch)
+    return from.wrong("a leader hint comes with error " + std::to_string(told.error_code));
+  if (endpoints != nullptr) {
+    auto found = std::find_if(endpoints->begin(), endpoints->end(),
+                              [&](auto& endpoint) { return endpoint.node_id == hint.leader_id; });
+    if (found == endpoints->end()) return from.wrong("a leader hint comes without the leader's address");
+    host_port address{found->host, static_cast<uint16_t>(found->port)};
+    if (std::none_of(sessions_.begin(), sessions_.end(), [&](auto& one) { return one->node() == address; }))
+      return from.wrong("a leader hint names " + to_string(address) + ", where nobody listens");
+    view_->brokers[hint.leader_id] = address;
+  }
+  if (view_->learn_leader(at, hint.leader_id, hint.leader_epoch)) PESSOA_PROBE("kafka_leader_hint_followed");
+}
+
+kj::Promise<result<kafka::fetch_response>> kafka_cluster::fetch(kafka_session& to,
+                                                                kafka::fetch_request asked) {
+  auto version = to.version<kafka::fetch_request>();
+  std::map<topic_id, std::string> names;
+  for (auto& topic : asked.topics) {
+    topic.topic_id = view_->topics.at(topic.topic).id;
+    names.emplace(topic.topic_id, topic.topic);
+  }
+  return to.ask(asked, asked.max_wait_ms * millisecond)
+      .then([this, &to, version, names = std::move(names)](result<kafka::fetch_response> got) {
+        if (!got) return got;
+        auto* endpoints = version >= first_fetch_with_endpoints ? &got->node_endpoints : nullptr;
+        for (auto& topic : got->topics) {
+          if (version >= kafka::first_fetch_with_topic_ids) {
+            PESSOA_PROBE("kafka_fetch_by_topic_id");
+            if (auto name = names.find(topic.topic_id); name != names.end())
+              topic.topic = name->second;
+            else
+              to.wrong("Fetch answers with a topic id that was not in the request");
+          }
+          for (auto& partition : topic.partitions)
+            follow_hint(to, {topic.topic, partition.partition_index}, partition, endpoints);
+        }
+        return got;
+      });
+}
+
+kj::Promise<result<kafka::produce_response>> kafka_cluster::produce(kafka_session& to,
+                                                                    const kafka::produce_request& asked) {
+  return to.ask(asked).then([this, &to](result<kafka::produce_response> got) {
+    if (!got) return got;
+    for (auto& topic : got->topics)
+      for (auto& partition : topic.partitions)
+        follow_hint(to, {topic.name, partition.index}, partition, &got->node_endpoints);
+    return got;
+  });
 }
 
 } // namespace pessoa::sim

@@ -34,7 +34,16 @@ public:
   // Something was not where it should be: asks for metadata again, soon, one node after the other.
   void refresh();
 
+  // Both follow the leader hints in the answer. Topics have names in the request and in the answer, also where the version
+  // sends ids. Requires: `to` is up, and the view has the topics.
+  kj::Promise<result<kafka::fetch_response>> fetch(kafka_session& to, kafka::fetch_request asked);
+  kj::Promise<result<kafka::produce_response>> produce(kafka_session& to,
+                                                       const kafka::produce_request& asked);
+
 private:
+  template <class Partition, class Endpoints>
+  void follow_hint(kafka_session& from, const place& at, const Partition& told, const Endpoints* endpoints);
+
   std::map<kafka::api_key, int16_t> wishes_;
   std::shared_ptr<kafka_view> view_ = std::make_shared<kafka_view>();
   std::vector<std::unique_ptr<kafka_session>> sessions_;

@@ -15,14 +15,15 @@ constexpr int16_t first_with_epochs = 9, first_with_last_epoch = 12;
 // The node or the partition is not there now; a client looks for it and asks again.
 bool comes_again(int16_t code) {
   switch (code) {
-  case 3:  // unknown topic or partition
-  case 5:  // leader not available
-  case 6:  // not leader
-  case 7:  // request timed out
-  case 56: // storage error
-  case 74: // fenced leader epoch
-  case 75: // unknown leader epoch
-  case 78: // offset not available
+  case 3:   // unknown topic or partition
+  case 5:   // leader not available
+  case 6:   // not leader
+  case 7:   // request timed out
+  case 56:  // storage error
+  case 74:  // fenced leader epoch
+  case 75:  // unknown leader epoch
+  case 78:  // offset not available
+  case 100: // unknown topic id
     return true;
   default:
     return false;
@@ -188,7 +189,7 @@ kj::Promise<void> kafka_reader::fetch(kafka_session& at) {
   size_t partitions = 0;
   auto asked = question(at, partitions);
   if (partitions == 0) return kj::READY_NOW;
-  return at.ask(asked, options_.max_wait_ms * millisecond)
+  return cluster_.fetch(at, std::move(asked))
       .then([this, &at, partitions](result<kafka::fetch_response> got) {
         if (got) take_fetched(at, *got, partitions);
       });

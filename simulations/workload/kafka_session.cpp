@@ -26,6 +26,16 @@ void kafka_view::learn(const std::string& name, topic told) {
       known.partitions[i] = told.partitions[i];
 }
 
+bool kafka_view::learn_leader(const place& at, int32_t leader, int32_t epoch) {
+  auto found = topics.find(at.topic);
+  auto index = static_cast<size_t>(at.partition);
+  if (found == topics.end() || index >= found->second.partitions.size()) return false;
+  auto& known = found->second.partitions[index];
+  if (epoch <= known.epoch) return false;
+  known = {0, leader, epoch};
+  return true;
+}
+
 const kafka_view::partition* kafka_view::leader_of(const place& at) const {
   auto found = topics.find(at.topic);
   if (found == topics.end()) return nullptr;

@@ -43,6 +43,8 @@ struct kafka_view {
   std::map<int32_t, host_port> brokers;
 
   void learn(const std::string& name, topic told);
+  // A leader hint; it counts only if its epoch is newer. Returns whether it did.
+  bool learn_leader(const place& at, int32_t leader, int32_t epoch);
   // Null: not known, or without a leader now.
   [[nodiscard]] const partition* leader_of(const place& at) const;
 };

@@ -126,7 +126,7 @@ void kafka_writer::send(kafka_session& to, std::vector<sent> batches) {
     partition.index = at.partition;
     partition.records = kafka::payload{bytes::copy(each.batch->data)};
   }
-  auto asking = to.ask(asked);
+  auto asking = cluster_.produce(to, asked);
   program_.run(asking.then([this, &to, batches = std::move(batches)](result<kafka::produce_response> got) {
     take(to, batches, got);
     pump();

@@ -18,6 +18,7 @@ pessoa_test(kafka CAF
     errors_test.cpp
     fetch_test.cpp
     groups_test.cpp
+    leader_hints_test.cpp
     list_offsets_test.cpp
     metadata_test.cpp
     produce_test.cpp

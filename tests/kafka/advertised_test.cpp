@@ -87,7 +87,7 @@ TEST_CASE(
   CHECK_FALSE(limited.find(static_cast<int16_t>(api_key::init_producer_id)).has_value());
   CHECK(versions(limited, api_key::metadata) == versions(advertised_apis{}, api_key::metadata));
   for (auto text :
-       {"Fetch", "Fetch=", "=11", "Fetch=x", "Fetch=11x", "Fetch=13", "Fetch=3", "Fetch=-1", "Fetch=99999",
+       {"Fetch", "Fetch=", "=11", "Fetch=x", "Fetch=11x", "Fetch=17", "Fetch=3", "Fetch=-1", "Fetch=99999",
         "Fetch=11,", ",", "Fetch=11;Produce=7", "Fetsch=11", "ApiVersions=off", "Fetch=off,Fetch=11"}) {
     CAPTURE(text);
     auto refused = advertised_apis::limited(text);
@@ -100,6 +100,18 @@ TEST_CASE(
   }
   CHECK(advertised_apis::limited("Fetsch=11").error().message.find("did you mean Fetch?")
         != std::string::npos);
+}
+
+TEST_CASE("kafka: Fetch by topic id is offered only beside a Metadata that has the ids", "[kafka]") {
+  auto fetch_max = [](std::string_view text) {
+    return versions(advertised_apis::limited(text).value(), api_key::fetch).max;
+  };
+  CHECK(fetch_max("Metadata=10") == 16);
+  CHECK(fetch_max("Metadata=9") == 12);
+  CHECK(fetch_max("Metadata=off") == 12);
+  CHECK(fetch_max("Metadata=9,Fetch=15") == 12);
+  CHECK(fetch_max("Metadata=9,Fetch=11") == 11);
+  CHECK(advertised_apis::limited("Metadata=9,Fetch=off").ok());
 }
 
 TEST_CASE("kafka: a hidden API is not advertised, and ApiVersions cannot be hidden", "[kafka]") {

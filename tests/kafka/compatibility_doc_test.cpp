@@ -64,8 +64,8 @@ std::string error_table() {
     const char* title;
     api_key key;
     int16_t version;
-  } const columns[] = {{"Produce", api_key::produce, 9},
-                       {"Fetch", api_key::fetch, 12},
+  } const columns[] = {{"Produce", api_key::produce, 11},
+                       {"Fetch", api_key::fetch, 16},
                        {"ListOffsets", api_key::list_offsets, 6},
                        {"Metadata", api_key::metadata, 12},
                        {"CreateTopics", api_key::create_topics, 7},

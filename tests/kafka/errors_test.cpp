@@ -66,8 +66,8 @@ TEST_CASE("kafka: a fetch is answered only with numbers that every consumer surv
 
 TEST_CASE("kafka: whoever asked by name is not told of an id", "[kafka]") {
   for_each_request([](api_key key, int16_t version) {
-    auto by_id =
-        (key == api_key::metadata && version >= 12) || (key == api_key::delete_topics && version >= 6);
+    auto by_id = (key == api_key::fetch && version >= 13) || (key == api_key::metadata && version >= 12)
+                 || (key == api_key::delete_topics && version >= 6);
     CAPTURE(static_cast<int>(key), version);
     CHECK(kafka_number(ec::unknown_topic_id, key, version) == (by_id ? 100 : 3));
   });

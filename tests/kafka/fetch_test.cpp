@@ -49,6 +49,44 @@ TEST_CASE("kafka: a fetch brings batches as they lie in the log, from the one th
   }
 }
 
+TEST_CASE("kafka: from version 13 on a fetch names its topics by id", "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  node_peer c{n};
+  c.create("t");
+  auto deleted = c.route("t").id;
+  REQUIRE(n.get(c.from->to->delete_topic("t")).ok());
+  c.create("t");
+  auto id = c.route("t").id;
+  auto batch = batch_of(3);
+  c.produce("t", batch);
+  auto by_id = [](const topic_id& which, int32_t partition = 0) {
+    auto out = node_peer::fetch_of("", 0, partition);
+    out.topics[0].topic_id = which;
+    return out;
+  };
+  for (int16_t version = 13; version <= 16; ++version) {
+    CAPTURE(version);
+    auto asked = by_id(deleted);
+    asked.topics.push_back(by_id(id).topics[0]);
+    asked.topics.push_back(by_id(topic_id{}).topics[0]);
+    auto told = c.ask(asked, version);
+    REQUIRE(told.topics.size() == 3);
+    CHECK(told.topics[0].topic_id == deleted);
+    CHECK(told.topics[0].partitions.at(0).error_code == 100);
+    CHECK(told.topics[1].topic_id == id);
+    CHECK(told.topics[1].partitions.at(0).high_watermark == 3);
+    CHECK(told.topics[1].partitions.at(0).records->size() == batch.size());
+    CHECK(told.topics[2].partitions.at(0).error_code == 100);
+    CHECK(told.node_endpoints.empty());
+    CHECK(c.ask(by_id(id, 1), version).topics[0].partitions[0].error_code == 3);
+
+    auto replica = by_id(id);
+    (version >= 15 ? replica.replica_state.replica_id : replica.replica_id) = 2;
+    CHECK(c.ask(replica, version).topics[0].partitions[0].error_code == 42);
+  }
+}
+
 TEST_CASE("kafka: record bytes go out from where the log was read to", "[kafka]") {
   one_thread_node n;
   REQUIRE(n.start().ok());

@@ -26,7 +26,7 @@ TEST_CASE("kafka: a batch is stored as it came, in every version that carries it
   node_peer c{n};
   c.create("t");
   int64_t base = 0;
-  for (int16_t version = 3; version <= 9; ++version) {
+  for (int16_t version = 3; version <= 11; ++version) {
     CAPTURE(version);
     auto batch = batch_of(3, 700);
     auto told = c.produce("t", batch, 0, version);
@@ -41,7 +41,7 @@ TEST_CASE("kafka: a batch is stored as it came, in every version that carries it
     CHECK(same_bytes(back.subspan(16), byte_view{batch}.subspan(16))); // all but base offset, length, epoch
     base += 3;
   }
-  CHECK(c.counted.produced_bytes_in_place == 7 * batch_of(3, 700).size());
+  CHECK(c.counted.produced_bytes_in_place == 9 * batch_of(3, 700).size());
   CHECK(c.counted.produced_bytes_moved == 0);
 }
 

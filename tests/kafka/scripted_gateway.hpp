@@ -90,7 +90,8 @@ public:
   io_loop& loop() const override { return s->loop; }
   void produce(const topic_id& topic, partition_id partition,
                std::shared_ptr<actors::produce_command> command) override {
-    command->reply->answer(outcome_at(topic, partition, s->on_produce, *command));
+    auto outcome = outcome_at(topic, partition, s->on_produce, *command); // it may replace the reply
+    command->reply->answer(std::move(outcome));
   }
   later<actors::fetched> fetch(const topic_id& topic, partition_id partition,
                                std::shared_ptr<actors::fetch_command> command) override {

@@ -105,7 +105,7 @@ TEST_CASE("kafka: every error of a partition is answered by partition", "[kafka]
       CHECK(a.mute > duration{0});
     else
       CHECK(fetched.error_code == kafka_number(info.code, api_key::fetch, 12));
-    if (info.code == ec::not_leader || info.code == ec::fenced_leader_epoch) {
+    if (info.code == ec::fenced_leader_epoch) {
       CHECK(fetched.current_leader.leader_id == 1);
       CHECK(fetched.current_leader.leader_epoch == 3);
     }

@@ -148,7 +148,7 @@ TEST_CASE("settings: a value that is none is an error with source, value and wha
   CHECK_THAT(flag_refusal("io-threads", "4x"), Contains("whole number"));
   CHECK_THAT(flag_refusal("log-level", "loud"), Contains("debug"));
   CHECK_THAT(flag_refusal("kafka-api-max", "Fetsch=11"), Contains("did you mean Fetch?"));
-  CHECK_THAT(flag_refusal("kafka-api-max", "Fetch=99"), Contains("versions 4 to 12"));
+  CHECK_THAT(flag_refusal("kafka-api-max", "Fetch=99"), Contains("versions 4 to 16"));
   CHECK_THAT(refusal({{{"data", "d"}}, {{"PESSOA_IO_THREADS", "-1"}}, {}}), Contains("PESSOA_IO_THREADS"));
   CHECK_THAT(refusal({}), Contains("--data"));
 }
