@@ -40,13 +40,19 @@ int info(console& term, const cluster_options& o) {
     text.row({std::to_string(n.id), n.state, n.rpc, n.kafka.empty() ? "off" : n.kafka, n.rack,
               n.voter ? "yes" : "no", std::to_string(n.leaders), std::to_string(n.replicas)});
   }
+  bool stale = found->controller < 0;
   if (o.as_json) {
-    term.line(print({{"clusterId", found->cluster_id}, {"controller", found->controller}, {"nodes", nodes}}));
+    term.line(print({{"clusterId", found->cluster_id},
+                     {"controller", found->controller},
+                     {"nodes", nodes},
+                     {"stale", stale}}));
     return exit_ok;
   }
   term.line("cluster     " + found->cluster_id);
-  term.line("controller  "
-            + (found->controller < 0 ? std::string{"none"} : "node " + std::to_string(found->controller)));
+  term.line("controller  " + (stale ? std::string{"none"} : "node " + std::to_string(found->controller)));
+  if (stale)
+    term.line("view        stale: the node that answered has no controller, and shows nodes that it cannot "
+              "reach as down");
   term.line("");
   term.write(text.text());
   return exit_ok;

@@ -52,6 +52,43 @@ bool is_needed(node_id node, const actors::routing_snapshot& routes) {
   return false;
 }
 
+bool can_reach(node_id node, const actors::routing_snapshot& routes) {
+  auto found = routes.nodes.find(node);
+  return found != routes.nodes.end() && found->second.linked;
+}
+
+size_t count_reachable(const std::vector<node_id>& nodes, const actors::routing_snapshot& routes) {
+  return static_cast<size_t>(
+      std::count_if(nodes.begin(), nodes.end(), [&](node_id node) { return can_reach(node, routes); }));
+}
+
+std::string no_controller_reason(const actors::routing_snapshot& routes) {
+  std::vector<node_id> missing;
+  for (auto voter : routes.voters)
+    if (!can_reach(voter, routes)) missing.push_back(voter);
+  std::string reason = "this node has no controller";
+  return missing.empty() ? reason : reason + ": it cannot reach " + names_of(missing);
+}
+
+// The controller says which nodes are down. Without one, this node's links are all that is known.
+void add_nodes(const actors::routing_snapshot& routes, node_id self, health_verdict& verdict) {
+  for (auto& [id, node] : routes.nodes) {
+    if (!node.fenced && node.linked) continue;
+    if (!node.fenced && verdict.has_controller) {
+      verdict.reasons.push_back(names_of({self}) + " cannot reach " + names_of({id}));
+      continue;
+    }
+    verdict.nodes_down.push_back(id);
+    if (!is_needed(id, routes)) continue; // others have taken the place of a lost node
+    ++verdict.needed_nodes_down;
+    if (node.fenced)
+      verdict.reasons.push_back(names_of({id}) + " is " + state_of(node)
+                                + (node.left ? ": it was stopped" : ""));
+    else
+      verdict.reasons.push_back(names_of({id}) + " is down, or cut off from " + names_of({self}));
+  }
+}
+
 void add_refusal_to_write(const actors::environment& env, std::vector<std::string>& reasons) {
   if (auto refusing = env.commits->refusing()) reasons.push_back(to_string(*refusing));
 }
@@ -90,23 +127,24 @@ std::string why_not_served(const actors::partition_route& partition, const actor
   return "no leader yet";
 }
 
+node_id live_controller(const actors::environment& env, const actors::routing_snapshot& routes) {
+  // A controller steps down only a second after it has lost its majority, and nodes that do not vote never learn of that.
+  bool majority = routes.voters.empty() || 2 * count_reachable(routes.voters, routes) > routes.voters.size();
+  return majority ? env.metadata_leader.load() : node_id{-1};
+}
+
 health_verdict judge_health(const actors::environment& env) {
   health_verdict verdict;
   auto routes = env.routes->load();
   if (routes->index < metadata_index{0}) verdict.reasons.push_back("the metadata log has not been read yet");
-  if (env.metadata_leader.load() == node_id{-1})
+  verdict.has_controller = live_controller(env, *routes) != node_id{-1};
+  if (!verdict.has_controller)
     verdict.reasons.push_back("no node leads the metadata log: topics and leaders stay as they are");
   if (!routes->recovery.acknowledged)
     verdict.reasons.push_back(
         "the cluster was recovered without " + names_of(routes->recovery.removed)
         + ", and records may be missing: check the data, then run 'pessoa cluster acknowledge'");
-  for (auto& [id, node] : routes->nodes) {
-    if (!node.fenced) continue;
-    verdict.nodes_down.push_back(id);
-    if (!is_needed(id, *routes)) continue; // others have taken the place of a lost node
-    verdict.reasons.push_back("node " + std::to_string(id.value()) + " is " + state_of(node)
-                              + (node.left ? ": it was stopped" : ""));
-  }
+  add_nodes(*routes, env.self, verdict);
   // With two nodes there is one voter: with two voters the loss of either would stop the cluster.
   size_t up = routes->nodes.size() - verdict.nodes_down.size(), voters = up >= 3 ? 3 : 1;
   if (routes->voters.size() < voters)
@@ -116,10 +154,13 @@ health_verdict judge_health(const actors::environment& env) {
   for (auto& [id, topic] : routes->topics) {
     for (size_t i = 0; i < topic->partitions.size(); ++i) {
       auto& partition = topic->partitions[i];
-      if (partition.isr.size() < partition.replicas.size()) ++verdict.under_replicated;
+      auto in_sync = verdict.has_controller ? partition.isr.size() : count_reachable(partition.isr, *routes);
+      if (in_sync < partition.replicas.size()) ++verdict.under_replicated;
       if (partition.replicas.size() < static_cast<size_t>(topic->wanted_replicas)) ++verdict.below_wanted;
       if (auto why = why_not_served(partition, *routes, env.self); !why.empty())
         leaderless.add(*topic, i, why);
+      else if (!verdict.has_controller && !can_reach(partition.leader, *routes))
+        leaderless.add(*topic, i, "no leader: " + names_of({partition.leader}) + " cannot be reached");
       if (auto why = why_copy_failed(partition, env.self); !why.empty()) failed.add(*topic, i, why);
     }
   }
@@ -143,6 +184,7 @@ std::vector<std::string> why_not_ready(const actors::environment& env) {
     reasons.push_back("this node has not registered yet");
   else if (self->second.fenced)
     reasons.push_back(self->second.left ? "this node is stopping" : "the controller does not hear this node");
+  if (live_controller(env, *routes) == node_id{-1}) reasons.push_back(no_controller_reason(*routes));
   partition_reasons unserved{reasons};
   for (auto& [id, topic] : routes->topics) {
     for (size_t i = 0; i < topic->partitions.size(); ++i) {

@@ -11,7 +11,9 @@ namespace pessoa::node {
 
 struct health_verdict {
   std::vector<std::string> reasons; // empty: healthy
-  std::vector<node_id> nodes_down;
+  bool has_controller = false;
+  std::vector<node_id> nodes_down; // fenced; without a controller, also those that this node cannot reach
+  uint32_t needed_nodes_down = 0;  // of them, those that have replicas or a vote
   uint32_t leaderless = 0;
   uint32_t under_replicated = 0;
   uint32_t below_wanted = 0; // fewer replicas than wanted because there are fewer nodes: told, not a reason
@@ -22,8 +24,12 @@ struct health_verdict {
 // The cluster, as this node knows it.
 health_verdict judge_health(const actors::environment& env);
 
-// This node alone: it is ready even if others are down.
+// This node alone: it is ready even if others are down, as long as it has a controller.
 std::vector<std::string> why_not_ready(const actors::environment& env);
+
+// The controller; -1 if this node knows none, or cannot reach a majority of the voters. Without a controller nobody
+// records that a node or a leader is gone, so the routes are stale.
+node_id live_controller(const actors::environment& env, const actors::routing_snapshot& routes);
 
 // "up", "fenced" (reachable, but the controller has declared it lost), "down".
 const char* state_of(const actors::node_route& node);

@@ -14,6 +14,10 @@ namespace pessoa::node {
 namespace {
 
 constexpr duration last_words_patience = std::chrono::seconds{1};
+// An election or a change of leaders makes a node unready for some milliseconds, so /readyz looks again before it
+// answers 503: for 600 ms in all, which is below the timeout of common probes, one second.
+constexpr duration readiness_retry_pause = std::chrono::milliseconds{50};
+constexpr int readiness_retries = 12;
 
 kj::Duration to_kj(duration d) { return d.count() * kj::NANOSECONDS; }
 
@@ -74,8 +78,17 @@ private:
     auto looked_up = request.path == "/metrics" && handlers_.before_metrics
                          ? kj::evalNow([this] { return handlers_.before_metrics(); })
                          : kj::Promise<void>{kj::READY_NOW};
-    return looked_up.catch_([](kj::Exception&&) {}).then([this, request = std::move(request)] {
-      return to_text(answer_http(request, handlers_), request.method == "HEAD");
+    int retries = request.path == "/readyz" ? readiness_retries : 0;
+    return looked_up.catch_([](kj::Exception&&) {}).then([this, request = std::move(request), retries] {
+      return page(request, retries);
+    });
+  }
+
+  kj::Promise<std::string> page(const http_request& request, int retries) {
+    auto reply = answer_http(request, handlers_);
+    if (reply.status != 503 || retries == 0) return to_text(reply, request.method == "HEAD");
+    return loop_.timer().afterDelay(to_kj(readiness_retry_pause)).then([this, request, retries] {
+      return page(request, retries - 1);
     });
   }
 

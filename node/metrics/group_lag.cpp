@@ -1,5 +1,7 @@
 #include "node/metrics/group_lag.hpp"
 
+#include "node/http/health.hpp"
+
 #include <kj/vector.h>
 
 #include <algorithm>
@@ -22,12 +24,18 @@ const actors::partition_route* route_of(const actors::routing_snapshot& routes, 
 } // namespace
 
 kj::Promise<void> group_lag::look() {
+  // Another node may coordinate the groups by now, and the partitions may have grown elsewhere.
+  if (live_controller(env_, *to_.routes()) == node_id{-1}) {
+    shown_.clear();
+    return kj::READY_NOW;
+  }
   return to_.list_groups()
       .then([this](result<protocol::groups_listed> listed) -> kj::Promise<void> {
-        if (!listed) return kj::READY_NOW; // a coordinator still reads what it has to know
-        return look_at(*listed);
+        if (listed) return look_at(*listed);
+        shown_.clear(); // a coordinator still loads its groups
+        return kj::READY_NOW;
       })
-      .exclusiveJoin(to_.after(patience));
+      .exclusiveJoin(to_.after(patience).then([this] { shown_.clear(); }));
 }
 
 kj::Promise<void> group_lag::look_at(const protocol::groups_listed& groups) {
@@ -84,7 +92,7 @@ group_lag::find_extents(const std::set<partition_key>& partitions) {
     if (route == nullptr) continue;
     if (route->local != nullptr)
       asked.add(to_.status(*route));
-    else if (route->hosted != nullptr)
+    else if (route->hosted != nullptr && protocol::contains(route->isr, env_.self))
       asked.add(to_.copy_status(*route));
   }
   return kj::joinPromises(asked.releaseAsArray())

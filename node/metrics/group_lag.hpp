@@ -1,6 +1,7 @@
 // How far behind consumer groups are, for /metrics: of each group that this node coordinates, the records of
 // each topic that it has not read, and the age of the oldest. Computed for each scrape; a topic is left out if
-// this node lacks a copy of one of its partitions.
+// this node lacks an in-sync copy of one of its partitions. A value that cannot be computed is dropped, never kept: a
+// frozen lag would look like a group that keeps up.
 //
 // Ages come from the disk. A group that stands still is looked up once, and a scrape reads a limited number of
 // the others: with thousands of busy groups an age may be that of a few scrapes ago, and is then too high.
@@ -20,9 +21,9 @@ class group_lag {
 public:
   // For `loop` alone, but the constructor.
   group_lag(const services& node, io_loop& loop, metrics_registry& registry)
-      : to_(node, loop, nullptr), registry_(registry) {}
+      : env_(*node.env), to_(node, loop, nullptr), registry_(registry) {}
 
-  // Updates the series; after a timeout they stay as they are.
+  // Updates the series. All are dropped without a controller, and after a timeout.
   kj::Promise<void> look();
 
 private:
@@ -52,6 +53,7 @@ private:
   void show(const lags& now);
   void set(gauge& which, const char* name, const char* help, const group_topic& of, double value);
 
+  const actors::environment& env_;
   front to_;
   metrics_registry& registry_;
   std::map<group_topic, series> shown_;

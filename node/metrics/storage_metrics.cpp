@@ -81,6 +81,14 @@ metric_handles health_metrics(metrics_registry& registry, const actors::environm
                           [&env, field] { return static_cast<double>(judge_health(env).*field); });
   };
   return {
+      registry.gauge("pessoa_cluster_healthy",
+                     "1 if `pessoa cluster health` at this node finds nothing wrong.", {},
+                     [&env] { return judge_health(env).reasons.empty() ? 1.0 : 0.0; }),
+      registry.gauge("pessoa_cluster_has_controller",
+                     "1 if this node knows the controller and reaches a majority of the voters.", {},
+                     [&env] { return live_controller(env, *env.routes->load()) != node_id{-1} ? 1.0 : 0.0; }),
+      of("pessoa_cluster_nodes_down", "Nodes that are down and still have replicas or a vote.",
+         &health_verdict::needed_nodes_down),
       of("pessoa_cluster_partitions_leaderless", "Partitions without a leader.", &health_verdict::leaderless),
       of("pessoa_cluster_partitions_under_replicated",
          "Partitions with fewer in-sync replicas than replicas.", &health_verdict::under_replicated),

@@ -105,8 +105,14 @@ public:
     auto routes = caller_->to.routes();
     auto out = context.getResults().initInfo();
     wire::write(routes->cluster, out.initClusterId());
-    out.setController(routes->controller.value());
-    write_nodes(*routes, out.initNodes(static_cast<unsigned>(routes->nodes.size())));
+    auto controller = live_controller(*caller_->node.env, *routes);
+    out.setController(controller.value());
+    auto nodes = out.initNodes(static_cast<unsigned>(routes->nodes.size()));
+    write_nodes(*routes, nodes);
+    // Not in write_nodes(): clients route by those states, and may well reach a node that this one cannot.
+    if (controller == node_id{-1})
+      for (auto node : nodes)
+        if (!routes->nodes.at(node_id{node.getId()}).linked) node.setState("down");
     return kj::READY_NOW;
   }
 

@@ -84,6 +84,7 @@ TEST_CASE_METHOD(health_fixture, "health: a lost node on which nothing depends a
   auto told = verdict();
   CHECK(told.reasons.empty());
   CHECK(told.nodes_down == std::vector{node_id{4}});
+  CHECK(told.needed_nodes_down == 0);
   auto partition = led_by(2);
   partition.replicas = {node_id{2}, node_id{4}};
   add_topic("other", partition);
@@ -120,4 +121,41 @@ TEST_CASE_METHOD(health_fixture, "health: many partitions without leader are cou
   auto told = verdict();
   CHECK(told.leaderless == 100);
   CHECK(told.reasons.size() == 7); // five of them, how many more, and the under-replicated ones
+}
+
+TEST_CASE_METHOD(health_fixture, "health: without a majority, nodes that cannot be reached count as down",
+                 "[node]") {
+  add_topic("log", led_by(2));
+  env.metadata_leader = node_id{GENERATE(-1, 1)}; // 1: it has not stepped down yet
+  routes.nodes[node_id{2}].linked = routes.nodes[node_id{3}].linked = false;
+  auto told = verdict();
+  CHECK_FALSE(told.has_controller);
+  CHECK(told.nodes_down == std::vector{node_id{2}, node_id{3}});
+  CHECK(told.needed_nodes_down == 2);
+  CHECK(told.leaderless == 1);
+  CHECK(told.reasons
+        == reasons{"no node leads the metadata log: topics and leaders stay as they are",
+                   "node 2 is down, or cut off from node 1", "node 3 is down, or cut off from node 1",
+                   "log[0]: no leader: node 2 cannot be reached", "1 under-replicated partitions"});
+  CHECK(why_not_ready(env) == reasons{"this node has no controller: it cannot reach nodes 2 and 3"});
+}
+
+TEST_CASE_METHOD(health_fixture,
+                 "health: a node without a vote does not trust a controller without a majority", "[node]") {
+  env.self = node_id{4};
+  routes.nodes[env.self].linked = true;
+  routes.nodes[node_id{1}].linked = false;
+  CHECK(verdict().has_controller);
+  routes.nodes[node_id{3}].linked = false;
+  CHECK_FALSE(verdict().has_controller);
+  CHECK(why_not_ready(env) == reasons{"this node has no controller: it cannot reach nodes 1 and 3"});
+}
+
+TEST_CASE_METHOD(health_fixture, "health: a node that only this one cannot reach is not down", "[node]") {
+  add_topic("log", led_by(3));
+  routes.nodes[node_id{3}].linked = false;
+  auto told = verdict();
+  CHECK(told.reasons == reasons{"node 1 cannot reach node 3"});
+  CHECK(told.nodes_down.empty());
+  CHECK(why_not_ready(env).empty());
 }

@@ -88,9 +88,19 @@ TEST_CASE("http: the pages", "[node][http]") {
   SECTION("ready") { CHECK(body_of(h.exchange("GET /readyz?verbose HTTP/1.0\r\n\r\n")) == "ready\n"); }
   SECTION("not ready, with every reason") {
     h.not_ready = {"recovering: 3 of 10 partitions", "no metadata yet"};
-    auto answer = h.exchange("GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n");
-    CHECK_THAT(answer, Catch::StartsWith("HTTP/1.1 503 "));
-    CHECK(body_of(answer) == "recovering: 3 of 10 partitions\nno metadata yet\n");
+    h.exchange("GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n");
+    h.loop.pass(600ms);
+    CHECK_THAT(h.received, Catch::StartsWith("HTTP/1.1 503 "));
+    CHECK(body_of(h.received) == "recovering: 3 of 10 partitions\nno metadata yet\n");
+  }
+  SECTION("ready, if a reason goes away within a moment") {
+    h.not_ready = {"this node has no controller"};
+    h.exchange("GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n");
+    h.loop.pass(500ms);
+    CHECK(h.received.empty());
+    h.not_ready.clear();
+    h.loop.pass(50ms);
+    CHECK_THAT(h.received, Catch::StartsWith("HTTP/1.1 200 "));
   }
   SECTION("metrics") {
     auto answer = h.exchange("GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");

@@ -59,6 +59,7 @@ TEST_CASE("one_thread_node: a node whose listener has ended is not ready", "[nod
     auto client = n.net.connect(18882);
     constexpr std::string_view request = "GET /readyz HTTP/1.0\r\n\r\n";
     n.get(client->write(request.data(), request.size()).then([] { return true; }));
+    n.pass(std::chrono::milliseconds{600}); // a node that is not ready looks again before it says so
     return std::string{n.get(client->readAllText()).cStr()};
   };
   CHECK_THAT(readyz(), Catch::Contains(" 200 "));

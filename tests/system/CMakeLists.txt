@@ -2,7 +2,7 @@
 find_program(PESSOA_PYTHON python3 REQUIRED)
 add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
-set(files cluster compaction dev http kafka kill machine reach records recover start topic)
+set(files cluster compaction dev http kafka kill machine monitoring reach records recover start topic)
 foreach(file ${files})
   add_test(NAME system.${file} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(system.${file} PROPERTIES
@@ -27,6 +27,6 @@ if(EXISTS ${released}/check AND PESSOA_ZSTD)
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_RELEASED_CHECK=${released}/check;PESSOA_RELEASED_PROGRAMS=${programs};PYTHONDONTWRITEBYTECODE=1"
     TIMEOUT 300)
 endif()
-set_tests_properties(system.reach PROPERTIES SKIP_RETURN_CODE 77) # where no network of its own is to be had
+set_tests_properties(system.monitoring system.reach PROPERTIES SKIP_RETURN_CODE 77) # where no network of its own is to be had
 # Both run clusters of `pessoa dev` on the default ports, which a node that is started again must get back.
 set_tests_properties(system.dev system.kafka PROPERTIES RESOURCE_LOCK default-ports)

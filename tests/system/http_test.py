@@ -9,6 +9,7 @@ import urllib.request
 from world import PATIENCE, World
 
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "metrics.md")
+ALERTS = os.path.join(os.path.dirname(MANUAL), "..", "packaging", "prometheus", "alerts.yml")
 
 
 def table(exposition):
@@ -46,6 +47,14 @@ class Http(World):
                 stream.write(text[:begin] + made)
         else:
             self.assertEqual(text[begin:], made, "PESSOA_WRITE_DOCS=1 with this test writes the table of docs/metrics.md anew")
+
+    def test_the_alert_rules_use_only_metrics_that_exist_and_the_manual_lists_them(self):
+        with open(ALERTS, encoding="utf-8") as rules, open(MANUAL, encoding="utf-8") as manual:
+            rules, manual = rules.read(), manual.read()
+        used = set(re.findall(r"\bpessoa_\w+", rules))
+        self.assertIn("pessoa_cluster_has_controller", used)
+        self.assertEqual(used - set(re.findall(r"^\| `(pessoa_\w+)` \|", manual, re.M)), set())
+        self.assertEqual(re.findall(r"alert: (\w+)", rules), re.findall(r"^\| `(Pessoa\w+)` \|", manual, re.M))
 
     def test_a_group_is_behind_by_records_and_by_the_age_of_the_oldest(self):
         node = self.start()

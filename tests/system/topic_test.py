@@ -88,7 +88,8 @@ class Topic(World):
 
     def test_the_cluster_is_described_and_healthy(self):
         info = self.ok("cluster", "info", "--output", "json").json()
-        self.assertEqual(set(info), {"clusterId", "controller", "nodes"})
+        self.assertEqual(set(info), {"clusterId", "controller", "nodes", "stale"})
+        self.assertFalse(info["stale"])
         self.assertEqual(len(info["nodes"]), 1)
         self.assertEqual(set(info["nodes"][0]), {"id", "state", "rpc", "kafka", "rack", "voter", "leaders", "replicas"})
         self.assertEqual((info["nodes"][0]["state"], info["nodes"][0]["kafka"]), ("up", self.nodes[0].kafka))

@@ -29,9 +29,9 @@ class Ended:
 
 
 class Node:
-    """`pessoa start` in the foreground of a child process."""
+    """`pessoa start` in the foreground of a child process; `prefix` is a command that runs it, such as nsenter."""
 
-    def __init__(self, world, data, *flags, new=True):
+    def __init__(self, world, data, *flags, new=True, prefix=()):
         self.log = tempfile.TemporaryFile(dir=world.root)
         arguments = [BINARY, "start", "--data", data, "--listen", "127.0.0.1:0", "--kafka-listen", "127.0.0.1:0",
                      "--http-listen", "127.0.0.1:0"] + (["--new"] if new else []) + list(flags)
@@ -40,8 +40,8 @@ class Node:
             if flag.startswith("--") and arguments.count(flag) > 1:
                 at = arguments.index(flag)
                 del arguments[at:at + 2]
-        self.process = subprocess.Popen(arguments, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=self.log,
-                                        env=world.env)
+        self.process = subprocess.Popen([*prefix, *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                        stderr=self.log, env=world.env)
         world.nodes.append(self)
         bound = threading.Timer(PATIENCE, self.process.kill)
         bound.start()
@@ -105,11 +105,19 @@ class World(unittest.TestCase):
     def path(self, *names):
         return os.path.join(self.root, *names)
 
-    def start(self, data=None, *flags, new=True):
-        node = Node(self, data or self.path("data"), *flags, new=new)
+    def start(self, data=None, *flags, new=True, prefix=()):
+        node = Node(self, data or self.path("data"), *flags, new=new, prefix=prefix)
         self.assertRegex(node.ready, r"^ready node=\d+ rpc=\S+ peer=\S+ kafka=\S+ http=\S+$", node.errors())
         self.env["PESSOA_BOOTSTRAP"] = node.rpc
         return node
+
+    def start_three_nodes(self):
+        """A healthy cluster, with its data in the folders 1, 2 and 3."""
+        first = self.start(self.path("1"), "--peer-listen", "127.0.0.1:0")
+        for number in "23":
+            self.start(self.path(number), "--peer-listen", "127.0.0.1:0", "--join", first.at["peer"], new=False)
+        self.env["PESSOA_BOOTSTRAP"] = ",".join(node.rpc for node in self.nodes)
+        self.ok("cluster", "health", "-e")
 
     def run_command(self, *arguments, stdin=b"", env=None):
         ended = subprocess.run([BINARY, *arguments], input=stdin, capture_output=True, timeout=PATIENCE,

@@ -1,0 +1,85 @@
+# Alert rules for Prometheus. Name this file under rule_files in prometheus.yml, and scrape /metrics of every node in a
+# job named "pessoa". Each node reports the cluster as it sees it, so an alert about the cluster fires once per node:
+# group by alertname in Alertmanager.
+groups:
+  - name: pessoa
+    rules:
+      - alert: PessoaScrapeFailed
+        expr: up{job="pessoa"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          description: "Start the node, or check the network. If no node answers, no other alert of Pessoa can fire."
+
+      - alert: PessoaNoController
+        expr: pessoa_cluster_has_controller == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no controller"
+          description: "Most voters are down, or this node is cut off from them. Its /readyz names the nodes that it cannot reach."
+
+      - alert: PessoaPartitionsLeaderless
+        expr: pessoa_cluster_partitions_leaderless > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Partitions without a leader: {{ $value }}"
+          description: "They take no requests. 'pessoa cluster health' says what they wait for."
+
+      - alert: PessoaDiskFull
+        expr: pessoa_storage_disk_alert == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full"
+          description: "The node refuses writes. Free some space, or lower the retention of a topic."
+
+      - alert: PessoaNodesDown
+        expr: pessoa_cluster_nodes_down > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes down: {{ $value }}"
+          description: "'pessoa cluster health' names them. Start them, or replace them."
+
+      - alert: PessoaReplicasOffline
+        expr: pessoa_partition_replicas_offline > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Failed replicas on {{ $labels.instance }}: {{ $value }}"
+          description: "The disk refused a read or a write. The node's log names the partitions."
+
+      - alert: PessoaPartitionsUnderReplicated
+        expr: pessoa_cluster_partitions_under_replicated > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Under-replicated partitions: {{ $value }}"
+          description: "Replicas do not catch up. 'pessoa topic describe TOPIC' shows which."
+
+      - alert: PessoaClusterUnhealthy
+        expr: pessoa_cluster_healthy == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports an unhealthy cluster"
+          description: "'pessoa cluster health' at this node gives the reasons."
+
+      - alert: PessoaDiskSpaceLow
+        expr: pessoa_storage_disk_free_bytes / pessoa_storage_disk_total_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has less than 10% free"
+          description: "Free some space, or lower the retention of a topic."
+
+      # Without the instance, so that the alert outlasts a change of the group's coordinator.
+      - alert: PessoaGroupLagging
+        expr: max without (instance) (pessoa_group_lag_seconds) > 600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} is more than 10 minutes behind in {{ $labels.topic }}"
+          description: "Its consumers have stopped, or are slower than the producers. See 'pessoa group describe {{ $labels.group }}'."
