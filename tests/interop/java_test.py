@@ -26,11 +26,7 @@ TOOLS = "org.apache.kafka.tools."
 class Java(World):
     def setUp(self) -> None:
         super().setUp()
-        first = self.start(self.path("1"), "--peer-listen", "127.0.0.1:0")
-        for number in "23":
-            self.start(self.path(number), "--peer-listen", "127.0.0.1:0", "--join", first.at["peer"], new=False)
-        self.env["PESSOA_BOOTSTRAP"] = ",".join(node.rpc for node in self.nodes)
-        self.ok("cluster", "health", "-e")
+        self.start_three_nodes()
         self.kafka = ",".join(node.kafka for node in self.nodes)
 
     def command(self, program: str, *arguments: str, level: str = "warn") -> list[str]:
