@@ -12,8 +12,10 @@ namespace {
 constexpr duration good_link = std::chrono::seconds{1};
 // A life that was heard within so many heartbeats is not displaced by another that claims to be the same node.
 constexpr int heartbeats_alive = 3;
-// Every connection shows now and then that it still works.
+// The data connection shows now and then that it still works.
 constexpr uint64_t beats_per_proof = 5;
+// The control connection is probed after so many silent heartbeats, even if the node is heard on the others.
+constexpr int beats_before_probe = 2;
 
 kj::Duration to_kj(duration d) { return d.count() * kj::NANOSECONDS; }
 
@@ -228,6 +230,7 @@ void node_link::complete() {
 // Closes all four connections and connects again.
 void node_link::renew(const std::string& why) {
   if (whole_ && context_.time.now() - whole_since_ >= good_link) attempts_ = 0;
+  if (whole_ && context_.hooks.broken) context_.hooks.broken(id_);
   whole_ = false;
   why_renewed_ = why;
   liveness_.broken();
@@ -262,13 +265,17 @@ void node_link::beat(instant now) {
     if (whole_) return renew(change->why);
   }
   ++heartbeats_;
+  const auto& limits = context_.limits;
+  const auto probe_after = beats_before_probe * limits.liveness.heartbeat;
   for (auto& lane : out_) {
     if (!lane || !lane->welcome()) continue;
     lane->silence += passed;
     // A connection may be dead in one direction while the others are well.
-    if (lane->silence >= context_.limits.liveness.half_open)
+    const bool is_control = lane == out_[control];
+    const bool heard_elsewhere = liveness_.silence() <= probe_after;
+    if (lane->silence >= (is_control && heard_elsewhere ? limits.liveness.lease : limits.data_silence_max))
       return renew("one of the connections to it was silent");
-    if ((silent && lane == out_[control]) || heartbeats_ % beats_per_proof == 0)
+    if (is_control ? silent || lane->silence >= probe_after : heartbeats_ % beats_per_proof == 0)
       lane->push(wire::link_heartbeat{heartbeats_});
   }
 }

@@ -11,6 +11,8 @@ namespace pessoa::node {
 
 struct peer_limits {
   protocol::liveness_settings liveness;
+  // Without an answer on the data connection for so long, the link is made anew. The control connection has the lease.
+  duration data_silence_max = std::chrono::seconds{3};
   duration connect_deadline = std::chrono::seconds{1};
   duration handshake_deadline = std::chrono::seconds{1};
   duration redial_min = std::chrono::milliseconds{20}; // after the first attempt, which comes at once

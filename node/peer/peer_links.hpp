@@ -59,6 +59,8 @@ struct peer_links_hooks {
   std::function<void(std::shared_ptr<actors::peer_word>)> word;
   // A node is up, up again over a new generation of its link, or down. `process` is 0 when it was never reached.
   std::function<void(const actors::peer_changed&)> changed;
+  // A link that was up has broken, and is being made again; `changed` follows with the result. May be empty.
+  std::function<void(node_id)> broken;
   // A directory without a cluster asks for the id of its node (reserve_node_id_request). Answered once, on any thread.
   std::function<void(std::function<void(result<node_id>)> answer)> reserve_node_id;
   // The directory that a node has registered with, as far as this node has applied the metadata. May be empty.

@@ -19,7 +19,7 @@ namespace pessoa::protocol {
 struct liveness_settings {
   duration heartbeat = std::chrono::milliseconds{200}; // between two looks at the time
   duration lease = std::chrono::seconds{1};            // without a byte: the node is down
-  duration half_open = std::chrono::seconds{3}; // it is heard, but no whole link stands for so long: down too
+  duration half_open = std::chrono::seconds{1}; // it is heard, but no whole link stands for so long: down too
 };
 
 // A life of a node that a link has proven.

@@ -68,6 +68,7 @@ public:
   kj::Promise<kj::Own<kj::AsyncIoStream>> connect(std::string host, uint16_t port,
                                                   duration timeout) override {
     ++connects;
+    if (blocked) return kj::NEVER_DONE;
     return inner_->connect(std::move(host), port, timeout).then([this](kj::Own<kj::AsyncIoStream> made) {
       return kj::Own<kj::AsyncIoStream>{kj::heap<frail_stream>(kj::mv(made), open_)};
     });
@@ -80,6 +81,7 @@ public:
     if (!open_.empty()) act(*open_[random.below(open_.size())]);
   }
   size_t connects = 0;
+  bool blocked = false; // new connections get no answer
 
 private:
   std::shared_ptr<io_loop> inner_;
@@ -103,6 +105,7 @@ public:
     test::kept_log log;
     std::unique_ptr<peer_links> links;
     std::vector<actors::peer_changed> changes;
+    std::vector<node_id> broken;
     std::vector<std::shared_ptr<actors::peer_word>> words;
     // Both, in the order in which they came.
     std::vector<std::variant<actors::peer_changed, std::shared_ptr<actors::peer_word>>> events;
@@ -146,6 +149,7 @@ public:
       m.events.emplace_back(change);
       m.changes.push_back(change);
     };
+    hooks.broken = [&m](node_id node) { m.broken.push_back(node); };
     hooks.reserve_node_id = [&m](auto answer) { m.asked_for_ids.push_back(std::move(answer)); };
     hooks.directory_of = [known = o.registered](node_id node) -> std::optional<directory_id> {
       auto found = known.find(node);

@@ -173,6 +173,31 @@ TEST_CASE("peer links: a connection that is dead in one direction is found and r
   CHECK(w.b.words.size() == 1);
 }
 
+TEST_CASE("peer links: a silent control connection is renewed after the lease, and nobody is down",
+          "[peer]") {
+  pair_of_nodes w;
+  REQUIRE(w.both_up());
+  w.a.loop->newest(1).silence();
+  w.pass(1200ms);
+  CHECK(w.a.broken == std::vector{two});
+  REQUIRE(w.a.changes.size() == 2);
+  CHECK(w.a.changes.back().up);
+}
+
+TEST_CASE("peer links: when one node can call and the other cannot, both know within two leases", "[peer]") {
+  pair_of_nodes w;
+  REQUIRE(w.both_up());
+  w.a.loop->blocked = true;
+  for (size_t i : {0, 1})
+    w.a.loop->newest(i).silence();
+  w.pass(2100ms);
+  CHECK_FALSE(w.a.is_up(two));
+  CHECK_FALSE(w.b.is_up(one));
+  w.pass(20s);
+  CHECK(w.a.changes.size() == 2);
+  CHECK(w.b.changes.size() == 2);
+}
+
 TEST_CASE("peer links: a node that falls silent is down after its lease", "[peer]") {
   pair_of_nodes w;
   REQUIRE(w.both_up());

@@ -101,6 +101,6 @@ TEST_CASE("liveness: a node that answers and cannot be linked in both directions
     change = o.silence(100ms);
   }
   REQUIRE(change);
-  CHECK(o.now - began == 3s);
+  CHECK(o.now - began == 1s);
   CHECK_FALSE(change->up);
 }
