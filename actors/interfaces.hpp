@@ -46,6 +46,8 @@ using leader_actor = caf::typed_actor<
   caf::reacts_to<ptr<peer_word>>,
   // News within this epoch: the in-sync set, and which replicas are alive.
   caf::reacts_to<ptr<role_command>>,
+  // Which nodes this one cannot reach.
+  caf::reacts_to<ptr<links_changed>>,
   // Answers all waiting requests, returns the log and ends.
   caf::reacts_to<retire_atom>,
   // INTERNAL

@@ -125,6 +125,11 @@ struct compaction_done { // INTERNAL, a piece of a round of compaction is over
   result<void> outcome;
 };
 
+struct links_changed { // from the broker
+  protocol::reachability links;
+  bool may_hand_over = true;
+};
+
 struct follower_read { // INTERNAL, the read for a follower is over
   node_id follower;
 };

@@ -1,5 +1,7 @@
 #include "actors/routing.hpp"
 
+#include <algorithm>
+
 namespace pessoa::actors {
 
 const topic_route* routing_snapshot::find(const topic_id& id) const {
@@ -10,6 +12,13 @@ const topic_route* routing_snapshot::find(const topic_id& id) const {
 const topic_route* routing_snapshot::find(std::string_view name) const {
   auto found = by_name.find(name);
   return found == by_name.end() ? nullptr : find(found->second);
+}
+
+bool routing_snapshot::cut_off(const partition_route& partition) const {
+  if (!links.isolated || partition.local == nullptr || partition.replicas.size() < 2) return false;
+  return std::ssize(partition.isr) < partition.min_in_sync
+         || std::ranges::any_of(partition.isr,
+                                [this](node_id node) { return links.unreachable.contains(node); });
 }
 
 std::set<std::string> routing_snapshot::racks_of(const topic_route& topic, partition_id partition) const {
@@ -39,6 +48,19 @@ void routing_table::clear() {
   auto empty = std::make_shared<const routing_snapshot>();
   std::lock_guard guard{mutex_};
   current_.swap(empty);
+}
+
+void routing_table::set_link_broken(node_id node, std::optional<instant> at) {
+  std::lock_guard guard{mutex_};
+  if (at)
+    broken_links_[node] = *at;
+  else
+    broken_links_.erase(node);
+}
+
+std::map<node_id, instant> routing_table::broken_links() const {
+  std::lock_guard guard{mutex_};
+  return broken_links_;
 }
 
 } // namespace pessoa::actors

@@ -62,11 +62,15 @@ struct routing_snapshot {
   std::vector<node_id> voters; // on the metadata log
   cluster_recovered recovery;
   std::map<node_id, node_route> nodes;
+  protocol::reachability links; // of this node
   snapshot_map<topic_id, std::shared_ptr<const topic_route>> topics;
   snapshot_map<std::string, topic_id> by_name;
 
   [[nodiscard]] const topic_route* find(const topic_id& id) const;
   [[nodiscard]] const topic_route* find(std::string_view name) const;
+  // Whether this node leads the partition as far as it knows, but has no controller and too few replicas to
+  // commit: another node may lead it by now.
+  [[nodiscard]] bool cut_off(const partition_route& partition) const;
   // Of the nodes that have a replica, as far as they were told theirs.
   [[nodiscard]] std::set<std::string> racks_of(const topic_route& topic, partition_id partition) const;
 };
@@ -81,9 +85,15 @@ public:
   // The node ends: no handle of an actor may outlive the actor system.
   void clear();
 
+  // When the link to a node broke; nullopt while it stands. The links write it directly, because clients ask for
+  // a dead leader's successor sooner than a snapshot could be published.
+  void set_link_broken(node_id node, std::optional<instant> at);
+  [[nodiscard]] std::map<node_id, instant> broken_links() const;
+
 private:
   mutable std::mutex mutex_;
   std::shared_ptr<const routing_snapshot> current_;
+  std::map<node_id, instant> broken_links_;
 };
 
 } // namespace pessoa::actors

@@ -14,6 +14,7 @@ pessoa_library(pessoa_protocol PLANTED
     group/topic_pattern.cpp
     hosting/hosted_replicas.cpp
     liveness/node_liveness.cpp
+    liveness/reachability.cpp
     metadata/candidates.cpp
     metadata/controller_rules.cpp
     metadata/feature_rules.cpp

@@ -168,6 +168,7 @@ void broker_state::end_replica(const partition_key& key, bool remove) {
 void broker_state::leading(const partition_leading& message) {
   if (!hosting_->leading(message.key, message.epoch)) return;
   local_.at(message.key).leader = message.partition;
+  if (!links_.current().unreachable.empty()) send_links(message.key);
   if (auto* topic = image_.find(message.key.topic); topic != nullptr && topic->name == offsets_topic)
     coordinate(message);
   book_.changed(message.key);
@@ -231,6 +232,7 @@ void broker_state::gone(const replica_gone& message) {
 // do not watch links themselves.
 void broker_state::link_changed(const ptr<peer_changed>& message) {
   book_.linked(message->peer.node, message->up);
+  links_.link_changed(message->peer.node, message->up, env_->time->now());
   changed();
   if (!message->up || stopping_) return;
   for (auto& [key, local] : local_) {
@@ -282,8 +284,15 @@ void broker_state::changed() {
 }
 
 void broker_state::publish() {
-  publish_pending_ = false;
+  // Ticks look alike: if none was asked for by changed(), this is the one of update_links().
+  if (!std::exchange(publish_pending_, false)) links_tick_pending_ = false;
+  const bool links_differ = update_links();
   env_->routes->publish(book_.next(image_, *hosting_, local_, env_->self, env_->metadata_leader.load()));
+  if (links_differ)
+    for (auto& [key, local] : local_)
+      if (auto* hosted = hosting_->find(key);
+          local.leader != nullptr && hosted->leads != no_epoch && hosted->leads == hosted->to_lead)
+        send_links(key);
 
   std::vector<ptr<index_wait>> still;
   for (auto& wait : index_waits_) {
@@ -294,6 +303,20 @@ void broker_state::publish() {
   }
   index_waits_ = std::move(still);
   check_ready();
+}
+
+bool broker_state::update_links() {
+  if (links_.any_link_down() && !std::exchange(links_tick_pending_, true))
+    self->delayed_send(self, protocol::reachability_tracker::update_interval, tick_atom::value);
+  if (!links_.update(env_->metadata_leader.load(), env_->routes->load()->voters, env_->time->now()))
+    return false;
+  book_.set_links(links_.current());
+  return true;
+}
+
+void broker_state::send_links(const partition_key& key) {
+  caf::anon_send(local_.at(key).leader, std::make_shared<links_changed>(
+                                            links_changed{links_.current(), links_.note_leadership(key)}));
 }
 
 void broker_state::wait_for(const ptr<index_wait>& wait) {

@@ -61,6 +61,9 @@ private:
   // Another replica may lead instead of the failed one.
   void report_failure(const partition_key& key, const error& why);
   void changed();
+  // Returns true if the leaders have to be told.
+  bool update_links();
+  void send_links(const partition_key& key);
   void check_ready();
   void check_stopped();
 
@@ -73,6 +76,8 @@ private:
 
   route_book book_;
   bool publish_pending_ = false;
+  protocol::reachability_tracker links_;
+  bool links_tick_pending_ = false;
   std::vector<ptr<index_wait>> index_waits_;
   std::vector<ptr<all_ready_wait>> ready_waits_;
 

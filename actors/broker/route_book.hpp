@@ -25,6 +25,7 @@ public:
   void linked(node_id node, bool up) {
     up ? static_cast<void>(linked_.insert(node)) : static_cast<void>(linked_.erase(node));
   }
+  void set_links(const protocol::reachability& links) { newest_.links = links; }
 
   // `controller`: the known leader of the metadata log; -1: none.
   std::shared_ptr<const routing_snapshot> next(const protocol::metadata_image& image,

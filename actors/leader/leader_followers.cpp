@@ -37,6 +37,10 @@ void leader_state::learn(const role_command& role) {
   carry_out(leader_->learn({role.state, role.lives}, env_->time->now()));
 }
 
+void leader_state::learn(const links_changed& change) {
+  carry_out(leader_->links_changed(change.links, change.may_hand_over, env_->time->now()));
+}
+
 void leader_state::read_finished(const follower_read& done) {
   carry_out(leader_->follower_read(done.follower, env_->time->now()));
 }
@@ -91,7 +95,12 @@ void leader_state::perform(protocol::tell_follower& word) {
 }
 
 void leader_state::perform(protocol::propose_in_sync& proposal) {
-  if (leader_->hands_over())
+  if (leader_->hands_over_for_links())
+    env_->log->warn("partition",
+                    to_string(leader_->key())
+                        + ": this node reaches too few replicas to commit, so another replica is "
+                          "asked to lead; check the network between the nodes");
+  else if (leader_->hands_over())
     env_->log->warn("partition", to_string(leader_->key())
                                      + ": the disk has finished no write within replica-lag-max, so another "
                                        "replica is asked to lead; check the disk");

@@ -57,6 +57,7 @@ struct leader_state {
   // -- the other replicas, and the controller ---
   void hear(const peer_word& word);
   void learn(const role_command& role);
+  void learn(const links_changed& change);
   void read_finished(const follower_read& done);
   void answered(const proposal_answered& answer);
 

@@ -31,6 +31,7 @@ public:
   }
 
   void tell(const actors::peer_changed& change) const {
+    if (change.up) env_->routes->set_link_broken(change.peer.node, std::nullopt);
     caf::anon_send(controller_, std::make_shared<actors::peer_changed>(change));
     caf::anon_send(broker_, std::make_shared<actors::peer_changed>(change));
   }
@@ -72,6 +73,7 @@ peer_links_hooks dispatch_to(const actors::environment* env, actors::controller_
   peer_links_hooks hooks;
   hooks.word = [to](word_ptr word) { to->take(word); };
   hooks.changed = [to](const actors::peer_changed& change) { to->tell(change); };
+  hooks.broken = [env](node_id node) { env->routes->set_link_broken(node, env->time->now()); };
   hooks.directory_of = [env](node_id node) -> std::optional<directory_id> {
     auto routes = env->routes->load();
     auto found = routes->nodes.find(node);

@@ -108,6 +108,10 @@ partition_decision change_in_sync(const change_in_sync_request& request, const m
     // Partitions that were created on one node are led by it; a node that joins gets its share.
     for (auto node : now.adding)
       if (image.load(now.leader).leaders > image.load(node).leaders + 1) draft.prefer(node);
+  } else if (auto first = request.isr.front().node;
+             first != now.leader && std::ranges::is_permutation(isr, now.isr)) {
+    // The leader reaches too few replicas. Its successor becomes the preferred one, or the partition would return.
+    if (draft.elect(first)) draft.prefer(first);
   } else {
     const bool hands_over = !contains(isr, now.leader);
     draft.set_in_sync(std::move(isr));

@@ -12,6 +12,11 @@ namespace pessoa::protocol {
 
 namespace {
 
+// A controller of an earlier release records the proposal of a successor, and elects nobody.
+constexpr int hand_overs_max = 3;
+// Without a controller, a member that is behind for so long may follow a newer leader.
+constexpr duration isolated_lag_max = std::chrono::seconds{1};
+
 bool has(const std::vector<node_id>& nodes, node_id wanted) {
   return std::find(nodes.begin(), nodes.end(), wanted) != nodes.end();
 }
@@ -58,6 +63,11 @@ void in_sync_set::learn(const partition_state& state, const std::map<node_id, in
   take(state);
   for (auto& [node, follower] : followers_)
     if (!before.contains(node)) follower.caught_up = follower.then = now;
+}
+
+void in_sync_set::set_links(reachability links, bool may_hand_over) {
+  links_ = std::move(links);
+  hand_overs_left_ = may_hand_over ? hand_overs_max : 0;
 }
 
 // -- followers ---
@@ -174,10 +184,14 @@ std::vector<node_id> in_sync_set::wanted(offset log_start, offset needed, offset
   auto& state = committed_.state;
   // A follower that lags already would have to leave again at once.
   auto joins = [&](node_id node) {
-    return admissible(node, log_start, needed) && !lags(node, own_end, lag_max, now);
+    return reaches(node) && admissible(node, log_start, needed) && !lags(node, own_end, lag_max, now);
   };
+  // An isolated leader's proposal would arrive when the cut is over, and a successor needs the other members.
+  const bool keeps_unreachable = links_.isolated || successor(own_end, lag_max, now).has_value();
   for (auto node : members_)
-    if (node == self_ || (alive(node) && !lost_records(node) && !lags(node, own_end, lag_max, now)))
+    if (node == self_
+        || (alive(node) && (reaches(node) || keeps_unreachable) && !lost_records(node)
+            && !lags(node, own_end, lag_max, now)))
       out.push_back(node);
   for (auto node : state.replicas)
     if (!has(members_, node) && node != self_ && joins(node)) out.push_back(node);
@@ -206,6 +220,52 @@ change_in_sync_request in_sync_set::propose_hand_over() {
   auto others = members_;
   std::erase(others, self_);
   return open_proposal(others, false);
+}
+
+// Only this node's links are known. Those between the others are assumed to work.
+std::optional<node_id> in_sync_set::successor(offset own_end, duration lag_max, instant now) const {
+  if (links_.unreachable.empty() || links_.isolated || hand_overs_left_ == 0) return std::nullopt;
+  int living = 1, reached = 1;
+  for (auto node : committed_.state.replicas) {
+    if (node == self_ || !alive(node)) continue;
+    ++living;
+    if (reaches(node)) ++reached;
+  }
+  if (reached >= needed()) return std::nullopt;
+  std::optional<node_id> beyond_the_cut;
+  for (auto node : members_) {
+    if (node == self_ || !alive(node) || lost_records(node) || lags(node, own_end, lag_max, now)) continue;
+    if (reaches(node) && living >= needed()) return node;
+    if (!beyond_the_cut && living - 1 >= needed()) beyond_the_cut = node; // it cannot count on this node
+  }
+  return beyond_the_cut;
+}
+
+std::optional<change_in_sync_request> in_sync_set::propose_successor(offset own_end, duration lag_max,
+                                                                     instant now) {
+  PESSOA_ASSERT(!proposal_);
+  auto next = successor(own_end, lag_max, now);
+  if (!next) return std::nullopt;
+  --hand_overs_left_;
+  if (!reaches(*next) && can_spare_leader()) return propose_hand_over();
+  // The unchanged set, with the successor first (docs/protocols/replication.md).
+  auto order = members_;
+  std::erase(order, *next);
+  order.insert(order.begin(), *next);
+  return open_proposal(order, false);
+}
+
+std::optional<instant> in_sync_set::cut_off_from(offset own_end) const {
+  if (!links_.isolated || followers_.empty()) return std::nullopt;
+  if (!enough()) return instant::min();
+  std::optional<instant> first;
+  for (auto node : counted_) {
+    if (!reaches(node)) return instant::min();
+    auto& member = followers_.at(node);
+    if (member.fetched && member.durable_end >= own_end) continue;
+    first = std::min(first.value_or(instant::max()), member.caught_up + isolated_lag_max);
+  }
+  return first;
 }
 
 change_in_sync_request in_sync_set::open_proposal(const std::vector<node_id>& next, bool swap) {

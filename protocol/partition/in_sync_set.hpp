@@ -11,6 +11,7 @@
 // docs/protocols/replication.md.
 #pragma once
 
+#include "protocol/liveness/reachability.hpp"
 #include "protocol/metadata/metadata_image.hpp"
 #include "schema/controller_requests.hpp"
 #include "schema/seams/clock.hpp"
@@ -52,6 +53,9 @@ public:
   // taken.
   void learn(const partition_state& state, const std::map<node_id, incarnation>& lives, instant now);
 
+  // Which nodes this one reaches. Without `may_hand_over` it keeps the partition even if it cannot commit.
+  void set_links(reachability links, bool may_hand_over);
+
   // -- followers ---
   // Returns false for a message of an earlier incarnation, which must be ignored. A new incarnation starts
   // from nothing.
@@ -92,6 +96,12 @@ public:
   // Proposes the set without this node, which makes the controller elect another. Requires: none is
   // outstanding, and can_spare_leader().
   change_in_sync_request propose_hand_over();
+  // Proposes another leader, if this node reaches too few replicas to commit and a member may reach enough.
+  // Requires: none is outstanding, and propose() has nothing to change.
+  std::optional<change_in_sync_request> propose_successor(offset own_end, duration lag_max, instant now);
+  // From when on this node, without a controller, can commit nothing and may have been replaced. nullopt while it
+  // has a controller, or all members keep up.
+  [[nodiscard]] std::optional<instant> cut_off_from(offset own_end) const;
   [[nodiscard]] const std::optional<change_in_sync_request>& outstanding() const { return proposal_; }
   // When the next member has lagged for too long, if it says nothing until then.
   [[nodiscard]] std::optional<instant> next_deadline(offset own_end, duration lag_max) const;
@@ -101,6 +111,8 @@ public:
 
 private:
   [[nodiscard]] bool alive(node_id node) const { return committed_.lives.contains(node); }
+  [[nodiscard]] bool reaches(node_id node) const { return !links_.unreachable.contains(node); }
+  [[nodiscard]] std::optional<node_id> successor(offset own_end, duration lag_max, instant now) const;
   [[nodiscard]] bool lost_records(node_id node) const;
   [[nodiscard]] bool lags(node_id node, offset own_end, duration lag_max, instant now) const;
   // May it join the set? Nothing of [log_start, needed) may be missing, and nothing below may be there.
@@ -119,6 +131,8 @@ private:
   std::vector<node_id> counted_;              // the others, of the committed and the proposed set
   std::map<node_id, follower> followers_;     // every other replica, heard of or not
   std::optional<change_in_sync_request> proposal_;
+  reachability links_;
+  int hand_overs_left_ = 0; // proposals of a successor, until the links change again
 };
 
 } // namespace pessoa::protocol

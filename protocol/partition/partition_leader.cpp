@@ -13,6 +13,8 @@ namespace {
 
 // Expired producers are removed at most this often, because it takes a pass over all of them.
 constexpr duration expiry_interval = std::chrono::minutes{10};
+// A leader that is cut off waits for one round of confirmations at most, so that its clients can ask elsewhere.
+constexpr duration cut_off_wait_max = std::chrono::milliseconds{250};
 
 } // namespace
 
@@ -59,6 +61,25 @@ result<void> partition_leader::check_in_sync() const {
                  in_sync_.needed(), " must be (min.insync.replicas)")};
 }
 
+bool partition_leader::cut_off() const {
+  auto from = in_sync_.cut_off_from(durable_end_);
+  return from && *from <= now_;
+}
+
+result<void> partition_leader::check_not_cut_off() const {
+  if (!cut_off()) return {};
+  return {ec::not_leader, joined("this node reaches neither the controller nor enough replicas of ",
+                                 to_string(key_), ", so another node may lead it by now")};
+}
+
+void partition_leader::release_if_cut_off(effects& out) {
+  if (!cut_off()) return;
+  for (auto& item : waiting_.expire(instant::max()))
+    out.push_back(answer_produce{
+        item.id, error{ec::unknown_result, joined("this node was cut off from the others before offset ",
+                                                  item.base(), " of ", to_string(key_), " was committed")}});
+}
+
 result<void> partition_leader::check_room(size_t bytes) const {
   // One batch may always wait: otherwise a low bound would refuse it for ever.
   if (waiting_.empty() || waiting_.bytes() + bytes <= settings_.waiting_bytes_max) return {};
@@ -90,7 +111,8 @@ effects partition_leader::produce(const produce_input& input, instant now, times
     PESSOA_PROBE("out_of_order_refused");
     return refuse(checked.error());
   }
-  auto admitted = input.level == acks::all ? check_in_sync() : result<void>{};
+  auto admitted = check_not_cut_off();
+  if (admitted.ok() && input.level == acks::all) admitted = check_in_sync();
   if (admitted.ok()) admitted = check_room(waiting_produce::bookkeeping_bytes + header.size());
   if (!admitted.ok()) {
     if (input.level != acks::none) refused_.note(header, admitted.error().code, now, settings_.producers_max);
@@ -138,6 +160,8 @@ effects partition_leader::repeat(const produce_input& input, const producer_batc
   }
   if (input.level == acks::none)
     return {answer_produce{input.id, produced{no_offset, original.time, log_start_, true}}};
+  // Not unknown_result, after which Kafka's clients would repeat it here without looking for the leader.
+  if (auto checked = check_not_cut_off(); !checked.ok()) return {answer_produce{input.id, checked.error()}};
   if (auto checked = check_room(waiting_produce::bookkeeping_bytes); !checked.ok()) {
     return {answer_produce{input.id, checked.error()}};
   }
@@ -213,6 +237,7 @@ effects partition_leader::await_offsets(request_id id, instant deadline, instant
   if (serves() && in_sync_.confirmed(round_ + 1)) return {tell_offsets{id, {}}};
   if (deadline <= now || waiting_offsets_.size() >= settings_.parked_fetches_max)
     return {tell_offsets{id, not_serving()}};
+  if (cut_off()) deadline = std::min(deadline, now + cut_off_wait_max);
   waiting_offsets_.emplace(id, offsets_request{deadline, round_ + 1});
   effects out;
   confirm_epoch(out);
@@ -314,12 +339,31 @@ effects partition_leader::start_moved(offset log_start) {
   return out;
 }
 
+// -- links ---
+
+effects partition_leader::links_changed(const reachability& links, bool may_hand_over, instant now) {
+  now_ = now;
+  effects out;
+  if (ended_) return out;
+  in_sync_.set_links(links, may_hand_over);
+  release_if_cut_off(out);
+  if (cut_off()) {
+    for (auto& fetch : parked_.take_all())
+      read_or_nothing(out, fetch.id, fetch.from, fetch.bytes_max);
+    for (auto& [id, request] : waiting_offsets_)
+      request.deadline = std::min(request.deadline, now + cut_off_wait_max);
+  }
+  consider(out);
+  return out;
+}
+
 // -- time ---
 
 effects partition_leader::tick(instant now, timestamp wall) {
   now_ = now;
   expire_producers(now, wall);
   effects out;
+  release_if_cut_off(out);
   for (auto& item : waiting_.expire(now)) {
     PESSOA_PROBE("produce_timed_out");
     out.push_back(answer_produce{
@@ -354,6 +398,8 @@ std::optional<instant> partition_leader::next_deadline() const {
   for (auto& [id, request] : waiting_offsets_)
     see(std::min(request.deadline, repeat_round_));
   if (ended_) return first;
+  if (auto from = in_sync_.cut_off_from(durable_end_); from && waiting_.unanswered() > 0)
+    see(std::max(*from, now_));
   see(followers_.next_deadline());
   see(ask_again_);
   // While the controller is asked, or soon will be again, nothing else is proposed.

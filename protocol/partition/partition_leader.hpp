@@ -214,6 +214,9 @@ public:
   effects follower_reports(node_id follower, const peer::replica_progress& progress, instant now);
   // Newer state from the controller about the partition, or the incarnations of its replicas.
   effects learn(const committed_partition& committed, instant now);
+  // This node's links have changed. Unreachable members are proposed out of the in-sync set; if too few would be
+  // left and `may_hand_over`, another member is proposed as the leader. See also cut_off().
+  effects links_changed(const reachability& links, bool may_hand_over, instant now);
   // The controller's answer to a proposal, with the committed record if there is one. The proposal counts,
   // and is repeated, until a higher partition epoch is known.
   effects proposal_answered(const std::optional<partition_changed>& committed, instant now);
@@ -253,6 +256,11 @@ public:
   [[nodiscard]] bool serves() const { return high_watermark_ >= begin_; }
   // A successor was asked for, and may have told a higher high watermark by now.
   [[nodiscard]] bool hands_over() const { return hands_over_ && in_sync_.outstanding(); }
+  // Of the hand-over: it is for unreachable replicas, not for this node's disk.
+  [[nodiscard]] bool hands_over_for_links() const { return hands_over() && hands_over_for_links_; }
+  // This node has no controller and cannot commit, so another may lead by now. Batches are refused with not_leader,
+  // and those that wait are answered unknown_result. Committed records are still read.
+  [[nodiscard]] bool cut_off() const;
   [[nodiscard]] const in_sync_set& in_sync() const { return in_sync_; }
   // Error: not_enough_replicas, for what every member of the set has to do.
   [[nodiscard]] result<void> check_in_sync() const;
@@ -270,6 +278,9 @@ public:
 private:
   effects append(const produce_input& input, timestamp wall);
   effects repeat(const produce_input& input, const producer_batch& original);
+  [[nodiscard]] result<void> check_not_cut_off() const;
+  // Answers the requests that wait for a commit that cannot come.
+  void release_if_cut_off(effects& out);
   [[nodiscard]] result<void> check_room(size_t bytes) const;
   // The end up to which the whole in-sync set has everything on disk.
   [[nodiscard]] offset in_sync_durable_end() const;
@@ -304,7 +315,8 @@ private:
   offset high_watermark_{0};
   offset durable_end_{0};      // here
   instant disk_waits_since_{}; // the last commit, or the first append after it
-  bool hands_over_ = false;    // the newest proposal leaves this node out
+  bool hands_over_ = false;    // the newest proposal asks for another leader
+  bool hands_over_for_links_ = false;
   producer_table producers_;
   leader_settings settings_;
   std::optional<error> failure_;

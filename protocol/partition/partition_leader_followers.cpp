@@ -198,6 +198,11 @@ void partition_leader::consider(effects& out) {
     auto due = hand_over_deadline();
     hands_over_ = !request && due && *due <= now_;
     if (hands_over_) request = in_sync_.propose_hand_over();
+    hands_over_for_links_ = false;
+    if (!request) {
+      request = in_sync_.propose_successor(durable_end_, settings_.replica_lag_max, now_);
+      hands_over_ = hands_over_for_links_ = request.has_value();
+    }
   }
   if (!request) return;
   asking_ = true;

@@ -26,6 +26,7 @@ pessoa_test(protocol
     raft_random_test.cpp
     raft_scenario_test.cpp
     raft_test.cpp
+    reachability_test.cpp
     reconciled_members_test.cpp
     replication_model_test.cpp
     replication_rules_test.cpp

@@ -335,6 +335,26 @@ IN_SYNC_TEST("leaders return to the preferred replica once it is in sync") {
   CHECK(look_after(image, everybody(), random).empty());
 }
 
+IN_SYNC_TEST("an unchanged set with another member first makes that one the leader, and it stays") {
+  lay(3, 3);
+  ask(proposal({1, 3, 2}));
+  CHECK(log().leader == node_id{1});
+  ask(proposal({3, 1, 2}));
+  CHECK(log().leader == node_id{3});
+  CHECK(log().epoch == leader_epoch{1});
+  CHECK(log().isr == nodes_of({1, 2, 3}));
+  CHECK(look_after(image, everybody(), random).empty());
+}
+
+IN_SYNC_TEST("the order of a changed set elects nobody") {
+  lay(3, 3);
+  ask(proposal({2, 1}));
+  ask(proposal({3, 1, 2})); // node 3 was not in the committed set
+  CHECK(log().isr == nodes_of({1, 2, 3}));
+  CHECK(log().leader == node_id{1});
+  CHECK(log().epoch == leader_epoch{0});
+}
+
 IN_SYNC_TEST("min.insync.replicas is part of the partition, and no more than its replicas") {
   lay(3, 3);
   CHECK(log().min_in_sync == 2);

@@ -36,6 +36,7 @@ enum step : uint8_t {
   fence,
   elect,
   retain,
+  cut,
   steps
 };
 
@@ -89,6 +90,8 @@ public:
   [[nodiscard]] std::string heals(std::optional<node_id> dead) const {
     auto w = world;
     w.messages.clear();
+    for (auto& node : w.nodes)
+      w.set_links(node, {});
     for (size_t i = w.questions.size(); i-- > 0;)
       w.ask(i, true);
     if (dead) {
@@ -214,6 +217,13 @@ private:
     case elect:
       w.elect(node);
       return;
+    case cut: {
+      reachability links{{}, random_.below(4) == 0};
+      for (auto& other : w.nodes)
+        if (other.id != node.id && random_.below(2) == 0) links.unreachable.insert(other.id);
+      w.set_links(node, links);
+      return;
+    }
     case retain:
       if (node.leader) w.retain(node, node.log.start + static_cast<int64_t>(random_.below(3)));
       return;

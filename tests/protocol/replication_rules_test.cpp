@@ -434,6 +434,163 @@ TEST_CASE_METHOD(replicated_fixture, "replication: a leader whose disk stands st
   }
 }
 
+// -- links that are down ---
+
+namespace {
+
+struct cut_fixture : replicated_fixture {
+  void cut(std::initializer_list<int> nodes, bool isolated = false, bool may_hand_over = true) {
+    reachability links{{}, isolated};
+    for (int node : nodes)
+      links.unreachable.insert(node_id{node});
+    note(leader->links_changed(links, may_hand_over, now));
+  }
+  [[nodiscard]] std::vector<int> proposed() const {
+    std::vector<int> out;
+    if (auto& open = leader->in_sync().outstanding())
+      for (auto& member : open->isr)
+        out.push_back(member.node.value());
+    return out;
+  }
+  // The controller records the proposed set, and elects nobody.
+  void record() {
+    partition.state.isr.clear();
+    for (int node : proposed())
+      partition.state.isr.push_back(node_id{node});
+    set_in_sync(partition.state.isr);
+    note(leader->proposal_answered(std::nullopt, now));
+  }
+};
+
+} // namespace
+
+TEST_CASE_METHOD(cut_fixture, "replication: an unreachable follower leaves the set, and counts until it has",
+                 "[protocol][replication]") {
+  join_all();
+  cut({2});
+  CHECK(proposed() == std::vector{1, 3});
+  SECTION("the open proposal commits nothing without it") {
+    auto waiting = produce(plain_batch());
+    commit_all();
+    report(3, 1);
+    CHECK_FALSE(answered(waiting));
+    record();
+    CHECK(answer_of(waiting).base == offset{0});
+  }
+  SECTION("it lacks nothing, and still returns only with its link") {
+    record();
+    pass(60'000);
+    CHECK(proposed().empty());
+    cut({});
+    CHECK(proposed() == std::vector{1, 2, 3});
+  }
+}
+
+TEST_CASE_METHOD(cut_fixture, "replication: a leader that reaches too few replicas proposes a successor",
+                 "[protocol][replication]") {
+  join_all();
+  SECTION("it reaches no member, and leaves the set") {
+    cut({2, 3});
+    CHECK(proposed() == std::vector{2, 3});
+    CHECK(leader->hands_over_for_links());
+  }
+  SECTION("all are needed, so the one between the two leads") {
+    partition.state.min_in_sync = 3;
+    set_in_sync(partition.state.isr);
+    cut({2});
+    CHECK(proposed() == std::vector{3, 1, 2});
+    for (int refusal = 0; refusal < 3; ++refusal)
+      record(); // a controller of an earlier release
+    CHECK(proposed() == std::vector{1, 3});
+  }
+  SECTION("the successor is a member of the committed set") {
+    cut({2});
+    record();
+    cut({2, 3});
+    CHECK(proposed() == std::vector{3, 1});
+  }
+  SECTION("a member that has lost records leaves first") {
+    produce(plain_batch());
+    commit_all();
+    report(2, 1);
+    partition.lives[node_id{2}] = incarnation{22};
+    set_in_sync(partition.state.isr);
+    report(2, 0, 22);
+    cut({2, 3});
+    CHECK(proposed() == std::vector{1, 3});
+    record();
+    CHECK(proposed() == std::vector{3, 1});
+  }
+}
+
+TEST_CASE_METHOD(cut_fixture, "replication: a leader keeps its partition when a successor would not help",
+                 "[protocol][replication]") {
+  SECTION("the third replica is dead") {
+    partition.lives.erase(node_id{3});
+    set_in_sync({node_id{1}, node_id{2}});
+    cut({2, 3});
+  }
+  SECTION("the third replica can be reached, and is about to join") {
+    set_in_sync({node_id{1}, node_id{2}});
+    cut({2});
+  }
+  SECTION("the leadership has come back during this cut") { cut({2, 3}, false, false); }
+  CHECK(proposed() == std::vector{1});
+  CHECK_FALSE(leader->hands_over());
+}
+
+TEST_CASE_METHOD(cut_fixture,
+                 "replication: a leader that is cut off answers at once, and serves what is committed",
+                 "[protocol][replication]") {
+  join_all();
+  produce(batch_of(7, 0, 0));
+  commit_all();
+  report(2, 1);
+  report(3, 1);
+  auto appended = produce(batch_of(7, 0, 1));
+  commit_all();
+  auto at_the_end = fetch(1, 1, 60'000);
+  cut({2, 3}, true);
+  CHECK(proposals.empty());
+  CHECK(error_of(appended) == ec::unknown_result);
+  CHECK_FALSE(parked(at_the_end));
+  CHECK(answer_of(produce(batch_of(7, 0, 0))).duplicate);
+  CHECK(error_of(produce(batch_of(7, 0, 1))) == ec::not_leader);
+  CHECK(error_of(produce(batch_of(7, 0, 2))) == ec::not_leader);
+  CHECK(error_of(produce(plain_batch(), acks::leader)) == ec::not_leader);
+  CHECK(leader->log_end() == offset{2});
+  CHECK(reads.at(fetch(0)).limit == offset{1});
+  note(leader->await_offsets(900, now + 10s, now));
+  pass(250);
+  CHECK(offset_answers.at(900).error().code == ec::leader_not_available);
+
+  cut({});                                                       // nobody was elected meanwhile
+  CHECK(error_of(produce(batch_of(7, 0, 3))) == ec::not_leader); // no gap in the sequence: it is sent again
+  auto again = produce(batch_of(7, 0, 2));
+  commit_all();
+  report(2, 3);
+  report(3, 3);
+  CHECK(answer_of(again).base == offset{2});
+}
+
+TEST_CASE_METHOD(cut_fixture, "replication: without a controller a leader goes on while its members keep up",
+                 "[protocol][replication]") {
+  join_all();
+  cut({4}, true);
+  pass(60'000);
+  auto first = produce(plain_batch());
+  note(leader->committed(offset{1}, now));
+  report(2, 1);
+  report(3, 1);
+  CHECK(answer_of(first).base == offset{0});
+  auto second = produce(plain_batch()); // the members follow another leader by now
+  note(leader->committed(offset{2}, now));
+  REQUIRE(leader->next_deadline() == now + 1s);
+  pass(1000);
+  CHECK(error_of(second) == ec::unknown_result);
+  CHECK(error_of(produce(plain_batch())) == ec::not_leader);
+}
+
 // -- the follower ---
 
 namespace {

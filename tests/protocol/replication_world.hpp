@@ -186,6 +186,13 @@ public:
     return true;
   }
 
+  // The leader is told of links that are down, rightly or not.
+  bool set_links(world_node& node, const reachability& links) {
+    if (!node.up || !node.leader) return false;
+    perform(node, node.leader->links_changed(links, true, now));
+    return true;
+  }
+
   // -- processes ---
   // `kept` of what was not synced has reached the disk all the same.
   bool crash(world_node& node, size_t kept) {
@@ -435,11 +442,12 @@ private:
       fine = fine && !next.fenced.contains(member.node) && next.registered.at(member.node) == member.life;
     }
     // A refusal raises the partition epoch too: the leader must learn that no copy of the proposal will be accepted.
+    const bool names_successor = fine && isr.front() != p.leader && std::ranges::is_permutation(isr, p.isr);
     if (fine)
       set_in_sync(p, isr);
     else
       ++p.partition_epoch;
-    if (!has(p.isr, p.leader)) { // the leader hands over
+    if (names_successor || !has(p.isr, p.leader)) { // the leader hands over
       p.leader = p.isr.front();
       ++p.epoch;
     }
