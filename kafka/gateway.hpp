@@ -31,6 +31,14 @@ struct data_place {
   std::optional<space> room;
 };
 
+// How a node that is cut off from the others gets a client to ask another node. Kafka's clients keep asking over a
+// connection that works.
+enum class redirect : uint8_t {
+  none,
+  omit_self, // from the brokers and the leaders in the answer
+  disconnect // the client was told, and asks here again
+};
+
 class gateway {
 public:
   virtual ~gateway() noexcept(false) = default;
@@ -52,6 +60,16 @@ public:
   virtual kj::Promise<void> after(duration span) = 0;
   // The connection's: it outlives every actor that may hold a reply.
   [[nodiscard]] virtual io_loop& loop() const = 0;
+
+  // -- failures of other nodes. The defaults are those of a node without peers ---
+  // When the links to other nodes broke, of those that do not stand again.
+  [[nodiscard]] virtual std::map<node_id, instant> broken_links() const { return {}; }
+  // Notes that this client has asked for something that this node cannot do while it is cut off. Returns whether it
+  // had done so before on this connection.
+  virtual bool note_cut_off_request() { return false; }
+  // For the next request for metadata: none unless such a request was noted, and the node is still cut off. So a
+  // client that finds no other node and connects again can read what is committed here.
+  virtual redirect take_redirect() { return redirect::none; }
 
   // -- one partition. All may answer unknown_topic_id, unknown_partition, not_leader, leader_not_available,
   //    storage_failed. `reply` of the command is set here, but for produce ---

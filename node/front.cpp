@@ -24,6 +24,15 @@ const error node_stops{ec::shutting_down, "the node is stopping"};
 const error groups_only{ec::denied, "only the coordinators of consumer groups change the records of "
                                         + std::string{offsets_topic}};
 
+const error node_isolated{ec::leader_not_available,
+                          "this node is cut off from the controller, so its metadata may be outdated"};
+const error leader_cut_off{ec::not_leader,
+                           "this node has no newer committed records, and is cut off from the "
+                           "other nodes: one of them may lead the partition by now"};
+
+// A client that has just connected may have found no other node, and has this long to read to the end.
+constexpr duration new_connection_grace = std::chrono::seconds{1};
+
 bool belongs_to_groups(const actors::routing_snapshot& routes, const topic_id& topic) {
   auto* found = routes.find(topic); // null: it was deleted a moment ago
   return found != nullptr && found->name == offsets_topic;
@@ -38,6 +47,37 @@ std::shared_ptr<void> reserve(byte_budget& replies, size_t bytes) {
 } // namespace
 
 std::shared_ptr<void> front::reserve_reply(size_t bytes) { return reserve(*replies_, bytes); }
+
+// -- while this node is cut off from the others ---
+
+bool front::cut_off(const topic_id& topic, partition_id index) const {
+  auto now = routes();
+  if (!now->links.isolated) return false;
+  auto* route = now->find(topic);
+  auto at = static_cast<size_t>(index.value());
+  return route != nullptr && at < route->partitions.size() && now->cut_off(route->partitions[at]);
+}
+
+bool front::note_cut_off_request() {
+  if (*redirect_ != kafka::redirect::none) return true;
+  *redirect_ = kafka::redirect::omit_self;
+  return false;
+}
+
+kafka::redirect front::take_redirect() {
+  if (!routes()->links.isolated) *redirect_ = kafka::redirect::none;
+  if (*redirect_ == kafka::redirect::none) return kafka::redirect::none;
+  return std::exchange(*redirect_, kafka::redirect::disconnect);
+}
+
+kj::Promise<error> front::when_isolated() {
+  return after(protocol::reachability_tracker::update_interval)
+      .then([self = *this]() mutable -> kj::Promise<error> {
+        if (self.node_.env == nullptr) return error{node_stops};
+        if (self.routes()->links.isolated) return error{node_isolated};
+        return self.when_isolated();
+      });
+}
 
 // -- one partition ---
 
@@ -70,6 +110,8 @@ void front::produce(const topic_id& topic, partition_id partition,
   auto routes = node_.env->routes->load();
   auto* route = routes->find(topic);
   auto leader = local_leader(route, topic, partition);
+  if (routes->links.isolated)
+    note_cut_off_request(); // the leader decides; this counts if the client then asks
   if (!leader) return command->reply->answer(leader.error());
   if (route->name == offsets_topic) return command->reply->answer(groups_only);
   outbox_->send(*leader, std::move(command));
@@ -87,6 +129,9 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
                                                   std::shared_ptr<actors::fetch_command> command) {
   auto leader = local_leader(topic, partition);
   if (!leader) return result<actors::fetched>{leader.error()};
+  // Waiting here for new records is in vain once the node is cut off.
+  const bool may_redirect = command->bytes_min > 0 && time().now() - opened_ >= new_connection_grace;
+  if (may_redirect && cut_off(topic, partition)) command->deadline = time().now();
   // A parked fetch holds no memory; its bytes are reserved before they are read.
   command->reserve = [replies = replies_](size_t bytes) { return reserve(*replies, bytes); };
   auto made = bridge<actors::fetched>(loop_, leader_ended);
@@ -101,8 +146,13 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
   });
   node_.env->direct.send(*leader, std::move(command));
   return kj::mv(made.promise)
-      .then([answered](result<actors::fetched> outcome) {
+      .then([this, answered, may_redirect, topic,
+             partition](result<actors::fetched> outcome) -> result<actors::fetched> {
         *answered = true;
+        if (outcome && (!may_redirect || !outcome->batches.empty())) return outcome;
+        if (!cut_off(topic, partition)) return outcome;
+        note_cut_off_request();
+        if (outcome) return leader_cut_off;
         return outcome;
       })
       .attach(kj::mv(watch));
@@ -112,6 +162,7 @@ kj::Promise<result<actors::offset_answer>> front::find_offset(const topic_id& to
                                                               std::shared_ptr<actors::offset_query> query) {
   auto leader = local_leader(topic, partition);
   if (!leader) return result<actors::offset_answer>{leader.error()};
+  if (query->at != actors::offset_query::place::start && cut_off(topic, partition)) note_cut_off_request();
   auto made = bridge<actors::offset_answer>(loop_, leader_ended);
   query->reply = made.reply;
   caf::anon_send(*leader, std::move(query));
@@ -182,6 +233,7 @@ struct group_place {
   partition_id index;
   leader_epoch epoch;
   actors::group_coordinator_actor coordinator;
+  bool cut_off;
 };
 std::optional<group_place> place_of(const actors::routing_snapshot& routes, const std::string& group) {
   auto* topic = routes.find(offsets_topic);
@@ -189,7 +241,7 @@ std::optional<group_place> place_of(const actors::routing_snapshot& routes, cons
   auto index = partition_of_key(as_bytes(group), static_cast<int32_t>(topic->partitions.size()));
   auto& partition = topic->partitions[static_cast<size_t>(index.value())];
   if (partition.coordinator == nullptr) return std::nullopt;
-  return group_place{index, partition.epoch, partition.coordinator};
+  return group_place{index, partition.epoch, partition.coordinator, routes.cut_off(partition)};
 }
 
 } // namespace
@@ -232,6 +284,11 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
   using outcome = result<protocol::group_answer>;
   auto place = place_of(*node_.env->routes->load(), group);
   if (!place) return outcome{elsewhere};
+  // Heartbeats are answered from memory, and would keep members here while the next coordinator expires them.
+  if (place->cut_off) {
+    note_cut_off_request();
+    return outcome{elsewhere};
+  }
   if (speaks_as_member(request)) {
     auto spoke_in = coordinated_->emplace(place->index, place->epoch).first->second;
     if (spoke_in != place->epoch)
@@ -436,7 +493,10 @@ kj::Promise<result<producer_id>> front::new_producer_id() {
   auto made = bridge<producer_id>(loop_, {ec::leader_not_available, "the node is stopping"});
   caf::anon_send(node_.gateway,
                  std::make_shared<actors::producer_id_request>(actors::producer_id_request{made.reply}));
-  return kj::mv(made.promise);
+  // Ids in stock are answered at once; more would have to come from the controller.
+  return kj::mv(made.promise).exclusiveJoin(when_isolated().then([](error why) {
+    return result<producer_id>{std::move(why)};
+  }));
 }
 
 } // namespace pessoa::node

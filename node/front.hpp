@@ -24,7 +24,7 @@ public:
   // `replies` is the connection's part of the memory for answers. `connection` rises with each that the node accepts.
   front(const services& node, io_loop& loop, std::shared_ptr<byte_budget> replies, uint64_t connection = 0)
       : node_(node), loop_(loop), outbox_(node.outboxes->on(loop)), replies_(std::move(replies)),
-        connection_(connection) {}
+        connection_(connection), opened_(node.env->time->now()) {}
 
   [[nodiscard]] const services& node() const { return node_; }
   [[nodiscard]] io_loop& loop() const override { return loop_; }
@@ -49,6 +49,14 @@ public:
   kj::Promise<void> after(duration span) override {
     return loop_.timer().afterDelay(span.count() * kj::NANOSECONDS);
   }
+
+  [[nodiscard]] std::map<node_id, instant> broken_links() const override {
+    return node_.env->routes->broken_links();
+  }
+  bool note_cut_off_request() override;
+  kafka::redirect take_redirect() override;
+  // Resolves, with the error for the client, once this node is without a controller. Never at once.
+  kj::Promise<error> when_isolated();
 
   void produce(const topic_id& topic, partition_id partition,
                std::shared_ptr<actors::produce_command> command) override;
@@ -95,6 +103,8 @@ private:
   [[nodiscard]] result<actors::leader_actor> local_leader(const topic_id& topic, partition_id index) const;
   [[nodiscard]] result<actors::leader_actor> local_leader(const actors::topic_route* route,
                                                           const topic_id& topic, partition_id index) const;
+  // Whether this node is cut off as the leader of the partition (actors/routing.hpp).
+  [[nodiscard]] bool cut_off(const topic_id& topic, partition_id index) const;
   template <class Command>
   kj::Promise<result<actors::committed_change>> change(std::shared_ptr<Command> command);
 
@@ -103,6 +113,8 @@ private:
   std::shared_ptr<outbox> outbox_;
   std::shared_ptr<byte_budget> replies_;
   uint64_t connection_;
+  instant opened_;
+  std::shared_ptr<kafka::redirect> redirect_ = std::make_shared<kafka::redirect>(kafka::redirect::none);
   // In which epochs of the offsets topic's partitions members have spoken on this connection.
   std::shared_ptr<std::map<partition_id, leader_epoch>> coordinated_ =
       std::make_shared<std::map<partition_id, leader_epoch>>();

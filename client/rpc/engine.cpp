@@ -10,6 +10,8 @@ namespace pessoa::client {
 namespace {
 constexpr duration news_time = std::chrono::seconds{30}; // how long questions for changes follow one another
 constexpr duration refusals_max = std::chrono::seconds{2}; // before the source of metadata counts as stale
+// Without a controller every node is isolated, and the client must not circle among them.
+constexpr duration isolated_leave_interval = std::chrono::milliseconds{500};
 } // namespace
 
 engine::engine(environment env, client_config config)
@@ -408,6 +410,14 @@ void engine::leader_refused() {
   leader_moved();
 }
 
+void engine::leave_if_isolated(const error& answer) {
+  auto at = control();
+  if (answer.code != ec::leader_not_available || !at || cache_.nodes().size() < 2) return;
+  if (left_isolated_at_ && now() - *left_isolated_at_ < isolated_leave_interval) return;
+  left_isolated_at_ = now();
+  leave_control(at);
+}
+
 void engine::await_news() {
   if (stopped_ || awaiting_news_ || followed_.empty() || cache_.index() < metadata_index{0}) return;
   awaiting_news_ = true;
@@ -442,6 +452,7 @@ void engine::news(const metadata_question& q, uint64_t round, const result<metad
     drop_gone_nodes();
     tell_parts();
   }
+  if (!answer.ok()) leave_if_isolated(answer.error());
   if (now() >= news_until_ && slow_nodes_.empty()) return;
   // The node that was asked may be the one that has died: the next one is asked at once. The second question may still
   // have gone to the dead one, whose connection had not ended yet.
@@ -529,6 +540,7 @@ metadata_cache::verdict engine::take(const metadata_question& q, const metadata_
 kj::Promise<result<metadata_answer>> engine::ask_metadata_of(metadata_question q) {
   return ask<metadata_answer>("asking for metadata", repeat::always, [this, q = std::move(q)](link& at) {
     return metadata_call(at, q).then([this, q](result<metadata_answer> answer) -> result<metadata_answer> {
+      if (!answer.ok()) leave_if_isolated(answer.error());
       if (answer.ok() && take(q, *answer) == metadata_cache::verdict::too_old)
         return {ec::overloaded, "the node answered with metadata older than already known"};
       // A topic that could not be created for a passing reason: asked again.
@@ -593,6 +605,7 @@ void engine::metadata_answered(const metadata_question& q, uint64_t round,
     metadata_trouble_ = answer.ok()
                             ? error{ec::overloaded, "a node answered with metadata older than already known"}
                             : answer.error();
+    if (!answer.ok()) leave_if_isolated(answer.error());
   }
   refresh_failures_ = settled ? 0 : refresh_failures_ + 1;
   tell_parts();

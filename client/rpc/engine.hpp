@@ -83,6 +83,8 @@ public:
   void leader_moved();
   // The same after a refusal. Refusals that go on without new metadata make the client ask another node.
   void leader_refused();
+  // The control node has answered with this error. If it says that it is cut off from the controller, another is used.
+  void leave_if_isolated(const error& answer);
   // Why the last refresh failed, if it did.
   [[nodiscard]] const std::optional<error>& metadata_trouble() const { return metadata_trouble_; }
 
@@ -356,6 +358,7 @@ private:
   instant news_until_{}; // a call waits for a new leader: until then every change is reported at once
   std::map<int32_t, uint32_t> slow_nodes_; // calls that wait for longer than they should
   instant last_refresh_{};
+  std::optional<instant> left_isolated_at_;
   std::optional<error> metadata_trouble_;
 
   std::vector<std::shared_ptr<engine_part>> parts_;

@@ -469,15 +469,21 @@ void producer_engine::give_identity(const sink_ptr& sink) {
 }
 
 void producer_engine::ask_identity(std::function<void(result<int64_t>)> done) {
-  auto asking = cluster_->ask<int64_t>("getting a producer id", engine::repeat::always, [](link& at) {
-    auto call = at.session().producerRequest();
-    call.setIdempotent(true);
-    return call.send().then([](capnp::Response<wire::Session::ProducerResults>&& answer) -> result<int64_t> {
-      if (answer.hasError()) return error_of(answer.getError());
-      if (answer.getProducerId() < 0) return {ec::malformed_message, "the node gave no producer id"};
-      return answer.getProducerId();
-    });
-  });
+  auto asking = cluster_->ask<int64_t>(
+      "getting a producer id", engine::repeat::always, [cluster = cluster_.get()](link& at) {
+        auto call = at.session().producerRequest();
+        call.setIdempotent(true);
+        return call.send().then(
+            [cluster](capnp::Response<wire::Session::ProducerResults>&& answer) -> result<int64_t> {
+              if (answer.hasError()) {
+                auto why = error_of(answer.getError());
+                cluster->leave_if_isolated(why);
+                return why;
+              }
+              if (answer.getProducerId() < 0) return {ec::malformed_message, "the node gave no producer id"};
+              return answer.getProducerId();
+            });
+      });
   cluster_->run(asking.then([done = std::move(done)](result<int64_t> id) { done(std::move(id)); }));
 }
 

@@ -3,6 +3,7 @@
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/offsets_topic.hpp"
 #include "schema/group_records.hpp"
+#include "schema/murmur2.hpp"
 
 namespace pessoa::kafka {
 
@@ -28,9 +29,20 @@ entry why_none(int8_t type) {
   return refusal(+number::invalid_request, "there is no such type of coordinator");
 }
 
+// Whether this node would name itself, although it is cut off from the others.
+bool is_cut_off_here(const std::string& group, const actors::routing_snapshot& routes) {
+  auto* offsets = routes.find(offsets_topic);
+  if (!routes.links.isolated || offsets == nullptr) return false;
+  auto index = partition_of_key(as_bytes(group), static_cast<int32_t>(offsets->partitions.size()));
+  return routes.cut_off(offsets->partitions[static_cast<size_t>(index.value())]);
+}
+
 // The coordinator of one group. Clients wait and ask again while there is none.
 entry find(const std::string& group, const actors::routing_snapshot& routes,
            const std::vector<broker_address>& brokers) {
+  if (is_cut_off_here(group, routes))
+    return refusal(+number::coordinator_not_available,
+                   "this node is cut off from the others: ask another broker");
   auto* offsets = routes.find(offsets_topic);
   auto leader = offsets != nullptr ? coordinator_of(group, *offsets) : node_id{-1};
   for (auto& broker : brokers) {
@@ -79,6 +91,12 @@ kj::Promise<answer> find_coordinator_handler::handle(exchange x, find_coordinato
         return refusal(x.number_of(made.error().code), client_text(made.error()));
       });
     auto routes = x.to().routes();
+    auto cut_off = [&](const std::string& group) { return is_cut_off_here(group, *routes); };
+    // librdkafka repeats the question over the same connection, without asking for metadata.
+    if ((x.version < 4 ? cut_off(asked.key) : std::ranges::any_of(asked.coordinator_keys, cut_off))
+        && x.to().note_cut_off_request())
+      return closing(
+          {ec::not_leader, "this node is cut off from the others, so the client has to ask another"});
     auto brokers = broker_addresses(x, *routes);
     return finish(x, asked, [&](const std::string& group) { return find(group, *routes, brokers); });
   });

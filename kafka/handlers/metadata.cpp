@@ -1,5 +1,5 @@
 // Metadata: brokers, topics, leaders. By name, by id (12), or all; topics come into being when they are asked for, where the
-// node and the request allow it.
+// node and the request allow it. How answers speed up a client's failover: docs/protocols/links.md.
 #include "kafka/handlers/handlers.hpp"
 #include "schema/group_records.hpp"
 #include "schema/topic_config.hpp"
@@ -9,6 +9,12 @@ namespace pessoa::kafka {
 namespace {
 
 using topic_entry = metadata_response::topic;
+
+// After a link has broken, answers wait this long at most for the leaders that replace the node behind it.
+constexpr duration failover_wait_max = std::chrono::milliseconds{500};
+constexpr duration failover_poll = std::chrono::milliseconds{5};
+// librdkafka forgets a partition's new leader if the same answer drops the old one from the brokers.
+constexpr duration fenced_listing_max = std::chrono::seconds{2};
 
 // One topic that was asked for, by name or by id.
 struct wanted {
@@ -23,6 +29,7 @@ struct metadata_question {
       topics; // each once, in the order of the request: one name a thousand times is one answer
   bool create = false;
   bool topic_rights = false, cluster_rights = false;
+  bool omit_self = false;
 };
 
 metadata_question read(const exchange& x, const metadata_request& asked) {
@@ -45,15 +52,63 @@ metadata_question read(const exchange& x, const metadata_request& asked) {
   return out;
 }
 
+std::set<node_id> links_broken_within(const gateway& to, duration span) {
+  std::set<node_id> out;
+  for (auto& [node, at] : to.broken_links())
+    if (to.time().now() - at < span) out.insert(node);
+  return out;
+}
+
+// Whether a partition in question is about to get a usable leader. Told the dead one, or none, librdkafka asks
+// again only a second later.
+bool fails_over(const gateway& to, const metadata_question& q) {
+  auto broken = links_broken_within(to, failover_wait_max);
+  auto routes = to.routes();
+  if (broken.empty() || routes->links.isolated) return false;
+  auto changes = [&](const actors::topic_route* topic) {
+    if (topic == nullptr) return false;
+    for (auto& partition : topic->partitions) {
+      const bool opening = partition.leader == to.self() && partition.local == nullptr && !partition.offline;
+      if (opening || broken.contains(partition.leader)) return true;
+    }
+    return false;
+  };
+  if (q.all)
+    for (auto& [id, topic] : routes->topics)
+      if (changes(topic.get())) return true;
+  return std::ranges::any_of(q.topics, [&](const wanted& topic) {
+    return changes(topic.name ? routes->find(*topic.name) : routes->find(topic.id));
+  });
+}
+
+// Nodes that were fenced a moment ago. Tools that go on to ask every broker name no topics, and are not told of them.
+std::vector<broker_address> departing_brokers(const gateway& to, const metadata_question& q,
+                                              const actors::routing_snapshot& routes) {
+  std::vector<broker_address> out;
+  if (q.topics.empty()) return out;
+  auto broken = links_broken_within(to, fenced_listing_max);
+  for (auto& [id, node] : routes.nodes) {
+    if (id == to.self() || !node.fenced || !(broken.contains(id) || (node.left && node.linked))) continue;
+    if (auto at = parse_host_port(node.registration.kafka); at.ok())
+      out.push_back({id, std::move(*at), node.registration.rack});
+  }
+  return out;
+}
+
 class answer_builder {
 public:
   answer_builder(const exchange& x, const metadata_question& q, const creation_errors& failed)
       : exchange_(x), q_(q), failed_(failed), routes_(x.to().routes()),
-        brokers_(broker_addresses(x, *routes_)) {}
+        brokers_(broker_addresses(x, *routes_)) {
+    if (q.omit_self) std::erase_if(brokers_, [&](auto& broker) { return broker.node == x.to().self(); });
+  }
 
   metadata_response build() {
     metadata_response out;
-    for (auto& broker : brokers_) {
+    auto listed = brokers_;
+    for (auto& broker : departing_brokers(exchange_.to(), q_, *routes_))
+      listed.push_back(std::move(broker));
+    for (auto& broker : listed) {
       auto& entry = out.brokers.emplace_back();
       entry.node_id = broker.node.value();
       entry.host = broker.at.host;
@@ -118,7 +173,7 @@ private:
       out.isr_nodes.push_back(node.value());
     out.leader_id = route.leader.value();
     // A leader that is known and cannot be used: the client shall wait and ask again.
-    bool closed = route.leader == exchange_.to().self() && route.local == nullptr;
+    bool closed = route.leader == exchange_.to().self() && (route.local == nullptr || q_.omit_self);
     auto leader = routes_->nodes.find(route.leader);
     bool down = leader != routes_->nodes.end() && leader->second.fenced;
     if (route.leader == node_id{-1} || closed || (down && !reachable(route.leader)))
@@ -143,12 +198,26 @@ kj::Promise<answer> answer_now(exchange x, metadata_question q, creation_errors 
   });
 }
 
+kj::Promise<answer> answer_after_failover(exchange x, metadata_question q, instant deadline) {
+  if (x.to().time().now() >= deadline || !fails_over(x.to(), q)) return answer_now(x, std::move(q), {});
+  return x.to().after(failover_poll).then([x, q = std::move(q), deadline]() mutable {
+    return answer_after_failover(x, std::move(q), deadline);
+  });
+}
+
 } // namespace
 
 template <>
 kj::Promise<answer> metadata_handler::handle(exchange x, metadata_request asked) {
   constexpr int32_t patience_ms = 10'000; // Metadata has no timeout of its own
   auto q = read(x, asked);
+  if (auto how = x.to().take_redirect();
+      how != redirect::none && broker_addresses(x, *x.to().routes()).size() > 1) {
+    if (how == redirect::disconnect)
+      return closing(
+          {ec::not_leader, "this node is cut off from the others, so the client has to ask another"});
+    q.omit_self = true;
+  }
   std::set<std::string> missing;
   if (q.create && x.to().auto_create()) {
     auto routes = x.to().routes();
@@ -156,7 +225,7 @@ kj::Promise<answer> metadata_handler::handle(exchange x, metadata_request asked)
       if (topic.name && routes->find(*topic.name) == nullptr && check_topic_name(*topic.name).ok())
         missing.insert(*topic.name);
   }
-  if (missing.empty()) return answer_now(x, q, {});
+  if (missing.empty()) return answer_after_failover(x, q, x.to().time().now() + failover_wait_max);
   return x.to()
       .create_topics(std::move(missing), x.deadline_in(patience_ms))
       .then([x, q = std::move(q)](creation_errors failed) mutable {

@@ -368,8 +368,8 @@ kj::Promise<void> join_group(const std::shared_ptr<rpc_caller>& caller, join_gro
                                        request.setListener(context.getParams().getListener());
                                        return request.send();
                                      });
-        if (topic->partitions[static_cast<size_t>(index.value())].coordinator == nullptr)
-          return fail(context, elsewhere);
+        auto& partition = topic->partitions[static_cast<size_t>(index.value())];
+        if (partition.coordinator == nullptr || routes->cut_off(partition)) return fail(context, elsewhere);
         auto place = caller->park();
         if (!place) return fail(context, place.error());
         context.getResults().setMembership(kj::heap<membership>(

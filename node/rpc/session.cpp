@@ -52,7 +52,11 @@ public:
     if (!place) return fail(context, place.error());
     if (asked->at_least <= caller_->to.routes()->index)
       return create_and_answer(context, asked).attach(std::move(*place));
+    // Nothing newer will arrive at an isolated node, and the error makes the client ask another.
+    auto isolated =
+        caller_->to.when_isolated().then([](error why) { return result<metadata_index>{std::move(why)}; });
     return caller_->to.applied(asked->at_least, asked->timeout_ms)
+        .exclusiveJoin(kj::mv(isolated))
         .then([this, context, asked](result<metadata_index> reached) mutable -> kj::Promise<void> {
           if (!reached) return fail(context, reached.error());
           return create_and_answer(context, asked);

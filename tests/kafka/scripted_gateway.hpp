@@ -49,6 +49,8 @@ public:
     bool room = true;    // in the memory for answers
     size_t reserved = 0; // now
     size_t fetches = 0;  // asked so far
+    std::map<node_id, instant> broken_links;
+    redirect next_redirect = redirect::none;
     std::function<result<protocol::produced>(partition_id, actors::produce_command&)> on_produce;
     std::function<later<actors::fetched>(partition_id, actors::fetch_command&)> on_fetch;
     std::function<result<actors::offset_answer>(partition_id, const actors::offset_query&)> on_offset;
@@ -72,6 +74,8 @@ public:
   bool auto_create() const override { return s->creates; }
   int32_t default_partitions() const override { return 1; }
   int32_t offsets_partitions() const override { return 2; }
+  std::map<node_id, instant> broken_links() const override { return s->broken_links; }
+  redirect take_redirect() override { return s->next_redirect; }
   data_place data() const override { return {"/data", std::nullopt}; }
   later<actors::partition_status> copy_status(const actors::partition_route&) override {
     return result<actors::partition_status>{actors::partition_status{}};

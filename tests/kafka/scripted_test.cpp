@@ -187,6 +187,61 @@ TEST_CASE("kafka: a node that is down is no broker until it is back, and its rep
   }
 }
 
+TEST_CASE("kafka: metadata waits a moment for the successor of a leader whose link broke", "[kafka]") {
+  stage t;
+  t.s->add_node(2, "10.0.0.2:9092");
+  t.s->add_node(3, "10.0.0.3:9092");
+  auto& route = t.s->add_topic("t", 1, 2);
+  t.s->add_topic("other", 1, 3);
+  t.s->broken_links[node_id{2}] = t.s->clock.now();
+  metadata_request asked;
+  asked.topics.emplace().emplace_back().name = "other";
+  CHECK(t.ask(asked, 9).topics.at(0).partitions.at(0).leader_id == 3);
+  asked.topics->at(0).name = "t";
+  auto slot = t.c.begin(asked, 9);
+  auto pass = [&](duration span) {
+    t.loop.run();
+    t.s->pass(span);
+    t.loop.run();
+  };
+  auto told = [&] { return wire_client::read<metadata_request>(slot->got.value(), 9); };
+  pass(100ms);
+  REQUIRE_FALSE(slot->got.has_value());
+  SECTION("the node is fenced, and stays listed for clients of a topic a little longer") {
+    auto moved = route.partitions[0];
+    moved.leader = node_id{3};
+    route.partitions.set(0, std::move(moved));
+    t.s->table->nodes.at(node_id{2}).fenced = true;
+    pass(5ms);
+    CHECK(told().topics.at(0).partitions.at(0).leader_id == 3);
+    CHECK(told().topics.at(0).partitions.at(0).offline_replicas == std::vector<int32_t>{2});
+    CHECK(told().brokers.size() == 3);
+    CHECK(t.ask(metadata_request{}, 9).brokers.size() == 2);
+    pass(2s);
+    CHECK(t.ask(asked, 9).brokers.size() == 2);
+  }
+  SECTION("only the link is cut, and later answers do not wait") {
+    pass(400ms);
+    CHECK(told().topics.at(0).partitions.at(0).leader_id == 2);
+    CHECK(t.ask(asked, 9).topics.at(0).partitions.at(0).leader_id == 2);
+  }
+}
+
+TEST_CASE("kafka: a node that is cut off leaves itself out of the brokers, and then disconnects", "[kafka]") {
+  stage t;
+  t.s->add_topic("t", 1);
+  t.s->next_redirect = redirect::omit_self;
+  CHECK(t.ask(metadata_request{}, 9).brokers.at(0).node_id == 1); // there is no other to name
+  t.s->add_node(2, "10.0.0.2:9092");
+  auto told = t.ask(metadata_request{}, 9);
+  REQUIRE(told.brokers.size() == 1);
+  CHECK(told.brokers[0].node_id == 2);
+  CHECK(told.topics.at(0).partitions.at(0).leader_id == -1);
+  CHECK(told.topics.at(0).partitions.at(0).error_code == 5);
+  t.s->next_redirect = redirect::disconnect;
+  CHECK(t.get(metadata_request{}, 9).close.has_value());
+}
+
 TEST_CASE("kafka: a partition of this node that is not open yet has no leader", "[kafka]") {
   stage t;
   auto& route = t.s->add_topic("t", 2);
