@@ -70,6 +70,11 @@ def drop(place: Place, source: str) -> None:
     run(*place.inside, "nft", f"add rule inet cut from ip saddr {source} drop")
 
 
+def drop_calls(place: Place, port: int) -> None:
+    """Connections to this port of the place carry nothing, old or new. Those that the place makes itself work."""
+    run(*place.inside, "nft", f"add rule inet cut from tcp dport {port} drop")
+
+
 def heal(place: Place) -> None:
     run(*place.inside, "nft", "flush chain inet cut from")
 
