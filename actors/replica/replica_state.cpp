@@ -93,9 +93,8 @@ void replica_state::stand_for_election() {
   constexpr duration pause_max = std::chrono::seconds{30};
   auto* waits = std::get_if<idle>(&life_);
   auto now = env_->time->now();
-  if (!stands_ || *stands_ > now || waits == nullptr || waits->log == nullptr || failure_
-      || !env_->ask_controller)
-    return;
+  if (!stands_ || waits == nullptr || waits->log == nullptr || failure_ || !env_->ask_controller) return;
+  if (*stands_ > now) return tick_at(*stands_); // this tick was an earlier role's, and stood in for ours
   log_tip tip{no_epoch, waits->log->log_end()};
   for (auto& begun : waits->log->lineage())
     if (begun.start < tip.end) tip.last_epoch = begun.epoch;
