@@ -16,6 +16,7 @@ const topic_route* routing_snapshot::find(std::string_view name) const {
 
 bool routing_snapshot::cut_off(const partition_route& partition) const {
   if (!links.isolated || partition.local == nullptr || partition.replicas.size() < 2) return false;
+  if (links.presumed_fenced && partition.isr.size() > 1) return true;
   return std::ssize(partition.isr) < partition.min_in_sync
          || std::ranges::any_of(partition.isr,
                                 [this](node_id node) { return links.unreachable.contains(node); });

@@ -68,8 +68,8 @@ struct routing_snapshot {
 
   [[nodiscard]] const topic_route* find(const topic_id& id) const;
   [[nodiscard]] const topic_route* find(std::string_view name) const;
-  // Whether this node leads the partition as far as it knows, but has no controller and too few replicas to
-  // commit: another node may lead it by now.
+  // Whether this node leads the partition as far as it knows, but has no controller, and too few replicas to
+  // commit or a reason to think that it is fenced: another node may lead it by now.
   [[nodiscard]] bool cut_off(const partition_route& partition) const;
   // Of the nodes that have a replica, as far as they were told theirs.
   [[nodiscard]] std::set<std::string> racks_of(const topic_route& topic, partition_id partition) const;

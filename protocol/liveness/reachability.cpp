@@ -26,6 +26,8 @@ bool reachability_tracker::update(node_id controller, const std::vector<node_id>
     const bool no_majority =
         !voters.empty() && 2 * std::ranges::count_if(voters, is_down) >= std::ssize(voters);
     next.isolated = no_majority || current_.isolated || now - *no_controller_since_ >= election_grace;
+    if (no_majority) no_majority_at_ = now;
+    next.presumed_fenced = now - std::max(*no_controller_since_, no_majority_at_) >= presume_fenced_after;
   }
   for (const auto& [node, since] : down_since_)
     if (next.isolated || current_.unreachable.contains(node)

@@ -18,6 +18,8 @@ struct reachability {
   std::set<node_id> unreachable;
   // This node has lost the controller: it can change no in-sync set, and would not learn of an election.
   bool isolated = false;
+  // It is isolated although it reaches a majority of the voters: they have a controller, which has fenced it.
+  bool presumed_fenced = false;
   friend bool operator==(const reachability&, const reachability&) = default;
 };
 
@@ -27,6 +29,8 @@ public:
   static constexpr duration fencing_grace = std::chrono::milliseconds{300};
   // Longer than the election that follows the death of a controller.
   static constexpr duration election_grace = std::chrono::milliseconds{500};
+  // Longer than an election with a split vote.
+  static constexpr duration presume_fenced_after = std::chrono::seconds{1};
   static constexpr duration update_interval = std::chrono::milliseconds{100};
 
   void link_changed(node_id node, bool up, instant now);
@@ -43,6 +47,7 @@ public:
 private:
   std::map<node_id, instant> down_since_;
   std::optional<instant> no_controller_since_;
+  instant no_majority_at_ = instant::min(); // the last time; the election may only begin after it
   reachability current_;
   std::set<partition_key> led_;
 };

@@ -260,7 +260,7 @@ std::optional<instant> in_sync_set::cut_off_from(offset own_end) const {
   if (!enough()) return instant::min();
   std::optional<instant> first;
   for (auto node : counted_) {
-    if (!reaches(node)) return instant::min();
+    if (!reaches(node) || links_.presumed_fenced) return instant::min();
     auto& member = followers_.at(node);
     if (member.fetched && member.durable_end >= own_end) continue;
     first = std::min(first.value_or(instant::max()), member.caught_up + isolated_lag_max);

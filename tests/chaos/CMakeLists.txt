@@ -7,8 +7,8 @@ foreach(scenario kill power pause roll cuts disk broken_disk hung_disk)
   set_tests_properties("chaos: ${scenario}" PROPERTIES
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS chaos)
 endforeach()
-foreach(scenario cut_link cut_link_all_needed cut_from_followers cut_from_controller isolated isolated_controller one_way
-                 one_way_controller full_disk lone_survivor)
+foreach(scenario cut_link cut_link_all_needed cut_from_followers cut_from_controller cut_from_distant_controller isolated
+                 isolated_controller one_way one_way_controller full_disk lone_survivor)
   add_test(NAME "chaos: partial ${scenario}"
     COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/partial_failures_test.py ${scenario})
   set_tests_properties("chaos: partial ${scenario}" PROPERTIES

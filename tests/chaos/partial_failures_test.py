@@ -108,6 +108,7 @@ SCENARIOS = {
     "cut_link_all_needed": Scenario(cut_link, min_in_sync=3),  # only the third node can commit
     "cut_from_followers": Scenario(cut_link, nodes=5),  # a leader from both followers; all reach the controller
     "cut_from_controller": Scenario(cut_from_controller),
+    "cut_from_distant_controller": Scenario(cut_from_controller, nodes=5),  # the leader still reaches its followers
     "isolated": Scenario(isolate),
     "isolated_controller": Scenario(isolate, strikes_controller=True),
     "one_way": Scenario(one_way),  # the node can call the others, they cannot call it

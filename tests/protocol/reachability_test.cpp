@@ -51,6 +51,8 @@ TEST_CASE_METHOD(tracker_fixture, "reachability: a node is isolated when no cont
   SECTION("none, until the link is back and the controller known") {
     pass(1ms);
     CHECK(tracker.current() == reachability{{three}, true});
+    pass(500ms);
+    CHECK(tracker.current().presumed_fenced);
     controller = three;
     link(three, true);
     CHECK(tracker.current() == reachability{});
@@ -62,6 +64,10 @@ TEST_CASE_METHOD(tracker_fixture, "reachability: without a majority of the voter
   link(two, false);
   link(three, false);
   CHECK(tracker.current() == reachability{{two, three}, true});
+  CHECK_FALSE(pass(1h)); // there may be no controller that could have fenced it
+  controller = none;
+  link(two, true);
+  CHECK_FALSE(tracker.current().presumed_fenced); // the election is still to come
 }
 
 TEST_CASE_METHOD(tracker_fixture, "reachability: a slow election alone isolates nobody", "[liveness]") {

@@ -591,6 +591,21 @@ TEST_CASE_METHOD(cut_fixture, "replication: without a controller a leader goes o
   CHECK(error_of(produce(plain_batch())) == ec::not_leader);
 }
 
+TEST_CASE_METHOD(cut_fixture,
+                 "replication: a leader that is presumed fenced goes on only if nobody can replace it",
+                 "[protocol][replication]") {
+  join_all();
+  note(leader->links_changed({{node_id{4}}, true, true}, true, now));
+  CHECK(error_of(produce(plain_batch())) == ec::not_leader);
+  partition.state.min_in_sync = 1;
+  set_in_sync({node_id{1}});
+  record(); // neither follower lacks anything
+  CHECK(leader->cut_off());
+  partition.lives = {{node_id{1}, incarnation{11}}};
+  set_in_sync({node_id{1}});
+  CHECK_FALSE(leader->cut_off());
+}
+
 // -- the follower ---
 
 namespace {
