@@ -27,6 +27,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/client_checks.cpp
     check/cluster_checks.cpp
     check/copies.cpp
+    check/cut_check.cpp
     check/durability.cpp
     check/group_checks.cpp
     check/loss_check.cpp

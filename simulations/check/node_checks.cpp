@@ -81,6 +81,9 @@ void node_checks::look_at_partition(const caf::abstract_actor& actor) {
   look_at_epoch(*leader, actor.id());
   look_at_turns(partition->state);
   look_at_disk(partition->state);
+  if (auto* services = node_.life()->service(); services != nullptr && services->env != nullptr)
+    if (auto why = cuts_.check(*leader, *services->env->routes->load(), resumed_))
+      return world_.fail(cut_check::name, *why);
   if (partition->state.log_failed()) failed_.insert(leader->key());
   auto damaged = damaged_(leader->key());
   auto now = leader->high_watermark();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "simulations/check/cluster_checks.hpp"
+#include "simulations/check/cut_check.hpp"
 #include "simulations/check/damage.hpp"
 #include "simulations/check/durability.hpp"
 #include "simulations/check/loss_check.hpp"
@@ -60,6 +61,7 @@ private:
   cluster_checks& together_;
   std::function<damage(const partition_key&)> damaged_;
   durability_check durable_;
+  cut_check cuts_{world_, node_};
   loss_check losses_;
   snapshot_check snapshots_;
   std::pair<offset, offset> snapshot_seen_; // the newest one, and where the log began, at the last look

@@ -1,5 +1,6 @@
 #include "simulations/command/lists.hpp"
 
+#include "simulations/check/cut_check.hpp"
 #include "simulations/check/durability.hpp"
 #include "simulations/check/loss_check.hpp"
 #include "simulations/check/progress.hpp"
@@ -58,6 +59,7 @@ const named_list& checkers() {
         {"no_internal_error", "no partition goes offline for a mistake of our own"},
         {"no_io_after_death", "no code of a dead process reaches the disk"},
         {survival::unexpected_end, "a node's process ends by itself only when its disk gave it a reason"},
+        {cut_check::name, cut_check::about},
         {"no_wrong_bytes", "no client is given bytes that contradict their checksum"},
         {"nothing_overdue", "a request is answered at its deadline at the latest"},
         {"nothing_invented", "every record that is read was sent, to that topic and partition"},

@@ -51,6 +51,10 @@ public:
   net_options& options() { return options_; }
   // Bytes that would arrive before `until` arrive then.
   void block(const std::string& from, const std::string& to, world_time until);
+  [[nodiscard]] world_time blocked_until(const std::string& from, const std::string& to) const {
+    auto found = blocked_.find({from, to});
+    return found == blocked_.end() ? 0 : found->second;
+  }
   // Until then a fragment from one to the other takes this long, in the mean.
   void slow(const std::string& from, const std::string& to, world_time latency_mean, world_time until) {
     slow_[{from, to}] = {latency_mean, until};
