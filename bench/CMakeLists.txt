@@ -15,7 +15,8 @@ pessoa_bench(replication_ratio SOURCES replication_ratio.cpp cluster.cpp pump.cp
 pessoa_bench(sync_fanout SOURCES sync_fanout.cpp processes.cpp)
 pessoa_bench(round_trip SOURCES round_trip.cpp hops.cpp processes.cpp LINK pessoa_client)
 pessoa_bench(memory_bound SOURCES memory_bound.cpp processes.cpp)
-pessoa_bench(failover SOURCES failover.cpp failover_witness.cpp cluster.cpp processes.cpp LINK pessoa_client)
+pessoa_bench(failover SOURCES failover.cpp failover_producer.cpp failover_witness.cpp cluster.cpp processes.cpp
+  LINK pessoa_client ${CMAKE_DL_LIBS})
 pessoa_bench(scale SOURCES scale.cpp cluster.cpp processes.cpp LINK pessoa_client)
 pessoa_bench(many_groups SOURCES many_groups.cpp cluster.cpp processes.cpp LINK pessoa_client pessoa_schema)
 pessoa_bench(latency SOURCES latency.cpp cluster.cpp processes.cpp)

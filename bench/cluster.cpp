@@ -117,6 +117,13 @@ std::string node_group::bootstrap() const {
   return out;
 }
 
+std::string node_group::kafka_bootstrap() const {
+  std::string out;
+  for (auto& m : members_)
+    out += (out.empty() ? "" : ",") + local(m.port + 3);
+  return out;
+}
+
 node_process& node_group::at(int id) {
   auto& m = find(id);
   if (!m.runs) throw std::runtime_error("node " + std::to_string(id) + " does not run");

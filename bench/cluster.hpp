@@ -18,6 +18,7 @@ public:
 
   [[nodiscard]] std::vector<int> ids() const;
   [[nodiscard]] std::string bootstrap() const; // the addresses of all
+  [[nodiscard]] std::string kafka_bootstrap() const;
   // Requires: the node runs.
   [[nodiscard]] node_process& at(int id);
 

@@ -3,11 +3,15 @@
 // follows it, is the cluster's controller, or both of the first and the last.
 //
 // A round's figure is the time from the blow to the acknowledgement of the first record that was sent after it, in the slowest
-// partition for which the victim had the round's role. Then the node comes back, the cluster gets healthy, and for as long as all
-// that took nothing happens: the longest gap of these quiet times stands beside the figures, with the changes of leaders in them.
+// partition for which the victim had the round's role. Then the node comes back, the cluster gets healthy and returns its partitions to it,
+// and for as long as all that took nothing happens: the longest gap of these quiet times stands beside the figures, with the changes
+// of leaders in them.
 // At the end everything is read back: acknowledged records that are lost, records that are there twice.
 //
 // Exit status 1: something was lost or doubled, or the bar is missed: p99 below 300 ms for kill -9, below 1.5 s for SIGSTOP.
+//
+// With --client kafka the producer is librdkafka with its defaults, and the bar is p90 below 400 ms for kill -9. It is not
+// idempotent, so doubled and reordered records are only counted. SIGSTOP is left out: it waits a minute for a silent broker.
 //
 // With --calm S no node is struck. For so many seconds every core is busy with other work, and whatever the cluster does about a
 // node, all of which are well, is a false alarm: exit status 1.
@@ -33,11 +37,14 @@ namespace client = pessoa::client;
 
 constexpr double patience_seconds = 60; // for anything that a cluster should do by itself
 constexpr double interval_seconds = 0.002;
+constexpr double kafka_p90_max_ms = 400;
 
 struct arguments {
   int nodes = 3;
   int rounds = 200; // of kill; a quarter as many of pause, unless only they are wanted
   std::string only;
+  std::string client = "native";
+  std::string librdkafka = "librdkafka.so.1";
   double calm_seconds = 0; // above 0: nothing else is done
   bool json = false;
 };
@@ -58,6 +65,7 @@ const blow_kind pause_kind = {"pause", 1500, [](node_group& g, int id) { g.pause
 
 struct figures {
   std::array<std::vector<double>, role_names.size()> by_role; // ms
+  double return_gap_ms = 0; // the longest while a node came back and got its partitions again
   double quiet_seconds = 0, quiet_gap_ms = 0;
   int quiet_changes = 0; // of leaders, while nothing happened
   verdict read_back;
@@ -100,16 +108,15 @@ struct false_alarms {
 
 class failover {
 public:
-  failover(node_group& nodes, const client::cluster& cluster, const blow_kind& kind)
-      : nodes_(nodes), cluster_(cluster), kind_(kind), partitions_(static_cast<int>(nodes.ids().size())) {}
+  failover(node_group& nodes, const client::cluster& cluster, const blow_kind& kind, const arguments& options)
+      : nodes_(nodes), cluster_(cluster), kind_(kind), options_(options),
+        partitions_(static_cast<int>(nodes.ids().size())) {}
 
   figures run(int rounds) {
     make_topic();
     await_health("at the start");
-    failover_witness witness{cluster_, kind_.name, partitions_, interval_seconds};
-    witness.mark_blow();
-    for (int p = 0; p < partitions_; ++p)
-      await_record(witness, p, "before the first blow");
+    failover_witness witness{cluster_, make_producer(), kind_.name, partitions_, interval_seconds};
+    await_all_partitions(witness, "before the first blow");
     for (int round = 1; round <= rounds; ++round)
       play(witness, round);
     out_.read_back = witness.judge();
@@ -118,7 +125,7 @@ public:
 
   false_alarms stay_calm(double seconds) {
     make_topic();
-    failover_witness witness{cluster_, kind_.name, partitions_, interval_seconds};
+    failover_witness witness{cluster_, make_producer(), kind_.name, partitions_, interval_seconds};
     await_health("at the start");
     false_alarms out;
     auto before = leaderships();
@@ -158,6 +165,17 @@ private:
       throw std::runtime_error("the topic cannot be created: " + explain(made.error()));
   }
 
+  [[nodiscard]] std::unique_ptr<failover_producer> make_producer() const {
+    if (options_.client == "native") return native_producer(cluster_, kind_.name);
+    return librdkafka_producer(options_.librdkafka, nodes_.kafka_bootstrap(), kind_.name);
+  }
+
+  void await_all_partitions(failover_witness& witness, const std::string& when) {
+    witness.mark_blow();
+    for (int p = 0; p < partitions_; ++p)
+      await_record(witness, p, when);
+  }
+
   double leaderships() {
     double sum = 0;
     for (auto id : nodes_.ids())
@@ -181,10 +199,14 @@ private:
                              - begun);
     out_.by_role[static_cast<size_t>(next.as)].push_back(slowest * 1e3);
     ++struck_[next.victim];
+    await_all_partitions(witness, "without node " + victim);
+    (void)witness.longest_gap();
     if (!alone) kind_.mend(nodes_, next.victim);
     await_health("after node " + victim + " came back");
-
     auto quiet = std::max(0.2, now_seconds() - begun);
+    await_all_partitions(witness, "after node " + victim + " came back");
+    out_.return_gap_ms = std::max(out_.return_gap_ms, witness.longest_gap() * 1e3);
+
     auto before = leaders();
     (void)witness.longest_gap();
     std::this_thread::sleep_for(std::chrono::duration<double>(quiet));
@@ -244,7 +266,8 @@ private:
                              + when + (trouble.empty() ? "; " + health_text() : ": " + trouble));
   }
 
-  // Healthy, and every replica of the topic in sync.
+  // Healthy, every replica of the topic in sync, and the preferred ones leading. The controller returns a
+  // partition up to a second after its replica is in sync, which would otherwise fall into the quiet time.
   void await_health(const std::string& when) {
     for (auto end = now_seconds() + patience_seconds; now_seconds() < end;
          std::this_thread::sleep_for(std::chrono::milliseconds{20})) {
@@ -252,7 +275,7 @@ private:
       if (!health || !health->healthy) continue;
       auto topic = cluster_.topic(kind_.name);
       if (topic && std::all_of(topic->partitions.begin(), topic->partitions.end(), [](auto& p) {
-            return p.leader >= 0 && p.isr.size() == p.replicas.size();
+            return p.leader == p.replicas.front() && p.isr.size() == p.replicas.size();
           }))
         return;
     }
@@ -273,6 +296,7 @@ private:
   node_group& nodes_;
   client::cluster cluster_;
   const blow_kind& kind_;
+  const arguments& options_;
   int partitions_;
   std::map<int, int> struck_;
   figures out_;
@@ -281,12 +305,14 @@ private:
 void print_table(const blow_kind& kind, const figures& f) {
   auto row = [&](const char* name, const std::vector<double>& ms) {
     if (!ms.empty())
-      std::printf("%-6s %-11s %4zu rounds  p50 %7.1f ms  p99 %7.1f ms  max %7.1f ms\n", kind.name, name,
-                  ms.size(), percentile(ms, 0.5), percentile(ms, 0.99), percentile(ms, 1));
+      std::printf("%-6s %-11s %4zu rounds  p50 %7.1f ms  p90 %7.1f ms  p99 %7.1f ms  max %7.1f ms\n",
+                  kind.name, name, ms.size(), percentile(ms, 0.5), percentile(ms, 0.9), percentile(ms, 0.99),
+                  percentile(ms, 1));
   };
   for (size_t i = 0; i < role_names.size(); ++i)
     row(role_names[i], f.by_role[i]);
   row("all", f.all());
+  std::printf("%-6s while nodes came back: longest gap %.1f ms\n", kind.name, f.return_gap_ms);
   std::printf("%-6s undisturbed for %.0f s: longest gap %.1f ms, %d changes of leaders\n", kind.name,
               f.quiet_seconds, f.quiet_gap_ms, f.quiet_changes);
   auto& v = f.read_back;
@@ -299,12 +325,14 @@ std::string to_json(const figures& f) {
   auto all = f.all();
   auto& v = f.read_back;
   std::snprintf(text, sizeof text,
-                "{\"p50Ms\":%.2f,\"p99Ms\":%.2f,\"maxMs\":%.2f,\"lost\":%lu,\"doubled\":%lu,\"disordered\":%"
+                "{\"p50Ms\":%.2f,\"p90Ms\":%.2f,\"p99Ms\":%.2f,\"maxMs\":%.2f,\"lost\":%lu,\"doubled\":%lu,"
+                "\"disordered\":%"
                 "lu,\"rounds\":%zu,"
                 "\"undisturbedMaxMs\":%.2f,\"undisturbedSeconds\":%.1f,\"undisturbedLeaderChanges\":%d,"
-                "\"acknowledged\":%lu}",
-                percentile(all, 0.5), percentile(all, 0.99), percentile(all, 1), v.lost, v.doubled,
-                v.disordered, all.size(), f.quiet_gap_ms, f.quiet_seconds, f.quiet_changes, v.acknowledged);
+                "\"acknowledged\":%lu,\"returnMaxMs\":%.2f}",
+                percentile(all, 0.5), percentile(all, 0.9), percentile(all, 0.99), percentile(all, 1), v.lost,
+                v.doubled, v.disordered, all.size(), f.quiet_gap_ms, f.quiet_seconds, f.quiet_changes,
+                v.acknowledged, f.return_gap_ms);
   return text;
 }
 
@@ -333,7 +361,7 @@ int measure(const arguments& o) {
   auto cluster = client::cluster::connect(settings);
   if (!cluster) throw std::runtime_error("cannot connect: " + explain(cluster.error()));
   if (o.calm_seconds > 0) {
-    auto found = failover{nodes, *cluster, kill_kind}.stay_calm(o.calm_seconds);
+    auto found = failover{nodes, *cluster, kill_kind, o}.stay_calm(o.calm_seconds);
     cluster->close();
     nodes.stop();
     auto status = judge_calm(found, o);
@@ -342,16 +370,20 @@ int measure(const arguments& o) {
   }
   std::string json;
   bool good = true;
+  const bool native = o.client == "native";
   for (auto* kind : {&kill_kind, &pause_kind}) {
-    if (!o.only.empty() && o.only != kind->name) continue;
+    if ((!o.only.empty() && o.only != kind->name) || (!native && kind == &pause_kind)) continue;
     auto rounds = kind == &pause_kind && o.only.empty() ? std::max(1, o.rounds / 4) : o.rounds;
-    auto f = failover{nodes, *cluster, *kind}.run(rounds);
+    auto f = failover{nodes, *cluster, *kind, o}.run(rounds);
     if (!o.json) print_table(*kind, f);
     json += (json.empty() ? "{\"" : ",\"") + std::string{kind->name} + "\":" + to_json(f);
-    bool in_time = o.nodes < 3 || percentile(f.all(), 0.99) < kind->allowed_p99_ms;
+    auto rank = native ? 99 : 90;
+    auto allowed_ms = native ? kind->allowed_p99_ms : kafka_p90_max_ms;
+    bool in_time = o.nodes < 3 || percentile(f.all(), rank / 100.0) < allowed_ms;
     if (!in_time)
-      std::fprintf(stderr, "failover: p99 of %s is not below %.0f ms\n", kind->name, kind->allowed_p99_ms);
-    good = good && in_time && f.read_back.lost + f.read_back.doubled + f.read_back.disordered == 0;
+      std::fprintf(stderr, "failover: p%d of %s is not below %.0f ms\n", rank, kind->name, allowed_ms);
+    good = good && in_time && f.read_back.lost == 0
+           && (!native || f.read_back.doubled + f.read_back.disordered == 0);
   }
   cluster->close();
   nodes.stop();
@@ -368,10 +400,13 @@ int main(int argc, char** argv) {
       {{"--nodes", "N", &o.nodes},
        {"--rounds", "N", &o.rounds},
        {"--only", "kill|pause", &o.only},
+       {"--client", "native|kafka", &o.client},
+       {"--librdkafka", "FILE", &o.librdkafka},
        {"--calm", "SECONDS", &o.calm_seconds},
        {"--output", "json", &o.json}},
       [&] {
-        return o.nodes >= 1 && o.rounds >= 1 && (o.only.empty() || o.only == "kill" || o.only == "pause");
+        return o.nodes >= 1 && o.rounds >= 1 && (o.only.empty() || o.only == "kill" || o.only == "pause")
+               && (o.client == "native" || (o.client == "kafka" && o.only != "pause"));
       },
       [&] { return measure(o); });
 }

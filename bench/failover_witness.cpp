@@ -21,11 +21,11 @@ auto need(Result r, const char* doing) {
 
 } // namespace
 
-failover_witness::failover_witness(const client::cluster& cluster, std::string topic, int partitions,
-                                   double interval_seconds)
-    : cluster_(cluster), producer_(need(client::producer::create(cluster), "the producer cannot begin")),
-      topic_(std::move(topic)), interval_(interval_seconds), partitions_(static_cast<size_t>(partitions)) {
-  (void)need(producer_.topic(topic_), "the producer does not find its topic");
+failover_witness::failover_witness(const client::cluster& cluster,
+                                   std::unique_ptr<failover_producer> producer, std::string topic,
+                                   int partitions, double interval_seconds)
+    : cluster_(cluster), producer_(std::move(producer)), topic_(std::move(topic)),
+      interval_(interval_seconds), partitions_(static_cast<size_t>(partitions)) {
   for (auto& p : partitions_)
     p.last = now_seconds();
   sender_ = std::thread{[this] { send_steadily(); }};
@@ -34,7 +34,7 @@ failover_witness::failover_witness(const client::cluster& cluster, std::string t
 failover_witness::~failover_witness() {
   ending_ = true;
   if (sender_.joinable()) sender_.join();
-  producer_.close(std::chrono::milliseconds{0}); // no callback comes after it
+  producer_ = nullptr; // no callback comes after it
 }
 
 void failover_witness::send_steadily() {
@@ -53,12 +53,8 @@ void failover_witness::send_steadily() {
       }
       value = std::to_string(number);
       value.resize(100, ' ');
-      client::record_ref record;
-      record.value = value;
-      record.partition = partition;
-      auto sent = producer_.try_send(
-          topic_, record,
-          [this, partition, number, at = now_seconds()](const client::result<client::delivery>& r) {
+      auto sent = producer_->send(
+          partition, value, [this, partition, number, at = now_seconds()](const client::result<int64_t>& r) {
             answered(partition, number, at, r);
           });
       if (sent) continue;
@@ -76,7 +72,7 @@ void failover_witness::send_steadily() {
 }
 
 void failover_witness::answered(int partition, size_t number, double sent,
-                                const client::result<client::delivery>& stored) {
+                                const client::result<int64_t>& stored) {
   auto now = now_seconds();
   std::lock_guard held{guard_};
   auto& p = partitions_[static_cast<size_t>(partition)];
@@ -85,7 +81,7 @@ void failover_witness::answered(int partition, size_t number, double sent,
     changed_.notify_all();
     return;
   }
-  p.offsets[number] = stored.value().offset;
+  p.offsets[number] = stored.value();
   p.gap = std::max(p.gap, now - p.last);
   p.last = now;
   if (sent < blow_ || p.after_blow) return;
@@ -129,8 +125,8 @@ verdict failover_witness::judge() {
   ending_ = true;
   sender_.join();
   // A record that failed is no loss, and was told before: only what was acknowledged counts.
-  (void)producer_.flush(std::chrono::seconds{125});
-  producer_.close(std::chrono::milliseconds{0});
+  producer_->flush();
+  producer_ = nullptr;
 
   verdict out;
   std::vector<std::vector<uint8_t>> seen; // how often, by partition and number

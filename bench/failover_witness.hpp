@@ -2,8 +2,9 @@
 // the judge that reads everything back: what was acknowledged is there once, at its offset.
 #pragma once
 
+#include "bench/failover_producer.hpp"
+
 #include <pessoa/cluster.hpp>
-#include <pessoa/producer.hpp>
 
 #include <atomic>
 #include <condition_variable>
@@ -26,8 +27,8 @@ struct verdict {
 class failover_witness {
 public:
   // Sends a record to each partition every `interval_seconds`, with acks=all. Requires: the topic is there.
-  failover_witness(const client::cluster& cluster, std::string topic, int partitions,
-                   double interval_seconds);
+  failover_witness(const client::cluster& cluster, std::unique_ptr<failover_producer> producer,
+                   std::string topic, int partitions, double interval_seconds);
   ~failover_witness();
   failover_witness(const failover_witness&) = delete;
   failover_witness& operator=(const failover_witness&) = delete;
@@ -53,10 +54,10 @@ private:
     std::optional<double> after_blow;
   };
   void send_steadily();
-  void answered(int partition, size_t number, double sent, const client::result<client::delivery>& stored);
+  void answered(int partition, size_t number, double sent, const client::result<int64_t>& stored);
 
   client::cluster cluster_;
-  client::producer producer_;
+  std::unique_ptr<failover_producer> producer_;
   std::string topic_;
   double interval_;
   mutable std::mutex guard_;
