@@ -8,15 +8,18 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     routing.cpp
     broker/broker.cpp
     broker/broker_state.cpp
+    broker/broker_storage.cpp
     broker/route_book.cpp
     compaction/compactor.cpp
     controller/controller.cpp
     controller/consensus.cpp
     controller/controller_following.cpp
+    controller/controller_history.cpp
     controller/controller_leading.cpp
     controller/controller_state.cpp
     controller/controller_state_invariants.cpp
     controller/metadata_log.cpp
+    controller/metadata_repair.cpp
     gateway/gateway.cpp
     group/group_coordinator.cpp
     group/group_coordinator_state.cpp
@@ -29,6 +32,8 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     leader/newest_record.cpp
     leader/tail_cache.cpp
     replica/following.cpp
+    replica/log_verification.cpp
     replica/replica.cpp
     replica/replica_state.cpp
+    replica/setting_aside.cpp
   LINK pessoa_protocol pessoa_persistence pessoa_wire pessoa_caf)

@@ -22,6 +22,10 @@
 #include <string>
 #include <vector>
 
+namespace pessoa::persistence {
+class set_aside_store;
+}
+
 namespace pessoa::actors {
 
 class peer_sender;
@@ -44,6 +48,12 @@ struct actor_counters : counter_list {
   counter retention_bytes{*this, "pessoa_retention_bytes_total", "Bytes that retention and deletion freed."};
   counter compactions{*this, "pessoa_compactions_total", "Rounds of log compaction that came to their end."};
   counter compaction_bytes{*this, "pessoa_compaction_bytes_total", "Bytes that log compaction freed."};
+  counter verified_bytes{*this, "pessoa_verified_bytes_total",
+                         "Bytes of logs that the scrub and 'cluster verify' have read."};
+  counter damage_found{*this, "pessoa_damage_found_total",
+                       "Damaged logs that the scrub and 'cluster verify' have found."};
+  counter set_aside{*this, "pessoa_set_aside_total",
+                    "Truncated tails and whole replicas that were set aside."};
 
 private:
   static constexpr const char* errors = "pessoa_request_errors_total";
@@ -56,6 +66,7 @@ struct environment {
   thread_pool* reads = nullptr; // fetches, queries, opening, upkeep
   persistence::commit_service* commits = nullptr;
   persistence::storage_env* disk = nullptr;
+  persistence::set_aside_store* set_aside = nullptr; // null in tests without a data directory
   log_sink* log = nullptr;
   routing_table* routes = nullptr;
   peer_sender* peers = nullptr; // the other nodes; null: there are none
@@ -80,6 +91,8 @@ struct environment {
   uint64_t metadata_snapshot_bytes = 4u << 20; // of the metadata log that a start may have to read
 
   size_t opens_in_parallel = 8; // logs being recovered at a time
+  duration scrub_interval = std::chrono::hours{24};
+  uint64_t scrub_bytes_per_second = 32u << 20;
   duration upkeep_interval = std::chrono::seconds{30};
   persistence::log_settings logs; // what the topics do not say
   size_t waiting_bytes_max =
@@ -96,12 +109,20 @@ struct environment {
   std::function<result<void>(const partition_key&)> delete_partition;        // gone for every later start
   std::function<void()> retry_deletions = [] {}; // frees, in the background, what a failed one has left
   std::function<result<std::vector<partition_key>>()> list_partitions;
+  // The data directory's small files; they return at once, and the work follows in the background.
+  std::function<void(bool)> note_other_voters = [](bool) {};
+  std::function<void()> end_metadata_recovery = [] {};
+  std::function<void(bool)> keep_ballast = [](bool) {};
+  // Any thread. A write was refused for lack of space.
+  std::function<void()> disk_refused = [] {};
   // Any thread. Sends requests of leaders and the broker to the controller; null in tests without one.
   std::function<void(std::shared_ptr<controller_command>)> ask_controller;
   // Hears of every actor that begins; for a simulator, which ends a node in the middle of its life. May be empty.
   std::function<void(const caf::actor_addr&)> born;
   // Something that cannot be: logs and ends the process, which restarts from disk.
   std::function<void(const std::string& what)> fatal;
+  // The node must not go on, and a restart does not help: prints the error and ends the process. Null: `fatal` is used.
+  std::function<void(const error& why)> halt;
 };
 
 } // namespace pessoa::actors

@@ -22,6 +22,9 @@ using tick_atom = caf::atom_constant<caf::atom("tick")>;     // INTERNAL: a dead
 using retire_atom = caf::atom_constant<caf::atom("retire")>; // the epoch is over
 using upkeep_atom = caf::atom_constant<caf::atom("upkeep")>; // retention, idle files, producers: now and then
 using compact_atom = caf::atom_constant<caf::atom("compact")>; // INTERNAL: compaction goes on after a pause
+using scrub_atom = caf::atom_constant<caf::atom("scrub")>;     // INTERNAL: the next log is due for the scrub
+using disk_atom = caf::atom_constant<caf::atom("disk")>;       // free space may have changed
+using poll_atom = caf::atom_constant<caf::atom("poll")>;       // INTERNAL: look at the free space again
 
 // One message a line:
 // clang-format off
@@ -71,6 +74,8 @@ using replica_actor = caf::typed_actor<
   caf::reacts_to<ptr<peer_word>>,
   // A new link to the leader's node: requests over the old one are lost.
   caf::reacts_to<ptr<peer_changed>>,
+  // Answered when the whole log has been read.
+  caf::reacts_to<ptr<verify_command>>,
   // Closes (or deletes) the copy and ends. Once.
   caf::reacts_to<ptr<replica_stop>>,
   // From the partition and the loan.
@@ -93,6 +98,8 @@ using broker_actor = caf::typed_actor<
   // From a replica: the epoch's partition is up; its log failed.
   caf::reacts_to<ptr<struct partition_leading>>,
   caf::reacts_to<ptr<replica_failed>>,
+  caf::reacts_to<ptr<replica_released>>,
+  caf::reacts_to<disk_atom>,
   // The link to another node is there, or the node is down.
   caf::reacts_to<ptr<peer_changed>>,
   // Moves leadership of this node's partitions to other nodes.
@@ -103,6 +110,9 @@ using broker_actor = caf::typed_actor<
   caf::reacts_to<ptr<log_opened>>,
   caf::reacts_to<ptr<replica_gone>>,
   caf::reacts_to<ptr<leftovers_found>>,
+  caf::reacts_to<ptr<failure_reported>>,
+  caf::reacts_to<scrub_atom>,
+  caf::reacts_to<poll_atom>,
   caf::reacts_to<upkeep_atom>,
   caf::reacts_to<tick_atom>>;
 
@@ -137,6 +147,7 @@ using controller_actor = caf::typed_actor<
   caf::reacts_to<ptr<controller_stop>>,
   // INTERNAL
   caf::reacts_to<ptr<metadata_commit_done>>,
+  caf::reacts_to<ptr<metadata_position_saved>>,
   caf::reacts_to<ptr<metadata_snapshot_written>>,
   caf::reacts_to<tick_atom>>;
 

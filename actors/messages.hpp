@@ -150,10 +150,25 @@ struct log_returned {
 };
 struct epoch_failed { // the log's store has failed while it was lent
   error why;
+  bool damaged = false; // its bytes are wrong, and a new copy would work
 };
 struct replica_stop {
   bool remove = false; // delete the data too: an explicit committed record said so
   responder_ptr<partition_key> reply;
+  bool set_aside = false; // move the data out of the way instead
+};
+struct verified_log {
+  offset start{0};          // from here on, equal replicas have equal digests
+  offset high_watermark{0}; // as far as this replica knows
+  uint64_t bytes = 0;
+  uint64_t digest = 0; // 0: none was made
+};
+// Reads the whole log, and verifies every byte. A damaged replica fails, unless it is the last one in sync.
+struct verify_command {
+  offset from{0}, end{0};        // of the records in the digest; end = no_offset: nothing is read
+  uint64_t bytes_per_second = 0; // 0: no limit
+  responder_ptr<verified_log> reply;
+  std::shared_ptr<class log_verification> progress = nullptr; // the replica's own
 };
 struct log_job_done { // INTERNAL, while it follows: its log was written to, cut or looked after
   uint64_t role = 0;  // of the replica's roles, the one that began it
@@ -181,6 +196,14 @@ struct log_opened { // INTERNAL
 struct replica_failed {
   partition_key key;
   error why;
+  bool damaged = false; // as of epoch_failed
+};
+struct failure_reported { // INTERNAL: the controller has taken it
+  partition_key key;
+};
+struct replica_released { // it is no replica any more, and the leader of that epoch has all its records
+  partition_key key;
+  leader_epoch epoch;
 };
 struct replica_gone { // INTERNAL: a stopped replica has closed (or deleted) its copy
   partition_key key;
@@ -248,6 +271,10 @@ struct controller_stop {
 };
 struct metadata_commit_done { // INTERNAL: vote and entries are on disk, or not
   persistence::commit_outcome outcome;
+};
+struct metadata_position_saved { // INTERNAL: the newest applied record is in the vote file, or not
+  protocol::log_position position;
+  result<void> outcome;
 };
 struct metadata_snapshot_written { // INTERNAL: a snapshot of the metadata is on disk, or not
   offset end;                      // of the log that it replaces

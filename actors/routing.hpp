@@ -52,6 +52,7 @@ struct node_route {
   bool left = false;   // it was stopped in order
   bool linked = false; // this node hears it, or is it
   protocol::node_load load;
+  node_marks marks;
 };
 
 struct routing_snapshot {
@@ -61,6 +62,7 @@ struct routing_snapshot {
   node_id controller{-1};
   std::vector<node_id> voters; // on the metadata log
   cluster_recovered recovery;
+  std::vector<records_lost> losses; // not acknowledged yet
   std::map<node_id, node_route> nodes;
   protocol::reachability links; // of this node
   snapshot_map<topic_id, std::shared_ptr<const topic_route>> topics;

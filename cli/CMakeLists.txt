@@ -25,6 +25,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     bench/bench_end_to_end.cpp
     bench/bench_produce.cpp
     cluster.cpp
+    cluster_verify.cpp
     command/command.cpp
     command/completion.cpp
     command/console.cpp
@@ -50,6 +51,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     records/input_source.cpp
     records/produce.cpp
     recover.cpp
+    set_aside.cpp
     simulate.cpp
     start.cpp
     topic/topic.cpp

@@ -150,7 +150,7 @@ int acknowledge(console& term, const cluster_options& o) {
   if (!cluster) return fail(term, cluster.error());
   announce(term, *cluster);
   if (auto done = client::admin{*cluster}.acknowledge_recovery(); !done) return fail(term, done.error());
-  term.say("the recovery is acknowledged");
+  term.say("recoveries and losses are acknowledged");
   return exit_ok;
 }
 
@@ -174,7 +174,10 @@ void add_cluster(command root, invocation& inv) {
   add_connection(check, o->connection);
   check.callback([&inv, o] { inv.run = [&term = inv.term, o] { return health(term, *o); }; });
 
-  auto seen = app.add_subcommand("acknowledge", "End the health warning after 'pessoa recover'");
+  add_cluster_verify(app, inv);
+
+  auto seen =
+      app.add_subcommand("acknowledge", "End the health warnings about lost records and 'pessoa recover'");
   add_connection(seen, o->connection);
   seen.callback([&inv, o] { inv.run = [&term = inv.term, o] { return acknowledge(term, *o); }; });
 }

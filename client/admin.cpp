@@ -25,6 +25,11 @@ result<void> admin::acknowledge_recovery() const {
   return {};
 }
 
+result<partition_verification> admin::verify(const topic_partition& at) const {
+  return cluster_.internals()->wait<partition_verification>(
+      [at](engine& core) { return client::verify_partition(core, at); });
+}
+
 result<topic_info> admin::alter_topic(const topic_change& change) const {
   return cluster_.internals()->wait<topic_info>(
       [change](engine& core) { return client::alter_topic(core, change); });

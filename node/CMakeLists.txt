@@ -75,6 +75,8 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     rpc/producer.cpp
     rpc/session.cpp
     rpc/translate.cpp
+    rpc/verify.cpp
+    set_aside_reader.cpp
     wiring.cpp
   LINK pessoa_node_settings pessoa_node_io pessoa_node_kafka pessoa_node_peer pessoa_actors
   PRIVATE_LINK spdlog::spdlog)

@@ -425,10 +425,11 @@ kj::Promise<result<committed_change>> front::delete_topic(topic_id id) {
 }
 
 kj::Promise<result<metadata_index>> front::acknowledge_recovery() {
-  // A controller of an earlier release does not know the request, and cannot be part of a recovered cluster.
-  if (routes()->recovery.removed.empty())
+  // A controller of an earlier release does not know the request, and its cluster has neither.
+  if (auto now = routes(); now->recovery.removed.empty() && now->losses.empty())
     return result<metadata_index>{ec::not_found,
-                                  "this cluster was never recovered, so there is nothing to acknowledge"};
+                                  "this cluster was never recovered and reports no lost records, "
+                                  "so there is nothing to acknowledge"};
   auto made = bridge<controller_outcome>(loop_, node_stops);
   auto command = std::make_shared<actors::controller_command>();
   command->what = acknowledge_recovery_request{};

@@ -7,6 +7,7 @@
 
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <future>
 #include <mutex>
 #include <optional>
@@ -98,6 +99,12 @@ ec run_node(const node_settings& settings) {
                  what.c_str());
     std::fflush(stderr);
     std::abort();
+  };
+  seams.halt = [](const error& why) {
+    std::fprintf(stderr, "pessoa start: %s\n", why.message.c_str());
+    tell_service_manager(("STATUS=" + why.message).c_str());
+    std::fflush(stderr);
+    std::_Exit(1);
   };
 
   auto readiness_said = std::make_shared<readiness>();

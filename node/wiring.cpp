@@ -2,6 +2,7 @@
 
 #include "actors/broker/broker.hpp"
 #include "actors/controller/controller.hpp"
+#include "actors/controller/metadata_repair.hpp"
 #include "actors/gateway/gateway.hpp"
 #include "actors/type_ids.hpp"
 #include "node/front.hpp"
@@ -74,6 +75,7 @@ running_node::~running_node() {
   routes_.clear();
   // The links hold handles of actors, which must not outlive their system.
   env_.ask_controller = nullptr;
+  env_.disk_refused = [] {};
   joining_.reset();
   peers_.reset();
   peer_loop_.reset();
@@ -111,7 +113,8 @@ result<void> running_node::open() {
   if (directory_->is_fresh()) return {}; // join() goes on
   PESSOA_CHECK(open_stores());
   PESSOA_CHECK(start_actors());
-  if (!knows_a_node_ && !settings_.join.empty() && env_.self != node_id{1}) ask_for_addresses();
+  if (!knows_a_node_ && !settings_.join.empty() && (env_.self != node_id{1} || recovering_))
+    ask_for_addresses();
   return {};
 }
 
@@ -190,6 +193,9 @@ result<void> running_node::enter(const cluster_entry& entry) {
 result<void> running_node::open_stores() {
   bool clean = directory_->was_clean_stop();
   PESSOA_CHECK(directory_->begin_writing());
+  PESSOA_TRY(starts_, directory_->count_start());
+  set_aside_ = std::make_unique<persistence::set_aside_store>(*seams_.disk, directory_->path());
+  PESSOA_CHECK(set_aside_->load());
 
   persistence::commit_settings commit;
   commit.reserve_bytes = settings_.disk_reserve_bytes;
@@ -203,6 +209,7 @@ result<void> running_node::open_stores() {
   env_.reads = read_pool_.get();
   env_.commits = commits_.get();
   env_.disk = seams_.disk;
+  env_.set_aside = set_aside_.get();
   env_.log = seams_.log;
   env_.routes = &routes_;
   env_.counters = &counters_;
@@ -212,6 +219,8 @@ result<void> running_node::open_stores() {
   env_.clean_stop = clean;
   env_.opens_in_parallel = settings_.opens_in_parallel;
   env_.upkeep_interval = settings_.upkeep_interval;
+  env_.scrub_interval = settings_.scrub_interval;
+  env_.scrub_bytes_per_second = settings_.scrub_bytes_per_second;
   env_.logs = log_settings_of(settings_);
   env_.disk_reserve_bytes = settings_.disk_reserve_bytes;
   env_.metadata_snapshot_bytes = settings_.metadata_snapshot_bytes;
@@ -241,7 +250,33 @@ result<void> running_node::open_stores() {
   };
   env_.born = seams_.born;
   env_.fatal = seams_.fatal;
+  env_.halt = seams_.halt;
+  wire_small_files();
   return {};
+}
+
+// Jobs run in any order, so each reads the newest wish.
+void running_node::wire_small_files() {
+  using persistence::directory_flag;
+  other_voters_ = directory_->has(directory_flag::other_voters);
+  env_.note_other_voters = [this](bool others) {
+    if (other_voters_.exchange(others) != others)
+      change_directory([this] { return directory_->set(directory_flag::other_voters, other_voters_); });
+  };
+  env_.end_metadata_recovery = [this] {
+    change_directory([this] { return directory_->set(directory_flag::recovering, false); });
+  };
+  env_.keep_ballast = [this](bool keep) {
+    if (!ballast_.exchange(keep) || !keep)
+      change_directory([this] { return directory_->keep_ballast(ballast_); });
+  };
+}
+
+void running_node::change_directory(std::function<result<void>()> change) {
+  read_pool_->post([this, change = std::move(change)] {
+    std::lock_guard guard{directory_mutex_};
+    if (auto changed = change(); !changed) seams_.log->warn("node", to_string(changed.error()));
+  });
 }
 
 result<void> running_node::delete_partition(const partition_key& key) {
@@ -354,10 +389,11 @@ void running_node::make_actor_system() {
 }
 
 result<void> running_node::start_actors() {
-  persistence::recovery_report report;
-  PESSOA_TRY(auto opened, actors::open_metadata_log(
-                              *seams_.disk, directory_->metadata_path(), *commits_, env_.clean_stop, report,
-                              {settings_.metadata_snapshot_bytes, settings_.cut_metadata_log}));
+  const bool may_join = !settings_.join.empty() && !settings_.begin_new;
+  PESSOA_TRY(auto opened, actors::open_or_repair_metadata_log(
+                              env_, *directory_,
+                              {settings_.metadata_snapshot_bytes, settings_.cut_metadata_log}, may_join));
+  recovering_ = opened.recovering;
   link_peers();
   knows_a_node_ = names_a_node(opened);
   auto first = std::make_shared<cluster_created>(cluster_created{directory_->identity().cluster, ""});
@@ -365,6 +401,7 @@ result<void> running_node::start_actors() {
   services_.env = &env_;
   services_.replies = replies_;
   services_.broker = system_->spawn(actors::broker, &env_);
+  env_.disk_refused = [broker = services_.broker] { caf::anon_send(broker, actors::disk_atom::value); };
   services_.controller = system_->spawn(actors::controller, &env_, box, first);
   services_.gateway = system_->spawn(actors::gateway, &env_, services_.controller);
   services_.elsewhere = std::make_shared<elsewhere_by_loop>();
@@ -403,6 +440,7 @@ void running_node::link_peers() {
   setup.loop = peer_loop_;
   auto& identity = directory_->identity();
   setup.self = {identity.cluster, identity.node, identity.directory, process_, peer_advertised_};
+  if (seams_.feature_level < feature_level_2) setup.self.version_max = 2;
   if (seams_.feature_level < feature_level_1) setup.self.version_max = 1;
   setup.time = seams_.time;
   setup.random = seams_.random;
@@ -423,9 +461,11 @@ void running_node::register_self(std::function<void(result<void>)> on_ready) {
   registration.rack = settings_.rack;
   registration.version = PESSOA_VERSION;
   registration.feature_level = seams_.feature_level;
+  registration.starts = starts_;
   registration.page_cache_lost = directory_->lost_page_cache();
   if (registration.page_cache_lost)
-    seams_.log->info("node", "the machine was restarted while this node ran: replicas on other nodes lead "
+    seams_.log->info("node", "the machine was restarted while this node ran, or the directory is a copy: "
+                             "replicas on other nodes lead "
                              "where they can, until those here have caught up");
   auto command = std::make_shared<actors::register_node_command>();
   command->registration = std::move(registration);

@@ -16,6 +16,7 @@
 #include "node/settings/settings.hpp"
 #include "node/stream/byte_budget.hpp"
 #include "persistence/data_directory.hpp"
+#include "persistence/set_aside.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/seams/io_loop.hpp"
 
@@ -53,6 +54,8 @@ struct node_seams {
   std::function<void(const caf::actor_addr&)> born;
   // An internal error. Must not return in production.
   std::function<void(const std::string&)> fatal;
+  // The node must end, and a restart does not help. Must not return in production. May be empty: `fatal` is used.
+  std::function<void(const error&)> halt;
   int32_t feature_level = newest_feature_level; // the simulator has nodes of earlier releases
 };
 
@@ -90,6 +93,8 @@ private:
   void ask_for_addresses();
   result<void> enter(const cluster_entry& cluster);
   result<void> open_stores();
+  void wire_small_files();
+  void change_directory(std::function<result<void>()> change);
   result<void> start_actors();
   void link_peers();
   void register_self(std::function<void(result<void>)> on_ready);
@@ -122,6 +127,9 @@ private:
   std::mutex directory_mutex_;                // several storage threads create and delete partitions
   bool freeing_ = false, free_again_ = false; // under it: one thread frees what was deleted
   std::atomic<bool> freeing_failed_{false};
+  std::atomic<bool> other_voters_{false}, ballast_{false}; // as they are to be in the directory
+  uint64_t starts_ = 0;
+  std::unique_ptr<persistence::set_aside_store> set_aside_;
   std::unique_ptr<thread_pool> commit_pool_, read_pool_;
   std::unique_ptr<persistence::commit_service> commits_;
   actors::routing_table routes_;
@@ -142,6 +150,7 @@ private:
   std::unique_ptr<caf::actor_system> system_;
   std::unique_ptr<peer_links> peers_;
   bool knows_a_node_ = false;     // from the metadata log at the start
+  bool recovering_ = false;       // that log was lost
   std::shared_ptr<void> joining_; // the attempt, until this node ends
   services services_;
   metrics_registry metrics_;

@@ -15,6 +15,7 @@ pessoa_library(pessoa_persistence PLANTED
     open_segments.cpp
     producer_snapshots.cpp
     read_window.cpp
+    replica_marks.cpp
     segment.cpp
     segment_file.cpp
     segment_index.cpp
@@ -25,7 +26,9 @@ pessoa_library(pessoa_persistence PLANTED
     segmented_log_read.cpp
     segmented_log_recover.cpp
     segmented_log_rewrite.cpp
+    segmented_log_verify.cpp
     segmented_log_write.cpp
+    set_aside.cpp
     snapshot_files.cpp
     storage_env.cpp
     storage_env_leveldb.cpp

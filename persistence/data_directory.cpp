@@ -1,5 +1,8 @@
 #include "persistence/data_directory.hpp"
 
+#include "schema/endian.hpp"
+#include "schema/seams/random.hpp"
+
 #include <algorithm>
 #include <charconv>
 
@@ -25,7 +28,10 @@ bool is_nobodys(std::string_view name) {
   return name == lock_name || name == "identity.tmp" || name == "lost+found";
 }
 
-// The key whose directory has exactly this name.
+std::string mebibytes(uint64_t bytes) { return std::to_string(bytes >> 20) + " MiB"; }
+
+} // namespace
+
 std::optional<partition_key> parse_partition_name(std::string_view name) {
   if (name.size() < uuid_text_size + 2 || name[uuid_text_size] != '-') return std::nullopt;
   auto topic = parse_uuid(name.substr(0, uuid_text_size));
@@ -38,10 +44,6 @@ std::optional<partition_key> parse_partition_name(std::string_view name) {
   if (to_string(key) != name) return std::nullopt; // "-007", another spelling of the id
   return key;
 }
-
-std::string mebibytes(uint64_t bytes) { return std::to_string(bytes >> 20) + " MiB"; }
-
-} // namespace
 
 // -- opening ---
 
@@ -99,8 +101,15 @@ result<void> data_directory::read_boot() {
   auto data = read_whole_file(env_, boot_path(), identity_bytes_max);
   if (!data.ok() && data.error().code != ec::not_found && data.error().code != ec::corrupt_data)
     return data.error();
-  same_boot_ = data.ok() && as_text(*data) == boot_note(options_.boot);
+  boot_noted_ = data.ok() && as_text(*data) == own_boot_note();
+  // Earlier releases wrote no fingerprint.
+  same_boot_ = boot_noted_ || (data.ok() && as_text(*data) == boot_note(options_.boot));
   return {};
+}
+
+// A copy of a running node's directory lacks what was not synced, as after a power loss.
+std::string data_directory::own_boot_note() const {
+  return boot_note(options_.boot, env_.fingerprint(path_ + "/" + std::string{identity_name}));
 }
 
 const directory_identity& data_directory::identity() const {
@@ -146,10 +155,41 @@ result<void> data_directory::remove_leftovers(const std::string& directory) {
 }
 
 result<void> data_directory::note_boot() {
-  if (!writing_ || options_.boot.empty() || same_boot_) return {};
-  PESSOA_CHECK(replace_file(env_, boot_path(), as_bytes(boot_note(options_.boot))));
-  same_boot_ = true;
+  if (!writing_ || options_.boot.empty() || boot_noted_) return {};
+  PESSOA_CHECK(replace_file(env_, boot_path(), as_bytes(own_boot_note())));
+  same_boot_ = boot_noted_ = true;
   return {};
+}
+
+result<uint64_t> data_directory::count_start() {
+  PESSOA_ASSERT(writing_, path_);
+  auto path = path_ + "/starts";
+  auto data = read_whole_file(env_, path, identity_bytes_max);
+  if (!data && data.error().code != ec::not_found && data.error().code != ec::corrupt_data)
+    return data.error();
+  auto starts = (data ? starts_in(*data) : 0) + 1;
+  auto written = replace_file(env_, path, as_bytes(starts_note(starts)));
+  if (written) return starts;
+  return written.error().code == ec::disk_full ? result<uint64_t>{uint64_t{0}} : written.error();
+}
+
+result<void> data_directory::set(directory_flag flag, bool on) {
+  if (!writing_ || (!on && !has(flag))) return {};
+  if (on) return replace_file(env_, flag_path(flag), {});
+  PESSOA_CHECK(env_.remove_file(flag_path(flag)));
+  return env_.sync_directory(path_);
+}
+
+result<void> data_directory::keep_ballast(bool keep) {
+  auto path = path_ + "/ballast";
+  if (!writing_ || keep == env_.exists(path)) return {};
+  if (!keep) return env_.remove_file(path);
+  // Not zeros, which a compressing file system would not store.
+  seeded_random random{0};
+  std::vector<uint8_t> content(ballast_bytes);
+  for (size_t at = 0; at < content.size(); at += sizeof(uint64_t))
+    store_le(&content[at], random.next());
+  return replace_file(env_, path, content);
 }
 
 result<void> data_directory::mark_clean_stop() {

@@ -1,6 +1,8 @@
 // A node's data directory: its lock, its identity, how its last life ended, and where everything lies in it.
 //
 //   pessoa.lock  identity  clean-stop  boot     this file; docs/formats/data-directory.md
+//   starts  other-voters  recovering  ballast   likewise
+//   set-aside/                                  set_aside.hpp
 //   topics/TOPICID-INDEX/                       the log of one partition
 //   topics/deleted-*                            being deleted
 //   metadata/  journal/  tables/NAME/           their owners know the contents
@@ -36,6 +38,15 @@ struct data_directory_options {
   std::string boot; // of the machine: another text each time it starts; empty: unknown
 };
 
+// The partition whose folder has exactly this name.
+std::optional<partition_key> parse_partition_name(std::string_view name);
+
+// Empty files whose existence is the fact.
+enum class directory_flag : uint8_t {
+  other_voters, // other nodes vote on the metadata log, so it can be fetched from them
+  recovering,   // the metadata log was lost, and this node must not vote yet
+};
+
 class data_directory {
 public:
   // Looks without touching. Errors: directory_foreign (not empty and not ours); storage_failed.
@@ -55,6 +66,9 @@ public:
   // The machine has been started again since the last life, or may have been, and that life did not end with a clean stop: what it
   // had written and not synced may be gone.
   [[nodiscard]] bool lost_page_cache() const { return !was_clean_ && !same_boot_; }
+  // An earlier process has served clients from it, so it had a metadata log.
+  [[nodiscard]] bool has_served() const { return env_.exists(boot_path()); }
+  [[nodiscard]] bool has(directory_flag flag) const { return env_.exists(flag_path(flag)); }
 
   // The first start: writes the identity, durably. Requires: is_fresh().
   result<void> initialise(const directory_identity& identity);
@@ -65,6 +79,13 @@ public:
   // Records that lost_page_cache() has been dealt with: later starts on the same run of the machine do not report it again.
   // No-op before begin_writing() and after mark_clean_stop().
   result<void> note_boot();
+  // Adds this start to the durable count, and returns that. 0 on a full disk: the start is not counted.
+  result<uint64_t> count_start();
+  // No-op before begin_writing() and after mark_clean_stop(), as the next.
+  result<void> set(directory_flag flag, bool on);
+  // Creates or removes a file whose only use is the space that removing it frees.
+  result<void> keep_ballast(bool keep);
+  static constexpr size_t ballast_bytes = 1 << 20;
   // The clean end: to be called after everything in the directory was synced and closed. Nothing may be
   // written after it.
   result<void> mark_clean_stop();
@@ -101,6 +122,10 @@ private:
       : env_(env), path_(std::move(path)), options_(options) {}
   [[nodiscard]] std::string mark_path() const { return path_ + "/clean-stop"; }
   [[nodiscard]] std::string boot_path() const { return path_ + "/boot"; }
+  [[nodiscard]] std::string flag_path(directory_flag flag) const {
+    return path_ + (flag == directory_flag::other_voters ? "/other-voters" : "/recovering");
+  }
+  [[nodiscard]] std::string own_boot_note() const;
   result<void> read_identity();
   result<void> read_mark();
   result<void> read_boot();
@@ -114,6 +139,7 @@ private:
   bool was_clean_ = false;
   bool has_mark_ = false;
   bool same_boot_ = false;
+  bool boot_noted_ = false;
   bool writing_ = false;
 };
 

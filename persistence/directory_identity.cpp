@@ -79,8 +79,22 @@ std::string clean_stop_mark(const directory_id& directory) {
                        + to_string(directory) + "\n");
 }
 
-std::string boot_note(const std::string& boot) {
-  return with_checksum("pessoa-boot " + std::to_string(format_version) + "\nboot " + boot + "\n");
+std::string boot_note(const std::string& boot, const std::string& fingerprint) {
+  return with_checksum("pessoa-boot " + std::to_string(format_version) + "\nboot " + boot + "\n"
+                       + (fingerprint.empty() ? "" : "file " + fingerprint + "\n"));
+}
+
+std::string starts_note(uint64_t starts) {
+  return with_checksum("pessoa-starts " + std::to_string(format_version) + "\nstarts "
+                       + std::to_string(starts) + "\n");
+}
+
+uint64_t starts_in(byte_view data) {
+  auto text = as_text(data);
+  auto digits = take_line(text, "pessoa-starts ") ? take_line(text, "starts ") : std::nullopt;
+  uint64_t starts = 0;
+  if (digits) std::from_chars(digits->data(), digits->data() + digits->size(), starts);
+  return as_text(data) == starts_note(starts) ? starts : 0;
 }
 
 } // namespace pessoa::persistence

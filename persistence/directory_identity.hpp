@@ -37,7 +37,12 @@ std::ostream& operator<<(std::ostream& out, const directory_identity& identity);
 // crash.
 std::string clean_stop_mark(const directory_id& directory);
 
-// The content of the note that names the machine's run in which the directory was last written to.
-std::string boot_note(const std::string& boot);
+// The content of the note that names the machine's run in which the directory was last written to, and the
+// fingerprint of its identity file, if that is known.
+std::string boot_note(const std::string& boot, const std::string& fingerprint = {});
+
+// The content of the file that counts the directory's starts, and back; 0 for anything else.
+std::string starts_note(uint64_t starts);
+uint64_t starts_in(byte_view text);
 
 } // namespace pessoa::persistence

@@ -7,6 +7,7 @@
 //   checkpoint                    for a start after a clean stop         log_checkpoint
 //   00000000000000000000.producers  producers as of that offset          producer_snapshots.hpp
 //   compacted/                    segments being written anew            log_rewrite.hpp
+//   high-watermark, purged, recreated   what the replica has learned     replica_marks.hpp
 //
 // A small file is: magic u32, version u16, kind u16, fields, CRC-32C of all before it; little-endian.
 #pragma once
@@ -32,7 +33,7 @@ std::string file_name(offset base, std::string_view suffix);
 // The offset in `name` if it has that suffix.
 std::optional<offset> parse_file_name(std::string_view name, std::string_view suffix);
 
-enum class file_kind : uint16_t { state = 1, epochs = 2, checkpoint = 3 };
+enum class file_kind : uint16_t { state = 1, epochs = 2, checkpoint = 3, high_watermark = 4, purged = 5 };
 
 class file_writer {
 public:

@@ -16,6 +16,7 @@
 #pragma once
 
 #include "persistence/log_rewrite.hpp"
+#include "persistence/replica_marks.hpp"
 #include "persistence/storage_env.hpp"
 #include "schema/ids.hpp"
 #include "schema/producer_table.hpp"
@@ -120,6 +121,18 @@ struct read_batches {
   timestamp append_time = no_timestamp; // of the newest frame; another copy of it keeps that time
 };
 
+// How far partition_log::verify() has come.
+struct verify_cursor {
+  offset next{0};
+  uint64_t bytes_read = 0;
+  bool at_end = false;
+  // Where `next` lies, as long as the log has this segment in this generation.
+  std::weak_ptr<void> segment;
+  uint64_t generation = 0, position = 0;
+  std::optional<uint32_t> previous_crc;
+};
+using batch_visitor = std::function<void(const batch_header& header, byte_view batch)>;
+
 class partition_log {
 public:
   // Opens or creates the log in `directory` and recovers it: the torn tail is cut, what the journal has and
@@ -148,6 +161,9 @@ public:
   [[nodiscard]] virtual uint64_t size_bytes() const = 0;
   [[nodiscard]] virtual size_t segment_count() const = 0;
   [[nodiscard]] virtual std::optional<error> failed() const = 0;
+  // Below it each key has one record, or the records are gone.
+  [[nodiscard]] virtual offset compacted_end() const { return log_start(); }
+  [[nodiscard]] replica_marks& marks() const { return marks_; }
 
   // -- writing: blocking, one caller at a time ---
   // Appends the frames to the active segment (page cache), rolling where the settings say. Requires: each
@@ -220,6 +236,12 @@ public:
     leader_epoch epoch;
   };
   virtual result<std::optional<time_position>> offset_for_time(timestamp at, offset limit) const = 0;
+  // Verifies every byte of the next frames, about `bytes_max` of them, and leaves no file open. The log may change between
+  // two calls. Errors: corrupt_data (damaged, missing or unreadable), storage_failed (a file cannot be opened).
+  virtual result<void> verify(verify_cursor& cursor, uint64_t bytes_max, const batch_visitor& visit) const;
+
+private:
+  mutable replica_marks marks_;
 };
 
 } // namespace pessoa::persistence

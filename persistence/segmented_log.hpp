@@ -4,7 +4,7 @@
 // Its sources: segmented_log_open.cpp (opening, sealed segments), _recover.cpp (the active segment after a
 // crash, the journal's frames), _doubt.cpp (frames that may not be on the disk), _producers.cpp (producer
 // state and its snapshots), _write.cpp (append, roll, sync), _read.cpp, _cut.cpp (truncation, retention),
-// _rewrite.cpp (compaction).
+// _rewrite.cpp (compaction), _verify.cpp.
 //
 // Locks: `shape_` is held shared while files are read and exclusively while segments or their ends are taken
 // away; `facts_` guards everything the getters show and is never held over I/O. Order: sync_, shape_, facts_.
@@ -49,6 +49,7 @@ public:
   [[nodiscard]] size_t segment_count() const override;
   [[nodiscard]] std::optional<error> failed() const override;
   [[nodiscard]] bool may_use_reserve() const override;
+  [[nodiscard]] offset compacted_end() const override;
 
   result<void> write(const std::vector<frame_input>& frames) override;
   result<offset> sync() override;
@@ -71,6 +72,7 @@ public:
   result<read_batches> read(offset from, offset limit, size_t bytes_max) const override;
   result<stored_extent> measure(offset from, offset limit) const override;
   result<std::optional<time_position>> offset_for_time(timestamp at, offset limit) const override;
+  result<void> verify(verify_cursor& cursor, uint64_t bytes_max, const batch_visitor& visit) const override;
 
 private:
   class background;

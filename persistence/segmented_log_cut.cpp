@@ -87,6 +87,7 @@ result<void> segmented_log::cut_files(offset to) {
     return error{ec::invalid_argument, named() + " cannot be truncated to " + std::to_string(to.value())
                                            + ": the batch that holds it begins below the log start "
                                            + std::to_string(state_.log_start.value())};
+  PESSOA_CHECK(marks().lower_high_watermark(facts.end));
   {
     std::lock_guard lock{facts_};
     ++state_.generation;

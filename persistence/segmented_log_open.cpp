@@ -68,6 +68,7 @@ result<void> segmented_log::open(bool clean_stop, journal_frames journal, recove
   if (clean) PESSOA_CHECK(drop_snapshots_above(log_end_));
   if (!clean) PESSOA_CHECK(sync_recovered());
   durable_end_ = synced_end_ = log_end_;
+  PESSOA_CHECK(marks().lower_high_watermark(log_end_));
   if (state_.truncating) {
     auto& index = runs_.back().file->index();
     index.set_durable_mark(log_end_);
@@ -130,6 +131,7 @@ result<void> segmented_log::load_state(recovery_report& report) {
 
 result<void> segmented_log::find_segments(recovery_report& report) {
   PESSOA_TRY(auto names, env_.list_directory(directory_));
+  PESSOA_CHECK(marks().load(env_, directory_, names));
   std::vector<offset> bases;
   bool had_content = false;
   for (auto& name : names) {

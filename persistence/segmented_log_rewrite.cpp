@@ -270,6 +270,11 @@ compaction_backlog segmented_log::backlog(offset limit, timestamp written_by) co
   return out;
 }
 
+offset segmented_log::compacted_end() const {
+  std::lock_guard lock{facts_};
+  return std::max(state_.compacted_to, state_.log_start);
+}
+
 result<std::unique_ptr<log_rewrite>> segmented_log::rewrite(offset end) {
   PESSOA_CHECK(usable());
   std::vector<run> sources;

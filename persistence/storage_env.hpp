@@ -89,6 +89,8 @@ public:
   virtual result<void> remove_tree(const std::string& path) = 0;
   [[nodiscard]] virtual bool exists(const std::string& path) = 0;
   virtual result<space_info> space(const std::string& path) = 0;
+  // A text that differs between a file and any copy of it; empty: unknown.
+  [[nodiscard]] virtual std::string fingerprint(const std::string& /*path*/) { return {}; }
 
   // An exclusive lock on a file that dies with the process. ec::directory_in_use when another holds it.
   class lock {

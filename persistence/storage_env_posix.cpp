@@ -236,6 +236,14 @@ public:
     return ::lstat(path.c_str(), &about) == 0;
   }
 
+  // With the time of change, because a copy may get the inode that its original has freed.
+  std::string fingerprint(const std::string& path) override {
+    struct stat about;
+    if (::stat(path.c_str(), &about) != 0) return {};
+    return std::to_string(about.st_dev) + ":" + std::to_string(about.st_ino) + ":"
+           + std::to_string(about.st_ctim.tv_sec) + "." + std::to_string(about.st_ctim.tv_nsec);
+  }
+
   result<space_info> space(const std::string& path) override {
     struct statvfs about;
     if (::statvfs(path.c_str(), &about) != 0) return failure("free space of", path, errno);

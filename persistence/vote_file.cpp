@@ -18,11 +18,14 @@ constexpr uint32_t slot_magic = 0x65746f76; // "vote"
 constexpr uint32_t format_version = 1;
 
 // magic u32 | version u32 | number u64 | term i32 | node i32, -1: no vote | directory 16 bytes | CRC-32C of all before
-constexpr size_t number_at = 8, term_at = 16, node_at = 20, directory_at = 24, crc_at = 40, slot_size = 44;
+constexpr size_t number_at = 8, term_at = 16, node_at = 20, directory_at = 24, crc_at = 40;
+// index i64 | nonce u64 | CRC-32C of all before. Earlier releases neither read nor write this part.
+constexpr size_t index_at = 44, nonce_at = 52, second_crc_at = 60, slot_size = 64;
 
 struct slot {
   uint64_t number = 0;
   cast_vote vote;
+  applied_record applied;
 };
 
 std::array<uint8_t, slot_size> encode(const slot& what) {
@@ -34,6 +37,9 @@ std::array<uint8_t, slot_size> encode(const slot& what) {
   store_le(&out[node_at], what.vote.given ? what.vote.given->node.value() : -1);
   if (what.vote.given) std::ranges::copy(what.vote.given->directory.raw(), &out[directory_at]);
   store_le(&out[crc_at], crc32c(byte_view{out}.first(crc_at)));
+  store_le(&out[index_at], what.applied.index.value());
+  store_le(&out[nonce_at], what.applied.nonce);
+  store_le(&out[second_crc_at], crc32c(byte_view{out}.first(second_crc_at)));
   return out;
 }
 
@@ -51,6 +57,8 @@ result<slot> decode(byte_view data) {
     std::ranges::copy(data.subspan(directory_at, raw.size()), raw.begin());
     out.vote.given = voter{node_id{node}, directory_id{raw}};
   }
+  if (load_le<uint32_t>(&data[second_crc_at]) == crc32c(data.first(second_crc_at)))
+    out.applied = {metadata_index{load_le<int64_t>(&data[index_at])}, load_le<uint64_t>(&data[nonce_at])};
   return out;
 }
 
@@ -77,9 +85,10 @@ result<std::unique_ptr<vote_file>> vote_file::open(storage_env& env, const std::
       if (read.error().code == ec::unsupported_version)
         return error{ec::unsupported_version, path + ": " + read.error().message};
       damage = read.error();
-    } else if (!newest || read->number > newest->number) {
-      newest = *read;
+      continue;
     }
+    if (!newest || read->number > newest->number) newest = *read;
+    if (read->applied.index > out->applied_.index) out->applied_ = read->applied;
   }
   if (!newest)
     return error{ec::corrupt_data, path + ": neither of its two votes can be read: " + damage.message};
@@ -89,11 +98,22 @@ result<std::unique_ptr<vote_file>> vote_file::open(storage_env& env, const std::
 }
 
 result<void> vote_file::write(const cast_vote& vote) {
-  auto data = encode({number_ + 1, vote});
+  std::lock_guard lock{mutex_};
+  return write_slot(vote, applied_);
+}
+
+result<void> vote_file::write_applied(const applied_record& applied) {
+  std::lock_guard lock{mutex_};
+  return write_slot(last_, applied);
+}
+
+result<void> vote_file::write_slot(const cast_vote& vote, const applied_record& applied) {
+  auto data = encode({number_ + 1, vote, applied});
   PESSOA_CHECK(file_->write_at((number_ + 1) % 2 * slot_distance, byte_view{data}));
   PESSOA_CHECK(file_->sync());
   ++number_;
   last_ = vote;
+  applied_ = applied;
   return {};
 }
 

@@ -13,6 +13,7 @@ pessoa_library(pessoa_protocol PLANTED
     group/reconciled_members.cpp
     group/topic_pattern.cpp
     hosting/hosted_replicas.cpp
+    hosting/disk_watch.cpp
     liveness/node_liveness.cpp
     liveness/reachability.cpp
     metadata/candidates.cpp
@@ -26,6 +27,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/partition_draft.cpp
     metadata/placement.cpp
     metadata/recovery_rules.cpp
+    metadata/term_history.cpp
     metadata/topic_rules.cpp
     partition/append_checks.cpp
     partition/appended_bytes.cpp

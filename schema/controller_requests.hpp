@@ -82,6 +82,8 @@ struct change_in_sync_request {
   // Set by a replica of a partition that has no leader: it proposes itself, with what its log has. A controller of an earlier
   // release takes that for a stale proposal and refuses it, where a request of a new kind would end the link.
   std::optional<log_tip> candidate = {};
+  offset log_start = no_offset; // of the candidate; no_offset from earlier releases
+  bool folder_lost = false;     // the candidate found no folder, so its log proves nothing
   friend bool operator==(const change_in_sync_request&, const change_in_sync_request&) = default;
 };
 
@@ -101,15 +103,35 @@ struct leave_request {
   friend bool operator==(const leave_request&, const leave_request&) = default;
 };
 
-// An operator has seen that the cluster was recovered.
+// An operator has seen that the cluster was recovered, or has lost records.
 struct acknowledge_recovery_request {
   friend bool operator==(const acknowledge_recovery_request&, const acknowledge_recovery_request&) = default;
+};
+
+// A node reports the state of its disk.
+struct mark_disk_request {
+  member_life node;
+  bool low = false, full = false;
+  friend bool operator==(const mark_disk_request&, const mark_disk_request&) = default;
+};
+
+// A node has found that the leader's metadata log lacks its history.
+struct mark_diverged_request {
+  node_id node;
+  friend bool operator==(const mark_diverged_request&, const mark_diverged_request&) = default;
+};
+
+// A replica is about to truncate records that it knows as committed.
+struct record_loss_request {
+  records_lost loss;
+  friend bool operator==(const record_loss_request&, const record_loss_request&) = default;
 };
 
 using controller_request =
     std::variant<create_topic_request, alter_topic_request, delete_topic_request, register_node_request,
                  allocate_producer_ids_request, reserve_node_id_request, change_in_sync_request,
-                 replica_failed_request, leave_request, acknowledge_recovery_request>;
+                 replica_failed_request, leave_request, acknowledge_recovery_request, mark_disk_request,
+                 mark_diverged_request, record_loss_request>;
 
 // The decision. Each request fills its own fields; `index` is that of the newest record behind the answer.
 struct controller_outcome {

@@ -32,6 +32,7 @@ struct node_registered {
   // The machine was restarted since an unclean stop.
   bool page_cache_lost = false;
   int32_t feature_level = 0; // the highest that this software knows
+  uint64_t starts = 0;       // of its directory, this one included; 0: not counted
   friend bool operator==(const node_registered&, const node_registered&) = default;
 };
 
@@ -78,8 +79,9 @@ struct partition_changed {
   // the effective min.insync.replicas; 0 in records of format version 1: follows the settings
   int16_t min_in_sync = 0;
   std::vector<node_id> eligible; // out of the in-sync set, and electable: KIP-966's eligible leader replicas
-  std::vector<node_id> suspect;  // may have lost a synced tail: elected only as the best log
+  std::vector<node_id> suspect;  // eligible, and started since: elected only as the best log
   std::vector<node_id> adding, removing; // a move that is under way
+  std::vector<node_id> stale;            // suspects whose directory went back to an earlier start
   friend bool operator==(const partition_changed&, const partition_changed&) = default;
 };
 
@@ -95,9 +97,11 @@ struct feature_level_raised {
   friend bool operator==(const feature_level_raised&, const feature_level_raised&) = default;
 };
 
-// The first record of each Raft term: this node leads the log from here on. Nothing else changes.
+// The first record of each Raft term: this node leads the log from here on.
 struct term_began {
   node_id leader;
+  uint64_t nonce = 0;       // random: voters that were restored from backups use term numbers again
+  metadata_index index{-1}; // only in snapshots: where the record was
   friend bool operator==(const term_began&, const term_began&) = default;
 };
 
@@ -143,9 +147,35 @@ struct cluster_recovered {
   friend bool operator==(const cluster_recovered&, const cluster_recovered&) = default;
 };
 
+// The conditions of a node. Each record replaces the last.
+struct node_marks {
+  bool low = false;      // its disk is nearly full, or was full a short while ago
+  bool full = false;     // less than the reserve is free
+  bool diverged = false; // it has applied metadata that this log lacks, and has ended
+  friend bool operator==(const node_marks&, const node_marks&) = default;
+};
+struct node_marked {
+  node_id node;
+  node_marks marks;
+  friend bool operator==(const node_marked&, const node_marked&) = default;
+};
+
+// Committed records are missing from a partition's log. Health reports it until losses_acknowledged.
+struct records_lost {
+  partition_key key;
+  offset from{0};
+  offset end = no_offset; // no_offset: unknown, and possibly nothing is missing
+  node_id kept_by{-1};    // has set them aside; -1: no node has them
+  friend bool operator==(const records_lost&, const records_lost&) = default;
+};
+struct losses_acknowledged {
+  friend bool operator==(const losses_acknowledged&, const losses_acknowledged&) = default;
+};
+
 using metadata_record =
     std::variant<cluster_created, node_registered, topic_created, topic_deleted, topic_config_changed,
                  partitions_added, partition_changed, producer_ids_allocated, feature_level_raised,
-                 term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered>;
+                 term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
+                 node_marked, records_lost, losses_acknowledged>;
 
 } // namespace pessoa

@@ -18,8 +18,13 @@
 
 namespace pessoa::peer {
 
-// Versions of this protocol. Two nodes speak the highest that both know: 2 has snapshots of the metadata.
-inline constexpr uint16_t version_min = 1, version_max = 2, version_with_snapshots = 2;
+// Versions of this protocol. Two nodes speak the highest that both know: 2 has snapshots of the metadata,
+// 3 the history of terms.
+inline constexpr uint16_t version_min = 1, version_max = 3, version_with_snapshots = 2,
+                          version_with_history = 3;
+
+// A higher term or epoch in a message is refused: counting on from it could overflow.
+inline constexpr leader_epoch epoch_max{INT32_MAX / 2};
 
 // -- Raft on the metadata log. A term is the epoch that the log's batches carry; an entry is a batch, and is never split ---
 
@@ -50,9 +55,10 @@ struct append_request {
 struct append_answer {
   leader_epoch term;
   uint64_t round = 0;
-  bool matched = false;   // `from` and `term_before` agree with this log
-  offset end{0};          // matched: synced up to here; else: the logs may agree below this
-  leader_epoch last_term; // not matched: the term of the record before `end`
+  bool matched = false;    // `from` and `term_before` agree with this log
+  offset end{0};           // matched: synced up to here; else: the logs may agree below this
+  leader_epoch last_term;  // not matched: the term of the record before `end`
+  bool recovering = false; // the node has lost its log, and must not count toward a majority
   friend bool operator==(const append_answer&, const append_answer&) = default;
 };
 // The leader hands over: begin an election now.
@@ -82,6 +88,21 @@ struct snapshot_answer {
 using raft_message = std::variant<vote_request, vote_answer, append_request, append_answer, take_over,
                                   snapshot_part, snapshot_answer>;
 
+// Where a term's records begin in the metadata log, and the nonce of its term_began.
+struct term_start {
+  metadata_index index{0};
+  uint64_t nonce = 0;
+  friend bool operator==(const term_start&, const term_start&) = default;
+};
+// The leader's log in outline, sent before its first append_request over a link. Only for nodes that speak version 3.
+struct leader_history {
+  leader_epoch term;
+  std::vector<term_start> terms; // ascending; each ends where the next begins
+  metadata_index last{-1};       // of the log
+  metadata_index committed{-1};
+  friend bool operator==(const leader_history&, const leader_history&) = default;
+};
+
 // -- requests to the controller, by way of any node's controller actor ---
 
 struct ask_controller {
@@ -109,6 +130,7 @@ struct replica_fetch {
   offset told{0};          // the high watermark that the follower knows
   uint32_t bytes_max = 1 << 20;
   offset told_start{0}; // the log start that the follower knows; no_offset from earlier releases
+  bool removed = false; // the sender is no replica any more, and only asks whether the leader has its records
   friend bool operator==(const replica_fetch&, const replica_fetch&) = default;
 };
 // The leader's answer.
@@ -120,8 +142,9 @@ struct replica_data {
   bytes batches;         // may be empty: the high watermark has moved
   timestamp append_time; // of the newest of them, by the leader's clock: retention goes by it
   offset high_watermark{0};
-  offset log_start{0};   // where every replica's log is to begin; the leader's own goes last
-  offset held_by_all{0}; // every replica has what lies below
+  offset log_start{0};      // where every replica's log is to begin; the leader's own goes last
+  offset cleaned_by_all{0}; // every replica has compacted its log up to here
+  offset purged_end{0};     // tombstones below it may be missing from the leader's log
   friend bool operator==(const replica_data&, const replica_data&) = default;
 };
 // The follower's log differs from the leader's: they agree at most up to `end` of `last_epoch`.
@@ -152,6 +175,7 @@ struct replica_progress {
   offset durable_end{0};
   offset log_start{0}; // on its disk; no_offset from earlier releases
   int64_t round = 0;   // of the newest replica_confirm that it has heard; no_round from earlier releases
+  offset compacted_end = no_offset; // of its log; no_offset from earlier releases
   friend bool operator==(const replica_progress&, const replica_progress&) = default;
 };
 inline constexpr int64_t no_round = -1;
@@ -166,7 +190,8 @@ struct replica_confirm {
 using replica_message = std::variant<replica_fetch, replica_data, replica_diverged, replica_refused,
                                      replica_progress, replica_confirm>;
 
-using message = std::variant<raft_message, ask_controller, controller_answered, replica_message>;
+using message =
+    std::variant<raft_message, ask_controller, controller_answered, replica_message, leader_history>;
 
 // The two connections in each direction, so that bulk data never delays a sign of life.
 enum class lane : uint8_t { control, data };

@@ -35,6 +35,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/progress.cpp
     check/quorum_checks.cpp
     check/resources.cpp
+    check/restore_checks.cpp
     check/snapshot_check.cpp
     check/survival.cpp
     run/clients.cpp
@@ -42,6 +43,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     run/faults_of_disks.cpp
     run/faults_of_processes.cpp
     run/knobs.cpp
+    run/restores.cpp
     run/run.cpp
     storage/storage_checkers.cpp
     storage/storage_run.cpp

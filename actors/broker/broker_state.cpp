@@ -2,7 +2,9 @@
 
 #include "actors/group/group_coordinator.hpp"
 #include "actors/replica/replica.hpp"
+#include "actors/replica/setting_aside.hpp"
 #include "actors/type_ids.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/group_records.hpp"
 #include "schema/probes.hpp"
 
@@ -17,7 +19,11 @@ using protocol::replica_stage;
 void broker_state::start(environment* env) {
   env_ = env;
   hosting_.emplace(env_->self, env_->opens_in_parallel, env_->clean_stop);
+  disk_.emplace(env_->disk_reserve_bytes);
   self->delayed_send(self, env_->upkeep_interval, upkeep_atom::value);
+  // Not a whole interval: a node that is restarted daily would never scrub.
+  self->delayed_send(self, std::min<duration>(env_->scrub_interval, std::chrono::minutes{10}),
+                     scrub_atom::value);
 }
 
 // -- metadata ---
@@ -41,6 +47,7 @@ void broker_state::committed(const metadata_committed& update) {
   } else {
     carry_out(hosting_->changed(image_, changes));
   }
+  if (!changes.nodes.empty() || update.state) check_disk();
   changed();
 }
 
@@ -85,25 +92,32 @@ void broker_state::carry_out(const protocol::hosting_effects& effects) {
     end_replica(key, false);
   for (auto& key : effects.remove)
     end_replica(key, true);
+  for (auto& key : effects.set_aside) {
+    replaced_.insert(key);
+    end_replica(key, false, true);
+  }
 }
 
 void broker_state::open(const partition_key& key) {
   auto* topic = image_.find(key.topic);
   PESSOA_ASSERT(topic != nullptr, to_string(key)); // a deletion removes it from the list
+  auto* partition = image_.find(key);
+  const bool suspect = partition != nullptr && protocol::contains(partition->suspect, env_->self);
   // A failed attempt to open it was no clean stop.
   bool clean = env_->clean_stop && !hosting_->find(key)->failure;
-  env_->reads->post(
-      [env = env_, key, settings = env_->logs.with(topic->settings), clean, me = broker_actor{self}] {
-        persistence::recovery_report report;
-        auto open_log = [&]() -> result<std::unique_ptr<persistence::partition_log>> {
-          PESSOA_TRY(auto directory, env->create_partition(key));
-          return persistence::partition_log::open(*env->disk, directory, key, settings, clean,
-                                                  env->commits->recovered(key), report);
-        };
-        auto log = open_log();
-        if (!log) env->commits->recovered_in_vain(key);
-        caf::anon_send(me, std::make_shared<log_opened>(log_opened{key, std::move(log), std::move(report)}));
-      });
+  env_->reads->post([env = env_, key, settings = env_->logs.with(topic->settings), clean, suspect,
+                     me = broker_actor{self}] {
+    persistence::recovery_report report;
+    auto open_log = [&]() -> result<std::unique_ptr<persistence::partition_log>> {
+      PESSOA_TRY(auto directory, env->create_partition(key));
+      if (suspect) PESSOA_CHECK(persistence::replica_marks::mark_if_missing(*env->disk, directory));
+      return persistence::partition_log::open(*env->disk, directory, key, settings, clean,
+                                              env->commits->recovered(key), report);
+    };
+    auto log = open_log();
+    if (!log) env->commits->recovered_in_vain(key);
+    caf::anon_send(me, std::make_shared<log_opened>(log_opened{key, std::move(log), std::move(report)}));
+  });
 }
 
 void broker_state::opened(log_opened& message) {
@@ -126,6 +140,7 @@ void broker_state::opened(log_opened& message) {
   }
   auto effects = hosting_->opened(image_, key, failure);
   if (tried_before && !failure) opened_late(key, message.report.loss.has_value());
+  if (replaced_.erase(key) > 0 && !message.report.loss) remove_old_journal();
   carry_out(effects);
   if (failure) report_failure(key, *failure);
   book_.changed(key);
@@ -136,16 +151,20 @@ void broker_state::opened_late(const partition_key& key, bool lost) {
   PESSOA_PROBE("log_opened_late");
   env_->counters->replicas_offline.fetch_sub(1, std::memory_order_relaxed);
   env_->log->info("broker", to_string(key) + " is open now");
-  // The old journal stays while a log has not been opened: it may be the only evidence of a loss, which the
-  // next start must find again.
-  if (lost || stopping_ || hosting_->opening() || hosting_->failures() > 0) return;
+  if (!lost) remove_old_journal();
+}
+
+// The old journal stays while a log has not been opened: it may be the only evidence of a loss, which the
+// next start must find again.
+void broker_state::remove_old_journal() {
+  if (stopping_ || hosting_->opening() || hosting_->failures() > 0) return;
   env_->reads->post([env = env_] {
     if (auto removed = env->commits->recovery_complete(); !removed)
       env->log->warn("broker", "the old journal cannot be removed: " + to_string(removed.error()));
   });
 }
 
-void broker_state::end_replica(const partition_key& key, bool remove) {
+void broker_state::end_replica(const partition_key& key, bool remove, bool set_aside) {
   auto tell = [me = broker_actor{self}, key](std::optional<error> problem) {
     caf::anon_send(me, std::make_shared<replica_gone>(replica_gone{key, std::move(problem)}));
   };
@@ -155,12 +174,13 @@ void broker_state::end_replica(const partition_key& key, bool remove) {
     auto reply = make_responder<partition_key>([tell](const result<partition_key>& outcome) {
       tell(outcome ? std::nullopt : std::optional<error>{outcome.error()});
     });
-    self->send(found->second.replica, std::make_shared<replica_stop>(replica_stop{remove, std::move(reply)}));
+    self->send(found->second.replica,
+               std::make_shared<replica_stop>(replica_stop{remove, std::move(reply), set_aside}));
     return;
   }
-  if (!remove) return tell(hosting_->find(key)->failure); // never opened: nothing to close
-  env_->reads->post([env = env_, key, tell] {
-    auto removed = env->delete_partition(key);
+  if (!remove && !set_aside) return tell(hosting_->find(key)->failure); // never opened: nothing to close
+  env_->reads->post([env = env_, key, set_aside, tell] {
+    auto removed = set_aside ? set_replica_aside(*env, key) : env->delete_partition(key);
     tell(removed ? std::nullopt : std::optional<error>{removed.error()});
   });
 }
@@ -193,32 +213,49 @@ void broker_state::end_coordinator(const partition_key& key) {
 }
 
 void broker_state::failed(const replica_failed& message) {
-  hosting_->failed(message.key, message.why);
+  hosting_->failed(message.key, message.why, message.damaged);
   report_failure(message.key, message.why);
   book_.changed(message.key);
   changed();
 }
 
 void broker_state::report_failure(const partition_key& key, const error& why) {
-  auto* topic = image_.find(key.topic);
+  auto* partition = image_.find(key);
   auto* node = image_.find_node(env_->self);
-  if (!env_->ask_controller || stopping_ || topic == nullptr || node == nullptr) return;
-  auto& partition = topic->partitions.at(static_cast<size_t>(key.index.value()));
-  // No other replica could lead, or the controller knows already.
-  if (partition.replicas.size() < 2) return;
-  if (!protocol::contains(partition.isr, env_->self) && !protocol::contains(partition.eligible, env_->self))
+  auto* hosted = hosting_->find(key);
+  if (!env_->ask_controller || stopping_ || partition == nullptr || node == nullptr || hosted == nullptr)
     return;
+  if (partition->replicas == std::vector{env_->self}) return; // no other replica could lead
+  const bool electable =
+      protocol::contains(partition->isr, env_->self) || protocol::contains(partition->eligible, env_->self);
+  const bool to_replace = hosted->damaged && !hosted->reported && !postponed_.contains(key)
+                          && image_.feature_level() >= feature_level_2;
+  if (!electable && !to_replace) return;
   auto command = std::make_shared<controller_command>();
   command->what = replica_failed_request{key, {env_->self, node->life}, to_string(why)};
   // Without an answer, the next upkeep reports it again.
-  command->reply = make_responder<controller_outcome>([](const result<controller_outcome>&) {});
+  command->reply = make_responder<controller_outcome>(
+      [me = broker_actor{self}, key](const result<controller_outcome>& outcome) {
+        if (outcome) caf::anon_send(me, std::make_shared<failure_reported>(failure_reported{key}));
+      });
   env_->ask_controller(std::move(command));
+}
+
+void broker_state::reported(const failure_reported& message) {
+  carry_out(hosting_->reported(image_, message.key));
+}
+
+void broker_state::released(const replica_released& message) {
+  carry_out(hosting_->released(image_, message.key, message.epoch));
+  book_.changed(message.key);
+  changed();
 }
 
 void broker_state::gone(const replica_gone& message) {
   auto& key = message.key;
   if (message.problem)
     env_->log->warn("broker", "closing " + to_string(key) + ": " + to_string(*message.problem));
+  if (message.problem && replaced_.erase(key) > 0) postponed_.insert(key);
   // A replica that never opened cannot report its own end.
   if (local_.erase(key) == 0 && hosting_->find(key)->failure)
     env_->counters->replicas_offline.fetch_sub(1, std::memory_order_relaxed);
@@ -236,10 +273,9 @@ void broker_state::link_changed(const ptr<peer_changed>& message) {
   changed();
   if (!message->up || stopping_) return;
   for (auto& [key, local] : local_) {
-    auto* topic = image_.find(key.topic);
-    if (topic == nullptr || hosting_->find(key)->stage != replica_stage::open) continue;
-    if (topic->partitions.at(static_cast<size_t>(key.index.value())).leader == message->peer.node)
-      self->send(local.replica, message);
+    auto* partition = image_.find(key);
+    if (partition == nullptr || hosting_->find(key)->stage != replica_stage::open) continue;
+    if (partition->leader == message->peer.node) self->send(local.replica, message);
   }
 }
 
@@ -376,6 +412,9 @@ void broker_state::upkeep() {
 
 void broker_state::look_after_node() {
   env_->commits->look_at_space();
+  check_disk();
+  expire_set_aside();
+  postponed_.clear();
   if (hosting_->failures() > 0)
     for (auto& [key, hosted] : hosting_->all())
       if (hosted.failure) report_failure(key, *hosted.failure);

@@ -9,6 +9,7 @@
 #include "actors/broker/route_book.hpp"
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
+#include "protocol/hosting/disk_watch.hpp"
 #include "protocol/hosting/hosted_replicas.hpp"
 
 #include <map>
@@ -33,9 +34,16 @@ struct broker_state {
   void opened(log_opened& message);
   void leading(const partition_leading& message);
   void failed(const replica_failed& message);
+  void reported(const failure_reported& message);
+  void released(const replica_released& message);
   void gone(const replica_gone& message);
   void leftovers(const leftovers_found& message);
   void link_changed(const ptr<peer_changed>& message);
+
+  // -- the disk as a whole (broker_storage.cpp) ---
+  void check_disk();
+  void poll_disk();
+  void scrub();
 
   // -- life ---
   void leave(const ptr<broker_leave>& command);
@@ -53,7 +61,9 @@ private:
   void carry_out(const protocol::hosting_effects& effects);
   void open(const partition_key& key);
   void opened_late(const partition_key& key, bool lost);
-  void end_replica(const partition_key& key, bool remove);
+  void remove_old_journal();
+  void end_replica(const partition_key& key, bool remove, bool set_aside = false);
+  void expire_set_aside();
   void coordinate(const partition_leading& message);
   void end_coordinator(const partition_key& key);
   void list_leftovers();
@@ -85,6 +95,13 @@ private:
   std::optional<partition_key> looked_after_; // the last one of this round of upkeep; none: the next begins
   bool listing_ = false;                      // a job reads which copies there are
   ptr<broker_stop> stopping_;
+
+  std::set<partition_key> replaced_;  // set aside, and not open again yet
+  std::set<partition_key> postponed_; // could not be set aside: the next upkeep tries again
+  std::optional<protocol::disk_watch> disk_;
+  bool polls_disk_ = false;
+  std::optional<partition_key> scrubbed_; // the last one of this round; none: the next round begins
+  instant scrub_began_{};
 };
 
 } // namespace pessoa::actors

@@ -64,6 +64,7 @@ std::shared_ptr<const routing_snapshot> route_book::next(const protocol::metadat
   newest_.feature_level = image.feature_level();
   newest_.controller = controller;
   newest_.recovery = image.recovery();
+  newest_.losses = image.losses();
   newest_.voters.clear();
   for (auto& voter : image.voters().voters)
     newest_.voters.push_back(voter.node);
@@ -72,7 +73,7 @@ std::shared_ptr<const routing_snapshot> route_book::next(const protocol::metadat
   for (auto& [id, node] : image.nodes())
     newest_.nodes[id] =
         node_route{node.registration, node.life, node.fenced, node.left, id == self || linked_.count(id) > 0,
-                   image.load(id)};
+                   image.load(id),    node.marks};
   return std::make_shared<const routing_snapshot>(newest_);
 }
 

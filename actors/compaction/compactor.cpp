@@ -57,6 +57,7 @@ public:
       return follow(what), result<void>{};
     }
     case phase::installing: {
+      PESSOA_CHECK(log.marks().raise_purged_end(rules_.purged_end()));
       auto before = log.size_bytes();
       PESSOA_TRY(auto what, rewrite_->install());
       auto after = std::min(before, log.size_bytes());
@@ -116,9 +117,9 @@ private:
   uint64_t bytes_ = 0;
 };
 
-void compactor::go_on(const topic_config& config, offset high_watermark, offset held_by_all) {
+void compactor::go_on(const topic_config& config, offset high_watermark, offset cleaned_by_all) {
   if (working_ || resting_) return;
-  if (!round_) begin(config, high_watermark, held_by_all);
+  if (!round_) begin(config, high_watermark, cleaned_by_all);
   if (!round_ || round_->alone()) return;
   working_ = true;
   options_.env->reads->post([log = options_.log, round = round_, tell = options_.tell]() mutable {
@@ -129,7 +130,7 @@ void compactor::go_on(const topic_config& config, offset high_watermark, offset 
   });
 }
 
-void compactor::begin(const topic_config& config, offset high_watermark, offset held_by_all) {
+void compactor::begin(const topic_config& config, offset high_watermark, offset cleaned_by_all) {
   auto& env = *options_.env;
   auto& log = *options_.log;
   if (!config.compacts() || log.failed() || (not_before_ && env.time->now() < *not_before_)) return;
@@ -137,7 +138,7 @@ void compactor::begin(const topic_config& config, offset high_watermark, offset 
   auto there = log.backlog(high_watermark, wall - config.min_compaction_lag_ms);
   if (!protocol::compaction_due(there.clean_bytes, there.dirty_bytes, there.oldest, config, wall)) return;
   if (env.compacting.exchange(true)) return rest(busy_pause);
-  protocol::compaction_settings settings{env.compaction_keys_max, config.delete_retention_ms, held_by_all};
+  protocol::compaction_settings settings{env.compaction_keys_max, config.delete_retention_ms, cleaned_by_all};
   round_ = std::make_shared<round>(
       env,
       protocol::compaction_round{

@@ -28,8 +28,8 @@ public:
 
   void woken() { resting_ = false; }
   // At upkeep, and when it is woken: goes on with a round, or begins one that is due. Leaves records above
-  // the high watermark, and tombstones above `held_by_all`.
-  void go_on(const topic_config& config, offset high_watermark, offset held_by_all);
+  // the high watermark, and tombstones above `cleaned_by_all`.
+  void go_on(const topic_config& config, offset high_watermark, offset cleaned_by_all);
   // A piece beside the writer is over. Ignores results of an earlier role.
   void finished(const compaction_done& done);
 
@@ -43,7 +43,7 @@ public:
 private:
   class round;
 
-  void begin(const topic_config& config, offset high_watermark, offset held_by_all);
+  void begin(const topic_config& config, offset high_watermark, offset cleaned_by_all);
   void pause_or_end(const result<void>& outcome);
   void rest(duration pause);
 

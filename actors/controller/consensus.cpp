@@ -39,6 +39,7 @@ consensus::consensus(environment* env, metadata_log opened,
   start.snapshot = std::move(opened.state.snapshot);
   start.log = std::move(opened.entries);
   start.seed = env_->random->next();
+  start.recovering = opened.recovering;
   start.voters_in = [](byte_view batch) { return voters_in(batch); };
   start.read_snapshot = [](bytes data) -> result<protocol::raft_snapshot> {
     PESSOA_TRY(auto state, decode_state(std::move(data)));
@@ -53,10 +54,12 @@ consensus::news consensus::hear(node_id from, const peer::raft_message& what) {
 }
 consensus::news consensus::hear(const peer_changed& changed) {
   return carry_out(raft_->peer_changed(changed.peer.node, changed.directory, changed.up, now(),
-                                       changed.version >= peer::version_with_snapshots));
+                                       changed.version >= peer::version_with_snapshots,
+                                       changed.version >= peer::version_with_history));
 }
 consensus::news consensus::tick() { return carry_out(raft_->tick(now())); }
 consensus::news consensus::hand_over() { return carry_out(raft_->hand_over(now())); }
+consensus::news consensus::recovered() { return carry_out(raft_->recovered(now())); }
 
 consensus::news consensus::snapshot_taken(protocol::raft_snapshot taken, bool cut) {
   return carry_out(raft_->snapshot_taken(std::move(taken), cut));
@@ -75,11 +78,11 @@ std::pair<uint64_t, consensus::news> consensus::ask_confirmation() {
 consensus::news consensus::carry_out(protocol::raft_effects effects) {
   for (auto& line : effects.story)
     env_->log->info("controller", line);
-  if (effects.fatal) env_->fatal("the metadata log: " + *effects.fatal);
   for (auto& m : effects.send)
     if (env_->peers != nullptr) env_->peers->send(m.to, peer::message{std::move(m.what)});
-  news out{std::move(effects.installed), std::move(effects.committed), effects.elected, std::nullopt,
-           std::nullopt};
+  news out{
+      std::move(effects.installed), std::move(effects.committed), effects.elected, std::nullopt, std::nullopt,
+      std::move(effects.fatal)};
   if (effects.write) {
     out.cut = effects.write->truncate;
     write(std::move(*effects.write));
@@ -123,6 +126,8 @@ consensus::news consensus::finished(const persistence::commit_outcome& outcome) 
     return {};
   }
   refusal_ = why;
+  env_->keep_ballast(false);
+  env_->disk_refused();
   return carry_out(raft_->refused(now()));
 }
 

@@ -25,6 +25,7 @@ public:
     bool elected = false;                             // this node leads: propose the term's first entry
     std::optional<error> withdrawn;                   // the newest proposal was undone: the reason
     std::optional<offset> cut; // records from here on were never committed and have been replaced
+    std::optional<std::string> contradiction; // the leader lacks what is committed here
   };
 
   consensus(environment* env, metadata_log opened, std::function<void(persistence::commit_outcome)> written);
@@ -36,6 +37,7 @@ public:
   // Requires: raft().may_propose(), records.
   news propose(const std::vector<metadata_record>& records);
   news hand_over();
+  news recovered();
   std::pair<uint64_t, news> ask_confirmation();
   // It is on disk. `cut`: the log below the one before it is not needed any more, by any node.
   news snapshot_taken(protocol::raft_snapshot taken, bool cut);
@@ -45,6 +47,7 @@ public:
   [[nodiscard]] const protocol::raft& raft() const { return *raft_; }
   [[nodiscard]] bool is_writing() const { return writing_; }
   [[nodiscard]] const std::shared_ptr<persistence::snapshot_files>& snapshots() const { return snapshots_; }
+  [[nodiscard]] const std::shared_ptr<persistence::vote_file>& votes() const { return votes_; }
   // The log, to be closed. Requires: !is_writing(). Nothing else is called afterwards.
   std::shared_ptr<persistence::partition_log> release() { return std::move(log_); }
 

@@ -53,6 +53,7 @@ controller_actor::behavior_type controller(controller_actor::stateful_pointer<co
       [self](const ptr<peer_changed>& m) { self->state.hear(*m); },
       [self](const ptr<controller_stop>& m) { self->state.stop(m); },
       [self](const ptr<metadata_commit_done>& m) { self->state.commit_finished(*m); },
+      [self](const ptr<metadata_position_saved>& m) { self->state.position_saved(*m); },
       [self](const ptr<metadata_snapshot_written>& m) { self->state.snapshot_written(*m); },
       [self](tick_atom) { self->state.tick(); },
   };

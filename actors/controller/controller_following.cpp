@@ -18,7 +18,7 @@ bool may_be_repeated(const controller_request& what) {
   return std::holds_alternative<register_node_request>(what)
          || std::holds_alternative<change_in_sync_request>(what)
          || std::holds_alternative<replica_failed_request>(what)
-         || std::holds_alternative<leave_request>(what)
+         || std::holds_alternative<leave_request>(what) || std::holds_alternative<record_loss_request>(what)
          || std::holds_alternative<reserve_node_id_request>(what);
 }
 
@@ -124,6 +124,11 @@ void controller_state::expire() {
     auto asked = std::move(at->second.asked);
     auto to = at->second.to;
     at = sent_.erase(at);
+    if (std::holds_alternative<register_node_request>(asked.what)) { // the leader's disk may hang
+      asked.deadline = now() + patience;
+      waiting_.push_back(std::move(asked));
+      continue;
+    }
     asked.answer({ec::unknown_result, "node " + std::to_string(to.value())
                                           + ", which leads the metadata log, did not answer for ten seconds"},
                  {});

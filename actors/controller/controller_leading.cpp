@@ -29,9 +29,10 @@ bool only_validates(const controller_request& what) {
 
 void controller_state::begin_term() {
   stalled_ = {};
+  candidates_ = {};
   // The record with the cluster's id comes first.
   if (raft().log_end() == offset{0}) return propose({first_}, {});
-  propose({term_began{env_->self}}, {});
+  propose({term_began{env_->self, env_->random->next()}}, {});
 }
 
 // This node leads, and everything that was ever proposed is committed and in the image.
@@ -54,11 +55,14 @@ void controller_state::decide_what_waits() {
   }
 }
 
-// Below the disk reserve, changes that need more space are refused; deletions go on.
+// Below the disk reserve, changes that need more space are refused, unless another node has room; deletions go on.
 std::optional<error> controller_state::refused_for_room(const controller_request& what) const {
   bool grows = std::holds_alternative<create_topic_request>(what)
                || std::holds_alternative<allocate_producer_ids_request>(what);
   if (auto* alter = std::get_if<alter_topic_request>(&what)) grows = alter->partitions != -1;
+  for (auto& [id, node] : image_.nodes())
+    if (image_.feature_level() >= feature_level_2 && id != env_->self && !node.fenced && !node.marks.full)
+      return std::nullopt;
   return grows ? env_->commits->refusing() : std::nullopt;
 }
 
@@ -163,13 +167,19 @@ void controller_state::answer_confirmed() {
 
 controller_state::records controller_state::own_work() {
   if (!raft().voters().leaving.empty()) return {voters_changed{raft().voters().voters, {}}};
+  // The level was raised within this term, whose first record is not in the history.
+  if (env_->peers != nullptr && image_.feature_level() >= feature_level_2 && image_.history().terms().empty())
+    return {term_began{env_->self, env_->random->next()}};
   if (env_->peers != nullptr)
     if (auto out = fence_and_unfence(); !out.empty()) return out;
   bool due = env_->peers != nullptr && now() >= next_look_;
   if (!due && !look_after_) return {};
   if (due) next_look_ = now() + look_interval;
   look_after_ = false;
-  candidates_.look(image_, now());
+  std::set<node_id> connected{env_->self};
+  for (auto& [node, known] : links_)
+    if (known.up) connected.insert(node);
+  candidates_.look(image_, now(), std::move(connected));
   if (auto out = protocol::look_after(image_, heard(), *env_->random, candidates_, lost()); !out.empty()) {
     look_after_ = true; // in portions
     return out;

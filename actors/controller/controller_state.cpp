@@ -4,6 +4,8 @@
 
 #include <caf/send.hpp>
 
+#include <algorithm>
+
 namespace pessoa::actors {
 
 void controller_state::start(environment* env, metadata_log opened, cluster_created first) {
@@ -13,6 +15,7 @@ void controller_state::start(environment* env, metadata_log opened, cluster_crea
   recovered_end_ = opened.log->log_end();
   recovered_begin_ = recovered_end_ - static_cast<int64_t>(recovered_.size());
   image_ = std::move(opened.state.image);
+  saved_ = {opened.votes->applied().index, opened.votes->applied().nonce};
   for (auto& line : opened.damage)
     env_->log->warn("controller", "a snapshot of the metadata cannot be used: " + line);
   note_addresses();
@@ -34,14 +37,20 @@ void controller_state::subscribe(const broker_actor& broker) {
 
 void controller_state::hear(const peer_word& word) {
   if (closed_ || removed_.contains(word.from.node)) return;
-  if (auto* m = std::get_if<peer::raft_message>(&word.what))
+  if (ending_) {
+    auto* answer = std::get_if<peer::controller_answered>(&word.what);
+    if (answer != nullptr && answer->id == last_id_) halt();
+    return;
+  }
+  if (auto* m = std::get_if<peer::raft_message>(&word.what); m != nullptr && may_hear(word.from.node, *m))
     return react(consensus_->hear(word.from.node, *m));
+  if (auto* m = std::get_if<peer::leader_history>(&word.what)) return check_history(word.from.node, *m);
   if (auto* m = std::get_if<peer::ask_controller>(&word.what)) return hear_request(word.from, *m);
   if (auto* m = std::get_if<peer::controller_answered>(&word.what)) return hear_answer(word.from, *m);
 }
 
 void controller_state::hear(const peer_changed& changed) {
-  if (closed_) return;
+  if (closed_ || ending_) return;
   auto& known = links_[changed.peer.node];
   lose_sent(changed.peer.node); // a new link of the same life has lost them too
   if (known.up && changed.up && known.peer.process != changed.peer.process) {
@@ -49,7 +58,8 @@ void controller_state::hear(const peer_changed& changed) {
     ended.up = false;
     react(consensus_->hear(ended));
   }
-  known = {changed.peer, changed.up, now()};
+  known = {changed.peer, changed.up, now(), changed.version, std::nullopt};
+  send_history(changed.peer.node);
   look_after_ = true;
   react(consensus_->hear(changed));
 }
@@ -61,6 +71,11 @@ void controller_state::commit_finished(const metadata_commit_done& done) {
 void controller_state::tick() {
   if (!ticks_.empty()) ticks_.erase(ticks_.begin()); // they arrive in the order of their times
   if (closed_) return;
+  check_foreign_leader();
+  if (ending_) {
+    if (now() >= ending_->deadline) halt();
+    return;
+  }
   expire();
   react(consensus_->tick());
 }
@@ -68,12 +83,23 @@ void controller_state::tick() {
 // -- what is committed ---
 
 void controller_state::react(consensus::news news) {
+  if (ending_) return;
+  if (news.contradiction) return end_diverged(raft().leader().value_or(env_->self), *news.contradiction);
   auto leader = raft().leader().value_or(node_id{-1});
   if (env_->metadata_leader.exchange(leader) != leader) look_after_ = true;
   if (news.installed) take_installed(*news.installed);
   take_committed(news.committed);
   if (news.cut) recovered_end_ = std::min(recovered_end_, *news.cut);
+  // Its own registration was made after its start, and committed without it.
+  if (auto* own = image_.find_node(env_->self);
+      raft().is_recovering() && own != nullptr && own->registration.process == env_->process) {
+    env_->log->info("controller", "this node has the metadata log again");
+    env_->end_metadata_recovery();
+    return react(consensus_->recovered());
+  }
   if (news.elected) {
+    for (auto& [node, known] : links_)
+      send_history(node);
     leading_since_ = now();
     next_look_ = now();
     begin_term();
@@ -115,10 +141,13 @@ void controller_state::note_addresses() {
     note_address(node.registration);
 }
 
-void controller_state::tell(metadata_committed news) const {
-  auto message = std::make_shared<metadata_committed>(std::move(news));
-  for (auto& broker : brokers_)
-    self->send(broker, message);
+// A node that loses its metadata log must know whether it can fetch it from others.
+void controller_state::note_voters() {
+  auto voters = voters_of(image_).voters;
+  const bool others =
+      std::any_of(voters.begin(), voters.end(), [&](auto& who) { return who.node != env_->self; });
+  if (!raft().is_recovering() && std::exchange(other_voters_, others) != others)
+    env_->note_other_voters(others);
 }
 
 // In place of records that the leader's log no longer has.
@@ -131,6 +160,7 @@ void controller_state::take_installed(const protocol::raft_snapshot& snapshot) {
   log_bytes_ = 0;
   look_after_ = true;
   note_addresses();
+  note_voters();
   tell({{}, image_.last(), std::make_shared<const protocol::metadata_image>(image_)});
   if (proposed_ && proposed_->end <= snapshot.end) give_up_proposed();
 }
@@ -146,16 +176,21 @@ void controller_state::take_committed(const std::vector<protocol::raft_entry>& e
     if (!committed)
       return env_->fatal("metadata record " + std::to_string(entry.base.value()) + ": "
                          + to_string(committed.error()));
+    if (static_cast<int64_t>(committed->size()) != entry.end - entry.base)
+      return env_->fatal("metadata record " + std::to_string(entry.base.value())
+                         + ": its batch lacks records");
     for (auto& record : *committed) {
       if (!apply(record)) return;
       note_address(record);
       look_after_ = look_after_ || std::holds_alternative<node_registered>(record)
-                    || std::holds_alternative<node_unfenced>(record);
+                    || std::holds_alternative<node_unfenced>(record)
+                    || std::holds_alternative<node_marked>(record);
       told.records.push_back(std::move(record));
     }
   }
   if (image_.last().value() + 1 >= recovered_end_.value()) recovered_ = {};
   told.last = image_.last();
+  note_voters();
   tell(std::move(told));
   for (auto& entry : entries)
     settle(entry);
@@ -194,7 +229,7 @@ void controller_state::snapshot_written(const metadata_snapshot_written& done) {
 }
 
 void controller_state::go_on() {
-  if (closed_) return;
+  if (closed_ || ending_) return;
   if (raft().leads())
     decide_what_waits();
   else
@@ -214,6 +249,7 @@ std::optional<instant> controller_state::next_deadline() const {
   } else if (!waiting_.empty() && hand_on_from_ > now()) {
     also(hand_on_from_);
   }
+  if (foreign_) also(foreign_->deadline);
   if (!sent_.empty() || (!raft().leads() && (proposed_ || !waiting_.empty()))) also(next_expiry_);
   return next;
 }
@@ -240,7 +276,7 @@ void controller_state::close_if_done() {
     if (!std::exchange(handed_over_, true)) return react(consensus_->hand_over());
     if (raft().hands_over()) return;
   }
-  if (!consensus_->is_writing() && !snapshot_) close();
+  if (!consensus_->is_writing() && !snapshot_ && saving_ == 0) close();
 }
 
 void controller_state::close() {

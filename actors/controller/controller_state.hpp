@@ -41,6 +41,7 @@ struct controller_state {
   void stop(const ptr<controller_stop>& command);
   void commit_finished(const metadata_commit_done& done);
   void snapshot_written(const metadata_snapshot_written& done);
+  void position_saved(const metadata_position_saved& done);
   void tick();
 
   [[nodiscard]] const protocol::metadata_image& image() const { return image_; }
@@ -77,6 +78,9 @@ private:
     peer_identity peer;
     bool up = false;
     instant since;
+    uint16_t version = 0;
+    std::optional<leader_epoch>
+        checked_term; // its history has this node's position, so it may be followed in this term
   };
 
   // -- on every node (controller_state.cpp) ---
@@ -86,7 +90,7 @@ private:
   [[nodiscard]] bool apply(const metadata_record& record);
   void note_address(const metadata_record& record);
   void note_addresses();
-  void tell(metadata_committed news) const;
+  void note_voters();
   void take_snapshot_if_due();
   result<records> records_of(const protocol::raft_entry& entry) const;
   void go_on();
@@ -95,6 +99,21 @@ private:
   void close_if_done();
   void close();
   [[nodiscard]] instant now() const { return env_->time->now(); }
+
+  // -- a node follows only its own history (controller_history.cpp) ---
+  // The brokers hear of records once their position is in the vote file.
+  void tell(metadata_committed news);
+  void save_position();
+  void release_told(size_t count);
+  [[nodiscard]] protocol::log_position acted_on() const;
+  [[nodiscard]] protocol::term_history history_of_log() const;
+  void send_history(node_id to);
+  void check_history(node_id from, const peer::leader_history& m);
+  [[nodiscard]] bool may_hear(node_id from, const peer::raft_message& m) const;
+  void check_foreign_leader();
+  // Tells that leader, and then ends the process.
+  void end_diverged(node_id leader, const std::string& why);
+  void halt();
 
   // -- while this node leads (controller_leading.cpp) ---
   void decide_what_waits();
@@ -142,7 +161,26 @@ private:
   std::map<node_id, link> links_; // to other nodes, as last heard
   ptr<controller_stop> stopping_;
   bool handed_over_ = false, closed_ = false;
-  std::set<instant> ticks_; // requested and not yet received
+  std::set<instant> ticks_;          // requested and not yet received
+  std::optional<bool> other_voters_; // as noted in the data directory
+
+  struct untold {
+    ptr<metadata_committed> news;
+    std::vector<broker_actor> to;
+  };
+  std::deque<untold> untold_;
+  size_t saving_ = 0; // a job saves the position behind so many of them
+  protocol::log_position saved_;
+  struct foreign_leader {
+    node_id node;
+    instant deadline; // to find a leader of this node's own history
+  };
+  std::optional<foreign_leader> foreign_;
+  struct ending {
+    error why;
+    instant deadline;
+  };
+  std::optional<ending> ending_; // nothing else happens any more
 
   std::deque<request> waiting_;
   std::optional<proposal> proposed_;

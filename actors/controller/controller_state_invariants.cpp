@@ -7,7 +7,7 @@ namespace pessoa::actors {
 
 std::optional<std::string> controller_state::check_invariants() const {
   if (auto broken = image_.check_invariants()) return broken;
-  if (closed_) return std::nullopt;
+  if (closed_ || ending_) return std::nullopt;
   if (auto broken = raft().check_invariants()) return broken;
   if (raft().snapshot().end.value() > image_.last().value() + 1)
     return "a snapshot ends at " + std::to_string(raft().snapshot().end.value())

@@ -34,6 +34,8 @@ result<void> append_batches(const bytes& batches, metadata_log& into) {
     auto batch = batches.slice(at, header.size());
     at += header.size();
     PESSOA_TRY(auto records, decode_proposal(batch));
+    if (static_cast<int64_t>(records.size()) != header.next_offset() - header.base_offset)
+      return error{ec::corrupt_data, "metadata log: a batch has not one record for each offset"};
     into.entries.push_back(
         {header.base_offset, header.next_offset(), header.epoch, std::move(batch), voters_in(records)});
     into.records.insert(into.records.end(), std::make_move_iterator(records.begin()),
@@ -138,9 +140,15 @@ result<metadata_log> open_metadata_log(persistence::storage_env& disk, const std
   for (auto at = all_needed ? offset{0} : opened.state.snapshot.end; at < opened.log->log_end();) {
     PESSOA_TRY(auto part, opened.log->read(at, opened.log->log_end(), read_bytes));
     PESSOA_CHECK(append_batches(part.data, opened));
-    PESSOA_ASSERT(part.next > at, part.next, at);
+    if (part.first != at || part.next <= at)
+      return error{ec::corrupt_data, "metadata log: no batch begins at " + std::to_string(at.value())};
     at = part.next;
   }
+  auto spans_snapshot = [end = opened.state.snapshot.end](auto& entry) {
+    return entry.base < end && end < entry.end;
+  };
+  if (std::any_of(opened.entries.begin(), opened.entries.end(), spans_snapshot))
+    return error{ec::corrupt_data, "metadata log: the newest snapshot ends inside a batch"};
   PESSOA_TRY(opened.votes, persistence::vote_file::open(disk, directory + "/vote"));
   return opened;
 }

@@ -43,6 +43,7 @@ struct metadata_log {
   std::vector<metadata_record> records;
   std::vector<std::string> damage; // snapshots that cannot be read
   bool cut = false;                // of the settings
+  bool recovering = false;         // the node has lost its log (protocol::raft_start)
 };
 
 // Opens and recovers the log, and reads it from the newest good snapshot on. Blocking. Errors as partition_log::open and

@@ -23,7 +23,7 @@ error after_failed_read(const error& why, const partition_key& key, const enviro
                 to_string(key) + (why.code == ec::corrupt_data ? " is damaged here" : " cannot be read here")
                     + ", and another replica takes over: " + why.message);
   error failed{ec::storage_failed, why.message}; // clients look for another leader at that
-  caf::anon_send(replica, std::make_shared<epoch_failed>(epoch_failed{failed}));
+  caf::anon_send(replica, std::make_shared<epoch_failed>(epoch_failed{failed, why.code == ec::corrupt_data}));
   return failed;
 }
 

@@ -17,8 +17,8 @@ constexpr duration status_wait_max = std::chrono::seconds{2};
 
 peer::replica_data answer_to(const protocol::read_for_follower& read, const persistence::read_batches& data) {
   auto& asked = read.fetch;
-  return {asked.key,        asked.epoch,         asked.life,     asked.from,      data.data,
-          data.append_time, read.high_watermark, read.log_start, read.held_by_all};
+  return {asked.key,        asked.epoch,         asked.life,     asked.from,         data.data,
+          data.append_time, read.high_watermark, read.log_start, read.cleaned_by_all};
 }
 
 } // namespace
@@ -76,7 +76,10 @@ void leader_state::perform(protocol::read_for_follower& read) {
     auto data = log->read(read.fetch.from, read.limit, read.bytes_max);
     auto& asked = read.fetch;
     if (data) {
-      env->peers->send(read.to, answer_to(read, *data));
+      auto answer = answer_to(read, *data);
+      answer.purged_end =
+          log->marks().purged_end(); // after the read: compaction raises it before it replaces a segment
+      env->peers->send(read.to, std::move(answer));
     } else {
       auto why = after_failed_read(data.error(), asked.key, *env, replica);
       // The log may have lost its beginning since this was decided. The follower asks again.

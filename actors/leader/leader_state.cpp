@@ -42,6 +42,8 @@ void leader_state::start(leader_options options) {
   begin.now = env_->time->now();
   begin.producers = log_->producers();
   leader_.emplace(std::move(begin));
+  leader_->compacted(log_->compacted_end());
+  log_->marks().note_high_watermark(leader_->high_watermark());
   compactor_.emplace(compactor_options{
       env_, log_,
       [me = leader_actor{self}](ptr<compaction_done> done) { caf::anon_send(me, std::move(done)); },
@@ -201,6 +203,7 @@ void leader_state::apply(const topic_config& config) {
 void leader_state::carry_out(protocol::effects effects) {
   perform(std::move(effects));
   tail_.drop_below(leader_->high_watermark());
+  log_->marks().note_high_watermark(leader_->high_watermark());
   next_job();
   if (!committing_) late_sync_->look(env_->time->now());
   schedule_tick();
@@ -337,6 +340,7 @@ void leader_state::commit_finished(const commit_done& done) {
   waiting_.clear();
   waiting_bytes_ = 0;
   tail_.clear();
+  if (why.code == ec::disk_full) env_->disk_refused();
   if (why.code == ec::disk_full && !log_->failed())
     return carry_out(leader_->refused(why, log_->log_end(), log_->producers()));
   log_failed(why);
@@ -364,7 +368,8 @@ void leader_state::upkeep() {
 // -- compaction ---
 
 void leader_state::compact() {
-  compactor_->go_on(config_, leader_->high_watermark(), leader_->held_by_all());
+  leader_->compacted(log_->compacted_end());
+  compactor_->go_on(config_, leader_->high_watermark(), leader_->cleaned_by_all());
   next_job();
 }
 

@@ -1,6 +1,8 @@
 #include "actors/replica/following.hpp"
 
+#include "actors/replica/setting_aside.hpp"
 #include "actors/type_ids.hpp"
+#include "schema/joined.hpp"
 
 #include <caf/send.hpp>
 
@@ -29,6 +31,10 @@ protocol::follower_start start_of(const following_options& options) {
   start.high_watermark = options.high_watermark;
   start.in_sync = options.in_sync;
   start.syncs_later = options.config.syncs_later();
+  start.committed_end = log.marks().high_watermark();
+  start.compacted_end = log.compacted_end();
+  start.purged_end = log.marks().purged_end();
+  start.removed = options.removed;
   return start;
 }
 
@@ -80,7 +86,7 @@ void following::upkeep() {
 }
 
 void following::compact() {
-  compactor_.go_on(options_.config, rules_.high_watermark(), rules_.held_by_all());
+  compactor_.go_on(options_.config, rules_.high_watermark(), rules_.cleaned_by_all());
   next_job();
 }
 
@@ -106,6 +112,7 @@ void following::apply(const topic_config& config) {
 void following::carry_out(protocol::follower_effects effects) {
   for (auto& next : effects)
     std::visit([this](auto& decided) { perform(decided); }, next);
+  log().marks().note_high_watermark(rules_.high_watermark());
   next_job();
 }
 
@@ -114,12 +121,14 @@ void following::perform(protocol::send_to_leader& e) {
 }
 
 void following::perform(protocol::write_batches& e) {
+  purged_end_ = e.purged_end;
   for (auto& batch : e.batches)
     waiting_.push_back({std::move(batch), e.append_time});
 }
 
 void following::perform(const protocol::truncate_log& e) {
-  if (e.to < e.committed_end)
+  note_loss(e.to, e.committed_end);
+  if (e.to < e.committed_end && options_.config.syncs_later())
     options_.env->log->warn("replica", to_string(log().key()) + ": records from offset "
                                            + std::to_string(e.to.value()) + " to "
                                            + std::to_string(e.committed_end.value())
@@ -141,20 +150,26 @@ void following::perform(const protocol::complain& e) {
                                          + " sent data that cannot be appended: " + to_string(e.why));
 }
 
-void following::perform(const protocol::stop_following& e) { failure_ = e.why; }
+void following::perform(const protocol::stop_following& e) {
+  note_loss(e.lost_from, e.committed_end);
+  (loss_ ? stop_ : failure_) = e.why;
+}
+
+// A topic that syncs later has chosen such losses, so health does not report them.
+void following::note_loss(offset from, offset committed_end) {
+  if (from >= committed_end || options_.config.syncs_later()) return;
+  auto& env = *options_.env;
+  env.log->fail("replica", joined(to_string(log().key()), ": offsets ", from, " to ", committed_end - 1,
+                                  " were committed, and the leader lacks them: they are set aside"));
+  if (env.ask_controller) loss_ = records_lost{log().key(), from, committed_end, env.self};
+}
 
 // -- the log: one job at a time ---
 
 void following::next_job() {
   if (running_ != job::none || failure_) return;
-  if (cut_) {
-    auto how = *cut_;
-    return run(job::cut, [how](auto& log) {
-      auto* truncated = std::get_if<protocol::truncate_log>(&how);
-      return truncated ? log.truncate(truncated->to)
-                       : log.begin_anew(std::get<protocol::begin_log_at>(how).at);
-    });
-  }
+  if (loss_) return report_loss();
+  if (cut_) return cut();
   if (new_config_) options_.log->apply(options_.env->logs.with(*std::exchange(new_config_, std::nullopt)));
   if (new_start_) {
     auto to = *std::exchange(new_start_, std::nullopt);
@@ -165,11 +180,42 @@ void following::next_job() {
   }
   if (compactor_.wants_to_be_alone())
     return run(job::compaction, [work = compactor_.work_alone()](auto&) { return work(); });
+  if (!waiting_.empty() && purged_end_ > log().marks().purged_end())
+    return run(job::purged, [end = purged_end_](auto& log) { return log.marks().raise_purged_end(end); });
   if (!waiting_.empty()) return write();
   if (!std::exchange(rest_due_, false)) return;
   // Closes the files of an idle log, once.
   if (std::exchange(used_since_upkeep_, false) || !std::exchange(files_open_, false)) return;
   run(job::rest, [](auto& log) -> result<void> { return log.release_files(), result<void>{}; });
+}
+
+void following::cut() {
+  run(job::cut, [how = *cut_, env = options_.env](auto& log) -> result<void> {
+    auto* truncated = std::get_if<protocol::truncate_log>(&how);
+    if (truncated == nullptr) return log.begin_anew(std::get<protocol::begin_log_at>(how).at);
+    if (truncated->set_aside) PESSOA_CHECK(set_tail_aside(*env, log, truncated->to));
+    return log.truncate(truncated->to);
+  });
+}
+
+void following::report_loss() {
+  running_ = job::loss;
+  auto command = std::make_shared<controller_command>();
+  command->what = record_loss_request{*loss_};
+  command->reply = make_responder<controller_outcome>(
+      [me = options_.replica, role = options_.role](const result<controller_outcome>& answer) {
+        caf::anon_send(me, std::make_shared<log_job_done>(
+                               log_job_done{role, std::nullopt, answer ? result<void>{} : answer.error()}));
+      });
+  options_.env->ask_controller(std::move(command));
+}
+
+void following::loss_reported(const result<void>& outcome) {
+  // Without an answer the next upkeep tries again. During an upgrade the node's log has to do.
+  if (!outcome && outcome.error().code != ec::unsupported_version) return;
+  loss_.reset();
+  if (stop_) failure_ = stop_;
+  next_job();
 }
 
 void following::write() {
@@ -213,21 +259,28 @@ void following::write_done(const persistence::commit_outcome& outcome) {
     failure_ = end.error();
     return;
   }
+  write_refused();
+}
+
+void following::write_refused() {
+  options_.env->disk_refused();
   waiting_.clear();
-  carry_out(rules_.write_refused(log().log_end(), lineage_of(log()), now));
+  carry_out(rules_.write_refused(log().log_end(), lineage_of(log()), options_.env->time->now()));
 }
 
 void following::other_done(job kind, const result<void>& outcome) {
   if (kind == job::compaction) {
     compactor_.finished_alone(outcome);
     if (!outcome) failure_ = log().failed();
-    return next_job();
+    return carry_out(rules_.compacted(log().compacted_end()));
   }
+  if (kind == job::loss) return loss_reported(outcome);
   const bool full = !outcome && outcome.error().code == ec::disk_full && !log().failed();
   if (!outcome && !full) {
     failure_ = outcome.error();
     return;
   }
+  if (kind == job::purged && full) return write_refused();
   if (kind == job::start) return carry_out(rules_.start_moved(log().log_start()));
   if (kind != job::cut) return next_job();
   if (full) return; // the next upkeep tries again

@@ -1,7 +1,7 @@
 // A replica's role as a follower: carries out the decisions of protocol::partition_follower on the borrowed
 // log.
 //
-// A log has one writer: batches that come while a job runs wait and form the next one. In this order: cutting the log, its
+// A log has one writer: batches that come while a job runs wait and form the next one. In this order: reporting a loss, cutting the log, its
 // start, new settings, compaction, batches, and rest. Dropping this object ends the role; the log is back when the last job is over.
 #pragma once
 
@@ -31,6 +31,7 @@ struct following_options {
   topic_config config;
   std::function<void(duration)> wake; // then say compact()
   bool files_open = true;             // an earlier role may have used the log
+  bool removed = false;               // no replica any more: it only checks that the leader has its records
 };
 
 class following {
@@ -61,7 +62,7 @@ public:
   [[nodiscard]] std::optional<instant> next_deadline() const;
 
 private:
-  enum class job : uint8_t { none, write, cut, start, rest, compaction };
+  enum class job : uint8_t { none, write, cut, start, rest, compaction, loss, purged };
 
   void compact();
   void carry_out(protocol::follower_effects effects);
@@ -75,6 +76,11 @@ private:
 
   void next_job();
   void write();
+  void cut();
+  void note_loss(offset from, offset committed_end);
+  void report_loss();
+  void loss_reported(const result<void>& outcome);
+  void write_refused();
   // On the storage pool, for what is no commit.
   void run(job kind, std::function<result<void>(persistence::partition_log&)> work);
   void write_done(const persistence::commit_outcome& outcome);
@@ -90,6 +96,9 @@ private:
   std::vector<persistence::frame_input> waiting_;
   std::optional<std::variant<protocol::truncate_log, protocol::begin_log_at>> cut_;
   std::optional<offset> new_start_;
+  std::optional<records_lost> loss_; // to be committed before the records go
+  std::optional<error> stop_;        // becomes the failure after that
+  offset purged_end_{0};             // to be saved before `waiting_` is written
   std::optional<topic_config> new_config_;
   bool used_since_upkeep_ = false;
   bool files_open_ = true; // as far as we know

@@ -1,7 +1,10 @@
 #include "actors/replica/replica_state.hpp"
 
+#include "actors/leader/failed_read.hpp"
 #include "actors/leader/leader.hpp"
 #include "actors/log_status.hpp"
+#include "actors/replica/log_verification.hpp"
+#include "actors/replica/setting_aside.hpp"
 #include "actors/type_ids.hpp"
 
 #include <caf/send.hpp>
@@ -29,6 +32,16 @@ void replica_state::take_role(const ptr<role_command>& role) {
   if (auto known = role->lives.find(env_->self); known != role->lives.end())
     registered_again = std::exchange(own_life_, known->second) != known->second;
   auto epoch = role->state.epoch;
+  if (epoch >= epoch_) {
+    auto& state = role->state;
+    const bool member =
+        protocol::contains(state.replicas, env_->self) || protocol::contains(state.adding, env_->self);
+    // A removed replica may be added again within an epoch.
+    if (std::exchange(member_, member) != member) registered_again = true;
+    in_sync_ = protocol::contains(state.isr, env_->self);
+    replicated_ = state.replicas.size() > 1;
+    save_marks(false);
+  }
   if (wanted_ != nullptr) {
     // Still waiting for the log: the newest command counts.
     if (epoch >= wanted_->state.epoch) wanted_ = role;
@@ -83,14 +96,14 @@ void replica_state::begin_role() {
   stands_.reset();
   if (leader == env_->self) return lead(*role);
   if (leader != node_id{-1}) return follow(*role);
-  if (!protocol::contains(role->state.suspect, env_->self)) return;
+  if (!member_) return;
   stands_ = env_->time->now();
   stands_every_ = std::chrono::seconds{1};
   stand_for_election();
 }
 
 void replica_state::stand_for_election() {
-  constexpr duration pause_max = std::chrono::seconds{30};
+  constexpr duration pause_max = std::chrono::seconds{4};
   auto* waits = std::get_if<idle>(&life_);
   auto now = env_->time->now();
   if (!stands_ || waits == nullptr || waits->log == nullptr || failure_ || !env_->ask_controller) return;
@@ -99,7 +112,15 @@ void replica_state::stand_for_election() {
   for (auto& begun : waits->log->lineage())
     if (begun.start < tip.end) tip.last_epoch = begun.epoch;
   auto command = std::make_shared<controller_command>();
-  command->what = change_in_sync_request{key_, {env_->self, own_life_}, epoch_, 0, {}, false, tip};
+  command->what = change_in_sync_request{key_,
+                                         {env_->self, own_life_},
+                                         epoch_,
+                                         0,
+                                         {},
+                                         false,
+                                         tip,
+                                         waits->log->log_start(),
+                                         waits->log->marks().is_recreated()};
   command->reply = make_responder<controller_outcome>([](const result<controller_outcome>&) {});
   env_->ask_controller(std::move(command));
   stands_ = now + stands_every_;
@@ -107,16 +128,30 @@ void replica_state::stand_for_election() {
   tick_at(*stands_);
 }
 
+log_loan replica_state::lend_log() {
+  auto loan = lend(std::move(std::get<idle>(life_).log), replica_actor{self});
+  lent_ = loan;
+  save_marks(false);
+  return loan;
+}
+
+// The high watermark of a topic that syncs later may be ahead of the disk, and that of a single replica is never compared.
+void replica_state::save_marks(bool with_high_watermark) {
+  auto log = lent_.lock();
+  if (log == nullptr || failure_) return;
+  const bool save =
+      with_high_watermark && replicated_ && !config_.syncs_later() && !log->marks().high_watermark_is_saved();
+  const bool clear = in_sync_ && log->marks().is_recreated();
+  if (!save && !clear) return;
+  env_->reads->post([log = std::move(log), save, clear] {
+    if (clear) (void)log->marks().clear_recreated(); // the next upkeep tries again
+    if (save) log->marks().save_high_watermark();
+  });
+}
+
 void replica_state::lead(const role_command& role) {
-  auto log = std::move(std::get<idle>(life_).log);
-  leader_options options{env_,
-                         replica_actor{self},
-                         lend(std::move(log), replica_actor{self}),
-                         epoch_,
-                         config_,
-                         {role.state, role.lives},
-                         high_watermark_,
-                         roles_ > 1};
+  leader_options options{env_,    replica_actor{self},      lend_log(),      epoch_,
+                         config_, {role.state, role.lives}, high_watermark_, roles_ > 1};
   auto partition = self->spawn(leader, std::move(options));
   life_ = leading{partition};
   self->send(broker_, std::make_shared<partition_leading>(partition_leading{key_, epoch_, partition}));
@@ -124,11 +159,11 @@ void replica_state::lead(const role_command& role) {
 
 void replica_state::follow(const role_command& role) {
   PESSOA_ASSERT(env_->peers != nullptr, to_string(key_), role.state.leader);
-  auto log = std::move(std::get<idle>(life_).log);
-  life_.emplace<following>(following_options{
-      env_, replica_actor{self}, roles_, lend(std::move(log), replica_actor{self}), role.state.leader, epoch_,
-      protocol::contains(role.state.isr, env_->self), own_life_, high_watermark_, config_,
-      [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); }, roles_ > 1});
+  life_.emplace<following>(
+      following_options{env_, replica_actor{self}, roles_, lend_log(), role.state.leader, epoch_,
+                        protocol::contains(role.state.isr, env_->self), own_life_, high_watermark_, config_,
+                        [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); },
+                        roles_ > 1, !member_});
   std::get<following>(life_).begin();
   look_after_follower();
 }
@@ -149,12 +184,17 @@ void replica_state::log_back(const ptr<log_returned>& message) {
   next_step();
 }
 
-void replica_state::failed(const error& why) {
+void replica_state::failed(const error& why, bool damaged) {
+  if (auto* follows = std::get_if<following>(&life_)) {
+    high_watermark_ = follows->rules().high_watermark();
+    life_ = idle{};
+  }
   if (!failure_) {
     failure_ = why;
     env_->counters->replicas_offline.fetch_add(1, std::memory_order_relaxed);
   }
-  self->send(broker_, std::make_shared<replica_failed>(replica_failed{key_, why}));
+  self->send(broker_, std::make_shared<replica_failed>(
+                          replica_failed{key_, why, damaged || why.code == ec::corrupt_data}));
 }
 
 // -- as a follower ---
@@ -212,10 +252,10 @@ void replica_state::look_after_follower() {
   auto& follows = std::get<following>(life_);
   if (auto why = follows.failure()) {
     env_->log->fail("replica", to_string(key_) + " is offline: " + to_string(*why));
-    high_watermark_ = follows.rules().high_watermark();
-    life_ = idle{};
     return failed(*why);
   }
+  if (follows.rules().removed() && follows.rules().matched())
+    self->send(broker_, std::make_shared<replica_released>(replica_released{key_, epoch_}));
   if (auto due = follows.next_deadline()) tick_at(*due);
 }
 
@@ -248,6 +288,44 @@ void replica_state::status(const ptr<status_query>& query) {
   answer_status(query, std::move(status), reads ? follows->log_to_read() : nullptr, *env_->reads);
 }
 
+// The command comes back here after each piece, so that a change of role never waits long for the log.
+void replica_state::verify(const ptr<verify_command>& command) {
+  if (failure_) return command->reply->answer(*failure_);
+  auto log = std::holds_alternative<idle>(life_) ? nullptr : lent_.lock();
+  if (log == nullptr)
+    return command->reply->answer(error{ec::leader_not_available, "the partition has no leader"});
+  auto& progress = command->progress;
+  if (progress == nullptr)
+    progress =
+        std::make_shared<log_verification>(command->from, command->end, log->log_end(), config_.compacts());
+  if (command->end == no_offset || progress->is_done()) return verified(*command, *log);
+  env_->reads->post([log = std::move(log), command, env = env_, me = replica_actor{self}]() mutable {
+    auto before = command->progress->bytes_read();
+    command->progress->step(*std::exchange(log, nullptr));
+    auto bytes = command->progress->bytes_read() - before;
+    env->counters->verified_bytes.fetch_add(bytes, std::memory_order_relaxed);
+    if (command->bytes_per_second == 0) return caf::anon_send(me, std::move(command));
+    caf::delayed_anon_send(me, std::chrono::microseconds{bytes * 1'000'000 / command->bytes_per_second},
+                           command);
+  });
+}
+
+void replica_state::verified(const verify_command& command, const persistence::partition_log& log) {
+  auto& progress = *command.progress;
+  auto& why = progress.failure();
+  if (!why) {
+    auto start = config_.compacts() ? log.log_start() : log.compacted_end();
+    return command.reply->answer(
+        verified_log{start, log.marks().high_watermark(), progress.bytes_read(), progress.digest()});
+  }
+  command.reply->answer(*why);
+  if (why->code != ec::corrupt_data) return;
+  env_->counters->damage_found.fetch_add(1, std::memory_order_relaxed);
+  env_->log->fail("replica", to_string(key_) + " is damaged: " + why->message);
+  if (std::holds_alternative<following>(life_)) return failed(*why);
+  after_failed_read(*why, key_, *env_, replica_actor{self});
+}
+
 void replica_state::apply(const topic_config& config) {
   config_ = config;
   if (auto* leads = std::get_if<leading>(&life_))
@@ -259,6 +337,7 @@ void replica_state::apply(const topic_config& config) {
 }
 
 void replica_state::upkeep() {
+  save_marks(true);
   if (auto* leads = std::get_if<leading>(&life_))
     return static_cast<void>(self->send(leads->partition, upkeep_atom::value));
   auto* follows = std::get_if<following>(&life_);
@@ -275,27 +354,31 @@ void replica_state::stop(const ptr<replica_stop>& command) {
 
 void replica_state::close(std::unique_ptr<persistence::partition_log> owned) {
   auto remove = stopping_->remove;
+  auto set_aside = stopping_->set_aside;
+  const bool save = replicated_ && !config_.syncs_later();
   auto reply = stopping_->reply;
   // The job owns the log: closing and unlinking are file work.
   std::shared_ptr<persistence::partition_log> log = std::move(owned);
   life_ = closing{};
-  env_->reads->post(
-      [env = env_, log = std::move(log), key = key_, remove, reply, me = replica_actor{self}]() mutable {
-        auto close_log = [&]() -> result<void> {
-          auto detached = env->commits->detach(*log);
-          if (!remove) {
-            if (auto why = log->failed()) return *why; // no clean stop: the next start looks at everything
-            PESSOA_CHECK(detached);
-            PESSOA_CHECK(log->checkpoint());
-          }
-          log.reset();
-          if (remove) PESSOA_CHECK(env->delete_partition(key));
-          return {};
-        };
-        auto outcome = close_log();
-        log.reset();
-        caf::anon_send(me, std::make_shared<replica_closed>(replica_closed{std::move(outcome), reply}));
-      });
+  env_->reads->post([env = env_, log = std::move(log), key = key_, remove, set_aside, save, reply,
+                     me = replica_actor{self}]() mutable {
+    auto close_log = [&]() -> result<void> {
+      auto detached = env->commits->detach(*log);
+      if (!remove && !set_aside) {
+        if (auto why = log->failed()) return *why; // no clean stop: the next start looks at everything
+        PESSOA_CHECK(detached);
+        PESSOA_CHECK(log->checkpoint());
+        if (save) log->marks().save_high_watermark();
+      }
+      log.reset();
+      if (remove) PESSOA_CHECK(env->delete_partition(key));
+      if (set_aside) PESSOA_CHECK(set_replica_aside(*env, key));
+      return {};
+    };
+    auto outcome = close_log();
+    log.reset();
+    caf::anon_send(me, std::make_shared<replica_closed>(replica_closed{std::move(outcome), reply}));
+  });
 }
 
 void replica_state::closed(const replica_closed& message) {

@@ -31,7 +31,8 @@ struct replica_state {
   void link_changed(const peer_changed& link);
   void stop(const ptr<replica_stop>& command);
   void log_back(const ptr<log_returned>& message);
-  void failed(const error& why);
+  void failed(const error& why, bool damaged = false);
+  void verify(const ptr<verify_command>& command);
   void job_done(const log_job_done& done);
   void compacted(const compaction_done& done);
   void compact();
@@ -58,10 +59,14 @@ private:
   void follow(const role_command& role);
   // Called after every call into the follower's role, which may have failed or need a tick.
   void look_after_follower();
-  // Without a leader, where this log may have lost its tail: tells the controller what it has, again and again, since the one that
+  // Without a leader: tells the controller what this log has, again and again, since the one that
   // has heard it may be replaced.
   void stand_for_election();
   void tick_at(instant due);
+  log_loan lend_log();
+  // Writes the marks that have changed, beside the role that has the log.
+  void save_marks(bool with_high_watermark);
+  void verified(const verify_command& command, const persistence::partition_log& log);
   void close(std::unique_ptr<persistence::partition_log> log);
 
   pointer self;
@@ -80,6 +85,8 @@ private:
   duration stands_every_{};       // doubles
   ptr<replica_stop> stopping_;
   std::optional<error> failure_;
+  std::weak_ptr<persistence::partition_log> lent_;            // to the present role
+  bool member_ = true, in_sync_ = false, replicated_ = false; // as the newest role_command says
 };
 
 } // namespace pessoa::actors

@@ -26,6 +26,7 @@ void add_commands(command root, invocation& inv) {
   add_group(root, inv);
   add_cluster(root, inv);
   add_recover(root, inv);
+  add_set_aside(root, inv);
   add_bench(root, inv);
   add_profile(root, inv);
   add_completion(root, inv);

@@ -24,12 +24,14 @@ struct invocation {
 void add_bench(command root, invocation& inv);
 void add_recover(command root, invocation& inv);
 void add_cluster(command root, invocation& inv);
+void add_cluster_verify(command parent, invocation& inv);
 void add_completion(command root, invocation& inv);
 void add_consume(command parent, invocation& inv);
 void add_dev(command root, invocation& inv);
 void add_group(command root, invocation& inv);
 void add_produce(command parent, invocation& inv);
 void add_profile(command root, invocation& inv);
+void add_set_aside(command root, invocation& inv);
 void add_simulate(command root, invocation& inv);
 void add_start(command root, invocation& inv);
 void add_topic(command root, invocation& inv);

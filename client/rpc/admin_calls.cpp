@@ -76,6 +76,23 @@ kj::Promise<result<int64_t>> acknowledge_recovery(engine& core) {
       });
 }
 
+kj::Promise<result<partition_verification>> verify_partition(engine& core, const topic_partition& at) {
+  return ask_admin<partition_verification>(
+      core, "verifying " + to_string(at), engine::repeat::always, [at](engine&, wire::Admin::Client& to) {
+        auto out = to.verifyPartitionRequest();
+        out.setTopic(text(at.topic));
+        out.setPartition(at.partition);
+        return out.send().then(
+            [](capnp::Response<wire::Admin::VerifyPartitionResults>&& r) -> result<partition_verification> {
+              if (r.hasError()) return error_of(r.getError());
+              partition_verification report{r.getReport().getReplicas(), r.getReport().getBytes(), {}};
+              for (auto problem : r.getReport().getProblems())
+                report.problems.emplace_back(problem.cStr(), problem.size());
+              return report;
+            });
+      });
+}
+
 kj::Promise<result<topic_info>> alter_topic(engine& core, const topic_change& change) {
   return ask_admin<topic_info>(
       core, "changing topic " + change.name, engine::repeat::when_certain,

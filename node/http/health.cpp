@@ -93,6 +93,35 @@ void add_refusal_to_write(const actors::environment& env, std::vector<std::strin
   if (auto refusing = env.commits->refusing()) reasons.push_back(to_string(*refusing));
 }
 
+void add_marks(const actors::routing_snapshot& routes, std::vector<std::string>& reasons) {
+  for (auto& [id, node] : routes.nodes) {
+    if (node.marks.full)
+      reasons.push_back("the disk of " + names_of({id}) + " is full: free space there, or delete records");
+    if (node.marks.diverged)
+      reasons.push_back(
+          names_of({id})
+          + " has ended, because its metadata has another history, and it may have records that are lost "
+            "here: stop the other nodes and run 'pessoa recover' on it, or replace it with an empty "
+            "directory");
+  }
+}
+
+void add_losses(const actors::routing_snapshot& routes, std::vector<std::string>& reasons) {
+  partition_reasons lost{reasons, "losses"};
+  for (auto& loss : routes.losses) {
+    auto from = std::to_string(loss.from.value());
+    auto what = loss.end == no_offset
+                    ? "records from offset " + from
+                          + " on may be lost, because no replica was known to be complete: check the data"
+                    : "committed records at offsets " + from + " to " + std::to_string(loss.end.value() - 1)
+                          + " are lost from the log: 'pessoa set-aside' prints them on "
+                          + names_of({loss.kept_by});
+    lost.add(*routes.find(loss.key.topic), static_cast<size_t>(loss.key.index.value()),
+             what + "; then run 'pessoa cluster acknowledge'");
+  }
+  lost.end();
+}
+
 } // namespace
 
 const char* state_of(const actors::node_route& node) {
@@ -121,9 +150,14 @@ std::string why_not_served(const actors::partition_route& partition, const actor
   if (!awaited.empty())
     return "no leader: it waits for " + names_of(awaited)
            + ", without which acknowledged records could be missing";
+  for (auto node : partition.replicas) {
+    auto known = routes.nodes.find(node);
+    if (known != routes.nodes.end() && known->second.fenced) awaited.push_back(node);
+  }
   if (!partition.suspect.empty())
-    return "no leader: the machines of " + names_of(partition.suspect)
-           + " lost power, and their logs must be compared before one of them leads";
+    return "no leader: " + names_of(partition.suspect)
+           + " restarted, and the logs must be compared before one leads"
+           + (awaited.empty() ? "" : "; that may need " + names_of(awaited));
   return "no leader yet";
 }
 
@@ -144,6 +178,8 @@ health_verdict judge_health(const actors::environment& env) {
     verdict.reasons.push_back(
         "the cluster was recovered without " + names_of(routes->recovery.removed)
         + ", and records may be missing: check the data, then run 'pessoa cluster acknowledge'");
+  add_losses(*routes, verdict.reasons);
+  add_marks(*routes, verdict.reasons);
   add_nodes(*routes, env.self, verdict);
   // With two nodes there is one voter: with two voters the loss of either would stop the cluster.
   size_t up = routes->nodes.size() - verdict.nodes_down.size(), voters = up >= 3 ? 3 : 1;

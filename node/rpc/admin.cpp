@@ -4,6 +4,7 @@
 #include "node/rpc/groups.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
+#include "node/rpc/verify.hpp"
 
 namespace pessoa::node {
 
@@ -137,6 +138,13 @@ public:
       if (!done) return refuse(context, done.error());
       context.getResults().setIndex(done->value());
     });
+  }
+
+  kj::Promise<void> verifyPartition(VerifyPartitionContext context) override {
+    return verify_partition(caller_, context);
+  }
+  kj::Promise<void> verifyReplica(VerifyReplicaContext context) override {
+    return verify_replica(*caller_, context);
   }
 
   kj::Promise<void> listGroups(ListGroupsContext context) override {

@@ -68,6 +68,8 @@ struct node_settings {
   // -- logs ---
   duration upkeep_interval = std::chrono::seconds{30};
   uint32_t opens_in_parallel = 8;
+  duration scrub_interval = std::chrono::hours{24};
+  uint64_t scrub_bytes_per_second = 32ull << 20;
   uint32_t journal_from_logs = 1;
   uint64_t journal_bytes_max = 256ull << 20;
   uint64_t index_interval_bytes = 64 << 10;

@@ -67,6 +67,14 @@ groups:
           summary: "{{ $labels.instance }} reports an unhealthy cluster"
           description: "'pessoa cluster health' at this node gives the reasons."
 
+      # A replica is repaired within seconds, so no gauge would show a disk that keeps damaging data.
+      - alert: PessoaDamageFound
+        expr: increase(pessoa_damage_found_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found a damaged log"
+          description: "Check its disk. 'pessoa cluster verify' shows whether the replica was repaired."
+
       - alert: PessoaDiskSpaceLow
         expr: pessoa_storage_disk_free_bytes / pessoa_storage_disk_total_bytes < 0.1
         for: 5m

@@ -1,5 +1,6 @@
 #include "protocol/hosting/hosted_replicas.hpp"
 
+#include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -15,18 +16,24 @@ void metadata_changes::note(const metadata_record& record) {
   if (auto* r = std::get_if<node_registered>(&record)) nodes.insert(r->node);
   if (auto* r = std::get_if<node_fenced>(&record)) nodes.insert(r->node);
   if (auto* r = std::get_if<node_unfenced>(&record)) nodes.insert(r->node);
+  if (auto* r = std::get_if<node_marked>(&record)) nodes.insert(r->node);
 }
 
 namespace {
 
-const partition_state* find_partition(const metadata_image& image, const partition_key& key) {
-  auto* topic = image.find(key.topic);
-  if (topic == nullptr || static_cast<size_t>(key.index.value()) >= topic->partitions.size()) return nullptr;
-  return &topic->partitions[static_cast<size_t>(key.index.value())];
-}
-
 bool is_member(const partition_state& partition, node_id node) {
   return contains(partition.replicas, node) || contains(partition.adding, node);
+}
+
+// Leaders of earlier releases do not answer a removed replica.
+bool needs_last_check(const partition_state* partition, const metadata_image& image) {
+  return partition != nullptr && image.feature_level() >= feature_level_2;
+}
+
+// Another replica leads, so this is not the last copy.
+bool may_be_replaced(const hosted_replica& replica, const partition_state& partition, node_id self) {
+  return replica.damaged && replica.reported && partition.leader != node_id{-1}
+         && !contains(partition.isr, self) && !contains(partition.eligible, self);
 }
 
 bool is_ready(const hosted_replica& replica) {
@@ -86,7 +93,7 @@ hosting_effects hosted_replicas::changed(const metadata_image& image, const meta
     for (auto it = all_.begin(); it != all_.end(); ++it) {
       if (it->second.stage != replica_stage::open) continue;
       if (what.topics.count(it->first.topic) + what.partitions.count(it->first) > 0) continue; // told already
-      auto* state = find_partition(image, it->first);
+      auto* state = image.find(it->first);
       bool concerned = std::any_of(what.nodes.begin(), what.nodes.end(),
                                    [&](node_id node) { return state != nullptr && is_member(*state, node); });
       if (concerned) tell(image, it, *state, out);
@@ -110,7 +117,7 @@ void hosted_replicas::reconcile(const metadata_image& image, const topic_id& id,
 }
 
 void hosted_replicas::reconcile(const metadata_image& image, const partition_key& key, hosting_effects& out) {
-  auto* state = find_partition(image, key);
+  auto* state = image.find(key);
   bool wanted = state != nullptr && is_member(*state, self_);
   auto found = all_.find(key);
   if (found == all_.end()) {
@@ -127,27 +134,42 @@ void hosted_replicas::reconcile(const metadata_image& image, const partition_key
   case replica_stage::removing:
     return; // gone() does
   case replica_stage::open:
-    if (wanted) return tell(image, found, *state, out);
-    break;
   case replica_stage::waiting:
   case replica_stage::broken:
-    if (wanted) return;
     break;
   }
-  PESSOA_PROBE("topic_deleted");
-  replica.stage = replica_stage::removing;
-  out.remove.push_back(key);
-  count(replica);
+  if (!wanted && !needs_last_check(state, image)) {
+    PESSOA_PROBE("topic_deleted");
+    return end(found, out.remove);
+  }
+  // A failed copy cannot be compared with the leader's.
+  if (wanted ? may_be_replaced(replica, *state, self_) : replica.failure.has_value())
+    return end(found, out.set_aside);
+  if (replica.stage == replica_stage::open) tell(image, found, *state, out);
+}
+
+void hosted_replicas::end(entry which, std::vector<partition_key>& list) {
+  which->second.stage = replica_stage::removing;
+  list.push_back(which->first);
+  count(which->second);
 }
 
 void hosted_replicas::tell(const metadata_image& image, entry which, const partition_state& state,
                            hosting_effects& out) {
   auto& [key, replica] = *which;
   hosting_effects::role role{key, state, {}};
-  for (auto* members : {&state.replicas, &state.adding})
-    for (auto member : *members)
-      if (auto* node = image.find_node(member); node != nullptr && !node->fenced)
-        role.lives[member] = node->life;
+  const bool enough = state.isr.size() >= static_cast<size_t>(state.min_in_sync);
+  for (auto* members : {&state.replicas, &state.adding}) {
+    for (auto member : *members) {
+      auto* node = image.find_node(member);
+      if (node == nullptr || node->fenced) continue;
+      // The leader admits no node with a full disk while it can do without.
+      if (node->marks.full && enough && member != self_ && !contains(state.isr, member)) continue;
+      role.lives[member] = node->life;
+    }
+  }
+  if (auto* own = image.find_node(self_); own != nullptr && !is_member(state, self_))
+    role.lives[self_] = own->life;
   out.tell.push_back(std::move(role));
   replica.told = true;
   replica.to_lead = state.leader == self_ ? state.epoch : no_epoch;
@@ -176,6 +198,7 @@ hosting_effects hosted_replicas::opened(const metadata_image& image, const parti
   hosting_effects out;
   auto& replica = all_.at(key);
   replica.failure = std::move(failure);
+  replica.damaged = replica.failure && replica.failure->code == ec::corrupt_data;
   replica.stage = replica.failure ? replica_stage::broken : replica_stage::open;
   count(replica);
   if (stopping_) {
@@ -198,11 +221,33 @@ bool hosted_replicas::leading(const partition_key& key, leader_epoch epoch) {
   return true;
 }
 
-void hosted_replicas::failed(const partition_key& key, const error& why) {
+void hosted_replicas::failed(const partition_key& key, const error& why, bool damaged) {
   auto found = all_.find(key);
   if (found == all_.end()) return;
   found->second.failure = why;
+  found->second.damaged = found->second.damaged || damaged;
   count(found->second);
+}
+
+hosting_effects hosted_replicas::reported(const metadata_image& image, const partition_key& key) {
+  hosting_effects out;
+  auto found = all_.find(key);
+  if (stopping_ || found == all_.end() || !found->second.failure || image.feature_level() < feature_level_2)
+    return out;
+  found->second.reported = true;
+  reconcile(image, key, out);
+  return out;
+}
+
+hosting_effects hosted_replicas::released(const metadata_image& image, const partition_key& key,
+                                          leader_epoch epoch) {
+  hosting_effects out;
+  auto found = all_.find(key);
+  auto* state = image.find(key);
+  if (found != all_.end() && found->second.stage == replica_stage::open && state != nullptr
+      && state->epoch == epoch && !is_member(*state, self_))
+    end(found, out.remove);
+  return out;
 }
 
 hosting_effects hosted_replicas::gone(const metadata_image& image, const partition_key& key, bool problem) {
@@ -232,10 +277,18 @@ hosting_effects hosted_replicas::try_again() {
 hosting_effects hosted_replicas::found(const metadata_image& image, const partition_key& key) {
   hosting_effects out;
   if (!registered_ || stopping_ || all_.count(key) > 0) return out;
-  auto* state = find_partition(image, key);
+  auto* state = image.find(key);
+  // No record has taken away a partition that its topic never had: the metadata may be from a backup.
+  if (state == nullptr && image.find(key.topic) != nullptr) return out;
   PESSOA_ASSERT(state == nullptr || !is_member(*state, self_), to_string(key));
-  all_[key].stage = replica_stage::removing;
-  out.remove.push_back(key);
+  auto added = all_.try_emplace(key).first;
+  if (!needs_last_check(state, image)) {
+    end(added, out.remove);
+    return out;
+  }
+  count(added->second);
+  waiting_.push_back(key);
+  open_next(out);
   return out;
 }
 

@@ -2,7 +2,9 @@
 //
 // Events come in, what to do comes out; the broker carries it out and reports back. Nothing is opened, led, followed or
 // deleted before the node has applied its own registration: what it replays until then may speak of an earlier life. A copy
-// is deleted only because a committed record took its topic or its place among the replicas away.
+// is deleted only because a committed record took its topic or its place among the replicas away; in the second case only
+// after the leader has confirmed that it has the records. A damaged copy is set aside and made again, but only once a committed
+// record has made it unelectable.
 #pragma once
 
 #include "protocol/metadata/metadata_image.hpp"
@@ -17,7 +19,7 @@ struct metadata_changes {
   std::set<topic_id> topics;   // made, grown or deleted
   std::set<topic_id> settings; // of these topics
   std::set<partition_key> partitions;
-  std::set<node_id> nodes; // began a life, or were lost or found again
+  std::set<node_id> nodes; // began a life, were lost or found again, or were marked
 
   void note(const metadata_record& record);
 };
@@ -28,7 +30,7 @@ enum class replica_stage : uint8_t {
   broken,  // it could not be opened
   open,
   closing,
-  removing, // and its data with it
+  removing, // and its data with it, or that is set aside
 };
 
 struct hosted_replica {
@@ -36,6 +38,8 @@ struct hosted_replica {
   std::optional<error> failure;        // of its log, at the opening or since
   uint32_t pause = 0, rounds_left = 0; // between two attempts to open it, in rounds of try_again()
   bool told = false;                   // has a role
+  bool damaged = false;                // the failure is one that a new copy ends
+  bool reported = false;               // the controller has committed the failure
   leader_epoch to_lead = no_epoch, leads = no_epoch;
   bool counted_unready = false, counted_failed = false;
 };
@@ -50,6 +54,7 @@ struct hosting_effects {
   std::vector<role> tell;
   std::vector<partition_key> configure; // the topic has other settings
   std::vector<partition_key> close, remove;
+  std::vector<partition_key> set_aside; // close it, and move its folder out of the way
 };
 
 class hosted_replicas {
@@ -65,13 +70,17 @@ public:
   hosting_effects opened(const metadata_image& image, const partition_key& key, std::optional<error> failure);
   // The replica serves this epoch. False: that is old.
   bool leading(const partition_key& key, leader_epoch epoch);
-  void failed(const partition_key& key, const error& why);
+  void failed(const partition_key& key, const error& why, bool damaged = false);
+  // The controller has taken the failure of this copy: it is neither electable nor about to be admitted.
+  hosting_effects reported(const metadata_image& image, const partition_key& key);
+  // The leader of that epoch has all records of this copy, which is no replica any more.
+  hosting_effects released(const metadata_image& image, const partition_key& key, leader_epoch epoch);
   // Its copy is closed or deleted; `problem`: not in order.
   hosting_effects gone(const metadata_image& image, const partition_key& key, bool problem);
   // A round of upkeep: logs that could not be opened are tried again where that may pass. A full disk may have room by now;
   // after any other failure of the disk each attempt waits twice as long as the one before, since it can hold up readers.
   hosting_effects try_again();
-  // A copy on the disk that an earlier life left, and that a record has taken away: it is deleted, unless it is hosted (again).
+  // A copy on the disk that an earlier life left, and that a record has taken away: it is removed like any other.
   hosting_effects found(const metadata_image& image, const partition_key& key);
   // Closes everything; what is committed from now on waits for the next start.
   hosting_effects stop();
@@ -94,6 +103,8 @@ private:
   void reconcile(const metadata_image& image, const topic_id& topic, hosting_effects& out);
   void tell(const metadata_image& image, entry which, const partition_state& state, hosting_effects& out);
   void open_next(hosting_effects& out);
+  // Hands the copy to `list`, one of the effects that end it.
+  void end(entry which, std::vector<partition_key>& list);
   void count(hosted_replica& replica, bool there = true);
   void erase(entry which);
 

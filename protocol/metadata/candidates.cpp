@@ -2,52 +2,99 @@
 
 #include "schema/assert.hpp"
 
+#include <algorithm>
+
 namespace pessoa::protocol {
+
+// The replicas of one partition, by what is known of them.
+struct candidates::tally {
+  struct entry {
+    node_id node;
+    const report* log;
+  };
+  std::vector<entry> reported, witnesses; // in the order of the replicas
+  bool witness_kept_power = false;
+  bool eligible_is_starting = false; // linked, and has not reported yet
+  bool eligible_is_absent = false;
+  bool other_is_starting = false;
+  bool all_reported = true;
+
+  static entry best_of(const std::vector<entry>& entries) {
+    return *std::max_element(entries.begin(), entries.end(),
+                             [](auto& a, auto& b) { return a.log->tip < b.log->tip; });
+  }
+};
 
 void candidates::hear(const change_in_sync_request& said) {
   PESSOA_ASSERT(said.candidate, to_string(said.key));
-  open_[said.key].said[said.leader.node] = {said.epoch, said.leader.life, *said.candidate};
+  auto& open = open_[said.key];
+  // The time of an earlier election must not count.
+  if (!open.reports.empty() && open.reports.begin()->second.epoch != said.epoch) open = {};
+  open.reports[said.leader.node] = {said.epoch, said.leader.life, *said.candidate, said.log_start,
+                                    said.folder_lost};
 }
 
-std::optional<node_id> candidates::best(const partition_key& key, const partition_state& partition,
-                                        const metadata_image& image, const std::set<node_id>& linked) const {
+bool candidates::must_wait(const tally& counted, duration waited, int16_t min_in_sync) const {
+  if (counted.witnesses.empty()) return !counted.all_reported;
+  if (counted.eligible_is_starting) return true;
+  if ((counted.eligible_is_absent || counted.other_is_starting) && waited < absent_wait) return true;
+  const bool too_few =
+      !counted.witness_kept_power && counted.witnesses.size() < static_cast<size_t>(min_in_sync);
+  return counted.eligible_is_absent && too_few && waited < power_loss_wait;
+}
+
+std::optional<candidates::choice> candidates::best(const partition_key& key, const partition_state& partition,
+                                                   const metadata_image& image,
+                                                   const std::set<node_id>& linked) const {
   auto found = open_.find(key);
   if (found == open_.end() || partition.leader != node_id{-1} || !partition.isr.empty()) return std::nullopt;
-  std::optional<node_id> best;
-  log_tip most;
-  size_t heard = 0;
+  auto& [reports, since] = found->second;
+  tally counted;
   for (auto node : partition.replicas) {
-    if (!contains(partition.eligible, node) || !linked.contains(node)) continue;
-    auto word = found->second.said.find(node);
-    auto* known = image.find_node(node);
-    if (word == found->second.said.end() || word->second.epoch != partition.epoch || known == nullptr
-        || word->second.life != known->life)
-      return std::nullopt;
-    ++heard;
-    if (best && word->second.tip <= most) continue;
-    best = node;
-    most = word->second.tip;
-  }
-  // All eligible replicas have reported, or enough of them, or the time for the others is up.
-  const bool enough =
-      heard == partition.eligible.size() || heard >= static_cast<size_t>(partition.min_in_sync);
-  return enough || found->second.waited ? best : std::nullopt;
-}
-
-void candidates::look(const metadata_image& image, instant now) {
-  constexpr duration patience = std::chrono::minutes{10};
-  for (auto at = open_.begin(); at != open_.end();) {
-    auto& [key, election] = *at;
-    auto* topic = image.find(key.topic);
-    if (topic == nullptr
-        || topic->partitions.at(static_cast<size_t>(key.index.value())).leader != node_id{-1}) {
-      at = open_.erase(at);
+    auto& known = *image.find_node(node);
+    auto said = reports.find(node);
+    const bool eligible = contains(partition.eligible, node), up = linked.contains(node) && !known.fenced;
+    if (!up || said == reports.end() || said->second.epoch != partition.epoch
+        || said->second.life != known.life) {
+      counted.all_reported = false;
+      if (eligible) (up ? counted.eligible_is_starting : counted.eligible_is_absent) = true;
+      if (!eligible && (up || connected_.contains(node))) counted.other_is_starting = true;
       continue;
     }
-    if (!election.since) election.since = now;
-    election.waited = now - *election.since >= patience;
-    ++at;
+    counted.reported.push_back({node, &said->second});
+    if (!eligible || contains(partition.stale, node) || said->second.folder_lost) continue;
+    counted.witnesses.push_back(counted.reported.back());
+    counted.witness_kept_power = counted.witness_kept_power || !known.registration.page_cache_lost;
   }
+  if (must_wait(counted, now_ - since.value_or(now_), partition.min_in_sync)) return std::nullopt;
+
+  auto longest = tally::best_of(counted.reported);
+  if (counted.witnesses.empty()) {
+    choice out{longest.node, longest.log->tip.last_epoch, std::nullopt};
+    // Empty logs everywhere are what a crash just after the creation of a topic leaves.
+    if (!partition.stale.empty() || longest.log->tip.end > offset{0})
+      out.loss = records_lost{key, longest.log->tip.end};
+    return out;
+  }
+  auto best = tally::best_of(counted.witnesses);
+  for (auto& other : counted.reported) {
+    // A log that begins earlier would bring deleted records back.
+    const bool continues =
+        other.log->tip.last_epoch == best.log->tip.last_epoch && other.log->log_start >= best.log->log_start;
+    if (continues && other.log->tip.end > best.log->tip.end) best = other;
+  }
+  return choice{best.node, longest.log->tip.last_epoch, std::nullopt};
+}
+
+void candidates::look(const metadata_image& image, instant now, std::set<node_id> connected) {
+  now_ = now;
+  connected_ = std::move(connected);
+  std::erase_if(open_, [&](auto& entry) {
+    auto* partition = image.find(entry.first);
+    return partition == nullptr || partition->leader != node_id{-1};
+  });
+  for (auto& [key, open] : open_)
+    if (!open.since) open.since = now;
 }
 
 } // namespace pessoa::protocol

@@ -1,5 +1,8 @@
-// The states of their logs that replicas have reported while their partition has no leader. After a power loss of all replicas it
-// is unknown which one has every acknowledged record, so the replica with the best of the reported logs becomes the leader.
+// The logs that replicas have reported while their partition has no leader, and the choice among them.
+//
+// A node that has started may have an older log than before: after a power loss, or from a backup. So when no replica has
+// stayed up, their logs are compared. A *witness* is an eligible replica that is not stale and found its folder: as far as
+// anybody can know, it has every committed record.
 //
 // Kept in memory by the controller that leads; candidates repeat themselves, so the next one learns the same.
 // docs/protocols/membership.md.
@@ -17,30 +20,48 @@ namespace pessoa::protocol {
 
 class candidates {
 public:
+  // For replicas that have not reported, counted from the first report.
+  static constexpr duration absent_wait = std::chrono::seconds{5};
+  // The same when all witnesses that have reported lost power, and are fewer than min.insync.replicas.
+  static constexpr duration power_loss_wait = std::chrono::minutes{10};
+
+  struct choice {
+    node_id leader;
+    leader_epoch newest_epoch; // of all reported logs
+    std::optional<records_lost> loss;
+  };
+
   // Requires: change_in_sync() has accepted the request of a candidate.
   void hear(const change_in_sync_request& said);
 
-  // Before best(): partitions that have a leader, or are gone, are forgotten.
-  void look(const metadata_image& image, instant now);
-  // The replica with the best log; of equal ones the first. None while a replica that is up has not said what it has. Those that are
-  // down may have more: where fewer have spoken than have to be in sync, there is none for ten minutes. `linked`: the nodes that
-  // the controller hears.
-  [[nodiscard]] std::optional<node_id> best(const partition_key& key, const partition_state& partition,
-                                            const metadata_image& image,
-                                            const std::set<node_id>& linked) const;
+  // Before best(): partitions that have a leader, or are gone, are forgotten. `connected`: the nodes with a link to the
+  // controller, registered or not.
+  void look(const metadata_image& image, instant now, std::set<node_id> connected = {});
+  // The best witness, or a replica that continues its last epoch; without a witness, the best of all replicas. None while
+  // reports are awaited. `linked`: the nodes whose registered process the controller hears.
+  [[nodiscard]] std::optional<choice> best(const partition_key& key, const partition_state& partition,
+                                           const metadata_image& image,
+                                           const std::set<node_id>& linked) const;
 
 private:
-  struct word {
+  struct report {
     leader_epoch epoch;
     incarnation life;
     log_tip tip;
+    offset log_start;
+    bool folder_lost = false;
   };
   struct election {
-    std::map<node_id, word> said;
+    std::map<node_id, report> reports;
     std::optional<instant> since; // of the first look
-    bool waited = false;
   };
+  struct tally;
+
+  [[nodiscard]] bool must_wait(const tally& counted, duration waited, int16_t min_in_sync) const;
+
   std::map<partition_key, election> open_;
+  std::set<node_id> connected_;
+  instant now_{};
 };
 
 } // namespace pessoa::protocol

@@ -4,6 +4,9 @@
 #include "protocol/metadata/partition_draft.hpp"
 #include "protocol/metadata/placement.hpp"
 #include "protocol/metadata/recovery_rules.hpp"
+#include "schema/feature_level.hpp"
+
+#include <algorithm>
 
 namespace pessoa::protocol {
 
@@ -64,6 +67,13 @@ struct decider {
     return of(replica_failed(request, image));
   }
   decision operator()(const acknowledge_recovery_request&) const { return of(acknowledge_recovery(image)); }
+  decision operator()(const mark_disk_request& request) const { return of(mark_disk(request, image)); }
+  decision operator()(const mark_diverged_request& request) const {
+    return of(mark_diverged(request.node, image));
+  }
+  decision operator()(const record_loss_request& request) const {
+    return of(record_loss(request.loss, image));
+  }
   decision operator()(const leave_request& request) const {
     auto out = of(leave(request.node, image));
     out.outcome.node = request.node.node;
@@ -94,10 +104,11 @@ public:
     auto& now = topic.partitions[index];
     auto preferred = now.replicas.front();
     if (now.leader == node_id{-1}) {
-      partition_draft draft{topic, index, living_};
-      auto best = said_.best({topic.id, partition_id{static_cast<int32_t>(index)}}, now, image_, linked_);
-      if (draft.elect_any() || (best && draft.elect(*best, true))) records.push_back(draft.record());
-    } else if (now.leader != preferred && contains(now.isr, preferred) && returns_ < returns_max) {
+      find_leader(topic, index);
+    } else if (drain_full_disks(topic, index)) {
+      return;
+    } else if (now.leader != preferred && contains(now.isr, preferred) && returns_ < returns_max
+               && !image_.find_node(preferred)->marks.low) {
       partition_draft draft{topic, index, living_};
       if (!draft.elect(preferred)) return;
       ++returns_;
@@ -110,6 +121,31 @@ public:
   metadata_records records;
 
 private:
+  void find_leader(const topic_state& topic, size_t index) {
+    partition_draft draft{topic, index, living_};
+    if (draft.elect_any()) return records.push_back(draft.record());
+    auto best = said_.best({topic.id, partition_id{static_cast<int32_t>(index)}}, topic.partitions[index],
+                           image_, linked_);
+    if (!best || !draft.elect_best(best->leader, best->newest_epoch)) return;
+    records.push_back(draft.record());
+    if (best->loss && image_.feature_level() >= feature_level_2) records.push_back(*best->loss);
+  }
+
+  // A node whose disk is full leaves each in-sync set that is large enough without it. Returns whether one left.
+  bool drain_full_disks(const topic_state& topic, size_t index) {
+    auto& now = topic.partitions[index];
+    auto is_full = [&](node_id node) { return image_.find_node(node)->marks.full; };
+    if (std::none_of(now.isr.begin(), now.isr.end(), is_full)) return false;
+    auto others = now.isr;
+    std::erase_if(others, is_full);
+    if (std::count_if(others.begin(), others.end(), living_) < now.min_in_sync) return false;
+    partition_draft draft{topic, index, living_};
+    draft.set_in_sync(std::move(others));
+    if (is_full(now.leader)) draft.elect_any();
+    records.push_back(draft.record());
+    return true;
+  }
+
   // Topics that were made when there were fewer nodes get the replicas that they want, and copies on lost nodes are made again, one
   // at a time for each partition. The leader ends the plan when the new copy has caught up.
   void complete_replicas(const topic_state& topic, size_t index) {

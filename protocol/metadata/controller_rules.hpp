@@ -30,8 +30,8 @@ struct decision {
 decision decide(const controller_request& request, const metadata_image& image, random_source& random,
                 const std::set<node_id>* linked = nullptr);
 
-// Periodic work, in portions, so that requests do not wait for long: elections that had no candidate before,
-// leadership back to the preferred replica once it is in sync, and the missing replicas of topics: as nodes
+// Periodic work, in portions, so that requests do not wait for long: elections that had no candidate before, nodes
+// with a full disk out of in-sync sets, leadership back to the preferred replica once it is in sync, and the missing replicas of topics: as nodes
 // join, and in place of those on lost nodes. `linked`: the nodes that the controller hears, itself included. `said`: by replicas whose
 // partition has no leader. `lost`: nodes that were down for so long that others take their place. Looks at every partition, so it is
 // for a tick and not for each record.

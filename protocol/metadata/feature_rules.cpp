@@ -40,6 +40,12 @@ result<void> check_feature_level(const node_registered& coming, const metadata_i
                       "): install the release of the other nodes")};
 }
 
+result<void> check_level(int32_t level, std::string_view what, const metadata_image& image) {
+  if (image.feature_level() >= level) return {};
+  return error{ec::unsupported_version, joined(what, " when all nodes run a release that knows it: upgrade ",
+                                               nodes_below(level, image), " first")};
+}
+
 result<void> check_settings_readable(const std::map<std::string, std::string>& config,
                                      const std::map<std::string, std::string>& before,
                                      const metadata_image& image) {
@@ -47,9 +53,7 @@ result<void> check_settings_readable(const std::map<std::string, std::string>& c
     auto wanted = config.find(std::string{setting.name});
     if (image.feature_level() >= setting.feature_level || wanted == config.end()) continue;
     if (auto old = before.find(wanted->first); old != before.end() && old->second == wanted->second) continue;
-    return error{ec::unsupported_version,
-                 joined(setting.name, " can be set when all nodes run a release that knows it: upgrade ",
-                        nodes_below(setting.feature_level, image), " first")};
+    return check_level(setting.feature_level, joined(setting.name, " can be set"), image);
   }
   return {};
 }

@@ -22,4 +22,7 @@ result<void> check_settings_readable(const std::map<std::string, std::string>& c
                                      const std::map<std::string, std::string>& before,
                                      const metadata_image& image);
 
+// Error: unsupported_version, which says that `what` needs the level and names the nodes to upgrade.
+result<void> check_level(int32_t level, std::string_view what, const metadata_image& image);
+
 } // namespace pessoa::protocol

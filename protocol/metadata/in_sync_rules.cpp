@@ -1,6 +1,8 @@
 #include "protocol/metadata/in_sync_rules.hpp"
 
+#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/partition_draft.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/joined.hpp"
 
 #include <algorithm>
@@ -23,12 +25,6 @@ result<place_of_partition> find(const partition_key& key, const metadata_image& 
     return error{ec::unknown_partition,
                  joined("topic ", quoted(topic->name), " has no partition ", key.index)};
   return place_of_partition{topic, static_cast<size_t>(key.index.value())};
-}
-
-partition_changed as_committed(const partition_key& key, const partition_state& state) {
-  return {key.topic,      key.index,     state.leader,          state.epoch,
-          state.replicas, state.isr,     state.partition_epoch, state.min_in_sync,
-          state.eligible, state.suspect, state.adding,          state.removing};
 }
 
 bool lives(const member_life& member, const metadata_image& image) {
@@ -74,10 +70,14 @@ partition_decision change_in_sync(const change_in_sync_request& request, const m
   if (!found) return {{}, std::nullopt, found.error()};
   auto& now = found->state();
   if (request.candidate) {
+    if (request.candidate->last_epoch > peer::epoch_max)
+      return {{},
+              record_of(request.key, now),
+              {ec::invalid_argument, joined("no log can have epoch ", request.candidate->last_epoch)}};
     if (now.leader == node_id{-1} && request.epoch == now.epoch && lives(request.leader, image))
-      return {{}, as_committed(request.key, now), {}};
+      return {{}, record_of(request.key, now), {}};
     return {{},
-            as_committed(request.key, now),
+            record_of(request.key, now),
             {ec::fenced_leader_epoch,
              joined("node ", request.leader.node, " cannot lead ", to_string(request.key), " in epoch ",
                     request.epoch, ": that epoch or life is over")}};
@@ -85,7 +85,7 @@ partition_decision change_in_sync(const change_in_sync_request& request, const m
   if (request.epoch != now.epoch || request.partition_epoch != now.partition_epoch
       || request.leader.node != now.leader || !lives(request.leader, image)) {
     return {{},
-            as_committed(request.key, now),
+            record_of(request.key, now),
             {ec::fenced_leader_epoch,
              joined(to_string(request.key), " is at leader epoch ", now.epoch, " and partition epoch ",
                     now.partition_epoch, ", the proposal was made at ", request.epoch, " and ",
@@ -127,7 +127,7 @@ partition_decision replica_failed(const replica_failed_request& request, const m
   auto node = request.replica.node;
   if (!lives(request.replica, image))
     return {{},
-            as_committed(request.key, now),
+            record_of(request.key, now),
             {ec::fenced_leader_epoch,
              joined("incarnation ", request.replica.life, " of node ", node, " is over")}};
   auto can_lead = [&](node_id other) { return contains(now.isr, other) || contains(now.eligible, other); };
@@ -142,9 +142,19 @@ partition_decision replica_failed(const replica_failed_request& request, const m
       draft.raise_epoch(); // the leader forgets how far this copy had come
   } else if (contains(now.adding, node)) {
     draft.drop_plan();
+  } else if (!can_lead(node) && now.leader != node_id{-1}) {
+    draft.raise_epoch(); // an open proposal could still admit this copy, which is about to be replaced
   }
-  if (!draft.changed()) return {{}, as_committed(request.key, now), {}};
+  if (!draft.changed()) return {{}, record_of(request.key, now), {}};
   return committed(draft);
+}
+
+result<metadata_records> record_loss(const records_lost& loss, const metadata_image& image) {
+  PESSOA_CHECK(find(loss.key, image));
+  PESSOA_CHECK(check_level(feature_level_2, "a loss can be recorded", image));
+  auto& known = image.losses();
+  if (std::find(known.begin(), known.end(), loss) != known.end()) return metadata_records{};
+  return metadata_records{loss};
 }
 
 } // namespace pessoa::protocol

@@ -27,4 +27,7 @@ partition_decision change_in_sync(const change_in_sync_request& request, const m
 // unknown_topic_id, unknown_partition, fenced_leader_epoch (that life is over).
 partition_decision replica_failed(const replica_failed_request& request, const metadata_image& image);
 
+// No records for a loss that is known already. Errors: unknown_topic_id, unknown_partition, unsupported_version.
+result<metadata_records> record_loss(const records_lost& loss, const metadata_image& image);
+
 } // namespace pessoa::protocol

@@ -1,5 +1,6 @@
 #include "protocol/metadata/metadata_image.hpp"
 
+#include "schema/feature_level.hpp"
 #include "schema/limits.hpp"
 #include "schema/probes.hpp"
 
@@ -28,6 +29,19 @@ bool has_repetition(std::vector<node_id> nodes) {
 
 bool contains(const std::vector<node_id>& nodes, node_id node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+}
+
+partition_changed record_of(const partition_key& key, const partition_state& state) {
+  return {key.topic,      key.index,     state.leader,          state.epoch,
+          state.replicas, state.isr,     state.partition_epoch, state.min_in_sync,
+          state.eligible, state.suspect, state.adding,          state.removing,
+          state.stale};
+}
+
+partition_state state_of(const partition_changed& record) {
+  return {record.leader,          record.epoch,       record.replicas, record.isr,
+          record.partition_epoch, record.min_in_sync, record.eligible, record.suspect,
+          record.adding,          record.removing,    record.stale};
 }
 
 int16_t effective_min_in_sync(const topic_config& settings, size_t replicas) {
@@ -71,6 +85,12 @@ const topic_state* metadata_image::find(std::string_view name) const {
   return found == names_.end() ? nullptr : find(found->second);
 }
 
+const partition_state* metadata_image::find(const partition_key& key) const {
+  auto* topic = find(key.topic);
+  auto index = static_cast<size_t>(key.index.value());
+  return topic != nullptr && index < topic->partitions.size() ? &topic->partitions[index] : nullptr;
+}
+
 // -- the cluster and its nodes ---
 
 result<void> metadata_image::take(const cluster_created& r, metadata_index) {
@@ -94,12 +114,36 @@ result<void> metadata_image::take(const node_registered& r, metadata_index index
                    " is known with directory ", known.registration.directory);
     }
   }
-  nodes_[r.node] = {.registration = r, .life = incarnation{index.value()}};
+  auto marks = nodes_[r.node].marks;
+  marks.diverged = false; // a node registers only with a leader whose history it has checked
+  nodes_[r.node] = {.registration = r, .life = incarnation{index.value()}, .marks = marks};
   next_node_id_ = std::max(next_node_id_, node_id{r.node.value() + 1});
   return {};
 }
 
-result<void> metadata_image::take(const term_began&, metadata_index) { return {}; }
+// Nodes of earlier releases would leave the history out of their snapshots.
+result<void> metadata_image::take(const term_began& r, metadata_index index) {
+  if (feature_level_ >= feature_level_2) history_.add({index, r.nonce});
+  return {};
+}
+
+result<void> metadata_image::take(const node_marked& r, metadata_index) {
+  auto found = nodes_.find(r.node);
+  if (found == nodes_.end()) return wrong("node ", r.node, " is marked, and unknown");
+  found->second.marks = r.marks;
+  return {};
+}
+
+result<void> metadata_image::take(const records_lost& r, metadata_index) {
+  if (find(r.key) == nullptr) return wrong(to_string(r.key), " has lost records, and does not exist");
+  if (losses_.size() < losses_max) losses_.push_back(r);
+  return {};
+}
+
+result<void> metadata_image::take(const losses_acknowledged&, metadata_index) {
+  losses_.clear();
+  return {};
+}
 
 result<node_state*> metadata_image::present_life(node_id node, incarnation life) {
   auto found = nodes_.find(node);
@@ -185,6 +229,8 @@ result<void> metadata_image::check(const partition_state& partition) const {
       return wrong("node ", node, " is eligible, and in sync or no replica");
   for (auto node : partition.suspect)
     if (!contains(partition.eligible, node)) return wrong("node ", node, " is suspect, and not eligible");
+  for (auto node : partition.stale)
+    if (!contains(partition.suspect, node)) return wrong("node ", node, " is stale, and not suspect");
   for (auto node : partition.adding)
     if (!find_node(node) || contains(replicas, node))
       return wrong("node ", node, " is to come, and unknown or there");
@@ -250,6 +296,7 @@ result<void> metadata_image::take(const topic_deleted& r, metadata_index) {
   count(found->second.partitions, false);
   topics_.erase(found);
   remember_deleted(r.topic);
+  std::erase_if(losses_, [&](auto& loss) { return loss.key.topic == r.topic; });
   return {};
 }
 
@@ -316,17 +363,11 @@ result<void> metadata_image::take(const partition_changed& r, metadata_index) {
   bool says_all = r.min_in_sync > 0;
   if (says_all && r.partition_epoch <= now.partition_epoch)
     return wrong(where, " goes from partition epoch ", now.partition_epoch, " to ", r.partition_epoch);
-  partition_state next{r.leader,
-                       r.epoch,
-                       r.replicas,
-                       r.isr,
-                       says_all ? r.partition_epoch : now.partition_epoch + 1,
-                       says_all ? r.min_in_sync
-                                : effective_min_in_sync(topics_.at(r.topic).settings, r.replicas.size()),
-                       r.eligible,
-                       r.suspect,
-                       r.adding,
-                       r.removing};
+  auto next = state_of(r);
+  if (!says_all) {
+    next.partition_epoch = now.partition_epoch + 1;
+    next.min_in_sync = effective_min_in_sync(topics_.at(r.topic).settings, r.replicas.size());
+  }
   if (auto replaced = replace(now, std::move(next)); !replaced)
     return wrong(where, ": ", replaced.error().message);
   return {};
@@ -394,6 +435,11 @@ uint64_t metadata_image::digest() const {
     out.add(r.directory);
     for (auto* text : {&r.rpc, &r.peer, &r.kafka, &r.http, &r.rack, &r.version})
       out.add(*text);
+    if (feature_level_ >= feature_level_2) {
+      out.add(static_cast<int64_t>(r.starts));
+      for (bool mark : {node.marks.low, node.marks.full, node.marks.diverged})
+        out.add(mark ? 1 : 0);
+    }
   }
   out.add(static_cast<int64_t>(topics_.size()));
   for (auto& [id, topic] : topics_) {
@@ -415,6 +461,7 @@ uint64_t metadata_image::digest() const {
       out.add(partition.min_in_sync);
       for (auto* nodes : {&partition.eligible, &partition.suspect, &partition.adding, &partition.removing})
         out.add(*nodes);
+      if (!partition.stale.empty()) out.add(partition.stale);
     }
   }
   out.add(static_cast<int64_t>(deleted_.size()));
@@ -423,6 +470,16 @@ uint64_t metadata_image::digest() const {
   if (!recovery_.removed.empty()) { // other images keep the digest of earlier releases
     out.add(recovery_.removed);
     out.add(recovery_.acknowledged ? 1 : 0);
+  }
+  for (auto& term : history_.terms()) {
+    out.add(term.index.value());
+    out.add(static_cast<int64_t>(term.nonce));
+  }
+  for (auto& loss : losses_) {
+    out.add(loss.key.topic);
+    for (auto number : {int64_t{loss.key.index.value()}, loss.from.value(), loss.end.value(),
+                        int64_t{loss.kept_by.value()}})
+      out.add(number);
   }
   return out.value();
 }

@@ -9,6 +9,7 @@
 // docs/protocols/metadata.md.
 #pragma once
 
+#include "protocol/metadata/term_history.hpp"
 #include "schema/metadata_records.hpp"
 #include "schema/result.hpp"
 #include "schema/topic_config.hpp"
@@ -32,10 +33,15 @@ struct partition_state {
   int32_t partition_epoch = 0;           // rises with each record about the partition
   int16_t min_in_sync = 1;               // acknowledged means synced on at least so many
   std::vector<node_id> eligible;         // out of the in-sync set, and electable (KIP-966)
-  std::vector<node_id> suspect;          // may have lost a synced tail
+  std::vector<node_id> suspect;          // eligible, and started since
   std::vector<node_id> adding, removing; // of a move
+  std::vector<node_id> stale;            // suspects whose directory went back to an earlier start
   friend bool operator==(const partition_state&, const partition_state&) = default;
 };
+
+// A partition's state as a record, and back.
+[[nodiscard]] partition_changed record_of(const partition_key& key, const partition_state& state);
+[[nodiscard]] partition_state state_of(const partition_changed& record);
 
 [[nodiscard]] bool contains(const std::vector<node_id>& nodes, node_id node);
 
@@ -63,6 +69,7 @@ struct node_state {
   incarnation life;    // the index of that record
   bool fenced = false; // the controller has lost this life: it leads nothing
   bool left = false;   // fenced because it stops in order
+  node_marks marks;
   friend bool operator==(const node_state&, const node_state&) = default;
 };
 
@@ -104,6 +111,11 @@ public:
   // votes.
   [[nodiscard]] const voters_changed& voters() const { return voters_; }
   [[nodiscard]] const cluster_recovered& recovery() const { return recovery_; }
+  // Not acknowledged yet; at most losses_max.
+  [[nodiscard]] const std::vector<records_lost>& losses() const { return losses_; }
+  static constexpr size_t losses_max = 1000;
+  // Empty below feature level 2.
+  [[nodiscard]] const term_history& history() const { return history_; }
 
   [[nodiscard]] node_load load(node_id node) const;
 
@@ -111,6 +123,7 @@ public:
   [[nodiscard]] const node_state* find_node(node_id node) const;
   [[nodiscard]] const topic_state* find(const topic_id& id) const;
   [[nodiscard]] const topic_state* find(std::string_view name) const;
+  [[nodiscard]] const partition_state* find(const partition_key& key) const;
 
   // A hash of the whole state, the same on every machine and in every build: for comparing nodes at the same
   // index.
@@ -137,6 +150,9 @@ private:
   result<void> take(const node_id_reserved& r, metadata_index index);
   result<void> take(const voters_changed& r, metadata_index index);
   result<void> take(const cluster_recovered& r, metadata_index index);
+  result<void> take(const node_marked& r, metadata_index index);
+  result<void> take(const records_lost& r, metadata_index index);
+  result<void> take(const losses_acknowledged& r, metadata_index index);
   result<node_state*> present_life(node_id node, incarnation life);
   void count(const std::vector<partition_state>& partitions, bool come);
   void remember_deleted(const topic_id& id);
@@ -157,6 +173,8 @@ private:
   node_id next_node_id_{1};
   voters_changed voters_;
   cluster_recovered recovery_;
+  std::vector<records_lost> losses_;
+  term_history history_;
   std::map<node_id, node_state> nodes_;
   std::map<node_id, node_load> loads_;
   std::map<topic_id, topic_state> topics_;

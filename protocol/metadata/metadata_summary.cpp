@@ -4,6 +4,7 @@
 //   node_registered, then node_fenced or node_unfenced   a node, and the incarnation that it has
 //   topic_created, then partition_changed                a topic, and its partitions that are not as on its first day
 //   topic_deleted                                        a topic that is gone
+//   term_began                                           a term of the history, and where it began
 #include "protocol/metadata/metadata_image.hpp"
 
 #include <algorithm>
@@ -12,21 +13,6 @@ namespace pessoa::protocol {
 
 namespace {
 
-partition_changed record_of(const topic_id& topic, size_t index, const partition_state& p) {
-  return {topic,
-          partition_id{static_cast<int32_t>(index)},
-          p.leader,
-          p.epoch,
-          p.replicas,
-          p.isr,
-          p.partition_epoch,
-          p.min_in_sync,
-          p.eligible,
-          p.suspect,
-          p.adding,
-          p.removing};
-}
-
 void add_topic(const topic_state& topic, metadata_records& out) {
   topic_created created{topic.id, topic.name, topic.wanted_replicas, topic.config, {}};
   for (auto& partition : topic.partitions)
@@ -34,7 +20,7 @@ void add_topic(const topic_state& topic, metadata_records& out) {
   out.emplace_back(created);
   for (size_t i = 0; i < topic.partitions.size(); ++i)
     if (topic.partitions[i] != first_state(created.partitions[i], topic.settings))
-      out.emplace_back(record_of(topic.id, i, topic.partitions[i]));
+      out.emplace_back(record_of({topic.id, partition_id{static_cast<int32_t>(i)}}, topic.partitions[i]));
 }
 
 } // namespace
@@ -49,6 +35,7 @@ metadata_records metadata_image::summary() const {
       out.emplace_back(node_fenced{id, node.life, node.left});
     else
       out.emplace_back(node_unfenced{id, node.life});
+    if (node.marks != node_marks{}) out.emplace_back(node_marked{id, node.marks});
   }
   auto last_reserved = node_id{next_node_id_.value() - 1};
   if (last_reserved >= node_id{1} && !find_node(last_reserved))
@@ -61,6 +48,9 @@ metadata_records metadata_image::summary() const {
     out.emplace_back(topic_deleted{id});
   for (auto& [id, topic] : topics_)
     add_topic(topic, out);
+  out.insert(out.end(), losses_.begin(), losses_.end());
+  for (auto& term : history_.terms())
+    out.emplace_back(term_began{node_id{-1}, term.nonce, term.index});
   return out;
 }
 
@@ -88,9 +78,9 @@ result<void> metadata_image::restore(const metadata_record& record) {
   }
   if (auto* r = std::get_if<partition_changed>(&record)) {
     PESSOA_TRY(auto* partition, partition_of(*r));
-    return replace(*partition, {r->leader, r->epoch, r->replicas, r->isr, r->partition_epoch, r->min_in_sync,
-                                r->eligible, r->suspect, r->adding, r->removing});
+    return replace(*partition, state_of(*r));
   }
+  if (auto* r = std::get_if<term_began>(&record)) return take(*r, r->index);
   return std::visit([&](auto& r) { return take(r, metadata_index{0}); }, record);
 }
 

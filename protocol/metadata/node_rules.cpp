@@ -2,6 +2,7 @@
 
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/partition_draft.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/joined.hpp"
 #include "schema/probes.hpp"
 
@@ -69,6 +70,37 @@ metadata_records take_out(node_id node, const metadata_image& image, bool left) 
   return out;
 }
 
+// A repeated registration of one process has the same count, and is no second start.
+bool went_back(const node_registered& now, const metadata_image& image) {
+  auto* known = image.find_node(now.node);
+  return image.feature_level() >= feature_level_2 && known != nullptr && now.starts != 0
+         && now.starts <= known->registration.starts && now.process != known->registration.process;
+}
+
+bool awaits_comparison(node_id node, const metadata_image& image) {
+  for (auto& [id, topic] : image.topics())
+    for (auto& partition : topic.partitions)
+      if (contains(partition.suspect, node)) return true;
+  return false;
+}
+
+// Adds what the node's last registration knew and this one cannot.
+node_registered completed(node_registered registration, const metadata_image& image) {
+  auto* known = image.find_node(registration.node);
+  if (known == nullptr) return registration;
+  if (registration.starts == 0) registration.starts = known->registration.starts;
+  if (known->registration.page_cache_lost && awaits_comparison(registration.node, image))
+    registration.page_cache_lost = true;
+  return registration;
+}
+
+result<metadata_records> set_marks(const node_state& node, const node_marks& marks,
+                                   const metadata_image& image) {
+  PESSOA_CHECK(check_level(feature_level_2, "a node can be marked", image));
+  if (marks == node.marks) return metadata_records{};
+  return metadata_records{node_marked{node.registration.node, marks}};
+}
+
 } // namespace
 
 bool is_everywhere(std::string_view address) {
@@ -99,16 +131,18 @@ result<metadata_records> register_node(const node_registered& registration, cons
   PESSOA_CHECK(check_registration(registration, image));
   PESSOA_CHECK(check_feature_level(registration, image));
   auto node = registration.node;
-  metadata_records out{registration};
-  // A power loss may have taken others too, which metadata does not know before they are back or silent for long.
-  auto living = living_nodes{image, registration.page_cache_lost ? linked : nullptr}.with(node);
+  metadata_records out{completed(registration, image)};
+  // Other nodes may have ended too, which metadata does not know before they are back or silent for long.
+  auto living = living_nodes{image, linked}.with(node);
+  const bool stale = went_back(registration, image);
   each_replica(node, image, living, out, [&](partition_draft& draft) {
     auto leader = draft.state().leader;
-    const bool doubted = registration.page_cache_lost && draft.doubt(node);
-    if (leader == node && contains(draft.state().isr, node)) {
+    // No file can prove that it is the newest: the directory may be a copy.
+    const bool doubted = draft.doubt(node, stale);
+    if (leader == node) {
       PESSOA_PROBE("epoch_bumped");
-      draft.raise_epoch();
-    } else if (leader == node || leader == node_id{-1} || (doubted && !living(leader))) {
+      draft.elect_any();
+    } else if (leader == node_id{-1} || (doubted && !living(leader))) {
       draft.elect_any();
     }
   });
@@ -136,6 +170,20 @@ result<metadata_records> leave(const member_life& node, const metadata_image& im
   for (auto& [id, other] : image.nodes())
     if (id != node.node && !other.fenced) return take_out(node.node, image, true);
   return metadata_records{};
+}
+
+result<metadata_records> mark_disk(const mark_disk_request& request, const metadata_image& image) {
+  auto* known = image.find_node(request.node.node);
+  if (known == nullptr || known->life != request.node.life)
+    return refusal(ec::fenced_leader_epoch, "incarnation ", request.node.life, " of node ", request.node.node,
+                   " is over");
+  return set_marks(*known, {request.low || request.full, request.full, known->marks.diverged}, image);
+}
+
+result<metadata_records> mark_diverged(node_id node, const metadata_image& image) {
+  auto* known = image.find_node(node);
+  if (known == nullptr) return refusal(ec::not_found, "node ", node, " is unknown to this cluster");
+  return set_marks(*known, {known->marks.low, known->marks.full, true}, image);
 }
 
 producer_id_block next_producer_ids(const metadata_image& image) {

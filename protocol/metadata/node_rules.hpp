@@ -24,8 +24,8 @@ bool is_everywhere(std::string_view address);
 // with the remedy.
 result<void> check_peer_address(std::string_view address);
 
-// A node enters or comes back: its registration first, then a new leader epoch for every partition that it leads, because an
-// epoch is served by one incarnation. The cluster's feature level may rise with it. Errors: invalid_argument (also
+// A node enters or comes back: its registration first. Its replicas become suspects, and each partition that it led gets a
+// new leader epoch, because an epoch is served by one incarnation. The cluster's feature level may rise with it. Errors: invalid_argument (also
 // check_peer_address(), unless the node is alone), directory_foreign (the id or the directory is another node's),
 // unsupported_version (check_feature_level()).
 // `linked`: the nodes that the controller hears, if it knows.
@@ -44,6 +44,11 @@ metadata_records unfence(node_id node, const metadata_image& image);
 // records if it is the only node that is up: no other could take over. Errors: fenced_leader_epoch (that life
 // is over).
 result<metadata_records> leave(const member_life& node, const metadata_image& image);
+
+// Errors: unsupported_version (below feature level 2), fenced_leader_epoch (that incarnation is over).
+result<metadata_records> mark_disk(const mark_disk_request& request, const metadata_image& image);
+// The mark stays until the node registers again. Errors: unsupported_version, not_found.
+result<metadata_records> mark_diverged(node_id node, const metadata_image& image);
 
 // The block that allocate_producer_ids() hands out on this image.
 producer_id_block next_producer_ids(const metadata_image& image);

@@ -49,6 +49,7 @@ void partition_draft::forget_overtaken() {
   }
   // Members in sync have proven their logs, and replicas that cannot be elected need no check.
   std::erase_if(next_.suspect, [&](node_id node) { return !contains(next_.eligible, node); });
+  std::erase_if(next_.stale, [&](node_id node) { return !contains(next_.suspect, node); });
 }
 
 void partition_draft::remove_from_in_sync(node_id member) {
@@ -63,26 +64,35 @@ void partition_draft::lose(node_id member) {
   set_in_sync(std::move(isr), {member});
 }
 
-bool partition_draft::doubt(node_id member) {
+bool partition_draft::doubt(node_id member, bool stale) {
   if (!contains(next_.isr, member) && !contains(next_.eligible, member)) return false;
   if (!contains(next_.suspect, member)) next_.suspect.push_back(member);
+  if (stale && !contains(next_.stale, member)) next_.stale.push_back(member);
   remove_from_in_sync(member);
   return true;
 }
 
-bool partition_draft::elect(node_id candidate, bool compared) {
+bool partition_draft::elect(node_id candidate) {
   if (!living_(candidate)) return false;
   if (!contains(next_.isr, candidate)) {
     if (!next_.isr.empty() || !contains(next_.eligible, candidate)) return false;
     // A suspect log must be compared with others, unless it is the only one. It is then elected once per
     // incarnation, so that a log that fails repeatedly is not elected repeatedly.
-    bool only_one = next_.eligible.size() == 1 && next_.min_in_sync <= 1 && living_.registers(candidate);
-    if (contains(next_.suspect, candidate) && !only_one && !compared) return false;
+    bool only_one = next_.replicas.size() == 1 && living_.registers(candidate);
+    if (contains(next_.suspect, candidate) && !only_one) return false;
     set_in_sync({candidate});
   }
   next_.leader = candidate;
   forget_overtaken();
   raise_epoch();
+  return true;
+}
+
+bool partition_draft::elect_best(node_id candidate, leader_epoch reported) {
+  if (!living_(candidate) || !next_.isr.empty() || !contains(next_.replicas, candidate)) return false;
+  set_in_sync({candidate});
+  elect(candidate);
+  next_.epoch = std::max(next_.epoch, reported + 1);
   return true;
 }
 
@@ -145,18 +155,9 @@ void partition_draft::drop_plan() {
 
 partition_changed partition_draft::record() const {
   PESSOA_ASSERT(committed_.partition_epoch < std::numeric_limits<int32_t>::max(), topic_, index_);
-  return {topic_,
-          index_,
-          next_.leader,
-          next_.epoch,
-          next_.replicas,
-          next_.isr,
-          committed_.partition_epoch + 1,
-          next_.min_in_sync,
-          next_.eligible,
-          next_.suspect,
-          next_.adding,
-          next_.removing};
+  auto out = record_of({topic_, index_}, next_);
+  out.partition_epoch = committed_.partition_epoch + 1;
+  return out;
 }
 
 } // namespace pessoa::protocol

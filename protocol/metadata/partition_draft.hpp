@@ -1,9 +1,9 @@
 // Builds the next record about one partition: begins with the committed state, and its functions keep the
 // rules of in-sync sets and elections.
 //
-// Promises: a replica leads only from the in-sync set, or as an eligible one while that set is empty; there is no unclean
-// election. Eligible replicas (KIP-966) are forgotten by every record that leaves enough members in sync. Suspects, whose machine
-// lost power, are forgotten only once that set has a leader: its other members may have lost power as well, and not come back.
+// Promises: a replica leads only from the in-sync set, or as an eligible one or the best of the compared logs while that set
+// is empty. Eligible replicas (KIP-966) are forgotten by every record that leaves enough members in sync. Suspects, whose node
+// has started since, are forgotten only once that set has a leader: its other members may have ended as well, and not come back.
 #pragma once
 
 #include "protocol/metadata/metadata_image.hpp"
@@ -42,12 +42,13 @@ public:
   void remove_from_in_sync(node_id member);
   // Its log is gone or has failed: it may not lead before it has caught up again.
   void lose(node_id member);
-  // It may have lost a tail that it had synced: out of the set, and elected only where its log is the best there is.
-  // Returns false for one that could not be elected anyway.
-  bool doubt(node_id member);
-  // Makes the node the leader, in a new epoch. Returns false and changes nothing if it may not lead. `compared`: its log has been
-  // found to be the best of those in doubt (candidates.hpp).
-  bool elect(node_id candidate, bool compared = false);
+  // Its log may be older than it was: out of the set, and elected only where its log is the best there is. `stale`: its directory
+  // is known to have gone back. Returns false for one that could not be elected anyway.
+  bool doubt(node_id member, bool stale = false);
+  // Makes the node the leader, in a new epoch. Returns false and changes nothing if it may not lead.
+  bool elect(node_id candidate);
+  // The same for the replica whose log was found to be the best (candidates.hpp), in an epoch above `reported`.
+  bool elect_best(node_id candidate, leader_epoch reported);
   // Elects the first replica that may lead; without one the partition has no leader, in a new epoch. Returns
   // whether there is one.
   bool elect_any();

@@ -50,6 +50,7 @@ void plan_partition(const topic_state& topic, size_t index, node_id survivor, re
     next.replicas.push_back(node);
     if (contains(before.isr, node) || contains(before.eligible, node)) next.eligible.push_back(node);
     if (contains(before.suspect, node)) next.suspect.push_back(node);
+    if (contains(before.stale, node)) next.stale.push_back(node);
   }
   // A half-made copy is better than none.
   for (auto node : before.adding)
@@ -95,8 +96,10 @@ result<recovery_plan> plan_recovery(const metadata_image& image, const voters_ch
 }
 
 metadata_records acknowledge_recovery(const metadata_image& image) {
-  if (image.recovery().acknowledged) return {};
-  return {cluster_recovered{image.recovery().removed, true}};
+  metadata_records out;
+  if (!image.recovery().acknowledged) out.emplace_back(cluster_recovered{image.recovery().removed, true});
+  if (!image.losses().empty()) out.emplace_back(losses_acknowledged{});
+  return out;
 }
 
 } // namespace pessoa::protocol

@@ -25,6 +25,7 @@ struct recovery_plan {
 result<recovery_plan> plan_recovery(const metadata_image& image, const voters_changed& voters,
                                     node_id survivor, std::set<node_id> lost);
 
+// Ends the reports of a recovery and of lost records.
 metadata_records acknowledge_recovery(const metadata_image& image);
 
 } // namespace pessoa::protocol

@@ -24,7 +24,7 @@ bool compaction_due(uint64_t clean_bytes, uint64_t dirty_bytes, timestamp oldest
 compaction_round::compaction_round(offset begin, offset end, timestamp now, compaction_settings settings,
                                    producer_table producers, key_offsets::secret secret)
     : end_(end), known_end_(begin), now_(now), horizon_(later_by(now, settings.delete_retention_ms)),
-      held_by_all_(settings.held_by_all), producers_(std::move(producers)),
+      cleaned_by_all_(settings.cleaned_by_all), producers_(std::move(producers)),
       newest_(settings.keys_max, secret) {}
 
 result<void> compaction_round::read(byte_view batch) {
@@ -52,7 +52,7 @@ bool compaction_round::may_be_repeated(const batch_header& header) const {
                      [&](const producer_batch& b) { return b.first_offset == header.base_offset; });
 }
 
-result<batch_rest> compaction_round::clean(const batch_header& header, byte_view batch) const {
+result<batch_rest> compaction_round::clean(const batch_header& header, byte_view batch) {
   using part = batch_rest::part;
   // Beyond the end of this round newer records are unknown, so nothing is removed.
   if (header.control() || header.next_offset() > known_end_) return batch_rest{};
@@ -62,7 +62,9 @@ result<batch_rest> compaction_round::clean(const batch_header& header, byte_view
   auto stays = [&](const stored_record& record) {
     if (!record.key) return true;
     if (newest_.superseded(*record.key, record.at)) return false;
-    return !record.tombstone || !horizon || now_ <= *horizon || record.at >= held_by_all_;
+    if (!record.tombstone || !horizon || now_ <= *horizon || record.at >= cleaned_by_all_) return true;
+    purged_end_ = std::max(purged_end_, record.at + 1);
+    return false;
   };
   PESSOA_TRY(auto filtered, filter_batch(batch, stays, horizon_));
   if (!filtered.changed) return batch_rest{};

@@ -5,8 +5,8 @@
 //
 // - the newest record of a key, at its offset, and every record without a key;
 // - a tombstone for delete.retention.ms after the first round that saw it, so that readers hear of the
-//   deletion, and until every replica has it: a replica without it would bring the deleted value back when it
-//   leads;
+//   deletion, and until every replica has compacted past it: a replica that copied the deleted value from one
+//   leader could miss the tombstone at the next;
 // - the place of a batch that its producer may repeat, so that the repetition is known (failures T16).
 //
 // Pure. docs/protocols/compaction.md
@@ -28,7 +28,7 @@ namespace pessoa::protocol {
 struct compaction_settings {
   size_t keys_max = 1u << 20; // that a round remembers: 48 MiB at most. Later records wait for the next round
   int64_t delete_retention_ms = 0;
-  offset held_by_all{0}; // every replica has what lies below
+  offset cleaned_by_all{0}; // every replica has compacted what lies below
 };
 
 class compaction_round {
@@ -45,7 +45,9 @@ public:
 
   // -- then: every batch from the start of the log to end(), in order ---
   // Requires: knows_all(). Errors: those of filter_batch.
-  [[nodiscard]] result<batch_rest> clean(const batch_header& header, byte_view batch) const;
+  [[nodiscard]] result<batch_rest> clean(const batch_header& header, byte_view batch);
+  // One past the last tombstone that clean() has removed for its age; 0: none.
+  [[nodiscard]] offset purged_end() const { return purged_end_; }
   // Below it the log is compacted after this round.
   [[nodiscard]] offset end() const { return known_end_; }
   [[nodiscard]] size_t keys() const { return newest_.size(); }
@@ -57,7 +59,8 @@ private:
   offset known_end_;
   timestamp now_;
   timestamp horizon_; // of tombstones that are seen for the first time
-  offset held_by_all_;
+  offset cleaned_by_all_;
+  offset purged_end_{0};
   producer_table producers_;
   key_offsets newest_;
 };

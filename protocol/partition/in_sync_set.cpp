@@ -114,6 +114,11 @@ void in_sync_set::begins_at(node_id node, offset log_start) {
   follower.log_start = log_start == no_offset ? unsaid : std::max(follower.log_start, log_start);
 }
 
+void in_sync_set::compacted(node_id node, offset end) {
+  auto& follower = followers_.at(node);
+  follower.compacted_end = end == no_offset ? follower.durable_end : std::min(end, follower.durable_end);
+}
+
 void in_sync_set::confirms(node_id node, int64_t round) {
   auto& known = followers_.at(node).round;
   known = round == peer::no_round ? std::numeric_limits<int64_t>::max() : std::max(known, round);
@@ -134,9 +139,9 @@ bool in_sync_set::enough() const {
   return static_cast<int64_t>(members_.size()) >= committed_.state.min_in_sync;
 }
 
-offset in_sync_set::held_by_all(offset own) const {
+offset in_sync_set::cleaned_by_all(offset own) const {
   for (auto& [node, follower] : followers_)
-    own = std::min(own, follower.durable_end);
+    own = std::min(own, follower.compacted_end);
   return own;
 }
 

@@ -33,15 +33,16 @@ class in_sync_set {
 public:
   struct follower {
     incarnation life;
-    offset durable_end{0}; // reported in this epoch by this life
-    offset log_start{0};   // likewise; the largest there is, if its release does not say
-    int64_t round = 0;     // the newest that it has confirmed; the largest there is, if its release cannot
-    bool fetched = false;  // its log was found to match in this epoch
-    offset owed{0};        // reported by earlier incarnations in this epoch: less than that is a loss
-    bool reported = false; // this life has said what it has
-    instant caught_up{};   // when it last had all that was durable at the leader
-    offset end_then{0};    // the leader's durable end at the follower's last word ...
-    instant then{};        // ... which came then
+    offset durable_end{0};   // reported in this epoch by this life
+    offset log_start{0};     // likewise; the largest there is, if its release does not say
+    int64_t round = 0;       // the newest that it has confirmed; the largest there is, if its release cannot
+    bool fetched = false;    // its log was found to match in this epoch
+    offset compacted_end{0}; // reported likewise; its durable end, if its release does not say
+    offset owed{0};          // reported by earlier incarnations in this epoch: less than that is a loss
+    bool reported = false;   // this life has said what it has
+    instant caught_up{};     // when it last had all that was durable at the leader
+    offset end_then{0};      // the leader's durable end at the follower's last word ...
+    instant then{};          // ... which came then
   };
 
   in_sync_set() = default; // the leader alone
@@ -69,6 +70,8 @@ public:
   void progressed(node_id node, offset durable_end, offset leader_end, instant now);
   // After hear(): its log begins there, on its disk. no_offset: it cannot say.
   void begins_at(node_id node, offset log_start);
+  // After progressed(): it has compacted its log up to there. no_offset: it cannot say.
+  void compacted(node_id node, offset end);
   // After hear(): it followed this epoch when that round reached it.
   void confirms(node_id node, int64_t round);
 
@@ -83,8 +86,8 @@ public:
   [[nodiscard]] std::optional<offset> durable_end(offset own) const;
   // The smallest start of a log over both sets, this node's aside; nullopt while the committed one is too small.
   [[nodiscard]] std::optional<offset> log_start() const;
-  // Every replica has what lies below on disk, in sync or not, as far as it has said so in this epoch.
-  [[nodiscard]] offset held_by_all(offset own) const;
+  // Every replica has compacted what lies below, in sync or not, as far as it has said so in this epoch.
+  [[nodiscard]] offset cleaned_by_all(offset own) const;
   // The change that is due, if none is outstanding; from now on it is. Nobody joins whose log begins below `log_start`:
   // elected, it would bring removed records back.
   std::optional<change_in_sync_request> propose(offset log_start, offset high_watermark, offset own_end,

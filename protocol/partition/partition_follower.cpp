@@ -83,6 +83,7 @@ void partition_follower::ask(follower_effects& out, instant now) {
   fetch.told = matched_ ? told_ : no_offset;
   fetch.bytes_max = start_.settings.fetch_bytes_max;
   fetch.told_start = leader_start_;
+  fetch.removed = start_.removed;
   out.push_back(send_to_leader{start_.leader, fetch});
 }
 
@@ -95,6 +96,7 @@ void partition_follower::report(follower_effects& out) const {
   progress.durable_end = durable_end_;
   progress.log_start = durable_start_;
   progress.round = round_;
+  progress.compacted_end = start_.compacted_end;
   out.push_back(send_to_leader{start_.leader, progress});
 }
 
@@ -116,13 +118,15 @@ void partition_follower::follow_start(follower_effects& out) {
   out.push_back(move_log_start{start});
 }
 
-follower_effects partition_follower::stop(const std::string& why) {
+follower_effects partition_follower::stop(const std::string& why, offset lost_from, offset committed_end) {
   stopped_ = true;
   asked_.reset();
   retry_.reset();
   return {stop_following{
       {ec::corrupt_data, joined("this copy of ", to_string(start_.key), " and the leader's (node ",
-                                start_.leader, ", epoch ", start_.epoch, ") contradict: ", why)}}};
+                                start_.leader, ", epoch ", start_.epoch, ") contradict: ", why)},
+      lost_from,
+      committed_end}};
 }
 
 // -- messages of the leader ---
@@ -131,6 +135,14 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
   follower_effects out;
   // The answer to a fetch that was sent twice may come twice; by then the log has gone on.
   if (!means_this(data.epoch, data.life) || cutting_ || data.from != log_end_) return out;
+  if (start_.removed) {
+    matched_ = stopped_ = true;
+    return out;
+  }
+  // The deletion of a key that this log still has may be gone from the leader's.
+  if (data.purged_end > std::max(start_.purged_end, log_end_) && log_start_ < log_end_)
+    return stop(joined("it ends at offset ", log_end_, ", and tombstones up to ", data.purged_end,
+                       " have been removed since"));
   auto got = cut_batches(data.batches, log_end_, log_start_ == log_end_, last_epoch(), start_.epoch);
   if (!got.ok()) {
     retry_later(now);
@@ -152,10 +164,11 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
   if (!got->batches.empty()) {
     unsynced_.push_back({log_end_, data.batches.size()});
     unsynced_bytes_ += data.batches.size();
-    out.push_back(write_batches{std::move(got->batches), data.append_time});
+    start_.purged_end = std::max(start_.purged_end, data.purged_end);
+    out.push_back(write_batches{std::move(got->batches), data.append_time, start_.purged_end});
   }
   leader_start_ = std::max(leader_start_, data.log_start);
-  held_by_all_ = std::max(held_by_all_, data.held_by_all);
+  cleaned_by_all_ = std::max(cleaned_by_all_, data.cleaned_by_all);
   follow_start(out);
   ask(out, now);
   return out;
@@ -170,6 +183,8 @@ offset partition_follower::end_up_to(leader_epoch epoch) const {
 follower_effects partition_follower::hear(const peer::replica_diverged& diverged, instant) {
   if (!means_this(diverged.epoch, diverged.life) || cutting_) return {};
   if (diverged.log_start < begun_at_) return {}; // it speaks of the log that was here before
+  if (diverged.log_start > offset{INT64_MAX / 2})
+    return {complain{{ec::corrupt_message, joined("no log begins at offset ", diverged.log_start)}}};
   if (diverged.log_start > log_end_) {
     // The next record was removed from the leader's log, so all records here are below its start.
     asked_.reset();
@@ -181,13 +196,18 @@ follower_effects partition_follower::hear(const peer::replica_diverged& diverged
   // Likewise: an answer names no newer epoch than its fetch did, and this log has been cut since.
   if (diverged.last_epoch > last_epoch()) return {};
   auto to = std::min(end_up_to(diverged.last_epoch), diverged.end);
-  if ((to < high_watermark_ && !start_.syncs_later) || to < log_start_)
-    return stop(joined("it would have to lose records from offset ", to, " on, and those below ",
-                       high_watermark_, " are committed"));
+  auto committed = std::max(high_watermark_, start_.committed_end);
+  if ((to < committed && start_.in_sync && !start_.syncs_later) || to < log_start_)
+    return stop(joined("it would have to lose records from offset ", to, " on, and those below ", committed,
+                       " are committed"),
+                std::max(to, log_start_), committed);
   if (to >= log_end_) return {}; // likewise: it is cut already
   asked_.reset();
   cutting_ = true;
-  return {truncate_log{to, std::exchange(high_watermark_, std::min(high_watermark_, to))}};
+  high_watermark_ = std::min(high_watermark_, to);
+  start_.committed_end = std::min(start_.committed_end, to);
+  start_.compacted_end = std::min(start_.compacted_end, to);
+  return {truncate_log{to, committed, !start_.in_sync}};
 }
 
 follower_effects partition_follower::hear(const peer::replica_refused& refused, instant now) {
@@ -249,6 +269,12 @@ follower_effects partition_follower::start_moved(offset log_start) {
 follower_effects partition_follower::look_after() {
   follower_effects out;
   if (matched_ && !cutting_ && !stopped_) follow_start(out);
+  return out;
+}
+
+follower_effects partition_follower::compacted(offset end) {
+  follower_effects out;
+  if (std::exchange(start_.compacted_end, end) != end) report(out);
   return out;
 }
 

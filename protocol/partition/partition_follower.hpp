@@ -7,8 +7,9 @@
 // Until the leader has answered with data, even if empty, nothing is reported: the records here may differ.
 // From then on the next data is fetched while the last is being synced, and each sync is reported.
 //
-// Does not: decide what is committed, or cut a record that is. A log that would have to lose committed records stops,
-// and a person must look at it; unless the topic acknowledges before it syncs, which is to say that this may happen.
+// Does not: decide what is committed, or erase a record that may be. Outside the in-sync set it sets aside what it
+// truncates, because the leader may come from an older disk. A member of the set that would have to lose committed records
+// stops; unless the topic acknowledges before it syncs, which is to say that this may happen.
 //
 // Invariants: log_start <= log_end; high_watermark <= durable_end <= log_end; unsynced bytes are bounded.
 // docs/protocols/replication.md
@@ -53,6 +54,10 @@ struct follower_start {
   follower_settings settings;
   // The topic acknowledges before it syncs: a power cut may have taken records from the leader that were committed.
   bool syncs_later = false;
+  offset committed_end{0}; // the high watermark that an earlier role or process has saved
+  offset compacted_end{0};
+  offset purged_end{0}; // of this log; see replica_data
+  bool removed = false; // no replica any more: it only checks that the leader has its records
 };
 
 // -- effects ---
@@ -64,10 +69,12 @@ struct send_to_leader {
 struct write_batches { // then say synced() or write_refused()
   std::vector<bytes> batches;
   timestamp append_time;
+  offset purged_end{0}; // to be saved before they are written, unless the log has it already
 };
 struct truncate_log { // then say log_cut()
   offset to{0};
   offset committed_end{0}; // above `to`: records go that were committed
+  bool set_aside = false;  // the records are saved first
 };
 struct begin_log_at { // everything goes, and the log begins at this offset; then say log_cut()
   offset at{0};
@@ -80,6 +87,7 @@ struct complain { // log an invalid answer of the leader; it is asked again
 };
 struct stop_following { // this log must not go on
   error why;
+  offset lost_from{0}, committed_end{0}; // committed records that the leader lacks, if any
 };
 using follower_effect = std::variant<send_to_leader, write_batches, truncate_log, begin_log_at,
                                      move_log_start, complain, stop_following>;
@@ -112,6 +120,8 @@ public:
   follower_effects start_moved(offset log_start);
   // Tries again, after a pause, to move the start as far as the leader said.
   follower_effects look_after();
+  // The log is compacted up to there.
+  follower_effects compacted(offset end);
 
   // -- time ---
   follower_effects tick(instant now);
@@ -125,9 +135,10 @@ public:
   [[nodiscard]] offset durable_end() const { return durable_end_; }
   // As far as this log holds it on disk.
   [[nodiscard]] offset high_watermark() const { return high_watermark_; }
-  // Every replica has what lies below, as the leader said last.
-  [[nodiscard]] offset held_by_all() const { return held_by_all_; }
+  // Every replica has compacted what lies below, as the leader said last.
+  [[nodiscard]] offset cleaned_by_all() const { return cleaned_by_all_; }
   [[nodiscard]] bool matched() const { return matched_; } // this log is a part of the leader's
+  [[nodiscard]] bool removed() const { return start_.removed; }
   [[nodiscard]] std::optional<std::string> check_invariants() const;
 
 private:
@@ -146,7 +157,8 @@ private:
   void retry_later(instant now);
   void learn_high_watermark();
   void follow_start(follower_effects& out);
-  follower_effects stop(const std::string& why);
+  follower_effects stop(const std::string& why, offset lost_from = offset{0},
+                        offset committed_end = offset{0});
 
   follower_start start_;
   offset log_start_{0}; // or where it will soon be
@@ -155,7 +167,7 @@ private:
   std::vector<epoch_begin> lineage_;
   offset told_ = no_offset; // the leader's high watermark as it said last
   offset leader_start_{0};  // where all logs are to begin, likewise
-  offset held_by_all_{0};
+  offset cleaned_by_all_{0};
   offset begun_at_{0}; // the leader's start, when this log had to begin anew
   int64_t round_ = 0;  // of the newest replica_confirm
   bool matched_ = false;

@@ -145,7 +145,7 @@ struct read_for_follower {
   size_t bytes_max = 0;
   offset high_watermark{0};
   offset log_start{0};
-  offset held_by_all{0};
+  offset cleaned_by_all{0};
 };
 
 struct tell_follower {
@@ -203,6 +203,8 @@ public:
   // This log has moved its start. Parked fetches below it are answered offset_out_of_range. Requires: log_start <=
   // high_watermark(). An older start than was told before changes nothing.
   effects start_moved(offset log_start);
+  // This log is compacted up to there.
+  void compacted(offset end) { compacted_end_ = end; }
 
   // -- the other replicas ---
   // A follower fetches. Exactly one read_for_follower or tell_follower follows, unless it asks again before.
@@ -249,8 +251,10 @@ public:
   [[nodiscard]] offset log_end() const { return log_end_; } // decided, durable or not
   [[nodiscard]] offset high_watermark() const { return high_watermark_; }
   [[nodiscard]] offset durable_end() const { return durable_end_; } // here
-  // Committed, and on the disk of every replica.
-  [[nodiscard]] offset held_by_all() const { return in_sync_.held_by_all(high_watermark_); }
+  // Committed, and compacted on every replica: tombstones below it may go.
+  [[nodiscard]] offset cleaned_by_all() const {
+    return in_sync_.cleaned_by_all(std::min(high_watermark_, compacted_end_));
+  }
   // Whether consumers may be told offsets and records: only once the high watermark has reached the beginning
   // of the epoch. Otherwise it could go back for consumers of an earlier leader.
   [[nodiscard]] bool serves() const { return high_watermark_ >= begin_; }
@@ -298,6 +302,9 @@ private:
   // replica could lead.
   [[nodiscard]] std::optional<instant> hand_over_deadline() const;
   void refuse_follower(effects& out, node_id to, const peer::replica_fetch& fetch, ec why) const;
+  // Where the logs part, if the follower's is no prefix of this one.
+  [[nodiscard]] std::optional<peer::replica_diverged> divergence(const peer::replica_fetch& fetch) const;
+  void answer_removed(effects& out, node_id to, const peer::replica_fetch& fetch) const;
   [[nodiscard]] error out_of_range(offset from) const;
   [[nodiscard]] error not_serving() const;
   void expire_producers(instant now, timestamp wall);
@@ -314,6 +321,7 @@ private:
   offset log_end_{0};
   offset high_watermark_{0};
   offset durable_end_{0};      // here
+  offset compacted_end_{0};    // likewise
   instant disk_waits_since_{}; // the last commit, or the first append after it
   bool hands_over_ = false;    // the newest proposal asks for another leader
   bool hands_over_for_links_ = false;

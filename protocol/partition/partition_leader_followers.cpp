@@ -24,11 +24,34 @@ void partition_leader::refuse_follower(effects& out, node_id to, const peer::rep
   out.push_back(tell_follower{to, refused});
 }
 
+std::optional<peer::replica_diverged> partition_leader::divergence(const peer::replica_fetch& fetch) const {
+  // By epoch and offset, never by offset alone: two logs of one length may hold different records.
+  auto agreed = fetch.last_epoch < leader_epoch{0}
+                    ? epoch_end{fetch.last_epoch, log_end_}
+                    : end_of_epoch(lineage_, log_end_, std::min(fetch.last_epoch, epoch_));
+  if (fetch.from < log_start_ || agreed.epoch != fetch.last_epoch || fetch.from > agreed.end) {
+    return peer::replica_diverged{key_, epoch_, fetch.life, agreed.epoch, agreed.end, log_start_};
+  }
+  return std::nullopt;
+}
+
+// Empty data tells a removed replica that all its records are on this disk, so that it may delete them.
+void partition_leader::answer_removed(effects& out, node_id to, const peer::replica_fetch& fetch) const {
+  if (auto diverged = divergence(fetch)) return out.push_back(tell_follower{to, *diverged});
+  if (fetch.from > durable_end_) return refuse_follower(out, to, fetch, ec::leader_not_available);
+  out.push_back(
+      tell_follower{to, peer::replica_data{key_, epoch_, fetch.life, fetch.from, {}, no_timestamp}});
+}
+
 effects partition_leader::follower_asks(node_id follower, const peer::replica_fetch& fetch, instant now) {
   now_ = now;
   effects out;
   if (auto checked = check_epoch(fetch.epoch); !checked.ok()) {
     refuse_follower(out, follower, fetch, checked.error().code);
+    return out;
+  }
+  if (fetch.removed) {
+    answer_removed(out, follower, fetch);
     return out;
   }
   if (!in_sync_.hear(follower, fetch.life, now)) {
@@ -37,21 +60,7 @@ effects partition_leader::follower_asks(node_id follower, const peer::replica_fe
       refuse_follower(out, follower, fetch, ec::unknown_leader_epoch);
     return out;
   }
-  // By epoch and offset, never by offset alone: two logs of one length may hold different records.
-  auto agreed = fetch.last_epoch < leader_epoch{0}
-                    ? epoch_end{fetch.last_epoch, log_end_}
-                    : end_of_epoch(lineage_, log_end_, std::min(fetch.last_epoch, epoch_));
-  if (fetch.from < log_start_ || agreed.epoch != fetch.last_epoch || fetch.from > agreed.end) {
-    peer::replica_diverged diverged;
-    diverged.key = key_;
-    diverged.epoch = epoch_;
-    diverged.life = fetch.life;
-    diverged.last_epoch = agreed.epoch;
-    diverged.end = agreed.end;
-    diverged.log_start = log_start_;
-    out.push_back(tell_follower{follower, diverged});
-    return out;
-  }
+  if (auto diverged = divergence(fetch)) return {tell_follower{follower, *diverged}};
   in_sync_.matched(follower);
   followers_.park(follower, fetch);
   feed(out);
@@ -75,6 +84,7 @@ effects partition_leader::follower_reports(node_id follower, const peer::replica
   const bool first = !in_sync_.followers().at(follower).reported;
   in_sync_.progressed(follower, progress.durable_end, durable_end_, now);
   in_sync_.begins_at(follower, progress.log_start);
+  in_sync_.compacted(follower, progress.compacted_end);
   in_sync_.confirms(follower, progress.round);
   if (first && !waiting_offsets_.empty()) ask_to_confirm(out, follower);
   advance(out);
@@ -118,10 +128,7 @@ effects partition_leader::proposal_answered(const std::optional<partition_change
                return std::count(committed->isr.begin(), committed->isr.end(), member.node) > 0;
              }));
   if (committed) {
-    partition_state state{committed->leader,   committed->epoch,           committed->replicas,
-                          committed->isr,      committed->partition_epoch, committed->min_in_sync,
-                          committed->eligible, committed->suspect,         committed->adding,
-                          committed->removing};
+    auto state = state_of(*committed);
     if (state.min_in_sync == 0) state.min_in_sync = in_sync_.needed();
     in_sync_.learn(state, {}, now);
     advance(out);
@@ -167,7 +174,7 @@ void partition_leader::feed(effects& out) {
     if (due.data) {
       out.push_back(read_for_follower{due.follower, due.fetch, durable_end_,
                                       std::min<size_t>(due.fetch.bytes_max, settings_.follower_bytes_max),
-                                      high_watermark_, wanted_start_, held_by_all()});
+                                      high_watermark_, wanted_start_, cleaned_by_all()});
       continue;
     }
     peer::replica_data news;
@@ -178,7 +185,7 @@ void partition_leader::feed(effects& out) {
     news.append_time = no_timestamp;
     news.high_watermark = high_watermark_;
     news.log_start = wanted_start_;
-    news.held_by_all = held_by_all();
+    news.cleaned_by_all = cleaned_by_all();
     out.push_back(tell_follower{due.follower, news});
   }
 }

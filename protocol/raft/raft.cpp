@@ -19,7 +19,8 @@ raft::raft(raft_start start, instant now)
     : self_(start.self), settings_(start.settings), voters_in_(std::move(start.voters_in)),
       read_snapshot_(std::move(start.read_snapshot)), random_(start.seed), vote_(start.vote),
       snapshot_(start.snapshot), log_(log_of(snapshot_, std::move(start.log), std::move(start.first_voters))),
-      committed_(snapshot_.end), delivered_(snapshot_.end), leaderless_since_(now) {
+      committed_(snapshot_.end), delivered_(snapshot_.end), leaderless_since_(now),
+      recovering_(start.recovering), all_voters_until_(now + settings_.first_election_wait) {
   PESSOA_ASSERT(log_.is_boundary(snapshot_.end), snapshot_.end, log_.begin(), log_.end());
   // A log that is newer than the vote, or has none beside it, has been in its last term.
   if (log_.last_term() > vote_.term) vote_ = {log_.last_term(), std::nullopt};
@@ -27,7 +28,7 @@ raft::raft(raft_start start, instant now)
 }
 
 raft_effects raft::begin(instant now) {
-  if (is_alone())
+  if (is_alone() && !recovering_)
     stand(reason::no_leader, now);
   else if (may_stand())
     election_deadline_ = draw_deadline(now);
@@ -35,7 +36,16 @@ raft_effects raft::begin(instant now) {
 }
 
 raft_effects raft::step(node_id from, const peer::raft_message& what, instant now) {
-  std::visit([&](auto& m) { handle(from, m, now); }, what);
+  if (auto its_term = std::visit([](auto& m) { return m.term; }, what); its_term > peer::epoch_max)
+    say("a message of node " + in_words(from) + " was refused: there is no term " + in_words(its_term));
+  else
+    std::visit([&](auto& m) { handle(from, m, now); }, what);
+  return finish();
+}
+
+raft_effects raft::recovered(instant now) {
+  recovering_ = false;
+  election_deadline_ = draw_deadline(now);
   return finish();
 }
 
@@ -48,6 +58,7 @@ raft_effects raft::tick(instant now) {
     ask_whether(now);
   } else if (role_ == role::asking && now >= *ask_again_at_) {
     ask_again(now);
+    count_votes(now); // a majority may be enough by now
   }
   if (leads()) give_signs_of_life(now);
   return finish();
@@ -151,7 +162,14 @@ raft_effects raft::finish() {
 
 // -- messages ---
 
-void raft::send(node_id to, peer::raft_message what) { out_.send.push_back({to, std::move(what)}); }
+void raft::send(node_id to, peer::raft_message what) {
+  if (auto* answer = std::get_if<peer::append_answer>(&what); answer != nullptr && recovering_) {
+    answer->recovering = true;
+    // A leader of an earlier release ignores the flag, and would count the entries.
+    if (answer->matched && !peers_[to].knows_recovery) answer->end = offset{0};
+  }
+  out_.send.push_back({to, std::move(what)});
+}
 
 void raft::send_when_durable(node_id to, peer::raft_message what, offset needs) {
   if (vote_is_durable() && needs <= durable_end_) return send(to, std::move(what));
@@ -177,6 +195,11 @@ voter raft::identity(node_id node) const {
 
 bool raft::is_alone() const {
   return is_majority(log_.voters(), [&](const voter& who) { return is_meant(who, self_); });
+}
+
+const raft::peer_state* raft::counting(const voter& who) const {
+  auto found = peers_.find(who.node);
+  return found == peers_.end() || found->second.recovering ? nullptr : &found->second;
 }
 
 void raft::adopt(leader_epoch term) {
@@ -210,11 +233,12 @@ std::string raft::since_leaderless(instant now) const {
 }
 
 raft_effects raft::peer_changed(node_id node, const directory_id& directory, bool up, instant now,
-                                bool takes_snapshots) {
+                                bool takes_snapshots, bool knows_recovery) {
   auto& peer = peers_[node];
   peer.linked = up;
   peer.directory = directory;
   peer.takes_snapshots = takes_snapshots;
+  peer.knows_recovery = knows_recovery;
   if (leads() && up) {
     begin_feeding(peer, now);
     feed(node, peer, now);

@@ -51,6 +51,9 @@ struct raft_settings {
   size_t snapshot_part_bytes =
       256 << 10; // one is under way to a node at a time, so that heartbeats wait little
   duration refused_write_pause = std::chrono::milliseconds{500};
+  // A node that has known no leader since its start needs the pre-vote of every voter for this long. Its log may be from a
+  // backup, and the newest one has to win when nodes start together.
+  duration first_election_wait = std::chrono::seconds{5};
 };
 
 // The state that must survive a crash, beside the log.
@@ -73,6 +76,9 @@ struct raft_start {
   std::function<std::optional<voters_changed>(byte_view batch)> voters_in;
   // Checks a snapshot that has arrived, every byte of it. Pure.
   std::function<result<raft_snapshot>(bytes data)> read_snapshot;
+  // The node has lost its log. Until recovered() it neither votes nor counts toward a majority: it would break the promises
+  // that it made with the old log.
+  bool recovering = false;
 };
 
 // To be carried out in this order, each step synced before the next; then comes persisted() or refused().
@@ -96,7 +102,7 @@ struct raft_effects {
   bool elected = false;             // leads from now on: the caller proposes the term's first entry, at once
   bool withdrawn = false;           // the uncommitted proposal was undone
   std::vector<std::string> story;   // for the node's log
-  std::optional<std::string> fatal; // an impossible state: the node must end
+  std::optional<std::string> fatal; // the leader contradicts what is committed here: the node must end
 };
 
 class raft {
@@ -125,7 +131,9 @@ public:
 
   // The link to a node is there (again), or the node is down.
   raft_effects peer_changed(node_id node, const directory_id& directory, bool up, instant now,
-                            bool takes_snapshots = true);
+                            bool takes_snapshots = true, bool knows_recovery = true);
+  // This node holds an entry that a majority committed without it after its start.
+  raft_effects recovered(instant now);
 
   // A snapshot of state that was told as committed is on disk. `cut`: every node of the cluster takes snapshots, so the log below
   // the one before this is not needed any more.
@@ -143,6 +151,7 @@ public:
 
   // -- facts ---
   [[nodiscard]] role now_is() const { return role_; }
+  [[nodiscard]] bool is_recovering() const { return recovering_; }
   [[nodiscard]] bool leads() const { return role_ == role::leader; }
   [[nodiscard]] std::optional<node_id> leader() const { return leader_; }
   [[nodiscard]] leader_epoch term() const { return vote_.term; }
@@ -178,7 +187,9 @@ private:
     instant heard{};
     std::optional<instant> sent;
     bool takes_snapshots = false;
-    struct transfer { // of a snapshot; until it is over, no entries are sent
+    bool knows_recovery = false; // its release understands append_answer::recovering
+    bool recovering = false;     // as its last answer said
+    struct transfer {            // of a snapshot; until it is over, no entries are sent
       raft_snapshot what;
       uint64_t next = 0;  // byte
       uint64_t round = 0; // that sent the newest part
@@ -209,6 +220,8 @@ private:
   [[nodiscard]] bool vote_is_durable() const { return vote_changes_ == vote_changes_synced_; }
   [[nodiscard]] voter identity(node_id node) const;
   [[nodiscard]] bool is_alone() const; // a majority by itself
+  // The state of a voter whose answers count; null for any other.
+  [[nodiscard]] const peer_state* counting(const voter& who) const;
   void lose_leader(std::string why, instant when);
   void follow(leader_epoch term, instant now);
   void adopt(leader_epoch term);
@@ -221,7 +234,9 @@ private:
   void handle(node_id from, const peer::vote_answer& m, instant now);
   void handle(node_id from, const peer::take_over& m, instant now);
   [[nodiscard]] bool has_live_leader(instant now) const;
-  [[nodiscard]] bool may_stand() const { return !to_install_ && log_.may_be_needed(self_, committed_); }
+  [[nodiscard]] bool may_stand() const {
+    return !recovering_ && !to_install_ && log_.may_be_needed(self_, committed_);
+  }
   [[nodiscard]] std::optional<instant> draw_deadline(instant now);
   void ask_whether(instant now);
   void ask_again(instant now);
@@ -318,6 +333,8 @@ private:
   };
   std::optional<successor> heir_; // takes over
   instant led_since_{};
+  bool recovering_ = false;
+  std::optional<instant> all_voters_until_; // none once a leader was known
   raft_effects out_;
 };
 

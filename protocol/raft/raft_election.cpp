@@ -1,6 +1,8 @@
 // Elections: pre-vote, vote, and when a node holds on to the leader that it has (chapters 3.4, 4.2.3, 9.6).
 #include "protocol/raft/raft.hpp"
 
+#include <algorithm>
+
 namespace pessoa::protocol {
 
 std::optional<instant> raft::draw_deadline(instant now) {
@@ -66,6 +68,9 @@ void raft::count_votes(instant now) {
     return votes_.contains(who.node) && is_meant(who, identity(who.node));
   });
   if (!enough) return;
+  auto agrees = [&](const voter& who) { return votes_.contains(who.node); };
+  const bool unanimous = std::all_of(log_.voters().voters.begin(), log_.voters().voters.end(), agrees);
+  if (role_ == role::asking && !unanimous && all_voters_until_ && now < *all_voters_until_) return;
   if (role_ == role::asking)
     stand(reason::no_leader, now);
   else if (role_ == role::candidate)
@@ -80,7 +85,7 @@ void raft::handle(node_id from, const peer::vote_request& m, instant now) {
       m.last_term > log_.last_term() || (m.last_term == log_.last_term() && m.log_end >= log_.end());
   // Voters hold on to a live leader, so that a node that cannot hear it does not disturb the others (failures
   // C12).
-  if (!m.transfer && has_live_leader(now)) return refuse();
+  if (recovering_ || (!m.transfer && has_live_leader(now))) return refuse();
   if (m.pre) {
     if (m.term <= term() || !has_enough) return refuse();
     // Nodes that lose the leader at the same moment would split the votes: for a moment the lowest of equals

@@ -17,7 +17,8 @@ result<std::vector<raft_entry>> raft::entries_of(const peer::append_request& m) 
     auto batch = m.batches.slice(begin, header.size());
     if (!batch_crc_matches(batch)) return error{ec::corrupt_message, "a batch contradicts its checksum"};
     if (header.base_offset != at || header.last_offset_delta < 0 || header.epoch < newest
-        || header.epoch > m.term)
+        || header.epoch > m.term || header.epoch < leader_epoch{0}
+        || header.record_count - 1 != header.last_offset_delta)
       return error{ec::corrupt_message, "batch " + in_words(header.base_offset) + " of term "
                                             + in_words(header.epoch) + " does not follow " + in_words(at)
                                             + " of term " + in_words(newest)};
@@ -32,7 +33,14 @@ result<std::vector<raft_entry>> raft::entries_of(const peer::append_request& m) 
 // Returns false if it would have to cut committed entries; the node then ends (failures C4, C5).
 bool raft::take(std::vector<raft_entry> entries) {
   for (auto& entry : entries) {
-    if (entry.end <= log_.end() && log_.term_before(entry.end) == entry.term) continue; // it is there
+    if (entry.base < log_.end() && log_.term_before(entry.base + 1) == entry.term) {
+      if (log_.is_boundary(entry.end) && log_.batches_from(entry.base, 0).end == entry.end)
+        continue; // it is there
+      // One leader writes a term, unless voters have forgotten their votes.
+      out_.fatal = "node " + in_words(*leader_) + " has another record " + in_words(entry.base) + " of term "
+                   + in_words(entry.term) + " than this node";
+      return false;
+    }
     if (entry.base < log_.end()) {
       if (entry.base < committed_) {
         out_.fatal = "node " + in_words(*leader_) + " leads term " + in_words(term())
@@ -61,6 +69,7 @@ bool raft::heed_leader(node_id from, leader_epoch its_term, instant now) {
         + since_leaderless(now));
   }
   leader_heard_ = now;
+  all_voters_until_.reset();
   election_deadline_ = draw_deadline(now);
   return true;
 }
@@ -75,7 +84,7 @@ void raft::handle(node_id from, const peer::append_request& m, instant now) {
   if (m.from < log_.begin() || m.from > log_.end() || log_.term_before(m.from) != m.term_before
       || !log_.is_boundary(m.from)) {
     // Below here the logs may agree; the leader finds out in one step per term, not per entry (5.3, at its end).
-    answer.end = log_.may_agree_below(std::min(log_.end(), m.from - 1), m.term_before);
+    answer.end = log_.may_agree_below(std::clamp(m.from, offset{0}, log_.end() + 1) - 1, m.term_before);
     answer.last_term = log_.term_before(answer.end);
     return send_when_durable(from, answer);
   }
@@ -88,7 +97,8 @@ void raft::handle(node_id from, const peer::append_request& m, instant now) {
   auto end = entries->empty() ? m.from : entries->back().end;
   if (!take(std::move(*entries))) return;
   if (!election_deadline_) election_deadline_ = draw_deadline(now); // it may have become a voter
-  committed_ = std::max(committed_, std::min(m.committed_end, end));
+  if (auto told = std::min(m.committed_end, end); log_.is_boundary(told))
+    committed_ = std::max(committed_, told);
   answer.matched = true;
   // A sign of life is answered at once, with what is on disk by now; entries when they are there.
   answer.end = m.batches.empty() ? std::min(end, durable_end_) : end;

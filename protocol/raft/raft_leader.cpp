@@ -9,6 +9,7 @@ void raft::lead(instant now) {
   role_ = role::leader;
   leader_ = self_.node;
   leader_heard_ = led_since_ = now;
+  all_voters_until_.reset();
   election_deadline_.reset();
   told_end_ = log_.end();
   for (auto& [node, peer] : peers_)
@@ -94,8 +95,9 @@ void raft::handle(node_id from, const peer::append_answer& m, instant now) {
   auto* known = heed_answer(from, m.term, m.round, now);
   if (known == nullptr) return;
   auto& peer = *known;
+  peer.recovering = m.recovering;
   if (!m.matched) return heed_refusal(from, peer, m, now);
-  if (m.end > log_.end()) return; // beyond all that was sent
+  if (m.end >= log_.begin() && !log_.is_boundary(m.end)) return; // no entry that was sent ends there
   peer.match = std::max(peer.match, m.end);
   peer.next = std::max(peer.next, peer.match);
   if (peer.snapshot && peer.match >= peer.snapshot->what.end) peer.snapshot.reset();
@@ -135,8 +137,8 @@ std::optional<offset> raft::known_end(node_id node) const {
 void raft::advance_commit(instant now) {
   auto end = reached_by_majority<offset>(log_.voters(), [&](const voter& who) {
     if (is_meant(who, self_)) return durable_end_;
-    auto found = peers_.find(who.node);
-    return found != peers_.end() && is_meant(who, identity(who.node)) ? found->second.match : offset{0};
+    auto* peer = counting(who);
+    return peer != nullptr && is_meant(who, identity(who.node)) ? peer->match : offset{0};
   });
   // Only entries of the own term are committed by counting, and with them all before (3.6.2; failures C2).
   if (end <= committed_ || log_.term_before(end) != term()) return;
@@ -158,8 +160,8 @@ void raft::leave(instant now) {
 instant raft::majority_heard() const {
   return reached_by_majority<instant>(log_.voters(), [&](const voter& who) {
     if (is_meant(who, self_)) return instant::max();
-    auto found = peers_.find(who.node);
-    return std::max(led_since_, found == peers_.end() ? instant{} : found->second.heard);
+    auto* peer = counting(who);
+    return std::max(led_since_, peer == nullptr ? instant{} : peer->heard);
   });
 }
 
@@ -188,8 +190,8 @@ uint64_t raft::confirmed() const {
   if (!leads()) return 0;
   return reached_by_majority<uint64_t>(log_.voters(), [&](const voter& who) {
     if (is_meant(who, self_)) return std::numeric_limits<uint64_t>::max();
-    auto found = peers_.find(who.node);
-    return found == peers_.end() ? 0 : found->second.answered;
+    auto* peer = counting(who);
+    return peer == nullptr ? 0 : peer->answered;
   });
 }
 
@@ -217,7 +219,7 @@ void raft::check_disk(instant now) {
 void raft::find_heir(instant now) {
   if (heir_) return;
   for (auto& [node, peer] : peers_) {
-    if (!peer.linked || !contains(log_.voters().voters, identity(node))) continue;
+    if (!peer.linked || peer.recovering || !contains(log_.voters().voters, identity(node))) continue;
     if (!heir_ || peer.match > peers_[heir_->node].match)
       heir_ = successor{node, now + settings_.election_max};
   }

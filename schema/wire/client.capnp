@@ -238,8 +238,24 @@ interface Admin {
   describeGroup @8 (group :Text) -> (description :GroupDescription, error :Error);
   deleteGroup @9 (group :Text) -> (error :Error);     # and its offsets; refused while it has members
   seekGroup @10 (group :Text, offsets :List(GroupPosition)) -> (error :Error); # likewise
-  # Health reports a `pessoa recover` until this call. not_found: there was none.
+  # Health reports a `pessoa recover`, and lost records, until this call. not_found: there is neither.
   acknowledgeRecovery @11 () -> (index :Int64, error :Error);
+  # Reads every replica of a partition and compares them. A damaged one is repaired afterwards.
+  verifyPartition @12 (topic :Text, partition :Int32) -> (report :PartitionVerification, error :Error);
+  # For verifyPartition: reads the answering node's replica, and hashes [from, end). With end = -1 nothing is read.
+  verifyReplica @13 (topic :Uuid, partition :Int32, from :Int64, end :Int64) -> (report :ReplicaVerification, error :Error);
+}
+
+struct PartitionVerification {
+  replicas @0 :UInt32;           # that were read to their end
+  bytes @1 :UInt64;
+  problems @2 :List(Text);       # empty: all replicas are intact and equal
+}
+struct ReplicaVerification {
+  logStart @0 :Int64;
+  highWatermark @1 :Int64;
+  bytes @2 :UInt64;
+  digest @3 :UInt64;
 }
 
 struct GroupListing { id @0 :Text; state @1 :Text; protocolType @2 :Text; }

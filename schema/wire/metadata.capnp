@@ -25,6 +25,9 @@ struct MetadataRecord {
     nodeIdReserved @13 :NodeIdReserved;
     votersChanged @14 :VotersChanged;
     clusterRecovered @15 :ClusterRecovered;
+    nodeMarked @16 :NodeMarked;
+    recordsLost @17 :RecordsLost;
+    lossesAcknowledged @18 :Void;
   }
 }
 
@@ -41,6 +44,7 @@ struct NodeRegistered {
   process @8 :UInt64;
   pageCacheLost @9 :Bool;
   featureLevel @10 :Int32;
+  starts @11 :UInt64;
 }
 struct Assignment { replicas @0 :List(Int32); }
 struct TopicCreated {
@@ -66,12 +70,15 @@ struct PartitionChanged {
   suspect @9 :List(Int32);
   adding @10 :List(Int32);
   removing @11 :List(Int32);
+  stale @12 :List(Int32);
 }
 struct ProducerIdsAllocated { node @0 :Int32; next @1 :Int64; }
 struct FeatureLevelRaised { level @0 :Int32; }
-struct TermBegan { leader @0 :Int32; }
+struct TermBegan { leader @0 :Int32; nonce @1 :UInt64; index @2 :Int64 = -1; }
 struct NodeLife { node @0 :Int32; life @1 :Int64; left @2 :Bool; }
 struct NodeIdReserved { node @0 :Int32; }
 struct Voter { node @0 :Int32; directory @1 :Client.Uuid; }
 struct VotersChanged { voters @0 :List(Voter); leaving @1 :List(Voter); }
 struct ClusterRecovered { removed @0 :List(Int32); acknowledged @1 :Bool; }
+struct NodeMarked { node @0 :Int32; low @1 :Bool; full @2 :Bool; diverged @3 :Bool; }
+struct RecordsLost { topic @0 :Client.Uuid; partition @1 :Int32; from @2 :Int64; end @3 :Int64; keptBy @4 :Int32; }

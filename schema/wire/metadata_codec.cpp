@@ -74,6 +74,7 @@ struct writer {
     b.setProcess(r.process);
     b.setPageCacheLost(r.page_cache_lost);
     b.setFeatureLevel(r.feature_level);
+    b.setStarts(r.starts);
   }
   void operator()(const topic_created& r) {
     auto b = out.initTopicCreated();
@@ -109,6 +110,7 @@ struct writer {
     if (!r.suspect.empty()) fill_nodes(r.suspect, b.initSuspect(static_cast<unsigned>(r.suspect.size())));
     if (!r.adding.empty()) fill_nodes(r.adding, b.initAdding(static_cast<unsigned>(r.adding.size())));
     if (!r.removing.empty()) fill_nodes(r.removing, b.initRemoving(static_cast<unsigned>(r.removing.size())));
+    if (!r.stale.empty()) fill_nodes(r.stale, b.initStale(static_cast<unsigned>(r.stale.size())));
   }
   void operator()(const producer_ids_allocated& r) {
     auto b = out.initProducerIdsAllocated();
@@ -116,7 +118,28 @@ struct writer {
     b.setNext(r.next.value());
   }
   void operator()(const feature_level_raised& r) { out.initFeatureLevelRaised().setLevel(r.level); }
-  void operator()(const term_began& r) { out.initTermBegan().setLeader(r.leader.value()); }
+  void operator()(const term_began& r) {
+    auto b = out.initTermBegan();
+    b.setLeader(r.leader.value());
+    b.setNonce(r.nonce);
+    b.setIndex(r.index.value());
+  }
+  void operator()(const node_marked& r) {
+    auto b = out.initNodeMarked();
+    b.setNode(r.node.value());
+    b.setLow(r.marks.low);
+    b.setFull(r.marks.full);
+    b.setDiverged(r.marks.diverged);
+  }
+  void operator()(const records_lost& r) {
+    auto b = out.initRecordsLost();
+    write(r.key.topic, b.initTopic());
+    b.setPartition(r.key.index.value());
+    b.setFrom(r.from.value());
+    b.setEnd(r.end.value());
+    b.setKeptBy(r.kept_by.value());
+  }
+  void operator()(const losses_acknowledged&) { out.setLossesAcknowledged(); }
   void operator()(const node_fenced& r) {
     auto b = out.initNodeFenced();
     fill_life(r.node, r.life, b);
@@ -196,6 +219,7 @@ result<metadata_record> read_partition_changed(PartitionChanged::Reader in) {
   PESSOA_TRY(r.suspect, read_nodes(in.getSuspect()));
   PESSOA_TRY(r.adding, read_nodes(in.getAdding()));
   PESSOA_TRY(r.removing, read_nodes(in.getRemoving()));
+  PESSOA_TRY(r.stale, read_nodes(in.getStale()));
   return metadata_record{std::move(r)};
 }
 
@@ -219,7 +243,7 @@ metadata_record read_node_registered(NodeRegistered::Reader in) {
                          to_text(in.getKafka()), to_text(in.getHttp()),
                          to_text(in.getRack()),  to_text(in.getVersion()),
                          in.getProcess(),        in.getPageCacheLost(),
-                         in.getFeatureLevel()};
+                         in.getFeatureLevel(),   in.getStarts()};
 }
 
 result<std::vector<voter>> read_voters(capnp::List<Voter>::Reader in) {
@@ -270,8 +294,22 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   }
   case MetadataRecord::FEATURE_LEVEL_RAISED:
     return metadata_record{feature_level_raised{in.getFeatureLevelRaised().getLevel()}};
-  case MetadataRecord::TERM_BEGAN:
-    return metadata_record{term_began{node_id{in.getTermBegan().getLeader()}}};
+  case MetadataRecord::TERM_BEGAN: {
+    auto r = in.getTermBegan();
+    return metadata_record{term_began{node_id{r.getLeader()}, r.getNonce(), metadata_index{r.getIndex()}}};
+  }
+  case MetadataRecord::NODE_MARKED: {
+    auto r = in.getNodeMarked();
+    return metadata_record{node_marked{node_id{r.getNode()}, {r.getLow(), r.getFull(), r.getDiverged()}}};
+  }
+  case MetadataRecord::RECORDS_LOST: {
+    auto r = in.getRecordsLost();
+    partition_key key{read<topic_id>(r.getTopic()), partition_id{r.getPartition()}};
+    return metadata_record{
+        records_lost{key, offset{r.getFrom()}, offset{r.getEnd()}, node_id{r.getKeptBy()}}};
+  }
+  case MetadataRecord::LOSSES_ACKNOWLEDGED:
+    return metadata_record{losses_acknowledged{}};
   case MetadataRecord::NODE_FENCED: {
     auto r = in.getNodeFenced();
     return metadata_record{node_fenced{node_id{r.getNode()}, incarnation{r.getLife()}, r.getLeft()}};

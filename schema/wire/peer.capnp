@@ -70,6 +70,7 @@ struct PeerMessage {
     snapshotPart @12 :SnapshotPart;
     snapshotAnswer @13 :SnapshotAnswer;
     replicaConfirm @14 :ReplicaConfirm;
+    leaderHistory @15 :LeaderHistory;
   }
 }
 
@@ -82,7 +83,16 @@ struct AppendRequest {             # the batches stand behind the message
   committedEnd @3 :Int64;
   round @4 :UInt64;
 }
-struct AppendAnswer { term @0 :Int32; round @1 :UInt64; matched @2 :Bool; end @3 :Int64; lastTerm @4 :Int32; }
+struct AppendAnswer {
+  term @0 :Int32;
+  round @1 :UInt64;
+  matched @2 :Bool;
+  end @3 :Int64;
+  lastTerm @4 :Int32;
+  recovering @5 :Bool;
+}
+struct TermStart { index @0 :Int64; nonce @1 :UInt64; }
+struct LeaderHistory { term @0 :Int32; terms @1 :List(TermStart); last @2 :Int64; committed @3 :Int64; }
 struct TakeOver { term @0 :Int32; }
 struct SnapshotPart {              # the data stands behind the message
   term @0 :Int32;
@@ -107,6 +117,9 @@ struct AskController {
     replicaFailed @8 :ReplicaFailed;
     leave @9 :MemberLife;
     acknowledgeRecovery @10 :Void;
+    markDisk @11 :MarkDisk;
+    markDiverged @12 :Int32;       # the node
+    recordLoss @13 :Data;          # a RecordsLost as it lies in the metadata log
   }
 }
 struct CreateTopic {
@@ -135,7 +148,10 @@ struct ChangeInSync {
   swap @5 :Bool;
   lastEpoch @6 :Int32 = -1;        # of a candidate's log
   logEnd @7 :Int64 = -1;           # -1: no candidate speaks
+  logStart @8 :Int64 = -1;         # -1: of a release that does not say it
+  folderLost @9 :Bool;
 }
+struct MarkDisk { node @0 :MemberLife; low @1 :Bool; full @2 :Bool; }
 struct ReplicaFailed { key @0 :PartitionKey; replica @1 :MemberLife; why @2 :Text; }
 
 struct ControllerAnswered {
@@ -158,6 +174,7 @@ struct ReplicaFetch {
   told @5 :Int64;
   bytesMax @6 :UInt32;
   toldStart @7 :Int64 = -1;        # -1: of a release that does not say it
+  removed @8 :Bool;
 }
 struct ReplicaData {               # the batches stand behind the message
   key @0 :PartitionKey;
@@ -167,7 +184,8 @@ struct ReplicaData {               # the batches stand behind the message
   appendTime @4 :Int64;
   highWatermark @5 :Int64;
   logStart @6 :Int64;
-  heldByAll @7 :Int64;
+  cleanedByAll @7 :Int64;
+  purgedEnd @8 :Int64;
 }
 struct ReplicaDiverged {
   key @0 :PartitionKey;
@@ -185,5 +203,6 @@ struct ReplicaProgress {
   durableEnd @3 :Int64;
   logStart @4 :Int64 = -1;         # -1: of a release that does not say it
   round @5 :Int64 = -1;            # -1: of a release that does not know ReplicaConfirm
+  compactedEnd @6 :Int64 = -1;     # -1: of a release that does not say it
 }
 struct ReplicaConfirm { key @0 :PartitionKey; epoch @1 :Int32; life @2 :Int64; round @3 :Int64; }

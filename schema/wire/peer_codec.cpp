@@ -12,6 +12,7 @@ namespace {
 
 constexpr uint32_t members_max = 64;
 constexpr uint32_t settings_max = 256;
+constexpr uint32_t terms_max = 100'000;
 
 // -- to bytes. Fields are taken apart by name, so that one that is new and not written here does not compile ---
 
@@ -71,8 +72,23 @@ struct request_writer {
   }
   void operator()(const reserve_node_id_request&) { out.setReserveNodeId(); }
   void operator()(const acknowledge_recovery_request&) { out.setAcknowledgeRecovery(); }
+  void operator()(const mark_disk_request& r) {
+    auto& [node, low, full] = r;
+    auto b = out.initMarkDisk();
+    write(node, b.initNode());
+    b.setLow(low);
+    b.setFull(full);
+  }
+  void operator()(const mark_diverged_request& r) {
+    auto& [node] = r;
+    out.setMarkDiverged(node.value());
+  }
+  void operator()(const record_loss_request& r) {
+    auto& [loss] = r;
+    out.setRecordLoss(as_data(encode_metadata(loss)));
+  }
   void operator()(const change_in_sync_request& r) {
-    auto& [key, leader, epoch, partition_epoch, isr, swap, candidate] = r;
+    auto& [key, leader, epoch, partition_epoch, isr, swap, candidate, log_start, folder_lost] = r;
     auto b = out.initChangeInSync();
     write(key, b.initKey());
     write(leader, b.initLeader());
@@ -85,6 +101,8 @@ struct request_writer {
     if (!candidate) return;
     b.setLastEpoch(candidate->last_epoch.value());
     b.setLogEnd(candidate->end.value());
+    b.setLogStart(log_start.value());
+    b.setFolderLost(folder_lost);
   }
   void operator()(const replica_failed_request& r) {
     auto& [key, replica, why] = r;
@@ -133,8 +151,9 @@ struct message_writer {
     b.setRound(round);
   }
   void operator()(const peer::append_answer& m) {
-    auto& [term, round, matched, end, last_term] = m;
+    auto& [term, round, matched, end, last_term, recovering] = m;
     auto b = out.initAppendAnswer();
+    b.setRecovering(recovering);
     b.setTerm(term.value());
     b.setRound(round);
     b.setMatched(matched);
@@ -163,6 +182,19 @@ struct message_writer {
     b.setEnd(end.value());
     b.setStored(stored);
     b.setRound(round);
+  }
+
+  void operator()(const peer::leader_history& m) {
+    auto& [term, terms, last, committed] = m;
+    auto b = out.initLeaderHistory();
+    b.setTerm(term.value());
+    auto list = b.initTerms(static_cast<unsigned>(terms.size()));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      list[i].setIndex(terms[i].index.value());
+      list[i].setNonce(terms[i].nonce);
+    }
+    b.setLast(last.value());
+    b.setCommitted(committed.value());
   }
 
   void operator()(const peer::ask_controller& m) {
@@ -194,23 +226,26 @@ struct message_writer {
     return b;
   }
   void operator()(const peer::replica_fetch& m) {
-    auto& [key, epoch, life, from, last_epoch, told, bytes_max, told_start] = m;
+    auto& [key, epoch, life, from, last_epoch, told, bytes_max, told_start, removed] = m;
     auto b = about(key, epoch, life, out.initReplicaFetch());
     b.setFrom(from.value());
     b.setLastEpoch(last_epoch.value());
     b.setTold(told.value());
     b.setBytesMax(bytes_max);
     b.setToldStart(told_start.value());
+    b.setRemoved(removed);
   }
   void operator()(const peer::replica_data& m) {
-    auto& [key, epoch, life, from, its_batches, append_time, high_watermark, log_start, held_by_all] = m;
+    auto& [key, epoch, life, from, its_batches, append_time, high_watermark, log_start, cleaned_by_all,
+           purged_end] = m;
     auto b = about(key, epoch, life, out.initReplicaData());
     b.setFrom(from.value());
     batches = its_batches;
     b.setAppendTime(append_time.value());
     b.setHighWatermark(high_watermark.value());
     b.setLogStart(log_start.value());
-    b.setHeldByAll(held_by_all.value());
+    b.setCleanedByAll(cleaned_by_all.value());
+    b.setPurgedEnd(purged_end.value());
   }
   void operator()(const peer::replica_diverged& m) {
     auto& [key, epoch, life, last_epoch, end, log_start] = m;
@@ -226,8 +261,9 @@ struct message_writer {
     b.setIndex(index.value());
   }
   void operator()(const peer::replica_progress& m) {
-    auto& [key, epoch, life, durable_end, log_start, round] = m;
+    auto& [key, epoch, life, durable_end, log_start, round, compacted_end] = m;
     auto b = about(key, epoch, life, out.initReplicaProgress());
+    b.setCompactedEnd(compacted_end.value());
     b.setDurableEnd(durable_end.value());
     b.setLogStart(log_start.value());
     b.setRound(round);
@@ -284,6 +320,8 @@ result<controller_request> read_change_in_sync(ChangeInSync::Reader in) {
   for (auto member : in.getIsr())
     r.isr.push_back(read_member(member));
   if (in.getLogEnd() >= 0) r.candidate = log_tip{leader_epoch{in.getLastEpoch()}, offset{in.getLogEnd()}};
+  r.log_start = offset{in.getLogStart()};
+  r.folder_lost = in.getFolderLost();
   return controller_request{std::move(r)};
 }
 
@@ -314,6 +352,16 @@ result<controller_request> read_request(AskController::What::Reader in) {
     return controller_request{reserve_node_id_request{}};
   case what::ACKNOWLEDGE_RECOVERY:
     return controller_request{acknowledge_recovery_request{}};
+  case what::MARK_DISK: {
+    auto r = in.getMarkDisk();
+    return controller_request{mark_disk_request{read_member(r.getNode()), r.getLow(), r.getFull()}};
+  }
+  case what::MARK_DIVERGED:
+    return controller_request{mark_diverged_request{node_id{in.getMarkDiverged()}}};
+  case what::RECORD_LOSS: {
+    PESSOA_TRY(auto loss, read_record<records_lost>(in.getRecordLoss()));
+    return controller_request{record_loss_request{loss}};
+  }
   case what::CHANGE_IN_SYNC:
     return read_change_in_sync(in.getChangeInSync());
   case what::REPLICA_FAILED: {
@@ -345,15 +393,16 @@ result<peer::message> read_answered(ControllerAnswered::Reader in) {
 }
 
 peer::message read_fetch(ReplicaFetch::Reader in) {
-  return peer::replica_message{peer::replica_fetch{
-      read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()}, offset{in.getFrom()},
-      leader_epoch{in.getLastEpoch()}, offset{in.getTold()}, in.getBytesMax(), offset{in.getToldStart()}}};
+  return peer::replica_message{
+      peer::replica_fetch{read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()},
+                          offset{in.getFrom()}, leader_epoch{in.getLastEpoch()}, offset{in.getTold()},
+                          in.getBytesMax(), offset{in.getToldStart()}, in.getRemoved()}};
 }
 peer::message read_data(ReplicaData::Reader in, bytes batches) {
-  return peer::replica_message{
-      peer::replica_data{read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()},
-                         offset{in.getFrom()}, std::move(batches), timestamp{in.getAppendTime()},
-                         offset{in.getHighWatermark()}, offset{in.getLogStart()}, offset{in.getHeldByAll()}}};
+  return peer::replica_message{peer::replica_data{
+      read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()}, offset{in.getFrom()},
+      std::move(batches), timestamp{in.getAppendTime()}, offset{in.getHighWatermark()},
+      offset{in.getLogStart()}, offset{in.getCleanedByAll()}, offset{in.getPurgedEnd()}}};
 }
 peer::message read_diverged(ReplicaDiverged::Reader in) {
   return peer::replica_message{
@@ -366,9 +415,9 @@ peer::message read_refused(ReplicaRefused::Reader in) {
                                                      metadata_index{in.getIndex()}}};
 }
 peer::message read_progress(ReplicaProgress::Reader in) {
-  return peer::replica_message{peer::replica_progress{read_key(in.getKey()), leader_epoch{in.getEpoch()},
-                                                      incarnation{in.getLife()}, offset{in.getDurableEnd()},
-                                                      offset{in.getLogStart()}, in.getRound()}};
+  return peer::replica_message{peer::replica_progress{
+      read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()},
+      offset{in.getDurableEnd()}, offset{in.getLogStart()}, in.getRound(), offset{in.getCompactedEnd()}}};
 }
 peer::message read_confirm(ReplicaConfirm::Reader in) {
   return peer::replica_message{peer::replica_confirm{read_key(in.getKey()), leader_epoch{in.getEpoch()},
@@ -382,7 +431,16 @@ peer::message read_append(AppendRequest::Reader in, bytes batches) {
 }
 peer::message read_append_answer(AppendAnswer::Reader in) {
   return peer::raft_message{peer::append_answer{leader_epoch{in.getTerm()}, in.getRound(), in.getMatched(),
-                                                offset{in.getEnd()}, leader_epoch{in.getLastTerm()}}};
+                                                offset{in.getEnd()}, leader_epoch{in.getLastTerm()},
+                                                in.getRecovering()}};
+}
+result<peer::message> read_history(LeaderHistory::Reader in) {
+  if (in.getTerms().size() > terms_max) return out_of_range("the history of terms");
+  peer::leader_history m{
+      leader_epoch{in.getTerm()}, {}, metadata_index{in.getLast()}, metadata_index{in.getCommitted()}};
+  for (auto term : in.getTerms())
+    m.terms.push_back({metadata_index{term.getIndex()}, term.getNonce()});
+  return peer::message{std::move(m)};
 }
 
 peer::message read_snapshot_part(SnapshotPart::Reader in, bytes data) {
@@ -437,6 +495,8 @@ result<peer::message> read_message(PeerMessage::Reader in, bytes batches) {
     return read_progress(in.getReplicaProgress());
   case PeerMessage::REPLICA_CONFIRM:
     return read_confirm(in.getReplicaConfirm());
+  case PeerMessage::LEADER_HISTORY:
+    return read_history(in.getLeaderHistory());
   case PeerMessage::SNAPSHOT_PART:
     return read_snapshot_part(in.getSnapshotPart(), std::move(batches));
   case PeerMessage::SNAPSHOT_ANSWER:

@@ -23,7 +23,8 @@ std::string text(leader_epoch epoch) { return std::to_string(epoch.value()); }
 
 cluster_checks::cluster_checks(world& of, std::function<damage(const partition_key&)> damaged)
     : world_(of), damaged_(std::move(damaged)),
-      quorum_(of, [this](moment what, const node_place& where) { tell(what, where); }) {
+      quorum_(of, [this](moment what, const node_place& where) { tell(what, where); }),
+      restores_(of, [this](const partition_key& key) { return shown(key); }) {
   for (auto& node : of.nodes())
     disks_.emplace(&node, durability_check{node.disk(), node.settings().data});
 }

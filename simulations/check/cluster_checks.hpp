@@ -8,6 +8,7 @@
 #include "simulations/check/damage.hpp"
 #include "simulations/check/durability.hpp"
 #include "simulations/check/quorum_checks.hpp"
+#include "simulations/check/restore_checks.hpp"
 #include "simulations/run/fault_kinds.hpp"
 #include "simulations/world/world.hpp"
 
@@ -36,6 +37,8 @@ public:
   // An epoch has one leader, and it has all that earlier epochs have committed. Requires: the disks have not lied about the
   // partition. True: its high watermark is higher than any that was shown before.
   bool look_at(const protocol::partition_leader& leader, const node_place& of);
+
+  [[nodiscard]] restore_checks& restores() { return restores_; }
 
   // The highest high watermark of the partition that was shown to a client.
   [[nodiscard]] offset shown(const partition_key& key) const;
@@ -81,6 +84,7 @@ private:
   std::map<node_id, const node_place*> places_;
   std::map<const node_place*, durability_check> disks_;
   quorum_checks quorum_;
+  restore_checks restores_;
 };
 
 } // namespace pessoa::sim

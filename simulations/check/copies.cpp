@@ -16,17 +16,8 @@ namespace {
 using batches = std::map<offset, std::pair<leader_epoch, uint32_t>>;
 using values = std::map<std::string, offset>; // by key: the newest
 
-void each_frame(const node_place& node, const partition_key& key,
-                const std::function<void(const persistence::frame_view&, byte_view batch)>& take) {
-  using namespace persistence;
-  auto directory = node.settings().data + "/topics/" + to_string(key);
-  for (auto& file : node.disk().names_in(directory)) {
-    if (!parse_file_name(file, segment_suffix)) continue;
-    frame_view frame;
-    for (auto rest = node.disk().content(directory + "/" + file).value_or(byte_view{});
-         parse_frame(rest, key, frame) == frame_defect::none; rest = rest.subspan(frame.header.frame_length))
-      take(frame, rest.subspan(frame_header_size, frame.header.batch_length));
-  }
+void each_frame(const node_place& node, const partition_key& key, const frame_taker& take) {
+  sim::each_frame(node, node.settings().data + "/topics/" + to_string(key), key, take);
 }
 
 batches batches_on(const node_place& node, const partition_key& key) {
@@ -63,6 +54,18 @@ std::string both(const partition_key& key, const node_place& one, const node_pla
 }
 
 } // namespace
+
+void each_frame(const node_place& node, const std::string& directory, const partition_key& key,
+                const frame_taker& take) {
+  using namespace persistence;
+  for (auto& file : node.disk().names_in(directory)) {
+    if (!parse_file_name(file, segment_suffix)) continue;
+    frame_view frame;
+    for (auto rest = node.disk().content(directory + "/" + file).value_or(byte_view{});
+         parse_frame(rest, key, frame) == frame_defect::none; rest = rest.subspan(frame.header.frame_length))
+      take(frame, rest.subspan(frame_header_size, frame.header.batch_length));
+  }
+}
 
 std::optional<std::string> difference(const partition_key& key, const node_place& one,
                                       const node_place& other, offset end) {

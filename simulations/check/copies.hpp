@@ -1,6 +1,7 @@
 // The records of two copies of a partition, read from the disks of their nodes.
 #pragma once
 
+#include "persistence/frame.hpp"
 #include "schema/ids.hpp"
 #include "simulations/world/world.hpp"
 
@@ -8,6 +9,11 @@
 #include <string>
 
 namespace pessoa::sim {
+
+// Visits the frames of the segments in `directory`, each up to its first damage.
+using frame_taker = std::function<void(const persistence::frame_view& frame, byte_view batch)>;
+void each_frame(const node_place& node, const std::string& directory, const partition_key& key,
+                const frame_taker& take);
 
 // Where the copies differ below `end`, in words; nullopt: nowhere.
 [[nodiscard]] std::optional<std::string> difference(const partition_key& key, const node_place& one,

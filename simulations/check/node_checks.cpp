@@ -115,6 +115,7 @@ void node_checks::look_at_metadata(const caf::abstract_actor& actor) {
   }
   if (image == nullptr || !is_news(*image, actor)) return;
   if (auto broken = image->check_invariants()) return world_.fail("invariants", "the metadata: " + *broken);
+  if (quick_cast<const broker_self>(&actor) != nullptr) together_.restores().look_at(*image, node_);
   together_.look_at(*image, node_);
 }
 

@@ -69,6 +69,8 @@ void resources::watch_rest(world& of, const std::vector<std::unique_ptr<resource
   int64_t upkeep = 0;
   for (auto& one : nodes)
     upkeep = std::max(upkeep, one->node_.settings().upkeep_interval.count());
+  for (auto& one : nodes)
+    if (one->node_.settings().scrub_interval < std::chrono::minutes{1}) return; // it never rests
   // A node that looks after itself once a day would have to be watched for days; and several keep each other busy with signs
   // of life, so that a share of the seeds has to do.
   if (upkeep > 60 * second || (nodes.size() > 1 && of.seed() % 4 != 0)) return;
@@ -76,7 +78,15 @@ void resources::watch_rest(world& of, const std::vector<std::unique_ptr<resource
   for (auto& one : nodes)
     one->steps_ = 0;
   auto span = 10 * second + 2 * upkeep;
+  auto scrubbed = [&] {
+    uint64_t bytes = 0;
+    for (auto& one : nodes)
+      if (one->node_.ready()) bytes += one->node_.life()->service()->env->counters->verified_bytes.load();
+    return bytes;
+  };
+  const auto scrubbed_before = scrubbed();
   of.run_until(of.now() + span);
+  if (scrubbed() != scrubbed_before) return; // the scrub is work
   for (auto& one : nodes)
     if (!of.failed() && one->node_.ready()) one->judge_rest(span);
 }

@@ -5,6 +5,7 @@
 #include "simulations/check/loss_check.hpp"
 #include "simulations/check/progress.hpp"
 #include "simulations/check/resources.hpp"
+#include "simulations/check/restore_checks.hpp"
 #include "simulations/check/snapshot_check.hpp"
 #include "simulations/check/survival.hpp"
 #include "simulations/run/fault_kinds.hpp"
@@ -50,6 +51,9 @@ const named_list& checkers() {
         {"invariants", "what the rules of nodes and clients say about themselves holds after every step"},
         {"kafka_is_spoken_right", "no Kafka client is told what no honest one may hear, or cannot be read"},
         {loss_check::name, loss_check::about},
+        {restore_checks::last_disk, restore_checks::last_disk_about},
+        {restore_checks::own_history, restore_checks::own_history_about},
+        {restore_checks::loss_named, restore_checks::loss_named_about},
         {survival::memory, "a node's memory stays within its budget and what strangers may hold"},
         {"metadata_is_one",
          "whoever has come to one record of the metadata log knows the same, in every life"},

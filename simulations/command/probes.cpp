@@ -8,12 +8,16 @@ const named_list& probes() {
       // -- actors ---
       {"deletion_finished_by_a_start", "a start removed what an interrupted deletion had left"},
       {"fetch_abandoned", "the caller of a parked fetch went away"},
+      {"history_diverged", "a node ended because the leader's metadata log lacks its history"},
       {"log_compacted", "a round of compaction came to its end"},
       {"log_opened_late", "a log that could not be opened at first was opened later"},
       {"metadata_log_begins_anew", "a node took a snapshot of the metadata in place of its log"},
+      {"metadata_log_replaced", "a damaged or missing metadata log was replaced by an empty one"},
+      {"replica_set_aside", "a whole replica was set aside"},
       {"segment_removed_by_request", "DeleteRecords freed a segment"},
       {"segment_removed_by_retention", "retention freed a segment"},
       {"stopped_while_opening", "a stop came while logs were still to be opened"},
+      {"tail_set_aside", "a replica saved records before it truncated them"},
       {"topic_deleted", "a partition of a deleted topic was removed"},
       // -- client ---
       {"connection_lost_with_requests", "a connection ended under a produce request"},

@@ -40,6 +40,42 @@ void sim_disk::flip_bit(const std::string& path, uint64_t bit_index) {
   node->file.flip_bit(bit_index / 8, static_cast<unsigned>(bit_index % 8));
 }
 
+sim_disk::backup sim_disk::back_up(const std::string& directory) const {
+  backup out;
+  for (auto& name : names_in(directory)) {
+    auto path = directory + "/" + name;
+    if (auto data = content(path))
+      out.files[name].assign(data->begin(), data->end());
+    else
+      out.directories[name] = back_up(path);
+  }
+  return out;
+}
+
+void sim_disk::restore(const std::string& directory, const backup& from) {
+  remove(directory);
+  auto [parent, own_name] = tree_.locate(directory).value();
+  auto made = tree_.add(parent, own_name, true);
+  for (auto& [name, data] : from.files) {
+    auto file = tree_.add(made, name, false);
+    if (!data.empty()) file->file.write(0, data);
+    tree_.sync_file(file);
+  }
+  for (auto& [name, below] : from.directories)
+    restore(directory + "/" + name, below);
+  tree_.sync_directory(made);
+  tree_.sync_directory(parent);
+  used_ = tree_.bytes_used();
+}
+
+void sim_disk::remove(const std::string& path) {
+  if (tree_.find(path) == nullptr) return;
+  auto [parent, name] = tree_.locate(path).value();
+  tree_.unlink(parent, name);
+  tree_.sync_directory(parent);
+  used_ = tree_.bytes_used();
+}
+
 uint64_t sim_disk::durable_prefix(const std::string& path) const {
   auto node = tree_.find(path);
   return node && tree_.is_durable_name(path) ? node->file.durable_prefix() : 0;

@@ -18,6 +18,7 @@
 #include "simulations/disk/sim_tree.hpp"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -80,6 +81,15 @@ public:
   [[nodiscard]] uint64_t bytes_used() const { return tree_.bytes_used(); }
   // Rot at rest. Requires: the file exists and has that bit.
   void flip_bit(const std::string& path, uint64_t bit_index);
+  // A directory with everything below it, as reads would see it now.
+  struct backup {
+    std::map<std::string, std::vector<uint8_t>> files;
+    std::map<std::string, backup> directories;
+  };
+  [[nodiscard]] backup back_up(const std::string& directory) const;
+  // Both are durable at once. Require: no process uses the disk, and the parent directory exists.
+  void restore(const std::string& directory, const backup& from);
+  void remove(const std::string& path);
 
   // -- what a test may know ---
   // Leading bytes of the file that read the same after any power cut that could happen now; 0 if its name, or

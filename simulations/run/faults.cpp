@@ -46,6 +46,13 @@ const std::vector<fault_kind>& fault_kinds() {
       {"slow_link", "what two nodes of a cluster say to each other takes long for a while"},
       {"kill_all", "the processes of all nodes of a cluster die at once", 25},
       {"power_all", "all machines of a cluster lose their power at once", 25},
+      {"directory_goes_back",
+       "one node's data directory is replaced by an older copy while it, or the cluster, is down", 0},
+      {"majority_goes_back",
+       "the same for two nodes of three; only the promises about older disks are checked after it", 0},
+      {"folder_removed", "the folder of a partition is removed on one node while the cluster is down", 0},
+      {"metadata_damage",
+       "a bit of one node's metadata log flips, or its folder is removed, while the node is down", 0},
       {"drift", "a machine's clock runs too fast or too slow"},
       {"wall_jump", "a machine's wall clock jumps"},
   };
@@ -62,9 +69,11 @@ uint32_t default_percent(const std::string& kind) {
 
 } // namespace
 
-faults::faults(world& of, const scenario& what, world_time begin, world_time end, damage_hook on_damage)
+faults::faults(world& of, const scenario& what, world_time begin, world_time end, damage_hook on_damage,
+               cluster_checks& checks)
     : world_(of), begin_(begin), end_(end), on_damage_(std::move(on_damage)),
-      struck_max_(static_cast<size_t>(what.struck_max())) {
+      struck_max_(static_cast<size_t>(what.struck_max())),
+      restores_(of, checks, [this](const std::string& kind) { came(kind); }) {
   for (auto& choice : what.faults)
     choices_[choice.kind] = choice;
   // One seed in twenty has none, to keep the baseline honest; faults that were asked for always happen.
@@ -75,6 +84,7 @@ faults::faults(world& of, const scenario& what, world_time begin, world_time end
   arrange_network(what);
   arrange_clocks(what);
   if (world_.nodes().size() > 1) arrange_cluster(what);
+  if (world_.nodes().size() > 2) arrange_restores(what);
 }
 
 uint64_t faults::total() const {
@@ -228,6 +238,12 @@ void faults::arrange_cluster(const scenario& what) {
   }
 }
 
+void faults::arrange_restores(const scenario& what) {
+  for (std::string kind : restores::kinds)
+    if (auto* random = on(what, kind))
+      restores_.add(kind, *random, between(*random, 1, choices_.at(kind).times.value_or(3)));
+}
+
 void faults::arrange_network(const scenario& what) {
   auto& net = world_.net();
   if (auto* random = on(what, "reset"))
@@ -265,6 +281,7 @@ void faults::arrange_network(const scenario& what) {
 
 void faults::calm() {
   calm_ = true;
+  restores_.calm();
   auto& net = world_.net();
   net.options() = net_options{};
   net.unblock_all();

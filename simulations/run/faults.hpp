@@ -4,6 +4,7 @@
 
 #include "simulations/check/damage.hpp"
 #include "simulations/run/fault_kinds.hpp"
+#include "simulations/run/restores.hpp"
 #include "simulations/run/scenario.hpp"
 #include "simulations/world/world.hpp"
 
@@ -21,7 +22,8 @@ public:
   // Hears of every file whose bytes are not, from now on, what was written.
   using damage_hook = std::function<void(const std::string& path, damage how)>;
   // Draws what will happen in [begin, end), and arranges for it.
-  faults(world& of, const scenario& what, world_time begin, world_time end, damage_hook on_damage);
+  faults(world& of, const scenario& what, world_time begin, world_time end, damage_hook on_damage,
+         cluster_checks& checks);
 
   // It has just happened to that node: what is aimed at it strikes in a moment.
   void happened(moment what, const node_place& where);
@@ -33,6 +35,7 @@ public:
   void calm();
   [[nodiscard]] const std::map<std::string, uint64_t>& counts() const { return counts_; } // that took effect
   [[nodiscard]] uint64_t total() const;
+  [[nodiscard]] bool majority_went_back() const { return restores_.majority_went_back(); }
 
 private:
   // A fault that waits for a moment.
@@ -59,6 +62,7 @@ private:
   void arrange_network(const scenario& what);
   void arrange_cluster(const scenario& what);
   void arrange_clocks(const scenario& what);
+  void arrange_restores(const scenario& what);
   void came(const std::string& kind) { ++counts_[kind]; }
   // The one that is aimed at. Else in a cluster one that already is in trouble, when as many are as the scenario allows at a time.
   node_place& any_node(random_source& random);
@@ -79,6 +83,7 @@ private:
   std::list<aim> aims_;
   node_place* aimed_at_ = nullptr;             // while it is struck
   std::set<std::string> still_when_connected_; // addresses of clients
+  restores restores_;
 };
 
 } // namespace pessoa::sim

@@ -93,10 +93,10 @@ void faults::arrange_disks(const scenario& what) {
     });
 }
 
-// Only a node with other replicas could mend what is damaged; one alone must notice. The metadata log is left whole: with
-// it damaged the node says so and does not start, and the seed would show nothing more.
+// Damage to the files of partitions; restores.hpp has that of the metadata log.
 void faults::arrange_damage(const scenario& what) {
-  if (world_.nodes().size() > 1 && what.faults.empty()) return; // replicas do not mend each other yet
+  // Beside all other faults it would often strike the last copy in sync, and the cluster could not heal.
+  if (world_.nodes().size() > 1 && what.faults.empty()) return;
   if (auto* random = on(what, "rot"))
     repeat(*random, "rot", 3, [this, random] { return rot(any_node(*random), *random); });
   struct lie {

@@ -65,6 +65,7 @@ private:
   void restart_what_failed();
   void crash_at_the_end();
   void read_everything();
+  void settle_after_restore();
   void damaged(const std::string& path, damage how);
 
   const scenario& what_;
@@ -174,8 +175,9 @@ void run::work() {
   for (auto& node : world_.nodes())
     if (first-- <= 0)
       world_.time().after(between(world_.random().faults, 0, span / 2), [this, &node] { begin_life(node); });
-  faults_ = std::make_unique<faults>(world_, what_, world_.now(), calm_begins,
-                                     [this](const std::string& path, damage how) { damaged(path, how); });
+  faults_ = std::make_unique<faults>(
+      world_, what_, world_.now(), calm_begins,
+      [this](const std::string& path, damage how) { damaged(path, how); }, *together_);
   faults_->provoke = [this] { clients_.change_names(); };
   together_->happened = [this](moment what, const node_place& where) { faults_->happened(what, where); };
   world_.run_until(calm_begins);
@@ -266,12 +268,25 @@ void run::read_everything() {
   if (auto where = together_->difference()) world_.fail("copies_are_equal", *where);
 }
 
+// Clients may never finish, and a node may never join again.
+void run::settle_after_restore() {
+  faults_->calm();
+  load_seconds_ = static_cast<double>(what_.seconds);
+  clients_.stop();
+  world_.run_until(world_.now() + 45 * second);
+}
+
 outcome run::go() {
   set_up();
   if (!world_.failed()) work();
-  if (!world_.failed()) come_to_rest();
-  if (!world_.failed()) rest();
-  if (!world_.failed()) read_everything();
+  if (!world_.failed() && faults_->majority_went_back()) {
+    settle_after_restore();
+  } else {
+    if (!world_.failed()) come_to_rest();
+    if (!world_.failed()) rest();
+    if (!world_.failed()) read_everything();
+  }
+  if (!world_.failed()) together_->restores().judge();
   outcome out;
   out.scenario = what_.name;
   out.seed = world_.seed();

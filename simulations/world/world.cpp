@@ -17,7 +17,7 @@ node_place::~node_place() {
 }
 
 void node_place::start() {
-  if (life_ || stranger_ || !powered_) return;
+  if (life_ || stranger_ || !powered_ || world_.now() < held_until_) return;
   ++lives_;
   troubles_before_ = disk_.troubles();
   world_.say("node " + on_.address() + " starts, life " + std::to_string(lives_));
@@ -157,7 +157,7 @@ std::vector<std::string> world::addresses() const {
 void world::remove(process& client) { std::erase(others_, &client); }
 
 void world::fail(std::string check, std::string why) {
-  if (failure_) return;
+  if (failure_ || (!only_.empty() && !only_.contains(check))) return;
   say("FAILED " + check + ": " + why);
   failure_ = failure{std::move(check), std::move(why), now()};
 }

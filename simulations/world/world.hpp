@@ -18,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -47,6 +48,8 @@ public:
   void take_back(); // no-op when it is not lent
   // Power came back. No-op when it is there.
   void power_on();
+  // No process starts before then.
+  void hold_until(world_time when) { held_until_ = when; }
 
   [[nodiscard]] node_process* life() { return life_.get(); }
   [[nodiscard]] const node_process* life() const { return life_.get(); }
@@ -92,6 +95,7 @@ private:
   std::unique_ptr<sim_disk> strange_disk_;
   std::unique_ptr<node_process> stranger_;
   bool powered_ = true;
+  world_time held_until_ = 0;
   uint64_t lives_ = 0, power_losses_ = 0, own_ends_ = 0, batches_ = 0;
   uint64_t troubles_before_ = 0, last_end_troubles_ = 0; // of the disk: when the life began; in the last
   std::optional<std::string> last_end_;
@@ -117,6 +121,8 @@ public:
 
   // The first failure counts.
   void fail(std::string check, std::string why);
+  // After a fault that breaks the other promises by itself: from now on only these checkers count.
+  void check_only(std::set<std::string> checks) { only_ = std::move(checks); }
   [[nodiscard]] const std::optional<failure>& failed() const { return failure_; }
   void say(std::string line) { trace_.say(time_.now(), std::move(line)); }
 
@@ -155,6 +161,7 @@ private:
   std::vector<process*> others_;
   std::vector<process::item> items_; // scratch
   std::optional<failure> failure_;
+  std::set<std::string> only_; // empty: all
   uint64_t steps_ = 0;
   std::map<uint64_t, std::pair<std::string, uint64_t>> steps_of_; // by label
 };

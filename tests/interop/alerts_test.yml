@@ -87,6 +87,18 @@ tests:
           - {labels: '{alertname="PessoaReplicasOffline"}', value: 1}
       - {expr: *firing, eval_time: 10m, exp_samples: []}
 
+  - name: the scrub finds damage once
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_damage_found_total{instance="a"}', values: 0+0x9 1+0x90}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="PessoaDamageFound"}', value: 1}
+      - {expr: *firing, eval_time: 75m, exp_samples: []}
+
   - name: a group stays behind while its coordinator moves
     interval: 30s
     input_series:

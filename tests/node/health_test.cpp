@@ -99,11 +99,9 @@ TEST_CASE_METHOD(health_fixture, "health: a partition without leader says for wh
     lose(2);
     expected = "log[0]: no leader: it waits for node 2, without which acknowledged records could be missing";
   }
-  SECTION("for a comparison after a power loss") {
+  SECTION("for a comparison after a start") {
     partition.suspect = partition.eligible;
-    expected = "log[0]: no leader: the machines of nodes 2 and 3 lost power, and their logs must be compared "
-               "before one "
-               "of them leads";
+    expected = "log[0]: no leader: nodes 2 and 3 restarted, and the logs must be compared before one leads";
   }
   SECTION("for nobody") {
     partition.eligible.clear();

@@ -9,6 +9,7 @@ pessoa_test(persistence
     log_recovery_test.cpp
     log_rewrite_test.cpp
     partition_log_test.cpp
+    set_aside_test.cpp
     storage_env_test.cpp
     table_test.cpp
     vote_file_test.cpp

@@ -82,3 +82,19 @@ TEST_CASE("vote file: damage to both votes is told, and nothing is voted on it",
   REQUIRE_FALSE(opened.ok());
   CHECK(opened.error().code == ec::corrupt_data);
 }
+
+TEST_CASE("vote file: the vote and the applied position keep each other", "[persistence][vote]") {
+  seeded_random random{1};
+  sim_disk disk{random};
+  const applied_record applied{metadata_index{25}, 77};
+  auto file = open_ok(disk.env(), "vote");
+  CHECK(file->applied() == applied_record{});
+  file->write(vote_in(3)).value();
+  file->write_applied(applied).value();
+  CHECK(open_ok(disk.env(), "vote")->last() == vote_in(3));
+  file->write(vote_in(4)).value();
+  file->write(vote_in(5)).value();
+  file.reset();
+  disk.crash(crash_kind::power);
+  CHECK(open_ok(disk.env(), "vote")->applied() == applied);
+}

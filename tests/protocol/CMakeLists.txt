@@ -30,6 +30,8 @@ pessoa_test(protocol
     reconciled_members_test.cpp
     replication_model_test.cpp
     replication_rules_test.cpp
+    stale_replicas_test.cpp
+    term_history_test.cpp
     topic_pattern_test.cpp
     voter_choice_test.cpp
   LINK pessoa_protocol)

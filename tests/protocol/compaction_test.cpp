@@ -105,11 +105,11 @@ TEST_CASE("compaction: a tombstone stays until every replica has it", "[protocol
   compacted_log log;
   log.append({{"a", "1"}, {"a", std::nullopt}});
   log.append({{"b", std::nullopt}});
-  log.settings.held_by_all = offset{2};
+  log.settings.cleaned_by_all = offset{2};
   log.compact(timestamp{1000});
   log.compact(timestamp{5000});
   CHECK(log.content() == records{{2, {"b", std::nullopt}}});
-  log.settings.held_by_all = offset{3};
+  log.settings.cleaned_by_all = offset{3};
   log.compact(timestamp{5000});
   CHECK(log.content().empty());
 }

@@ -211,17 +211,17 @@ RULES_TEST("a registration raises the epoch of every partition that the node led
   size_t raised = 0;
   for (auto& [id, topic] : image.topics()) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      auto expected = before.at(id).partitions[i];
-      if (expected.leader == node_id{2}) {
-        ++expected.epoch;
-        ++expected.partition_epoch;
-        ++raised;
-      }
-      CHECK(topic.partitions[i] == expected);
+      const auto& was = before.at(id).partitions[i];
+      const auto& now = topic.partitions[i];
+      const bool led = was.leader == node_id{2};
+      raised += led ? 1 : 0;
+      CHECK(now.epoch == (led ? was.epoch + 1 : was.epoch));
+      CHECK((now.leader != was.leader) == led);
+      CHECK_FALSE(contains(now.isr, node_id{2}));
     }
   }
   CHECK(raised == 3);
-  CHECK(records->size() == 4);
+  CHECK(records->size() == 10);
 }
 
 RULES_TEST("on a single node too each life has its own epochs") {

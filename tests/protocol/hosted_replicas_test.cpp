@@ -169,3 +169,39 @@ HOSTING_TEST("a stop before the registration leaves things as they were") {
   CHECK(early.stopped());
   CHECK(early.stopped_clean() == clean);
 }
+
+HOSTING_TEST(
+    "a damaged copy is set aside once the controller has made it unelectable, and then opened anew") {
+  begin();
+  say(feature_level_raised{2});
+  subject.opened(image, key(), std::nullopt);
+  const bool damaged = GENERATE(true, false);
+  subject.failed(key(), {ec::storage_failed, "test"}, damaged);
+  CHECK(subject.reported(image, key()).set_aside.empty()); // the last copy in sync stays
+  auto out = std::get<partition_changed>(change(2, 1, nodes_of({1, 2})));
+  out.isr = nodes_of({2});
+  CHECK(say(out).set_aside.size() == (damaged ? 1 : 0));
+  if (damaged) CHECK(subject.gone(image, key(), false).open == std::vector{key()});
+}
+
+HOSTING_TEST("a removed copy is deleted only when the leader of the newest epoch has released it") {
+  begin();
+  say(feature_level_raised{2});
+  subject.opened(image, key(), std::nullopt);
+  auto effects = say(change(2, 1, nodes_of({2, 3})));
+  CHECK(effects.remove.empty());
+  CHECK(effects.tell.at(0).lives.contains(node_id{1}));
+  CHECK(subject.released(image, key(), leader_epoch{0}).remove.empty());
+  CHECK(subject.released(image, key(), leader_epoch{1}).remove == std::vector{key()});
+}
+
+HOSTING_TEST("a leftover is checked like a removed copy, and set aside if it cannot be opened") {
+  form(3);
+  must(feature_level_raised{2});
+  must(topic_record(1, "log", {{nodes_of({2, 3})}}));
+  subject.registered(image);
+  CHECK(subject.found(image, key(1)).open.empty()); // the topic never had it
+  CHECK(subject.find(key(1)) == nullptr);
+  CHECK(subject.found(image, key()).open == std::vector{key()});
+  CHECK(subject.opened(image, key(), error{ec::corrupt_data, "test"}).set_aside == std::vector{key()});
+}

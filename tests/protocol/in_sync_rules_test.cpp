@@ -1,79 +1,11 @@
 // Nodes that are lost, return and leave; in-sync sets; elections; replicas that come as nodes join.
 #include "protocol/metadata/stalled_nodes.hpp"
-#include "tests/protocol/metadata_fixture.hpp"
+#include "tests/protocol/in_sync_fixture.hpp"
 
 #include <set>
 
 using namespace pessoa;
 using namespace pessoa::protocol;
-
-namespace {
-
-struct in_sync_fixture : metadata_fixture {
-  partition_key key;
-
-  const partition_state& log() const { return image.find(key.topic)->partitions.at(0); }
-  // One partition on nodes 1 to `replicas`, led by node 1.
-  void lay(int32_t nodes, int32_t replicas) {
-    form(nodes);
-    auto record = topic_record(1, "log", {{}});
-    record.wanted_replicas = static_cast<int16_t>(replicas);
-    for (int32_t id = 1; id <= replicas; ++id)
-      record.partitions[0].replicas.push_back(node_id{id});
-    must(record);
-    key = {record.topic, partition_id{0}};
-  }
-  void commit(const metadata_records& records) { must(result<metadata_records>{records}); }
-  decision ask(const controller_request& request) {
-    auto decided = decide(request, image, random);
-    commit(decided.records);
-    return decided;
-  }
-  member_life life(int32_t id) { return {node_id{id}, image.find_node(node_id{id})->life}; }
-  change_in_sync_request proposal(std::initializer_list<int32_t> isr) {
-    change_in_sync_request out{key,  life(log().leader.value()), log().epoch, log().partition_epoch, {},
-                               false};
-    for (auto id : isr)
-      out.isr.push_back(life(id));
-    return out;
-  }
-  void restart(int32_t id, bool page_cache_lost = false) {
-    auto record = node_record(id);
-    record.page_cache_lost = page_cache_lost;
-    must(register_node(record, image));
-  }
-  // The machine is back after a power loss. The controller hears the nodes that have come back before, and this one.
-  void come_back(int32_t id) {
-    auto record = node_record(id);
-    record.page_cache_lost = true;
-    must(register_node(record, image, &back));
-    back.insert(node_id{id});
-  }
-  std::set<node_id> back;
-  candidates said;
-  // What the controller does then; whether it had to.
-  bool look(instant now = {}) {
-    said.look(image, now);
-    auto out = look_after(image, back, random, said);
-    commit(out);
-    return !out.empty();
-  }
-  decision stand(int32_t id, int32_t last_epoch, int64_t end) {
-    change_in_sync_request word{
-        key, life(id), log().epoch, 0, {}, false, log_tip{leader_epoch{last_epoch}, offset{end}}};
-    auto decided = ask(word);
-    if (decided.refused.code == ec::none) said.hear(word);
-    return decided;
-  }
-  std::set<node_id> everybody() {
-    std::set<node_id> out;
-    for (auto& [id, node] : image.nodes())
-      out.insert(id);
-    return out;
-  }
-};
-
-} // namespace
 
 #define IN_SYNC_TEST(name) TEST_CASE_METHOD(in_sync_fixture, "controller: " name, "[protocol][controller]")
 
@@ -164,7 +96,10 @@ IN_SYNC_TEST("a refusal that came in time raises the partition epoch") {
     reason = "node 3 is down";
   }
   SECTION("a member was seen in an earlier life") { // KIP-903
+    auto earlier = life(3);
     restart(3);
+    request = proposal({1, 2});
+    request.isr.push_back(earlier);
     reason = "node 3 was seen in an earlier life";
   }
   SECTION("a stranger") {
@@ -215,11 +150,11 @@ IN_SYNC_TEST("after a power loss a replica leads only where no other log could b
     CHECK(log().suspect == nodes_of({2, 3}));
     CHECK(look_after(image, everybody(), random).empty());
   }
-  SECTION("a process that was killed keeps its standing") {
+  SECTION("a process that was killed has to catch up too") {
     lay(3, 3);
     restart(1);
-    CHECK(log().leader == node_id{1});
-    CHECK(log().isr.size() == 3);
+    CHECK(log().leader == node_id{2});
+    CHECK(log().isr == nodes_of({2, 3}));
   }
 }
 
@@ -238,7 +173,8 @@ IN_SYNC_TEST("when the power was lost everywhere, the best of the logs that are 
     CHECK(stand(1, 0, 7).records.empty());
     CHECK_FALSE(look()); // node 2 may have more
     stand(2, 0, 9);
-    CHECK(look());
+    CHECK_FALSE(look()); // node 3 may be starting
+    REQUIRE(look(instant{candidates::absent_wait}));
     CHECK(log().leader == node_id{2});
     CHECK(log().isr == nodes_of({2}));
     ask(proposal({1, 2}));
@@ -278,7 +214,7 @@ IN_SYNC_TEST("when the power was lost everywhere, the best of the logs that are 
     CHECK_FALSE(look());
     auto old = log().epoch;
     stand(2, 0, 8);
-    CHECK(look());
+    CHECK(look(instant{candidates::absent_wait}));
     change_in_sync_request late{key, life(1), old, 0, {}, false, log_tip{leader_epoch{0}, offset{99}}};
     CHECK(ask(late).refused.code == ec::fenced_leader_epoch);
   }

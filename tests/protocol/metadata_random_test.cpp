@@ -117,6 +117,23 @@ struct cluster_walk : metadata_fixture {
     if (!contains(now.isr, node) && !contains(now.eligible, node)) data[key].has[node] = 0;
   }
 
+  void compare_logs() {
+    candidates reports;
+    for (auto& [key, copies] : data) {
+      auto* now = image.find(key);
+      if (now == nullptr || now->leader != node_id{-1}) continue;
+      for (auto node : now->replicas)
+        reports.hear({key,
+                      life_of(node),
+                      now->epoch,
+                      0,
+                      {},
+                      false,
+                      log_tip{leader_epoch{0}, offset{copies.has[node]}}});
+    }
+    commit(look_after(image, up, random, reports));
+  }
+
   void step() {
     switch (draw(12)) {
     case 0:
@@ -159,7 +176,7 @@ struct cluster_walk : metadata_fixture {
       break;
     }
     case 9:
-      commit(look_after(image, up, random));
+      compare_logs();
       break;
     case 10:
       fail_replica();

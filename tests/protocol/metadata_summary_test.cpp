@@ -45,6 +45,7 @@ struct any_records : metadata_fixture {
     for (auto node : now.replicas)
       (draw(3) == 0 ? r.eligible : r.isr).push_back(node);
     if (!r.eligible.empty() && draw(2) == 0) r.suspect = {r.eligible.front()};
+    if (draw(2) == 0) r.stale = r.suspect;
     if (!r.isr.empty() && draw(4) != 0) r.leader = r.isr.front();
     r.epoch = leader_epoch{now.epoch.value() + 1};
     if (draw(3) != 0) { // else of format version 1
@@ -69,7 +70,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(15)) {
+    switch (draw(18)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test"};
     case 1:
@@ -87,7 +88,7 @@ struct any_records : metadata_fixture {
     case 7:
       return feature_level_raised{image.feature_level() + small(2)};
     case 8:
-      return term_began{node};
+      return term_began{node, draw(100)};
     case 9:
       return node_fenced{node, life_of(node), draw(2) == 0};
     case 10:
@@ -98,6 +99,13 @@ struct any_records : metadata_fixture {
       return any_voters();
     case 13:
       return cluster_recovered{{draw(2) == 0 ? node : node_id{99}}, draw(2) == 0};
+    case 14:
+      return node_marked{node, {draw(2) == 0, draw(2) == 0, draw(2) == 0}};
+    case 15:
+      return records_lost{
+          {known_topic(), partition_id{small(3)}}, offset{small(5)}, offset{5 + small(5)}, node};
+    case 16:
+      return losses_acknowledged{};
     default:
       return any_change();
     }

@@ -30,6 +30,8 @@ namespace {
 
 class script {
 public:
+  script() { cluster_.settings.first_election_wait = {}; } // the scripts show plain Raft
+
   // The text with what happens now below each step.
   std::string play(const std::string& text) {
     cluster_.tell = [this](const std::string& line) { out_ += "  " + line + "\n"; };

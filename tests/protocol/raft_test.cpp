@@ -77,7 +77,7 @@ RAFT_TEST("a damaged batch does not enter the log") {
 }
 
 RAFT_TEST("two leaders of one term are not survived") {
-  subject.tick(now + std::chrono::seconds{1});
+  subject.tick(now += std::chrono::seconds{6});
   step(2, peer::vote_answer{.term = leader_epoch{0}, .pre = true, .granted = true});
   step(2, peer::vote_answer{.term = leader_epoch{0}, .granted = true});
   REQUIRE(subject.leads());
@@ -87,11 +87,87 @@ RAFT_TEST("two leaders of one term are not survived") {
 // failures C22: the node's disk was replaced, and the new one knows nothing of the old one's vote.
 RAFT_TEST("the vote of a node with another disk does not count") {
   subject.peer_changed(node_id{2}, disk_of(77), true, now);
-  subject.tick(now + std::chrono::seconds{1});
+  subject.tick(now += std::chrono::seconds{6});
   step(2, peer::vote_answer{.term = leader_epoch{0}, .pre = true, .granted = true});
   CHECK(subject.now_is() == protocol::raft::role::asking);
   step(3, peer::vote_answer{.term = leader_epoch{0}, .pre = true, .granted = true});
   CHECK(subject.now_is() == protocol::raft::role::candidate);
+}
+
+RAFT_TEST("the first election needs every voter for five seconds, later ones a majority") {
+  using role = protocol::raft::role;
+  auto agree = [&](int node) {
+    step(node, peer::vote_answer{.term = subject.term() + 1, .pre = true, .granted = true});
+  };
+  SECTION("all agree") {
+    subject.tick(now += std::chrono::seconds{1});
+    agree(2);
+    CHECK(subject.now_is() == role::asking);
+    agree(3);
+  }
+  SECTION("one stays away") {
+    subject.tick(now += std::chrono::milliseconds{4900});
+    agree(2);
+    CHECK(subject.now_is() == role::asking);
+    subject.tick(now += std::chrono::milliseconds{100});
+  }
+  SECTION("a leader was known") {
+    step(3, entry("a", 0, 1, -1));
+    subject.peer_changed(node_id{3}, disk_of(3), false, now);
+    agree(2);
+  }
+  CHECK(subject.now_is() == role::candidate);
+}
+
+RAFT_TEST("a node that has lost its log neither votes nor stands until it has recovered") {
+  auto start = start_of();
+  start.recovering = true;
+  start.first_voters = {voters_of({1}), {}}; // what an empty log says
+  subject = protocol::raft{std::move(start), now};
+  begin();
+  subject.tick(now += std::chrono::minutes{1});
+  CHECK(subject.now_is() == protocol::raft::role::follower);
+  auto last_answer = [&](const peer::raft_message& what) { return step(2, what).back().send.at(0).what; };
+  peer::vote_request request{
+      .term = leader_epoch{5}, .last_term = leader_epoch{4}, .log_end = offset{9}, .transfer = true};
+  CHECK_FALSE(std::get<peer::vote_answer>(last_answer(request)).granted);
+  CHECK(std::get<peer::append_answer>(last_answer(entry("a", 0, 1, -1))).recovering);
+  subject.peer_changed(node_id{2}, disk_of(2), true, now, true, false); // an earlier release
+  CHECK(std::get<peer::append_answer>(last_answer(entry("b", 1, 1, 1))).end == offset{0});
+  subject.recovered(now);
+  CHECK(std::get<peer::vote_answer>(last_answer(request)).granted);
+}
+
+RAFT_TEST("a leader counts neither a recovering node nor an end that no entry has") {
+  subject.tick(now += std::chrono::seconds{6});
+  step(2, peer::vote_answer{.term = leader_epoch{0}, .pre = true, .granted = true});
+  step(2, peer::vote_answer{.term = leader_epoch{0}, .granted = true});
+  subject.propose(batch_of("a", offset{0}, leader_epoch{0}), now);
+  subject.persisted(now);
+  step(2, peer::append_answer{leader_epoch{0}, 1, true, offset{1}, leader_epoch{0}, true});
+  step(3, peer::append_answer{leader_epoch{0}, 1, true, offset{7}, leader_epoch{0}});
+  CHECK(subject.committed_end() == offset{0});
+  step(2, peer::append_answer{leader_epoch{0}, 1, true, offset{1}, leader_epoch{0}});
+  CHECK(subject.committed_end() == offset{1});
+}
+
+RAFT_TEST("entries of one term with other boundaries are a contradiction, and no assertion") {
+  batch_builder builder;
+  builder.add({});
+  builder.add({});
+  auto two = builder.finish();
+  stamp_batch(two.data(), offset{0}, leader_epoch{1});
+  step(2,
+       peer::append_request{leader_epoch{1}, offset{0}, no_epoch, bytes::take(std::move(two)), offset{1}, 1});
+  CHECK(subject.committed_end() == offset{0});
+  CHECK(step(3, entry("a", 0, 1, -1)).front().fatal.has_value());
+  CHECK(subject.log_end() == offset{2});
+}
+
+RAFT_TEST("a message with an impossible term is refused") {
+  auto did = step(2, peer::vote_answer{.term = leader_epoch{INT32_MAX}});
+  CHECK_THAT(did.front().story.at(0), Catch::Contains("was refused"));
+  CHECK(subject.term() == no_epoch);
 }
 
 RAFT_TEST("one vote is given per term, also across a restart") {
@@ -136,7 +212,7 @@ RAFT_TEST("a log without a vote beside it has been in its last term") {
 
 // 6.4: what a leader has read is the newest if it still led afterwards (failures C15).
 RAFT_TEST("a reading is confirmed by a majority that answers later, and not by an earlier answer") {
-  subject.tick(now + std::chrono::seconds{1});
+  subject.tick(now += std::chrono::seconds{6});
   step(2, peer::vote_answer{.term = leader_epoch{0}, .pre = true, .granted = true});
   step(2, peer::vote_answer{.term = leader_epoch{0}, .granted = true});
   REQUIRE(subject.leads());

@@ -48,7 +48,7 @@ TEST_CASE_METHOD(recovery_fixture, "recover: a replica that was behind leads onl
     CHECK(recover({node_id{1}}).behind.empty());
     CHECK(state().leader == node_id{-1});
     must(register_node(node_record(2), image));
-    CHECK(state().leader == node_id{2});
+    CHECK(state().eligible == std::vector{node_id{2}}); // it leads when the logs have been compared
   }
 }
 

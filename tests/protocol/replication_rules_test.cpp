@@ -255,20 +255,61 @@ TEST_CASE_METHOD(
   for (int i = 0; i < 3; ++i)
     produce(plain_batch());
   commit_all();
+  leader->compacted(offset{3});
   report(2, 3);
   CHECK(leader->high_watermark() == offset{0});
   set_in_sync({node_id{1}, node_id{2}});
   CHECK(leader->high_watermark() == offset{3});
-  CHECK(leader->held_by_all() == offset{0});
+  CHECK(leader->cleaned_by_all() == offset{0});
   report(3, 2);
-  CHECK(leader->held_by_all() == offset{2});
+  CHECK(leader->cleaned_by_all() == offset{2});
   told.clear();
   ask(2, 3, 3, 0);
   pass(5);
   REQUIRE(told.size() == 1);
-  CHECK(std::get<peer::replica_data>(told[0].what).held_by_all == offset{2});
+  CHECK(std::get<peer::replica_data>(told[0].what).cleaned_by_all == offset{2});
   ask(3, 0, -1, -1, 99); // another life of it
-  CHECK(leader->held_by_all() == offset{0});
+  CHECK(leader->cleaned_by_all() == offset{0});
+}
+
+TEST_CASE_METHOD(replicated_fixture,
+                 "replication: tombstones stay until every replica has compacted past them",
+                 "[protocol][replication]") {
+  join_all();
+  for (int i = 0; i < 3; ++i)
+    produce(plain_batch());
+  commit_all();
+  auto compacted = [&](int node, int64_t end) {
+    note(leader->follower_reports(
+        node_id{node}, {{}, leader_epoch{3}, incarnation{10 + node}, offset{3}, offset{0}, 0, offset{end}},
+        now));
+  };
+  compacted(2, 3);
+  compacted(3, 1);
+  CHECK(leader->cleaned_by_all() == offset{0});
+  leader->compacted(offset{2});
+  CHECK(leader->cleaned_by_all() == offset{1});
+  compacted(3, 3);
+  CHECK(leader->cleaned_by_all() == offset{2});
+}
+
+TEST_CASE_METHOD(replicated_fixture,
+                 "replication: a removed replica is released only when its records are on the leader's disk",
+                 "[protocol][replication]") {
+  join_all();
+  produce(plain_batch());
+  auto check = [&](int64_t from) {
+    told.clear();
+    note(leader->follower_asks(
+        node_id{9},
+        {.epoch = leader_epoch{3}, .from = offset{from}, .last_epoch = leader_epoch{3}, .removed = true},
+        now));
+    return told.at(0).what;
+  };
+  CHECK(std::holds_alternative<peer::replica_refused>(check(1)));
+  commit_all();
+  CHECK(std::holds_alternative<peer::replica_data>(check(1)));
+  CHECK(std::get<peer::replica_diverged>(check(2)).end == offset{1});
 }
 
 // By epoch and offset: logs of one length may differ (KIP-101).
@@ -614,10 +655,12 @@ struct follower_fixture {
   std::optional<partition_follower> follower;
   follower_effects last;
   instant now{};
+  bool in_sync = false;
 
   void begin(int64_t log_end, std::vector<epoch_begin> lineage, int64_t high_watermark = 0,
              bool syncs_later = false) {
     follower_start start;
+    start.in_sync = in_sync;
     start.syncs_later = syncs_later;
     start.epoch = leader_epoch{5};
     start.leader = node_id{1};
@@ -707,6 +750,7 @@ TEST_CASE_METHOD(follower_fixture,
                  "follower: cuts its log where the histories part, and never below what is committed",
                  "[protocol][replication]") {
   std::vector<epoch_begin> lineage{{leader_epoch{1}, offset{0}}, {leader_epoch{3}, offset{6}}};
+  in_sync = true;
   begin(9, lineage, 4);
   diverged(2, 8); // of epoch 3 the leader knows nothing, and what is older ends here at 6
   CHECK(did<truncate_log>().to == offset{6});
@@ -720,6 +764,7 @@ TEST_CASE_METHOD(follower_fixture,
 TEST_CASE_METHOD(follower_fixture,
                  "follower: where records are acknowledged before they are synced, committed ones may go",
                  "[protocol][replication][flush]") {
+  in_sync = true;
   begin(9, {{leader_epoch{1}, offset{0}}}, 8, true);
   diverged(1, 5); // all in-sync disks lost power, and this node was away meanwhile
   CHECK(did<truncate_log>().to == offset{5});
@@ -822,4 +867,46 @@ TEST_CASE_METHOD(follower_fixture, "follower: a first fetch without an answer is
   CHECK(*follower->next_deadline() == now + 400ms);
   data(0, {});
   CHECK(*follower->next_deadline() == now + 10s);
+}
+
+TEST_CASE_METHOD(follower_fixture,
+                 "follower: outside the in-sync set it sets committed records aside, and a member stops",
+                 "[protocol][replication]") {
+  follower_start start{.epoch = leader_epoch{5},
+                       .leader = node_id{1},
+                       .life = incarnation{20},
+                       .log_end = offset{600},
+                       .lineage = {{leader_epoch{1}, offset{0}}}};
+  start.committed_end = offset{590};
+  start.in_sync = GENERATE(false, true);
+  follower.emplace(start);
+  note(follower->begin(now));
+  note(follower->hear(
+      peer::replica_diverged{{}, leader_epoch{5}, incarnation{20}, leader_epoch{1}, offset{300}}, now));
+  if (start.in_sync) {
+    CHECK(did<stop_following>().lost_from == offset{300});
+    CHECK(did<stop_following>().committed_end == offset{590});
+  } else {
+    CHECK(did<truncate_log>().set_aside);
+    CHECK(did<truncate_log>().committed_end == offset{590});
+  }
+}
+
+TEST_CASE_METHOD(follower_fixture, "follower: a log that ends below a removed tombstone must be copied anew",
+                 "[protocol][replication]") {
+  auto data_at = [](int64_t from, int64_t purged_end) {
+    peer::replica_data data{{}, leader_epoch{5}, incarnation{20}, offset{from}, bytes::take(batch(from, 1))};
+    data.purged_end = offset{purged_end};
+    return data;
+  };
+  begin(10, {{leader_epoch{1}, offset{0}}});
+  note(follower->hear(data_at(10, 10), now));
+  CHECK(did<write_batches>().batches.size() == 1);
+  note(follower->hear(data_at(11, 50), now));
+  CHECK_THAT(did<stop_following>().why.message, Catch::Contains("tombstones up to 50"));
+
+  begin(0, {}); // the new copy takes the bound over
+  note(follower->hear(data_at(0, 50), now));
+  note(follower->hear(data_at(1, 50), now));
+  CHECK(did<write_batches>().purged_end == offset{50});
 }

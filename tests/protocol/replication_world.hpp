@@ -349,8 +349,8 @@ public:
   // The invariants between any two steps.
   void check() {
     for (auto& node : nodes) {
-      check_held(node.leader     ? node.leader->held_by_all()
-                 : node.follower ? node.follower->held_by_all()
+      check_held(node.leader     ? node.leader->cleaned_by_all()
+                 : node.follower ? node.follower->cleaned_by_all()
                                  : offset{0});
       if (node.follower) note(node.follower->check_invariants());
       if (!node.leader) continue;
@@ -568,7 +568,7 @@ private:
     answer.batches = bytes::take(std::move(data));
     answer.high_watermark = e.high_watermark;
     answer.log_start = e.log_start;
-    answer.held_by_all = e.held_by_all;
+    answer.cleaned_by_all = e.cleaned_by_all;
     send(node, e.to, std::move(answer));
     read.push_back(e.to);
   }

@@ -32,16 +32,20 @@ std::vector<metadata_record> one_of_each() {
                         {node_id{1}},
                         {node_id{3}},
                         {node_id{4}},
-                        {node_id{5}}},
+                        {node_id{5}},
+                        {node_id{6}}},
       producer_ids_allocated{node_id{1}, producer_id{2000}},
       feature_level_raised{2},
-      term_began{node_id{3}},
+      term_began{node_id{3}, 77, metadata_index{12}},
       node_fenced{node_id{1}, incarnation{7}, true},
       node_unfenced{node_id{1}, incarnation{8}},
       node_id_reserved{node_id{4}},
       voters_changed{{{node_id{1}, directory_id{id()}}, {node_id{2}, directory_id{id()}}},
                      {{node_id{1}, directory_id{id()}}}},
       cluster_recovered{{node_id{2}, node_id{3}}, true},
+      node_marked{node_id{2}, {true, true, true}},
+      records_lost{{topic, partition_id{1}}, offset{300}, offset{600}, node_id{2}},
+      losses_acknowledged{},
   };
 }
 

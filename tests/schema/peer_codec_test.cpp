@@ -17,7 +17,7 @@ bytes some_batches(size_t count) { return bytes::take(std::vector<uint8_t>(count
 // Every request, in the order of the variant, with no field at its default.
 std::vector<controller_request> one_of_each_request() {
   node_registered registration{
-      node_id{4}, directory_id{topic.raw()}, "h:1", "h:2", "h:3", "h:4", "rack", "1.2.3", 77, true, 5};
+      node_id{4}, directory_id{topic.raw()}, "h:1", "h:2", "h:3", "h:4", "rack", "1.2.3", 77, true, 5, 12};
   return {
       create_topic_request{"orders", 12, 3, {{"retention.ms", "-1"}}, true},
       alter_topic_request{"orders", 24, {{"retention.ms", ""}, {"segment.bytes", "1048576"}}, true, true},
@@ -29,6 +29,9 @@ std::vector<controller_request> one_of_each_request() {
       replica_failed_request{key, member, "the disk failed"},
       leave_request{member},
       acknowledge_recovery_request{},
+      mark_disk_request{member, true, true},
+      mark_diverged_request{node_id{3}},
+      record_loss_request{{key, offset{300}, offset{600}, node_id{2}}},
   };
 }
 
@@ -37,7 +40,20 @@ std::vector<peer::message> one_of_each_message() {
       peer::vote_request{leader_epoch{5}, leader_epoch{4}, offset{100}, true, true},
       peer::vote_answer{leader_epoch{5}, true, true},
       peer::append_request{leader_epoch{5}, offset{90}, leader_epoch{4}, some_batches(1000), offset{80}, 12},
-      peer::append_answer{leader_epoch{5}, 12, true, offset{95}, leader_epoch{3}},
+      peer::append_answer{leader_epoch{5}, 12, true, offset{95}, leader_epoch{3}, true},
+      peer::leader_history{leader_epoch{5},
+                           {{metadata_index{3}, 77}, {metadata_index{9}, 78}},
+                           metadata_index{20},
+                           metadata_index{18}},
+      peer::ask_controller{99, change_in_sync_request{key,
+                                                      member,
+                                                      leader_epoch{9},
+                                                      0,
+                                                      {},
+                                                      false,
+                                                      log_tip{leader_epoch{8}, offset{70}},
+                                                      offset{10},
+                                                      true}},
       peer::take_over{leader_epoch{6}},
       peer::snapshot_part{leader_epoch{5}, offset{90}, leader_epoch{4}, 5000, 1000, some_batches(1000), 13},
       peer::snapshot_answer{leader_epoch{5}, offset{90}, 2000, 13},
@@ -54,13 +70,13 @@ std::vector<peer::message> one_of_each_message() {
                                                    32,
                                                    1}}},
       peer::replica_fetch{key, leader_epoch{9}, incarnation{44}, offset{1000}, leader_epoch{8}, offset{900},
-                          4096},
+                          4096, offset{5}, true},
       peer::replica_data{key, leader_epoch{9}, incarnation{44}, offset{1000}, some_batches(5000),
-                         timestamp{1'700'000'000'000}, offset{950}, offset{10}, offset{940}},
+                         timestamp{1'700'000'000'000}, offset{950}, offset{10}, offset{940}, offset{930}},
       peer::replica_diverged{key, leader_epoch{9}, incarnation{44}, leader_epoch{7}, offset{800}, offset{10}},
       peer::replica_refused{key, leader_epoch{9}, incarnation{44}, ec::unknown_leader_epoch,
                             metadata_index{70}},
-      peer::replica_progress{key, leader_epoch{9}, incarnation{44}, offset{1001}, offset{10}, 6},
+      peer::replica_progress{key, leader_epoch{9}, incarnation{44}, offset{1001}, offset{10}, 6, offset{500}},
       peer::replica_confirm{key, leader_epoch{9}, incarnation{44}, 7},
   };
   uint64_t id = 0;
@@ -98,7 +114,7 @@ TEST_CASE("peer codec: every kind of message survives its bytes", "[schema][peer
       messages.size()
       == std::variant_size_v<
              peer::
-                 raft_message> + std::variant_size_v<peer::replica_message> + std::variant_size_v<controller_request> + 2);
+                 raft_message> + std::variant_size_v<peer::replica_message> + std::variant_size_v<controller_request> + 4);
   for (auto& message : messages) {
     CAPTURE(message.index());
     auto parts = wire::encode_peer(message);
@@ -145,7 +161,7 @@ TEST_CASE("peer codec: a kind of a newer release is refused as such", "[schema][
   };
   auto message = wire::encode_peer(peer::take_over{leader_epoch{1}}).message;
   REQUIRE(wire::decode_peer(with_tag(message, 4), {}).ok());
-  CHECK(wire::decode_peer(with_tag(message, 15), {}).error().code == ec::unsupported_version);
+  CHECK(wire::decode_peer(with_tag(message, 16), {}).error().code == ec::unsupported_version);
   CHECK(wire::decode_peer(with_tag(message, 65535), some_batches(8)).error().code == ec::unsupported_version);
 }
 

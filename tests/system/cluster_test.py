@@ -78,20 +78,9 @@ class Cluster(World):
             log.seek(-1, os.SEEK_CUR)
             log.write(bytes([byte[0] ^ 1]))
         self.assertEqual(self.ok("consume", "orders", "-e").out.split(), lines)
-        self.assertNotEqual(self.partitions("orders")[0]["leader"], leader)
-        health = self.run_command("cluster", "health", "--output", "json")
-        self.assertEqual((health.status, health.json()["underReplicated"], health.json()["leaderless"]), (3, 1, 0))
-        failed = f"the copy on node {leader} has failed: "
-        for node in self.nodes:  # each knows it, or asks
-            reasons = self.run_command("cluster", "health", "--output", "json", "-b", node.rpc).json()["reasons"]
-            self.assertEqual(len([reason for reason in reasons if reason.startswith("orders[0]: " + failed)]), 1, reasons)
-            self.assertIn("partition 0: " + failed, self.ok("topic", "describe", "orders", "-b", node.rpc).err.decode())
-
-        node = self.nodes[leader - 1]
-        node.end(signal.SIGTERM)
-        shutil.rmtree(copy)
-        self.start(self.path(str(leader)), "--listen", node.rpc, "--peer-listen", node.at["peer"], new=False)
-        self.env["PESSOA_BOOTSTRAP"] = self.bootstrap
+        set_aside = self.path(str(leader), "set-aside")
+        self.nodes[leader - 1].until(lambda: os.path.isdir(set_aside) and os.listdir(set_aside))
+        self.assertEqual(len(os.listdir(set_aside)), 1)
         self.ok("cluster", "health", "-e")
         self.assertEqual(len(self.partitions("orders")[0]["isr"]), 3)
         self.assertEqual(self.ok("consume", "orders", "-e").out.split(), lines)
@@ -132,6 +121,7 @@ class Growing(World):
 
         self.nodes[1].end(signal.SIGKILL)
         shutil.rmtree(self.path("2"))
+        first.until(lambda: self.run_command("cluster", "health", "--output", "json").json()["nodesDown"])
         health = self.run_command("cluster", "health", "--output", "json")
         self.assertEqual((health.status, health.json()["nodesDown"]), (3, [2]))
         self.start(self.path("4"), *settings, "--join", first.at["peer"], new=False)

@@ -73,6 +73,12 @@ struct group_description {
   std::vector<group_offset> offsets; // in order of topic and partition
 };
 
+struct partition_verification {
+  uint32_t replicas = 0; // that were read to their end
+  uint64_t bytes = 0;
+  std::vector<std::string> problems; // empty: all replicas are intact and equal
+};
+
 class admin {
 public:
   explicit admin(cluster on) : cluster_(std::move(on)) {}
@@ -104,8 +110,11 @@ public:
 
   result<cluster_info> info() const { return cluster_.info(); }
   result<cluster_health> health() const { return cluster_.health(); }
-  // Health reports a `pessoa recover` until this call. Error: not_found, if there was none.
+  // Health reports a `pessoa recover`, and lost records, until this call. Error: not_found, if there is neither.
   result<void> acknowledge_recovery() const;
+  // Reads every replica of the partition and compares them; takes as long as that does. A damaged replica is repaired
+  // afterwards. Errors: unknown_topic, unknown_partition.
+  result<partition_verification> verify(const topic_partition& at) const;
 
 private:
   cluster cluster_;

@@ -1,0 +1,87 @@
+// The broker's care for the disk as a whole: free space, the scrub, and the retention of records that were set aside.
+#include "actors/broker/broker_state.hpp"
+
+#include "actors/type_ids.hpp"
+#include "persistence/data_directory.hpp"
+#include "persistence/set_aside.hpp"
+#include "schema/feature_level.hpp"
+
+#include <caf/send.hpp>
+
+namespace pessoa::actors {
+
+namespace {
+
+constexpr duration disk_poll_interval = std::chrono::milliseconds{500};
+
+} // namespace
+
+// A single node has nobody to hand its partitions to.
+void broker_state::check_disk() {
+  auto* node = image_.find_node(env_->self);
+  if (polls_disk_ || stopping_ || !hosting_->is_registered() || node == nullptr || image_.nodes().size() < 2)
+    return;
+  std::optional<uint64_t> free_bytes;
+  if (auto space = env_->commits->space()) free_bytes = space->free_bytes;
+  // Without any free byte this node could not store the record that moves its leaderships away.
+  if (free_bytes > env_->disk_reserve_bytes + 2 * persistence::data_directory::ballast_bytes)
+    env_->keep_ballast(true);
+  if (image_.feature_level() < feature_level_2 || !env_->ask_controller) return;
+
+  auto marks =
+      disk_->check(free_bytes, env_->commits->refusing().has_value(), node->marks, env_->time->now());
+  if (marks) {
+    auto command = std::make_shared<controller_command>();
+    command->what = mark_disk_request{{env_->self, node->life}, marks->low, marks->full};
+    command->reply = make_responder<controller_outcome>([](const result<controller_outcome>&) {});
+    env_->ask_controller(std::move(command));
+  }
+  if (!marks && !node->marks.full) return;
+  polls_disk_ = true;
+  env_->commits->look_at_space();
+  self->delayed_send(self, disk_poll_interval, poll_atom::value);
+}
+
+void broker_state::poll_disk() {
+  polls_disk_ = false;
+  check_disk();
+}
+
+// One log at a time; its answer brings the next message.
+void broker_state::scrub() {
+  if (stopping_) return;
+  auto now = env_->time->now();
+  if (!scrubbed_) scrub_began_ = now;
+  auto next = scrubbed_ ? local_.upper_bound(*scrubbed_) : local_.begin();
+  if (next == local_.end()) {
+    scrubbed_.reset();
+    auto left = scrub_began_ + env_->scrub_interval - now;
+    if (left < duration{0})
+      env_->log->warn("broker", "the scrub took longer than scrub-interval: raise scrub-rate");
+    return self->delayed_send(self, std::max(left, duration{0}), scrub_atom::value);
+  }
+  scrubbed_ = next->first;
+  auto command = std::make_shared<verify_command>();
+  command->bytes_per_second = env_->scrub_bytes_per_second;
+  command->reply = make_responder<verified_log>(
+      [me = broker_actor{self}](const result<verified_log>&) { caf::anon_send(me, scrub_atom::value); });
+  self->send(next->second.replica, std::move(command));
+}
+
+// Entries of a topic that no record explains stay, like its partitions.
+void broker_state::expire_set_aside() {
+  if (env_->set_aside == nullptr || !hosting_->is_registered()) return;
+  for (auto& entry : env_->set_aside->entries()) {
+    auto* topic = image_.find(entry.key.topic);
+    auto retention_ms = topic != nullptr ? env_->logs.with(topic->settings).retention_ms : -1;
+    const bool expired = retention_ms >= 0 && env_->time->wall() - entry.time > retention_ms;
+    if (!expired && (topic != nullptr || !image_.was_deleted(entry.key.topic))) continue;
+    env_->reads->post([env = env_, name = entry.name] {
+      if (auto removed = env->set_aside->remove(name); !removed)
+        env->log->warn("broker",
+                       "records that were set aside cannot be removed: " + to_string(removed.error()));
+    });
+  }
+}
+
+} // namespace pessoa::actors

@@ -1,0 +1,13 @@
+// Saves records of a replica below `set-aside/` before they leave its log, and says so in the node's log. Blocking.
+#pragma once
+
+#include "actors/environment.hpp"
+
+namespace pessoa::actors {
+
+// The records from `from` on, which are about to be truncated.
+result<void> set_tail_aside(const environment& env, const persistence::partition_log& log, offset from);
+// The whole folder. Requires: the log is closed. The next open finds an empty one.
+result<void> set_replica_aside(const environment& env, const partition_key& key);
+
+} // namespace pessoa::actors

@@ -1,0 +1,28 @@
+// `pessoa set-aside`: reads what a node has set aside, whether it runs or not. Changes nothing.
+#pragma once
+
+#include "schema/record_batch.hpp"
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace pessoa::node {
+
+struct set_aside_summary {
+  std::string file, topic;
+  partition_id partition;
+  offset first_offset = no_offset, end_offset = no_offset; // no_offset without a record
+  uint64_t records = 0, bytes = 0, damaged_bytes = 0;
+};
+
+using set_aside_visitor =
+    std::function<void(const set_aside_summary& of, offset at, const record_view& record)>;
+
+// Errors: invalid_argument (no data directory), those of reading.
+result<std::vector<set_aside_summary>> list_set_aside(const std::string& data);
+// `file` is a name from the list, or its path. Errors: as above, and not_found.
+result<set_aside_summary> read_set_aside(const std::string& data, std::string file,
+                                         const set_aside_visitor& visit);
+
+} // namespace pessoa::node

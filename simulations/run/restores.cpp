@@ -1,0 +1,176 @@
+#include "simulations/run/restores.hpp"
+
+#include "persistence/log_files.hpp"
+
+#include <algorithm>
+#include <limits>
+
+namespace pessoa::sim {
+
+namespace {
+
+constexpr world_time poll_interval = 50 * millisecond;
+
+} // namespace
+
+void restores::add(const std::string& kind, random_source& random, int64_t times) {
+  if (planned_.empty()) world_.time().after(0, [this] { begin_next(); });
+  planned_.insert(planned_.end(), static_cast<size_t>(times), {kind, &random});
+}
+
+void restores::begin_next() {
+  if (planned_.empty() || majority_went_back_) return;
+  auto chosen = planned_.begin() + static_cast<ptrdiff_t>(planned_.front().random->below(planned_.size()));
+  current_ = *chosen;
+  planned_.erase(chosen);
+  all_.clear();
+  for (auto& node : world_.nodes())
+    all_.insert(all_.begin() + static_cast<ptrdiff_t>(random().below(all_.size() + 1)), &node);
+  when_whole([this] {
+    if (current_.kind == "directory_goes_back") return directory_goes_back();
+    if (current_.kind == "majority_goes_back") return majority_goes_back();
+    if (current_.kind == "folder_removed") return remove_folder();
+    damage_metadata();
+  });
+}
+
+// -- the faults ---
+
+void restores::directory_goes_back() {
+  back_up(*all_[0], coin());
+  auto cluster_ends = [this] {
+    end(all_, coin(), [this] {
+      restore({all_[0]});
+      // The node with the newest logs may be the last to start, within the time for which the others wait.
+      finish(all_[2], between(random(), 0, 2500) * millisecond);
+    });
+  };
+  when_whole([this, cluster_ends] {
+    switch (random().below(4)) {
+    case 0:
+      return end({all_[0]}, coin(), [this] {
+        restore({all_[0]});
+        finish();
+      });
+    case 1:
+      return cluster_ends();
+    default: // one intact node misses the last records
+      return end({all_[1]}, false, [this, cluster_ends] { world_.time().after(2 * second, cluster_ends); });
+    }
+  });
+}
+
+void restores::majority_goes_back() {
+  enum variant : uint8_t { earlier_starts, same_start, intact_node_late };
+  const auto how = static_cast<variant>(random().below(3));
+  const nodes stale{all_[0], all_[1]};
+  auto* intact = all_[2];
+  for (auto* node : stale)
+    back_up(*node, how != same_start);
+  if (how == same_start) intact->kill(false); // its partitions get epochs that the copies lack
+  auto cluster_ends = [this, how, stale, intact] {
+    end(all_, false, [this, how, stale, intact] {
+      majority_went_back_ = true;
+      world_.check_only({restore_checks::last_disk, restore_checks::own_history, restore_checks::loss_named});
+      restore(stale, how == earlier_starts);
+      finish(intact, how == intact_node_late ? 20 * second : 0);
+    });
+  };
+  when_whole([this, how, intact, cluster_ends] {
+    world_.time().after(
+        second, [this, how, intact, cluster_ends] { // records are written in the newest epochs
+          if (how == intact_node_late) return cluster_ends();
+          end({intact}, true, [this, cluster_ends] { world_.time().after(second, cluster_ends); });
+        });
+  });
+}
+
+void restores::remove_folder() {
+  end(all_, coin(), [this] {
+    auto& node = *all_[0];
+    auto topics = node.settings().data + "/topics";
+    if (auto names = node.disk().names_in(topics); !names.empty()) {
+      auto path = topics + "/" + names[random().below(names.size())];
+      world_.say("node " + node.on().address() + " loses the folder " + path);
+      checks_.restores().before_restore(false);
+      node.disk().remove(path);
+      checks_.restores().after_restore({});
+    }
+    finish();
+  });
+}
+
+void restores::damage_metadata() {
+  end(coin() ? all_ : nodes{all_[0]}, coin(), [this] {
+    auto& node = *all_[0];
+    auto folder = node.settings().data + "/metadata";
+    auto names = node.disk().names_in(folder);
+    auto segment = std::find_if(names.rbegin(), names.rend(), [&](const std::string& name) {
+      return name.ends_with(persistence::segment_suffix)
+             && !node.disk().content(folder + "/" + name)->empty();
+    });
+    if (segment == names.rend() || coin()) {
+      world_.say("node " + node.on().address() + " loses the folder " + folder);
+      node.disk().remove(folder);
+    } else {
+      auto path = folder + "/" + *segment;
+      world_.say("a bit flips in " + path + " of node " + node.on().address());
+      node.disk().flip_bit(path, random().below(node.disk().content(path)->size() * 8));
+    }
+    finish();
+  });
+}
+
+// -- their steps ---
+
+void restores::when_whole(const step& then) {
+  world_.time().after(between(random(), 300, 2500) * millisecond, [this, then] {
+    if (calm_) return;
+    if (checks_.trouble()) return when_whole(then);
+    then();
+  });
+}
+
+void restores::end(const nodes& which, bool in_order, const step& then) {
+  if (calm_) {
+    for (auto* node : all_)
+      node->hold_until(0);
+    return;
+  }
+  for (auto* node : which) {
+    node->hold_until(std::numeric_limits<world_time>::max());
+    in_order ? node->stop() : node->kill(false);
+  }
+  await_end(which, then);
+}
+
+void restores::await_end(const nodes& which, const step& then) {
+  if (std::all_of(which.begin(), which.end(), [](auto* node) { return node->life() == nullptr; }))
+    return then();
+  world_.time().after(poll_interval, [this, which, then] { await_end(which, then); });
+}
+
+void restores::back_up(node_place& node, bool restarted) {
+  if (restarted) node.kill(false);
+  world_.say("the directory of node " + node.on().address() + " is copied");
+  backups_[&node] = node.disk().back_up(node.settings().data);
+}
+
+void restores::restore(const nodes& which, bool detectable) {
+  checks_.restores().before_restore(detectable);
+  for (auto* node : which) {
+    world_.say("the directory of node " + node->on().address() + " goes back to its copy");
+    node->disk().restore(node->settings().data, backups_.at(node));
+  }
+  backups_.clear();
+  checks_.restores().after_restore(which);
+}
+
+void restores::finish(node_place* late, world_time delay) {
+  for (auto* node : all_)
+    node->hold_until(node == late ? world_.now() + delay : 0);
+  struck_(current_.kind);
+  begin_next();
+}
+
+} // namespace pessoa::sim

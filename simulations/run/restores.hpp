@@ -1,0 +1,67 @@
+// Faults that change a disk while its node is down: older copies of directories, removed folders, a damaged metadata log.
+//
+// They strike one after the other, each when the cluster is whole, so that all but majority_goes_back must lose nothing.
+#pragma once
+
+#include "simulations/check/cluster_checks.hpp"
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace pessoa::sim {
+
+class restores {
+public:
+  static constexpr const char* kinds[] = {"directory_goes_back", "majority_goes_back", "folder_removed",
+                                          "metadata_damage"};
+
+  // `struck` hears of each fault that took effect.
+  restores(world& of, cluster_checks& checks, std::function<void(const std::string& kind)> struck)
+      : world_(of), checks_(checks), struck_(std::move(struck)) {}
+
+  // Requires: at least three nodes.
+  void add(const std::string& kind, random_source& random, int64_t times);
+  // Faults that have not ended their nodes yet are given up.
+  void calm() { calm_ = true; }
+  // Records may be lost, and nodes may end: the run cannot be judged as usual.
+  [[nodiscard]] bool majority_went_back() const { return majority_went_back_; }
+
+private:
+  using step = std::function<void()>;
+  using nodes = std::vector<node_place*>;
+  struct planned {
+    std::string kind;
+    random_source* random;
+  };
+
+  void begin_next();
+  void directory_goes_back();
+  void majority_goes_back();
+  void remove_folder();
+  void damage_metadata();
+
+  // After a pause of some seconds, as soon as the cluster is whole.
+  void when_whole(const step& then);
+  // Kills or stops the nodes, and keeps them down. `then` runs when all have ended.
+  void end(const nodes& which, bool in_order, const step& then);
+  void await_end(const nodes& which, const step& then);
+  // `restarted`: the node is killed for the copy, which is then of an earlier start.
+  void back_up(node_place& node, bool restarted);
+  void restore(const nodes& which, bool detectable = false);
+  // Lets all nodes start, `late` only after `delay`.
+  void finish(node_place* late = nullptr, world_time delay = 0);
+  [[nodiscard]] random_source& random() const { return *current_.random; }
+  [[nodiscard]] bool coin() const { return random().below(2) == 0; }
+
+  world& world_;
+  cluster_checks& checks_;
+  std::function<void(const std::string& kind)> struck_;
+  std::vector<planned> planned_;
+  planned current_{};
+  nodes all_; // in the order drawn for the current fault
+  std::map<node_place*, sim_disk::backup> backups_;
+  bool calm_ = false, majority_went_back_ = false;
+};
+
+} // namespace pessoa::sim

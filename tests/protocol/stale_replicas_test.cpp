@@ -1,0 +1,205 @@
+// Directories that went back in time, folders that are gone, and disks that are full: what the controller decides.
+#include "protocol/hosting/disk_watch.hpp"
+#include "schema/feature_level.hpp"
+#include "tests/protocol/in_sync_fixture.hpp"
+
+using namespace pessoa;
+using namespace pessoa::protocol;
+using namespace std::chrono_literals;
+
+namespace {
+
+// Three replicas at the newest feature level, whose directories have had five starts.
+struct stale_fixture : in_sync_fixture {
+  uint64_t processes = 0;
+
+  stale_fixture() {
+    must(cluster_created{cluster_id{raw_id(9)}, "test"});
+    for (int32_t id : {1, 2, 3})
+      start(id, 5);
+    auto record = topic_record(1, "log", {{nodes_of({1, 2, 3})}});
+    must(record);
+    key = {record.topic, partition_id{0}};
+  }
+  void start(int32_t id, uint64_t starts) {
+    auto record = node_record(id);
+    record.feature_level = newest_feature_level;
+    record.process = ++processes;
+    record.starts = starts;
+    must(register_node(record, image, &back));
+    back.insert(node_id{id});
+  }
+  // All were killed, and come back with these counts; 0: this one stays away.
+  void restart_all(const std::vector<uint64_t>& starts) {
+    back.clear();
+    for (int32_t id : {1, 2, 3})
+      if (auto count = starts.at(static_cast<size_t>(id) - 1); count > 0) start(id, count);
+    for (int32_t id : {1, 2, 3})
+      if (!back.contains(node_id{id})) commit(fence(node_id{id}, image));
+  }
+  void report(int32_t id, int32_t last_epoch, int64_t end, bool folder_lost = false, int64_t start = 0) {
+    said.hear({key,
+               life(id),
+               log().epoch,
+               0,
+               {},
+               false,
+               log_tip{leader_epoch{last_epoch}, offset{end}},
+               offset{start},
+               folder_lost});
+  }
+};
+
+} // namespace
+
+#define STALE_TEST(name) TEST_CASE_METHOD(stale_fixture, "controller: " name, "[protocol][controller]")
+
+STALE_TEST("a node that starts leaves the in-sync set, and another member leads at once") {
+  start(1, 6);
+  CHECK(log().leader == node_id{2});
+  CHECK(log().isr == nodes_of({2, 3}));
+}
+
+STALE_TEST("when all have started, the best witness leads in an epoch above all reported ones") {
+  restart_all({6, 6, 6});
+  report(1, 0, 500);
+  report(2, 40, 600);
+  CHECK_FALSE(look());
+  CHECK_FALSE(look(instant{1h})); // node 3 is linked
+  report(3, 40, 550);
+  REQUIRE(look());
+  CHECK(log().leader == node_id{2});
+  CHECK(log().epoch == leader_epoch{41});
+  CHECK(image.losses().empty());
+}
+
+STALE_TEST("an eligible replica that stays away is awaited for five seconds") {
+  restart_all({6, 6, 0});
+  report(1, 0, 500);
+  report(2, 0, 600);
+  CHECK_FALSE(look());
+  CHECK_FALSE(look(instant{4900ms}));
+  REQUIRE(look(instant{5s}));
+  CHECK(log().leader == node_id{2});
+}
+
+STALE_TEST("a count of starts that has not grown makes the replica stale until it is in sync") {
+  restart_all({5, 6, 6});
+  CHECK(log().stale == nodes_of({1}));
+  auto again = image.find_node(node_id{2})->registration;
+  must(register_node(again, image, &back)); // its answer was lost
+  CHECK(log().stale == nodes_of({1}));
+  report(1, 3, 700); // an abandoned epoch
+  report(2, 2, 600);
+  report(3, 2, 600);
+  REQUIRE(look());
+  CHECK(log().leader == node_id{2});
+  ask(proposal({1, 2}));
+  CHECK(log().stale.empty());
+}
+
+STALE_TEST("a replica that is no witness leads only if it continues the best witness") {
+  restart_all({5, 6, 6});
+  report(2, 2, 600, false, 100);
+  report(3, 0, 0, true);
+  auto start = GENERATE(100, 0);
+  report(1, 2, 700, false, start);
+  REQUIRE(look());
+  CHECK(log().leader == node_id{start == 100 ? 1 : 2}); // it must not bring deleted records back
+}
+
+STALE_TEST("without a witness all replicas are awaited, and the possible loss is reported until it is "
+           "acknowledged") {
+  restart_all({5, 4, 0});
+  report(1, 0, 300);
+  report(2, 0, 200);
+  CHECK_FALSE(look());
+  CHECK_FALSE(look(instant{24h}));
+  start(3, 5);
+  report(3, 0, 400);
+  REQUIRE(look());
+  CHECK(log().leader == node_id{3});
+  CHECK(image.losses() == std::vector{records_lost{key, offset{400}}});
+  CHECK(metadata_image::restored(image.summary(), image.last()).value() == image);
+  ask(acknowledge_recovery_request{});
+  CHECK(image.losses().empty());
+}
+
+STALE_TEST("folders that were never made are no loss") {
+  restart_all({6, 6, 6});
+  for (int32_t id : {1, 2, 3})
+    report(id, -1, 0, true);
+  REQUIRE(look());
+  CHECK(image.losses().empty());
+}
+
+STALE_TEST("a loss is recorded once, and goes with its topic") {
+  records_lost loss{key, offset{300}, offset{600}, node_id{3}};
+  CHECK(ask(record_loss_request{loss}).records.size() == 1);
+  CHECK(ask(record_loss_request{loss}).records.empty());
+  ask(delete_topic_request{"log", std::nullopt});
+  CHECK(image.losses().empty());
+  CHECK(ask(record_loss_request{loss}).refused.code == ec::unknown_topic_id);
+}
+
+STALE_TEST("a report with an impossible epoch is refused") {
+  restart_all({6, 6, 6});
+  CHECK(stand(1, INT32_MAX, 1).refused.code == ec::invalid_argument);
+}
+
+STALE_TEST("the failure of a replica outside the set ends the epoch, so that no open proposal admits it") {
+  ask(proposal({1, 2}));
+  auto admits = proposal({1, 2, 3});
+  ask(replica_failed_request{key, life(3), "damaged"});
+  CHECK(ask(admits).refused.code == ec::fenced_leader_epoch);
+  CHECK(log().isr == nodes_of({1, 2}));
+}
+
+STALE_TEST(
+    "a node with a full disk leaves the sets that can spare it, and leads again only when it is not low") {
+  ask(mark_disk_request{life(1), true, true});
+  REQUIRE(look());
+  CHECK(log().leader == node_id{2});
+  CHECK(log().isr == nodes_of({2, 3}));
+  ask(mark_disk_request{life(2), true, true});
+  CHECK_FALSE(look());
+  ask(mark_disk_request{life(2), false, false});
+  ask(mark_disk_request{life(1), true, false});
+  ask(proposal({1, 2, 3}));
+  CHECK_FALSE(look());
+  CHECK(metadata_image::restored(image.summary(), image.last()).value() == image);
+  ask(mark_disk_request{life(1), false, false});
+  REQUIRE(look());
+  CHECK(log().leader == node_id{1});
+}
+
+STALE_TEST("the mark of a diverged node ends with its next registration") {
+  ask(mark_diverged_request{node_id{3}});
+  CHECK(image.find_node(node_id{3})->marks.diverged);
+  start(3, 6);
+  CHECK_FALSE(image.find_node(node_id{3})->marks.diverged);
+}
+
+TEST_CASE_METHOD(in_sync_fixture, "controller: marks and losses wait until all nodes are upgraded",
+                 "[protocol][controller]") {
+  lay(3, 3);
+  auto refused = ask(mark_disk_request{life(1), true, true}).refused;
+  CHECK(refused.code == ec::unsupported_version);
+  CHECK_THAT(refused.message, Catch::Contains("upgrade node 1 and node 2 and node 3"));
+  CHECK(ask(record_loss_request{{key, offset{1}}}).refused.code == ec::unsupported_version);
+}
+
+TEST_CASE("hosting: a disk is full below the reserve, and low below twice that and for an hour after",
+          "[protocol][hosting]") {
+  disk_watch watch{800};
+  const node_marks well{}, low{true, false}, full{true, true};
+  CHECK_FALSE(watch.check(1600, false, well, {}));
+  CHECK_FALSE(watch.check(std::nullopt, false, low, {}));
+  CHECK(watch.check(1599, false, well, {}) == low);
+  CHECK(watch.check(799, false, low, {}) == full);
+  CHECK(watch.check(5000, true, well, {}) == full);
+  CHECK_FALSE(watch.check(850, false, full, {}));
+  CHECK(watch.check(5000, false, full, {}) == low);
+  CHECK_FALSE(watch.check(5000, false, low, instant{59min}));
+  CHECK(watch.check(5000, false, low, instant{60min}) == well);
+}
