@@ -14,3 +14,17 @@ foreach(scenario cut_link cut_link_all_needed cut_from_followers cut_from_contro
   set_tests_properties("chaos: partial ${scenario}" PROPERTIES
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)
 endforeach()
+set(stale_disks one_stale one_stale_snapshot one_stale_under_load two_stale three_stale folder_removed offsets_removed
+  metadata_removed deleted_keys copy_beside_original late_node_sets_aside late_node_refuses stale_and_absent_voter)
+set(damage leader_bit_flip leader_cut_short stopped_leader_cut_short follower_scrub follower_verify last_copy
+  metadata_bit_flip sole_metadata_bit_flip)
+foreach(kind stale_disks damage)
+  foreach(scenario ${${kind}})
+    add_test(NAME "chaos: ${kind} ${scenario}" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py ${scenario})
+    set_tests_properties("chaos: ${kind} ${scenario}" PROPERTIES
+      ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 600 LABELS chaos)
+  endforeach()
+endforeach()
+add_test(NAME "chaos: upgrade" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
+set_tests_properties("chaos: upgrade" PROPERTIES
+  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)

@@ -83,6 +83,7 @@ class Node:
     id: int = 0
     process: subprocess.Popen[bytes] | None = field(default=None, repr=False)
     paused: bool = False
+    binary: str = BINARY
 
     @property
     def data(self) -> str:
@@ -99,7 +100,7 @@ class Node:
     def launch(self) -> None:
         """Returns at once: of nodes that were all dead, none is ready before most of them run."""
         os.makedirs(self.home, exist_ok=True)
-        arguments = [*DIES_WITH_US, *self.place.inside, BINARY, "start", "--data", self.data, "--listen", self.address(),
+        arguments = [*DIES_WITH_US, *self.place.inside, self.binary, "start", "--data", self.data, "--listen", self.address(),
                      "--peer-listen", self.address(1), "--http-listen", self.address(2), "--kafka-listen", self.address(3),
                      *self.extra]
         if self.id == 0:
@@ -117,6 +118,18 @@ class Node:
             raise Trouble(f"the node at {self.address()} is not ready: {line!r}\n{self.last_words()}")
         self.id = int(line.split()[1].removeprefix("node="))
         self.paused = False
+
+    def has_spoken(self) -> bool:
+        """Whether it has printed its ready line, or has ended: await_ready() will not wait."""
+        assert self.process is not None and self.process.stdout is not None
+        return bool(select.select([self.process.stdout], [], [], 0)[0])
+
+    def await_exit(self) -> int:
+        """For a node that should end by itself: its status."""
+        assert self.process is not None
+        poll = self.process.poll
+        until(lambda: poll() is not None, f"node {self.id} ends by itself")
+        return self.end(signal.SIGKILL)
 
     def end(self, number: int) -> int:
         """Sends the signal and waits for the end. The status is negative for a signal."""
@@ -151,6 +164,11 @@ class Node:
         except urllib.error.HTTPError as refusal:
             return refusal.read().decode(errors="replace")
 
+    def log(self) -> str:
+        """Of all its starts."""
+        with open(os.path.join(self.home, "log"), encoding="utf-8", errors="replace") as log:
+            return log.read()
+
     def last_words(self) -> str:
         with open(os.path.join(self.home, "log"), "rb") as log:
             log.seek(max(0, os.path.getsize(log.name) - 4000))
@@ -158,13 +176,13 @@ class Node:
 
 
 class Cluster:
-    def __init__(self, root: str, places: Sequence[Place], extra: Sequence[str] = ()) -> None:
+    def __init__(self, root: str, places: Sequence[Place], extra: Sequence[str] = (), binary: str = BINARY) -> None:
         self.root = root
         self.nodes: list[Node] = []
         try:
             for number, place in enumerate(places, 1):
                 join = self.nodes[0].address(1) if self.nodes else ""
-                self.nodes.append(Node(place, os.path.join(root, f"node-{number}"), join, extra))
+                self.nodes.append(Node(place, os.path.join(root, f"node-{number}"), join, extra, binary=binary))
                 self.nodes[-1].start()
         except BaseException:
             self.close()
@@ -177,9 +195,9 @@ class Cluster:
     def command(self, *arguments: str) -> list[str]:
         return [BINARY, *arguments, "-b", self.bootstrap]
 
-    def ask(self, *arguments: str) -> tuple[int, str, str]:
+    def ask(self, *arguments: str, stdin: str = "") -> tuple[int, str, str]:
         """Runs a command to its end: status, stdout, stderr."""
-        done = subprocess.run([*DIES_WITH_US, *self.command(*arguments)], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+        done = subprocess.run([*DIES_WITH_US, *self.command(*arguments)], input=stdin, capture_output=True, text=True,
                               timeout=2 * PATIENCE, check=False, env=environment())
         return done.returncode, done.stdout, done.stderr
 
@@ -219,6 +237,41 @@ class Cluster:
             return status == 0 and all(len(p["isr"]) == len(p["replicas"]) for p in json.loads(out)["partitions"])
 
         until(in_sync, f"every replica of {topic} in sync")
+
+    def check_running(self) -> None:
+        """No node has ended by itself."""
+        for node in self.nodes:
+            if node.process is not None and node.process.poll() is not None:
+                raise Trouble(f"node {node.id} ended by itself with status {node.process.returncode}: {node.log().splitlines()[-1:]}")
+
+    def start(self, nodes: Sequence[Node]) -> None:
+        """Starts them together, and returns when all are ready."""
+        for node in nodes:
+            node.launch()
+
+        def ready() -> bool:
+            self.check_running()
+            return all(node.has_spoken() for node in nodes)
+
+        until(ready, f"nodes {[node.id for node in nodes]} are ready")
+        for node in nodes:
+            node.await_ready()
+
+    def stop(self, nodes: Sequence[Node]) -> None:
+        """Stops them cleanly, in this order. The last node of a cluster keeps all partitions."""
+        for node in nodes:
+            status = node.end(signal.SIGTERM)
+            if status != 0:
+                raise Trouble(f"node {node.id} ended with {status} after SIGTERM")
+
+    def crash(self) -> None:
+        """Kills all nodes so that none sees another go: leaders and in-sync sets stay as they are."""
+        for node in self.nodes:
+            node.pause()
+        self.close()
+
+    def others(self, *nodes: Node) -> list[Node]:
+        return [other for other in self.nodes if other not in nodes]
 
     def close(self) -> None:
         for node in self.nodes:

@@ -162,14 +162,15 @@ def create_topic(cluster: Cluster, name: str, min_in_sync: int) -> None:
         raise Trouble(f"topic create ended with {status}: {err}")
 
 
-def settled_epochs(cluster: Cluster, topics: list[str]) -> dict[str, int]:
-    """The leader epoch of each partition, once all replicas are in sync and the preferred ones lead."""
+def settled_epochs(cluster: Cluster, topics: list[str], low: Node | None = None) -> dict[str, int]:
+    """The leader epoch of each partition, once all replicas are in sync and the preferred ones lead, except a node that is low."""
     epochs: dict[str, int] = {}
 
     def settled(topic: str) -> bool:
         partitions = cluster.describe(topic)["partitions"]
         epochs.update({f"{topic}-{p['index']}": p["epoch"] for p in partitions})
-        return all(p["leader"] == p["replicas"][0] and len(p["isr"]) == len(p["replicas"]) for p in partitions)
+        return all(len(p["isr"]) == len(p["replicas"]) and (p["leader"] == p["replicas"][0]) != bool(low and low.id == p["replicas"][0])
+                   for p in partitions)
 
     cluster.await_health(topics[0])
     until(lambda: all(settled(topic) for topic in topics), "every partition is in sync and led by its preferred replica")
@@ -227,7 +228,7 @@ def play(name: str, kinds: list[str], measure: bool) -> list[str]:
                 client.await_progress("at the end of the fault", RESUME_TIMEOUT)
             end = time.monotonic()
 
-        after = settled_epochs(cluster, [*topics, OFFSETS])
+        after = settled_epochs(cluster, [*topics, OFFSETS], roles.victim if scenario.small_disks else None)
         for client in clients:
             client.await_progress("after the fault", PATIENCE)
             client.stop()
