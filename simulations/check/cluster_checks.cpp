@@ -127,7 +127,9 @@ bool cluster_checks::compare(const partition_key& key, const partition& all, lea
                                             + text(committed));
     return false;
   };
-  if (all.committed_before > one.begin)
+  // A deposed leader may still serve an epoch that is older than all that are remembered.
+  const bool forgotten = all.epochs.size() > epochs_max && number == all.epochs.begin()->first;
+  if (!forgotten && all.committed_before > one.begin)
     return wrong("an earlier one", all.committed_before, number, one.begin);
   for (auto& [other, its] : all.epochs) {
     if (other < number && its.high_watermark > one.begin)
