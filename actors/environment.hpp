@@ -7,7 +7,7 @@
 #include "persistence/partition_log.hpp"
 #include "persistence/storage_env.hpp"
 #include "protocol/group/group_settings.hpp"
-#include "schema/counters.hpp"
+#include "schema/base/counters.hpp"
 #include "schema/ids.hpp"
 #include "schema/seams/clock.hpp"
 #include "schema/seams/log_sink.hpp"

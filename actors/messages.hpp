@@ -14,7 +14,7 @@
 #include "protocol/metadata/metadata_image.hpp"
 #include "protocol/partition/epoch_rules.hpp"
 #include "protocol/partition/partition_leader.hpp"
-#include "schema/metadata_records.hpp"
+#include "schema/records/metadata_records.hpp"
 
 #include <functional>
 #include <map>

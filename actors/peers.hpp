@@ -1,7 +1,7 @@
 // The other nodes of the cluster, as actors see them. node/peer/ is the production side.
 #pragma once
 
-#include "schema/peer_messages.hpp"
+#include "schema/records/peer_messages.hpp"
 
 #include <string>
 

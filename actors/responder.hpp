@@ -5,7 +5,7 @@
 // ends the wait, by an answer or by its own end.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 
 #include <functional>
 #include <memory>

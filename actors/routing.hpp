@@ -6,9 +6,9 @@
 #pragma once
 
 #include "actors/interfaces.hpp"
-#include "schema/metadata_records.hpp"
-#include "schema/snapshot_map.hpp"
-#include "schema/snapshot_vector.hpp"
+#include "schema/base/snapshot_map.hpp"
+#include "schema/base/snapshot_vector.hpp"
+#include "schema/records/metadata_records.hpp"
 #include "schema/topic_config.hpp"
 
 #include <map>

@@ -13,7 +13,7 @@
 #include "bench/processes.hpp"
 #include "kafka/codec/frame.hpp"
 #include "kafka/messages/fetch.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 
 #include <cstdio>
 #include <cstring>

@@ -1,8 +1,8 @@
 // The bare client of a Kafka listener: one blocking socket, frames out and in.
 #pragma once
 
-#include "schema/bytes.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/base/endian.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -8,8 +8,8 @@
 #include "bench/cluster.hpp"
 #include "bench/command.hpp"
 #include "bench/in_sync.hpp"
-#include "schema/group_records.hpp"
-#include "schema/murmur2.hpp"
+#include "schema/base/murmur2.hpp"
+#include "schema/records/group_records.hpp"
 
 #include <pessoa/admin.hpp>
 #include <pessoa/producer.hpp>

@@ -1,7 +1,7 @@
 // pessoa cluster verify [TOPIC]
 #include "cli/connection.hpp"
 #include "cli/json.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 
 #include <pessoa/admin.hpp>
 

@@ -3,7 +3,7 @@
 
 #include "cli/command/command.hpp"
 #include "cli/command/values.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 
 #include <sstream>
 

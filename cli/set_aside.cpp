@@ -4,7 +4,7 @@
 #include "cli/json.hpp"
 #include "cli/records/record_json.hpp"
 #include "node/set_aside_reader.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 
 namespace pessoa::cli {
 

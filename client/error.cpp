@@ -1,6 +1,6 @@
 #include "pessoa/error.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <ostream>
 

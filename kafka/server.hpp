@@ -11,7 +11,7 @@
 
 #include "kafka/codec/advertised.hpp"
 #include "kafka/service.hpp"
-#include "schema/counters.hpp"
+#include "schema/base/counters.hpp"
 #include "schema/seams/log_sink.hpp"
 
 namespace pessoa::kafka {

@@ -2,8 +2,8 @@
 
 #include "actors/type_ids.hpp"
 #include "node/bridge.hpp"
-#include "schema/group_records.hpp"
-#include "schema/murmur2.hpp"
+#include "schema/base/murmur2.hpp"
+#include "schema/records/group_records.hpp"
 
 #include <caf/send.hpp>
 

@@ -1,7 +1,7 @@
 // `pessoa set-aside`: reads what a node has set aside, whether it runs or not. Changes nothing.
 #pragma once
 
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 
 #include <functional>
 #include <string>

@@ -1,6 +1,6 @@
 #include "persistence/data_directory.hpp"
 
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/seams/random.hpp"
 
 #include <algorithm>

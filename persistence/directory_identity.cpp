@@ -1,6 +1,6 @@
 #include "persistence/directory_identity.hpp"
 
-#include "schema/crc32c.hpp"
+#include "schema/base/crc32c.hpp"
 #include "schema/seams/random.hpp"
 
 #include <charconv>

@@ -4,9 +4,9 @@
 // docs/formats/data-directory.md shows them. Decoding accepts exactly what encoding writes.
 #pragma once
 
-#include "schema/bytes.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/base/result.hpp"
 #include "schema/ids.hpp"
-#include "schema/result.hpp"
 
 #include <string>
 

@@ -1,7 +1,7 @@
 #include "persistence/frame.hpp"
 
-#include "schema/crc32c.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
 
 namespace pessoa::persistence {
 

@@ -13,9 +13,9 @@
 // Pure: bytes in, values out.
 #pragma once
 
+#include "schema/batch/record_batch.hpp"
 #include "schema/ids.hpp"
 #include "schema/limits.hpp"
-#include "schema/record_batch.hpp"
 
 namespace pessoa::persistence {
 

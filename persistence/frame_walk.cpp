@@ -1,6 +1,6 @@
 #include "persistence/frame_walk.hpp"
 
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #include "persistence/journal.hpp"
 
-#include "schema/crc32c.hpp"
+#include "schema/base/crc32c.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "persistence/journal_format.hpp"
 
-#include "schema/crc32c.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
 
 #include <charconv>
 #include <cstdio>

@@ -19,7 +19,7 @@
 // CRC of the header lies at 76.
 #pragma once
 
-#include "schema/bytes.hpp"
+#include "schema/base/bytes.hpp"
 #include "schema/ids.hpp"
 
 #include <optional>

@@ -2,7 +2,7 @@
 
 #include "persistence/frame.hpp"
 #include "persistence/read_window.hpp"
-#include "schema/crc32c.hpp"
+#include "schema/base/crc32c.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #include "persistence/log_files.hpp"
 
-#include "schema/crc32c.hpp"
+#include "schema/base/crc32c.hpp"
 
 #include <charconv>
 #include <cstdio>

@@ -13,7 +13,7 @@
 #pragma once
 
 #include "persistence/storage_env.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/ids.hpp"
 
 #include <optional>

@@ -6,8 +6,8 @@
 // Compaction).
 #pragma once
 
-#include "schema/batch_filter.hpp"
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
+#include "schema/batch/batch_filter.hpp"
 
 #include <functional>
 

@@ -18,9 +18,9 @@
 #include "persistence/log_rewrite.hpp"
 #include "persistence/replica_marks.hpp"
 #include "persistence/storage_env.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "schema/ids.hpp"
-#include "schema/producer_table.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/records/producer_table.hpp"
 #include "schema/seams/clock.hpp"
 #include "schema/topic_config.hpp"
 

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "persistence/storage_env.hpp"
-#include "schema/producer_table.hpp"
+#include "schema/records/producer_table.hpp"
 
 namespace pessoa::persistence {
 

@@ -2,8 +2,8 @@
 
 #include "persistence/frame.hpp"
 #include "persistence/open_segments.hpp"
-#include "schema/crc32c.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // Compaction: closed segments are written anew, beside the log, and then take the place of the old ones.
 //
-// Removed records leave a gap (schema/batch_filter.hpp), so frames still follow each other without a hole.
+// Removed records leave a gap (schema/batch/batch_filter.hpp), so frames still follow each other without a hole.
 // Wherever an old segment ended, a frame of the new one ends: after a crash that leaves the new segment and
 // some old ones behind it, load_sealed() cuts the new one there, as it does with a copied tail.
 #include "persistence/segmented_log.hpp"

@@ -2,8 +2,8 @@
 // write, with the headers of the whole call in one allocation between them.
 #include "persistence/segmented_log.hpp"
 
-#include "schema/crc32c.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>

@@ -13,8 +13,8 @@
 //    ec::storage_failed; a missing file is ec::not_found.
 #pragma once
 
-#include "schema/bytes.hpp"
-#include "schema/result.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/base/result.hpp"
 
 #include <leveldb/env.h>
 

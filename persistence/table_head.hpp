@@ -5,8 +5,8 @@
 // with the same entries have the same digest in whatever order they came. It finds accidents, not intent.
 #pragma once
 
-#include "schema/bytes.hpp"
-#include "schema/result.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/base/result.hpp"
 
 #include <optional>
 #include <string>

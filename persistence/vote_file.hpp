@@ -6,7 +6,7 @@
 #pragma once
 
 #include "persistence/storage_env.hpp"
-#include "schema/metadata_records.hpp"
+#include "schema/records/metadata_records.hpp"
 
 #include <memory>
 #include <mutex>

@@ -1,32 +1,32 @@
 # The words. Two libraries: words (standard C++ in its headers) and wire (Cap'n Proto and KJ).
 pessoa_library(pessoa_schema
   SOURCES
-    assert.cpp
-    batch_filter.cpp
-    compression.cpp
-    compression_gzip.cpp
-    compression_lz4.cpp
-    compression_snappy.cpp
-    compression_zstd.cpp
-    consumer_assignment.cpp
-    crc32c.cpp
+    base/assert.cpp
+    batch/batch_filter.cpp
+    batch/compression.cpp
+    batch/compression_gzip.cpp
+    batch/compression_lz4.cpp
+    batch/compression_snappy.cpp
+    batch/compression_zstd.cpp
+    records/consumer_assignment.cpp
+    base/crc32c.cpp
     error.cpp
-    group_records.cpp
+    records/group_records.cpp
     host_port.cpp
     ids.cpp
-    murmur2.cpp
-    producer_table.cpp
-    record_batch_builder.cpp
-    record_batch_header.cpp
-    record_batch_reader.cpp
-    record_batch_validate.cpp
+    base/murmur2.cpp
+    records/producer_table.cpp
+    batch/record_batch_builder.cpp
+    batch/record_batch_header.cpp
+    batch/record_batch_reader.cpp
+    batch/record_batch_validate.cpp
     seams/process_posix.cpp
     seams/seams_posix.cpp
     topic_config.cpp
     topic_text.cpp
   LINK Threads::Threads
   PRIVATE_LINK PkgConfig::zlib PkgConfig::snappy PkgConfig::zstd PkgConfig::lz4 PkgConfig::isal)
-set_source_files_properties(compression_gzip.cpp PROPERTIES COMPILE_DEFINITIONS ZLIB_CONST)
+set_source_files_properties(batch/compression_gzip.cpp PROPERTIES COMPILE_DEFINITIONS ZLIB_CONST)
 
 set(CAPNPC_IMPORT_DIRS ${PROJECT_SOURCE_DIR})
 set(CAPNPC_OUTPUT_DIR ${PROJECT_BINARY_DIR}/generated)

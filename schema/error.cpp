@@ -1,6 +1,6 @@
 #include "schema/error.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <iterator>
 #include <sstream>

@@ -1,7 +1,7 @@
 // HOST:PORT, the address of a listener.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 
 #include <cstdint>
 #include <string>

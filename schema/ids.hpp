@@ -3,7 +3,7 @@
 // A topic is its id, never its name (failures R21); directories, frames and messages carry the id.
 #pragma once
 
-#include "schema/strong.hpp"
+#include "schema/base/strong.hpp"
 
 #include <array>
 #include <optional>

@@ -2,8 +2,8 @@
 // unknown key is an error that names the nearest known one. Every accepted setting has its effect.
 #pragma once
 
+#include "schema/base/result.hpp"
 #include "schema/ids.hpp"
-#include "schema/result.hpp"
 
 #include <map>
 #include <string>

@@ -5,8 +5,8 @@
 #include "actors/replica/setting_aside.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/feature_level.hpp"
-#include "schema/group_records.hpp"
 #include "schema/probes.hpp"
+#include "schema/records/group_records.hpp"
 
 #include <caf/send.hpp>
 

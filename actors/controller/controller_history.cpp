@@ -2,8 +2,8 @@
 #include "actors/controller/controller_state.hpp"
 
 #include "actors/type_ids.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
-#include "schema/joined.hpp"
 #include "schema/probes.hpp"
 
 #include <caf/send.hpp>

@@ -10,7 +10,7 @@
 #include "protocol/metadata/metadata_image.hpp"
 #include "protocol/raft/raft_log.hpp"
 #include "schema/feature_level.hpp"
-#include "schema/metadata_records.hpp"
+#include "schema/records/metadata_records.hpp"
 
 #include <memory>
 #include <vector>

@@ -1,8 +1,8 @@
 #include "actors/group/group_coordinator_state.hpp"
 
 #include "actors/type_ids.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "schema/limits.hpp"
-#include "schema/record_batch.hpp"
 
 #include <caf/send.hpp>
 

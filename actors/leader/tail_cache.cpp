@@ -1,6 +1,6 @@
 #include "actors/leader/tail_cache.hpp"
 
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 
 #include <algorithm>
 #include <atomic>

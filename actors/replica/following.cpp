@@ -2,7 +2,7 @@
 
 #include "actors/replica/setting_aside.hpp"
 #include "actors/type_ids.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 
 #include <caf/send.hpp>
 

@@ -1,7 +1,7 @@
 #include "actors/replica/log_verification.hpp"
 
-#include "schema/crc32c.hpp"
-#include "schema/murmur2.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/base/murmur2.hpp"
 #include "schema/seams/random.hpp"
 
 namespace pessoa::actors {

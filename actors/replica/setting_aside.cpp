@@ -2,7 +2,7 @@
 
 #include "actors/routing.hpp"
 #include "persistence/set_aside.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/probes.hpp"
 
 namespace pessoa::actors {

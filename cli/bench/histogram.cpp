@@ -1,6 +1,6 @@
 #include "cli/bench/histogram.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 #include <bit>

@@ -5,7 +5,7 @@
 // Tests pass their own descriptors and environment.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 
 #include <map>
 #include <string>

@@ -1,6 +1,6 @@
 #include "cli/command/interrupt.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <cerrno>
 #include <csignal>

@@ -5,7 +5,7 @@
 // closures keep an option's target alive until the command has run.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 
 #include <functional>
 #include <memory>

@@ -1,6 +1,6 @@
 #include "cli/command/table.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 

@@ -2,8 +2,8 @@
 // is expected).
 #pragma once
 
+#include "schema/base/result.hpp"
 #include "schema/ids.hpp"
-#include "schema/result.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -1,7 +1,7 @@
 #include "cli/dev/processes.hpp"
 
 #include "cli/command/files.hpp"
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -5,7 +5,7 @@
 // gone.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 
 #include <chrono>
 #include <string>

@@ -1,7 +1,7 @@
 // A source of input bytes: files, pipes, texts of tests.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 
 namespace pessoa::cli {
 

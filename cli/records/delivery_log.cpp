@@ -1,6 +1,6 @@
 #include "cli/records/delivery_log.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <cerrno>
 #include <sys/eventfd.h>

@@ -5,7 +5,7 @@
 // the error.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 
 #include <optional>
 #include <string_view>

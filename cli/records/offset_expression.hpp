@@ -4,8 +4,8 @@
 // or -1h. A:B reads from A up to, not including, B; either may be left out (10: , :end).
 #pragma once
 
+#include "schema/base/result.hpp"
 #include "schema/ids.hpp"
-#include "schema/result.hpp"
 
 #include <optional>
 #include <string_view>

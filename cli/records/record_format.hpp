@@ -6,8 +6,8 @@
 // %d.
 #pragma once
 
-#include "schema/record.hpp"
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
+#include "schema/batch/record.hpp"
 
 #include <string>
 #include <string_view>

@@ -2,7 +2,7 @@
 #include "cli/command/table.hpp"
 #include "cli/json.hpp"
 #include "cli/topic/topic.hpp"
-#include "schema/group_records.hpp"
+#include "schema/records/group_records.hpp"
 
 namespace pessoa::cli {
 

@@ -6,7 +6,7 @@
 
 #include "client/core/fetch_plan.hpp"
 #include "pessoa/record.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 
 #include <memory>
 #include <optional>

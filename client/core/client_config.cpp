@@ -1,6 +1,6 @@
 #include "client/core/client_config.hpp"
 
-#include "schema/compression.hpp"
+#include "schema/batch/compression.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "pessoa/settings.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "client/core/fetch_plan.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>

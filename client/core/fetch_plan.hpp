@@ -12,7 +12,7 @@
 #include "client/core/client_config.hpp"
 #include "client/core/retry.hpp"
 #include "pessoa/consumer.hpp"
-#include "schema/bytes.hpp"
+#include "schema/base/bytes.hpp"
 #include "schema/ids.hpp"
 
 #include <deque>

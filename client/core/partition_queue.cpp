@@ -1,6 +1,6 @@
 #include "client/core/partition_queue.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>

@@ -27,7 +27,7 @@
 
 #include "client/core/retry.hpp"
 #include "pessoa/producer.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 
 #include <deque>
 #include <functional>

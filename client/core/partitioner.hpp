@@ -3,8 +3,8 @@
 #pragma once
 
 #include "pessoa/cluster.hpp"
-#include "schema/bytes.hpp"
-#include "schema/murmur2.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/base/murmur2.hpp"
 #include "schema/seams/random.hpp"
 
 #include <optional>

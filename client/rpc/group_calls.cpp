@@ -1,8 +1,8 @@
 #include "client/rpc/group_calls.hpp"
 
 #include "client/rpc/wire_words.hpp"
-#include "schema/group_records.hpp"
-#include "schema/murmur2.hpp"
+#include "schema/base/murmur2.hpp"
+#include "schema/records/group_records.hpp"
 
 #include <algorithm>
 

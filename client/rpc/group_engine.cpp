@@ -1,8 +1,8 @@
 #include "client/rpc/group_engine.hpp"
 
 #include "client/rpc/wire_words.hpp"
-#include "schema/group_records.hpp"
-#include "schema/murmur2.hpp"
+#include "schema/base/murmur2.hpp"
+#include "schema/records/group_records.hpp"
 #include "schema/wire/convert.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "client/rpc/guarded_stream.hpp"
 
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/topic_config.hpp"
 
 #include <kj/debug.h>

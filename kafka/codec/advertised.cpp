@@ -1,7 +1,7 @@
 #include "kafka/codec/advertised.hpp"
 
 #include "kafka/codec/promises.hpp"
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "schema/topic_config.hpp"
 
 #include <algorithm>

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "kafka/codec/api.hpp"
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 
 #include <optional>
 #include <string>

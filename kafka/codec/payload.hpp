@@ -5,7 +5,7 @@
 // (kafka/codec/writer.hpp). Two are equal when their bytes are.
 #pragma once
 
-#include "schema/bytes.hpp"
+#include "schema/base/bytes.hpp"
 
 #include <utility>
 

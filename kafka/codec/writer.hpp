@@ -8,9 +8,9 @@
 #pragma once
 
 #include "kafka/codec/payload.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
+#include "schema/base/result.hpp"
 #include "schema/ids.hpp"
-#include "schema/result.hpp"
 
 #include <concepts>
 #include <optional>

@@ -1,6 +1,6 @@
 // DeleteRecords: partitions begin later from now on. Asked of each partition's leader, all at once.
 #include "kafka/handlers/handlers.hpp"
-#include "schema/group_records.hpp"
+#include "schema/records/group_records.hpp"
 
 namespace pessoa::kafka {
 

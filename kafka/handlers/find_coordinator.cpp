@@ -2,8 +2,8 @@
 // for ever, and is told something that ends it.
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/offsets_topic.hpp"
-#include "schema/group_records.hpp"
-#include "schema/murmur2.hpp"
+#include "schema/base/murmur2.hpp"
+#include "schema/records/group_records.hpp"
 
 namespace pessoa::kafka {
 

@@ -1,8 +1,8 @@
 #include "kafka/handlers/offsets_topic.hpp"
 
-#include "schema/group_records.hpp"
+#include "schema/base/murmur2.hpp"
 #include "schema/limits.hpp"
-#include "schema/murmur2.hpp"
+#include "schema/records/group_records.hpp"
 
 namespace pessoa::kafka {
 

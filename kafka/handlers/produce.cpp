@@ -4,8 +4,8 @@
 // Checks stand in Kafka's order (docs/formats/record-batch.md): the topic, the batch's form, acks, then what the partition decides.
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/leader_hints.hpp"
-#include "schema/group_records.hpp"
 #include "schema/limits.hpp"
+#include "schema/records/group_records.hpp"
 
 #include <atomic>
 

@@ -3,7 +3,7 @@
 #include "node/metrics/metrics.hpp"
 #include "node/stream/foreign_protocol.hpp"
 #include "node/stream/linger.hpp"
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 #include <condition_variable>

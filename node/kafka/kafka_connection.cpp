@@ -2,7 +2,7 @@
 
 #include "node/rpc/rpc_abort.hpp"
 #include "node/stream/linger.hpp"
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 #include "node/kafka/kafka_frame_reader.hpp"
 
-#include "schema/assert.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/assert.hpp"
+#include "schema/base/endian.hpp"
 
 #include <algorithm>
 #include <cstring>

@@ -1,6 +1,6 @@
 #include "node/kafka/kafka_listener.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 

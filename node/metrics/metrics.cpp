@@ -1,6 +1,6 @@
 #include "node/metrics/metrics.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 #include <charconv>

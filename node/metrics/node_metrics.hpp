@@ -4,7 +4,7 @@
 #include "node/metrics/metrics.hpp"
 #include "node/rpc/rpc_listener.hpp"
 #include "node/stream/byte_budget.hpp"
-#include "schema/counters.hpp"
+#include "schema/base/counters.hpp"
 
 namespace pessoa::node {
 

@@ -1,8 +1,8 @@
 #include "node/peer/frame.hpp"
 
 #include "node/stream/foreign_protocol.hpp"
-#include "schema/crc32c.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
 
 namespace pessoa::node {
 

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "node/peer/peer_limits.hpp"
-#include "schema/bytes.hpp"
-#include "schema/peer_messages.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/records/peer_messages.hpp"
 
 namespace pessoa::node {
 

@@ -1,6 +1,6 @@
 #include "node/peer/frame_stream.hpp"
 
-#include "schema/crc32c.hpp"
+#include "schema/base/crc32c.hpp"
 
 #include <algorithm>
 #include <cstring>

@@ -1,6 +1,6 @@
 #include "node/peer/outgoing_lane.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 namespace pessoa::node {
 

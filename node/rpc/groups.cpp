@@ -3,7 +3,7 @@
 #include "kafka/handlers/offsets_topic.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
-#include "schema/consumer_assignment.hpp"
+#include "schema/records/consumer_assignment.hpp"
 #include "schema/wire/convert.hpp"
 
 namespace pessoa::node {

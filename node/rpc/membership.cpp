@@ -6,8 +6,8 @@
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 #include "protocol/group/group_member.hpp"
-#include "schema/group_records.hpp"
-#include "schema/murmur2.hpp"
+#include "schema/base/murmur2.hpp"
+#include "schema/records/group_records.hpp"
 
 namespace pessoa::node {
 

@@ -1,7 +1,7 @@
 #include "node/rpc/requests.hpp"
 
+#include "schema/batch/record_batch.hpp"
 #include "schema/limits.hpp"
-#include "schema/record_batch.hpp"
 #include "schema/topic_config.hpp"
 #include "schema/wire/convert.hpp"
 

@@ -9,7 +9,7 @@
 #include "protocol/group/partition_shares.hpp"
 #include "protocol/group/requests.hpp"
 #include "protocol/metadata/controller_rules.hpp"
-#include "schema/bytes.hpp"
+#include "schema/base/bytes.hpp"
 #include "schema/limits.hpp"
 #include "schema/wire/client.capnp.h"
 

@@ -1,7 +1,7 @@
 // The last word of a Cap'n Proto RPC conversation, for streams that have no RPC system.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 
 #include <kj/async-io.h>
 

@@ -3,7 +3,7 @@
 #include "node/rpc/requests.hpp"
 #include "node/rpc/rpc_abort.hpp"
 #include "node/stream/linger.hpp"
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 namespace pessoa::node {
 

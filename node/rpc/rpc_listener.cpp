@@ -1,6 +1,6 @@
 #include "node/rpc/rpc_listener.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 #include "node/rpc/stream_filter.hpp"
 
 #include "node/stream/linger.hpp"
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <kj/debug.h>
 

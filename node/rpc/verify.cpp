@@ -4,7 +4,7 @@
 #include "node/bridge.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 
 #include <caf/send.hpp>
 

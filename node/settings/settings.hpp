@@ -5,8 +5,8 @@
 // known one; a value out of its range is an error, never a fallback. Nothing is opened, bound or created here.
 #pragma once
 
+#include "schema/base/result.hpp"
 #include "schema/host_port.hpp"
-#include "schema/result.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <cstdint>

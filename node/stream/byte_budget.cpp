@@ -1,6 +1,6 @@
 #include "node/stream/byte_budget.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 // back.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 
 #include <cstdint>
 #include <map>

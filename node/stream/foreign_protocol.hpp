@@ -2,7 +2,7 @@
 // answers only.
 #pragma once
 
-#include "schema/bytes.hpp"
+#include "schema/base/bytes.hpp"
 
 namespace pessoa::node {
 

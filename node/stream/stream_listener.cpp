@@ -1,6 +1,6 @@
 #include "node/stream/stream_listener.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <atomic>
 #include <condition_variable>

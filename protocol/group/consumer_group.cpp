@@ -1,8 +1,8 @@
 // The state of a group, and what the log knows of it.
 #include "protocol/group/consumer_group.hpp"
 
-#include "schema/assert.hpp"
-#include "schema/consumer_assignment.hpp"
+#include "schema/base/assert.hpp"
+#include "schema/records/consumer_assignment.hpp"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
 // Members come, are given their parts, and go.
 #include "protocol/group/consumer_group.hpp"
 
-#include "schema/assert.hpp"
-#include "schema/consumer_assignment.hpp"
+#include "schema/base/assert.hpp"
+#include "schema/records/consumer_assignment.hpp"
 
 #include <algorithm>
 #include <set>

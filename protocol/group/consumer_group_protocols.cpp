@@ -1,7 +1,7 @@
 // A living group goes from Kafka's classic protocol to the newer one, and back. Its members read on meanwhile.
 #include "protocol/group/consumer_group.hpp"
 
-#include "schema/consumer_assignment.hpp"
+#include "schema/records/consumer_assignment.hpp"
 
 namespace pessoa::protocol {
 

@@ -1,6 +1,6 @@
 #include "protocol/group/decision_queue.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <iterator>
 

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "protocol/group/requests.hpp"
-#include "schema/group_records.hpp"
+#include "schema/records/group_records.hpp"
 
 #include <deque>
 #include <map>

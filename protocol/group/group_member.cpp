@@ -1,6 +1,6 @@
 #include "protocol/group/group_member.hpp"
 
-#include "schema/consumer_assignment.hpp"
+#include "schema/records/consumer_assignment.hpp"
 
 #include <algorithm>
 

@@ -15,7 +15,7 @@
 
 #include "protocol/group/partition_shares.hpp"
 #include "protocol/group/requests.hpp"
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <algorithm>

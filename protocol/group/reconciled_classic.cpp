@@ -1,8 +1,8 @@
 // Members of the classic protocol in a group whose coordinator assigns.
 #include "protocol/group/reconciled_members.hpp"
 
-#include "schema/assert.hpp"
-#include "schema/consumer_assignment.hpp"
+#include "schema/base/assert.hpp"
+#include "schema/records/consumer_assignment.hpp"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
 #include "protocol/group/reconciled_members.hpp"
 
 #include "protocol/group/topic_pattern.hpp"
-#include "schema/assert.hpp"
-#include "schema/consumer_assignment.hpp"
+#include "schema/base/assert.hpp"
+#include "schema/records/consumer_assignment.hpp"
 
 #include <algorithm>
 

@@ -8,7 +8,7 @@
 // classes by name, code points, flags but (?i), and what would need more than `steps_max` steps.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 
 #include <bitset>
 #include <string_view>

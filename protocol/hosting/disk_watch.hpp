@@ -4,7 +4,7 @@
 // leaderships do not move back and forth while a disk hovers at the limit.
 #pragma once
 
-#include "schema/metadata_records.hpp"
+#include "schema/records/metadata_records.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <optional>

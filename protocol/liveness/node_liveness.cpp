@@ -1,6 +1,6 @@
 #include "protocol/liveness/node_liveness.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 

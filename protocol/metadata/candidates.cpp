@@ -1,6 +1,6 @@
 #include "protocol/metadata/candidates.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 

@@ -12,7 +12,7 @@
 #include "protocol/metadata/metadata_image.hpp"
 #include "protocol/metadata/node_rules.hpp"
 #include "protocol/metadata/topic_rules.hpp"
-#include "schema/controller_requests.hpp"
+#include "schema/records/controller_requests.hpp"
 #include "schema/seams/random.hpp"
 
 #include <set>

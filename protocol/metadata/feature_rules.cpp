@@ -1,7 +1,7 @@
 #include "protocol/metadata/feature_rules.hpp"
 
+#include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
-#include "schema/joined.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-// The state of the cluster: a pure fold over committed records (schema/metadata_records.hpp).
+// The state of the cluster: a pure fold over committed records (schema/records/metadata_records.hpp).
 //
 // Promises: the same records give the same image on every node (digest() compares them); a record that
 // contradicts what came before is refused and changes nothing. The caller treats that as fatal: a node that
@@ -10,8 +10,8 @@
 #pragma once
 
 #include "protocol/metadata/term_history.hpp"
-#include "schema/metadata_records.hpp"
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
+#include "schema/records/metadata_records.hpp"
 #include "schema/topic_config.hpp"
 
 #include <deque>

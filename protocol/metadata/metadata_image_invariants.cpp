@@ -1,6 +1,6 @@
 // The invariants between any two records. Costs a pass over the whole image: for tests and simulations.
 #include "protocol/metadata/metadata_image.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/limits.hpp"
 
 #include <set>

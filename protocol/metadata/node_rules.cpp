@@ -2,8 +2,8 @@
 
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/partition_draft.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
-#include "schema/joined.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>

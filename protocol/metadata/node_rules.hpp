@@ -3,7 +3,7 @@
 #pragma once
 
 #include "protocol/metadata/metadata_image.hpp"
-#include "schema/controller_requests.hpp"
+#include "schema/records/controller_requests.hpp"
 
 #include <set>
 

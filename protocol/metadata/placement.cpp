@@ -1,6 +1,6 @@
 #include "protocol/metadata/placement.hpp"
 
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/limits.hpp"
 
 #include <algorithm>

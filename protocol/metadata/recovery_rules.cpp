@@ -1,6 +1,6 @@
 #include "protocol/metadata/recovery_rules.hpp"
 
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 
 #include <algorithm>
 

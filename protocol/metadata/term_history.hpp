@@ -5,7 +5,7 @@
 // docs/protocols/raft.md.
 #pragma once
 
-#include "schema/peer_messages.hpp"
+#include "schema/records/peer_messages.hpp"
 
 #include <vector>
 

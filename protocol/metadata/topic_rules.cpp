@@ -2,9 +2,9 @@
 
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/placement.hpp"
-#include "schema/group_records.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/limits.hpp"
+#include "schema/records/group_records.hpp"
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 // times. The producer's sequence is judged after that (producer_rules.hpp).
 #pragma once
 
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "schema/topic_config.hpp"
 
 #include <optional>

@@ -13,9 +13,9 @@
 #pragma once
 
 #include "protocol/partition/key_offsets.hpp"
-#include "schema/batch_filter.hpp"
-#include "schema/producer_table.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/batch_filter.hpp"
+#include "schema/batch/record_batch.hpp"
+#include "schema/records/producer_table.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::protocol {

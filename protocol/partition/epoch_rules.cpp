@@ -1,6 +1,6 @@
 #include "protocol/partition/epoch_rules.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 

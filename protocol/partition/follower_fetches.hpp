@@ -6,7 +6,7 @@
 // starve the others.
 #pragma once
 
-#include "schema/peer_messages.hpp"
+#include "schema/records/peer_messages.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <map>

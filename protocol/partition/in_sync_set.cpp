@@ -1,8 +1,8 @@
 #include "protocol/partition/in_sync_set.hpp"
 
-#include "schema/peer_messages.hpp"
+#include "schema/records/peer_messages.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 #include <limits>

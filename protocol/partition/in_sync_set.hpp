@@ -13,7 +13,7 @@
 
 #include "protocol/liveness/reachability.hpp"
 #include "protocol/metadata/metadata_image.hpp"
-#include "schema/controller_requests.hpp"
+#include "schema/records/controller_requests.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <map>

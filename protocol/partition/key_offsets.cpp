@@ -1,6 +1,6 @@
 #include "protocol/partition/key_offsets.hpp"
 
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 
 #include <algorithm>
 #include <bit>

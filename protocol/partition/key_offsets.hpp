@@ -5,7 +5,7 @@
 // constructed, and happen by accident once in 10^26 rounds of a million keys.
 #pragma once
 
-#include "schema/bytes.hpp"
+#include "schema/base/bytes.hpp"
 #include "schema/ids.hpp"
 
 #include <array>

@@ -1,6 +1,6 @@
 #include "protocol/partition/parked_fetches.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 namespace pessoa::protocol {
 

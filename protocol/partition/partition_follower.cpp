@@ -1,8 +1,8 @@
 #include "protocol/partition/partition_follower.hpp"
 
-#include "schema/assert.hpp"
-#include "schema/batch_filter.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/assert.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/batch/batch_filter.hpp"
 
 #include <algorithm>
 

@@ -16,8 +16,8 @@
 #pragma once
 
 #include "protocol/partition/epoch_rules.hpp"
-#include "schema/peer_messages.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
+#include "schema/records/peer_messages.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <deque>

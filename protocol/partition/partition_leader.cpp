@@ -1,7 +1,7 @@
 #include "protocol/partition/partition_leader.hpp"
 
 #include "protocol/partition/append_checks.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>

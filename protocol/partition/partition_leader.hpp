@@ -27,8 +27,8 @@
 #include "protocol/partition/producer_rules.hpp"
 #include "protocol/partition/requests.hpp"
 #include "protocol/partition/waiting_produces.hpp"
-#include "schema/producer_table.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
+#include "schema/records/producer_table.hpp"
 #include "schema/seams/clock.hpp"
 #include "schema/topic_config.hpp"
 

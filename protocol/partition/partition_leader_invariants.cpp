@@ -1,6 +1,6 @@
 // The invariants between any two calls. Costs a pass over all waiting requests: for tests and simulations.
 #include "protocol/partition/partition_leader.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 // let in. The state is schema's producer_table; only refused sequences are remembered here.
 #pragma once
 
-#include "schema/producer_table.hpp"
+#include "schema/records/producer_table.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <map>

@@ -1,6 +1,6 @@
 #include "protocol/partition/waiting_produces.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <limits>
 

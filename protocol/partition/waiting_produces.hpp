@@ -6,7 +6,7 @@
 #pragma once
 
 #include "protocol/partition/requests.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <map>

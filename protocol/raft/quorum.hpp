@@ -1,7 +1,7 @@
 // Majorities of voters. While the voters change, both sets must agree (joint consensus: Raft, section 6).
 #pragma once
 
-#include "schema/metadata_records.hpp"
+#include "schema/records/metadata_records.hpp"
 
 #include <algorithm>
 #include <functional>

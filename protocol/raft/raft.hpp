@@ -17,7 +17,7 @@
 
 #include "protocol/raft/quorum.hpp"
 #include "protocol/raft/raft_log.hpp"
-#include "schema/peer_messages.hpp"
+#include "schema/records/peer_messages.hpp"
 #include "schema/seams/clock.hpp"
 #include "schema/seams/random.hpp"
 

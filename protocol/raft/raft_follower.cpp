@@ -1,7 +1,7 @@
 // Following: the leader's entries are appended where the two logs agree (chapter 3.5).
 #include "protocol/raft/raft.hpp"
 
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 
 namespace pessoa::protocol {
 

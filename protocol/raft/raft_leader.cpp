@@ -1,7 +1,7 @@
 // Leading: entries go to every linked node, voters or not, and are committed when a majority of the voters has them on disk.
 #include "protocol/raft/raft.hpp"
 
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 
 namespace pessoa::protocol {
 

@@ -5,8 +5,8 @@
 // before the same offset are equal below it (Raft's log matching), so they have the same boundaries there.
 #pragma once
 
-#include "schema/bytes.hpp"
-#include "schema/metadata_records.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/records/metadata_records.hpp"
 
 #include <optional>
 #include <vector>

@@ -1,7 +1,7 @@
 // Chooses the voters on the metadata log. An odd number: 1 up to two nodes, 3 from three, 5 from seven.
 #pragma once
 
-#include "schema/metadata_records.hpp"
+#include "schema/records/metadata_records.hpp"
 
 #include <optional>
 #include <vector>

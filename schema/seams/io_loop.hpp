@@ -4,8 +4,8 @@
 // An io_loop is one KJ event loop. KJ objects live and die on their loop; other threads reach it through post() only.
 #pragma once
 
+#include "schema/base/result.hpp"
 #include "schema/host_port.hpp"
-#include "schema/result.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <kj/async-io.h>

@@ -1,5 +1,5 @@
 // Loops that are threads, and streams that are sockets.
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "schema/seams/io_loop.hpp"
 #include "schema/seams/io_loop_socket_posix.hpp"
 #include "schema/seams/process_posix.hpp"

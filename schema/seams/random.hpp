@@ -1,7 +1,7 @@
 // Randomness comes in from outside, so that a seed replays a whole cluster.
 #pragma once
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <cstdint>
 

@@ -1,6 +1,6 @@
 #include "schema/wire/convert.hpp"
 
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 
 namespace pessoa::wire {
 

@@ -1,8 +1,8 @@
 // Small pieces that both contracts use: ids and errors, to wire form and back.
 #pragma once
 
+#include "schema/base/result.hpp"
 #include "schema/ids.hpp"
-#include "schema/result.hpp"
 #include "schema/wire/client.capnp.h"
 
 namespace pessoa::wire {

@@ -4,9 +4,9 @@
 // unknown kind of record is an error, because skipping a decision would fork the state (failures C11).
 #pragma once
 
-#include "schema/bytes.hpp"
-#include "schema/metadata_records.hpp"
-#include "schema/result.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/base/result.hpp"
+#include "schema/records/metadata_records.hpp"
 
 namespace pessoa::wire {
 

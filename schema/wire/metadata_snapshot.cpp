@@ -1,7 +1,7 @@
 #include "schema/wire/metadata_snapshot.hpp"
 
-#include "schema/crc32c.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/wire/metadata_codec.hpp"
 
 namespace pessoa::wire {

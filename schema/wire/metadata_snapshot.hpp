@@ -1,10 +1,10 @@
 // A snapshot of the metadata as bytes: the same on disk and between nodes. docs/formats/metadata-snapshot.md shows them.
 #pragma once
 
-#include "schema/bytes.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/base/result.hpp"
 #include "schema/ids.hpp"
-#include "schema/metadata_records.hpp"
-#include "schema/result.hpp"
+#include "schema/records/metadata_records.hpp"
 
 #include <vector>
 

@@ -4,8 +4,8 @@
 // they lie in the log, and are never copied. Decoding trusts nothing: every list is bounded, and so is the reader.
 #pragma once
 
-#include "schema/bytes.hpp"
-#include "schema/peer_messages.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/records/peer_messages.hpp"
 #include "schema/wire/peer_signals.hpp"
 
 namespace pessoa::wire {

@@ -1,8 +1,8 @@
 // A Cap'n Proto message between nodes as whole words, with the guards of its reader. For the codecs of peer.capnp alone.
 #pragma once
 
-#include "schema/bytes.hpp"
-#include "schema/result.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/base/result.hpp"
 
 #include <capnp/message.h>
 #include <capnp/serialize.h>

@@ -1,9 +1,9 @@
 // The links' own messages, beside those that they carry: plain values.
 #pragma once
 
+#include "schema/base/result.hpp"
 #include "schema/ids.hpp"
-#include "schema/peer_messages.hpp"
-#include "schema/result.hpp"
+#include "schema/records/peer_messages.hpp"
 
 #include <map>
 #include <string>

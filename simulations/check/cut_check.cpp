@@ -1,6 +1,6 @@
 #include "simulations/check/cut_check.hpp"
 
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/seams/io_loop.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 
 #include "actors/group/group_coordinator_state.hpp"
 #include "actors/type_ids.hpp"
-#include "schema/consumer_assignment.hpp"
+#include "schema/records/consumer_assignment.hpp"
 #include "simulations/workload/group_history.hpp"
 
 #include <caf/stateful_actor.hpp>

@@ -3,7 +3,7 @@
 #include "actors/routing.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/log_files.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 #include "simulations/check/copies.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 // lines and stories whole, so that they do not mix.
 #include "simulations/command/batch.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "simulations/command/lists.hpp"
 #include "simulations/command/report.hpp"
 #include "simulations/plants/plants.hpp"

@@ -9,7 +9,7 @@
 // the file's last truncation took from the platter.
 #pragma once
 
-#include "schema/bytes.hpp"
+#include "schema/base/bytes.hpp"
 #include "schema/seams/random.hpp"
 
 #include <cstdint>

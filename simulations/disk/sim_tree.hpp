@@ -6,7 +6,7 @@
 // operations before it, and a power cut keeps a prefix of them.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 #include "simulations/disk/sim_file.hpp"
 
 #include <map>

@@ -1,7 +1,7 @@
 #include "simulations/run/clients.hpp"
 
 #include "client/rpc/admin_calls.hpp"
-#include "schema/crc32c.hpp"
+#include "schema/base/crc32c.hpp"
 #include "simulations/check/group_checks.hpp"
 
 #include <algorithm>

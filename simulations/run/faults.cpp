@@ -1,6 +1,6 @@
 #include "simulations/run/faults.hpp"
 
-#include "schema/crc32c.hpp"
+#include "schema/base/crc32c.hpp"
 
 #include <algorithm>
 #include <iterator>

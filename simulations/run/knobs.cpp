@@ -1,8 +1,8 @@
 #include "simulations/run/knobs.hpp"
 
 #include "client/core/client_config.hpp"
-#include "schema/assert.hpp"
-#include "schema/crc32c.hpp"
+#include "schema/base/assert.hpp"
+#include "schema/base/crc32c.hpp"
 #include "schema/topic_config.hpp"
 #include "simulations/world/streams.hpp"
 

@@ -2,7 +2,7 @@
 // into the command, or from a file of the user's.
 #pragma once
 
-#include "schema/result.hpp"
+#include "schema/base/result.hpp"
 #include "simulations/run/fault_kinds.hpp"
 
 #include <algorithm>

@@ -11,7 +11,7 @@ using namespace pessoa::persistence;
 
 namespace {
 
-constexpr size_t last_offset_delta_low = 26; // schema/record_batch.hpp: big-endian, from 23 on
+constexpr size_t last_offset_delta_low = 26; // schema/batch/record_batch.hpp: big-endian, from 23 on
 
 } // namespace
 

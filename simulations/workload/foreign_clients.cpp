@@ -1,6 +1,6 @@
 #include "simulations/workload/foreign_clients.hpp"
 
-#include "schema/crc32c.hpp"
+#include "schema/base/crc32c.hpp"
 
 #include <algorithm>
 

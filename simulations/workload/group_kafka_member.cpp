@@ -1,6 +1,6 @@
 #include "simulations/workload/group_kafka_member.hpp"
 
-#include "schema/consumer_assignment.hpp"
+#include "schema/records/consumer_assignment.hpp"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 #include "kafka/codec/frame.hpp"
 #include "kafka/codec/promises.hpp"
 #include "kafka/messages/all.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "schema/wire/client.capnp.h"
 #include "simulations/world/streams.hpp"
 

@@ -11,7 +11,7 @@
 #pragma once
 
 #include "kafka/messages/produce.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "simulations/workload/history.hpp"
 
 #include <deque>

@@ -3,7 +3,7 @@
 // requests.
 #pragma once
 
-#include "schema/compression.hpp"
+#include "schema/batch/compression.hpp"
 #include "simulations/workload/kafka_cluster.hpp"
 #include "simulations/workload/kafka_queue.hpp"
 

@@ -1,6 +1,6 @@
 #include "simulations/world/client_process.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 namespace pessoa::sim {
 

@@ -1,6 +1,6 @@
 #include "simulations/world/connection.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 #include <cstring>

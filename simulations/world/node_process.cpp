@@ -1,6 +1,6 @@
 #include "simulations/world/node_process.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/exit_reason.hpp>

@@ -1,6 +1,6 @@
 #include "simulations/world/process.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "simulations/world/quick_cast.hpp"
 
 #include <caf/abstract_actor.hpp>

@@ -1,6 +1,6 @@
 #include "simulations/world/process_loop.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 

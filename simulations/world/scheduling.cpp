@@ -1,6 +1,6 @@
 #include "simulations/world/scheduling.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 namespace pessoa::sim {
 

@@ -3,7 +3,7 @@
 // Events of the same moment run in the order in which they were asked for.
 #pragma once
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <functional>

@@ -4,8 +4,8 @@
 // for what a person would want to read; they are not part of the number.
 #pragma once
 
-#include "schema/bytes.hpp"
-#include "schema/crc32c.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/base/crc32c.hpp"
 #include "simulations/world/timeline.hpp"
 
 #include <deque>

@@ -1,6 +1,6 @@
 #include "simulations/world/world.hpp"
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>

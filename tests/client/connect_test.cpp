@@ -1,7 +1,7 @@
 #include "client/cluster_state.hpp"
 #include "client/rpc/guarded_stream.hpp"
 #include "pessoa/client.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "tests/client/fake_node.hpp"
 
 #include <catch2/catch.hpp>

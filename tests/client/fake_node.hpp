@@ -5,7 +5,7 @@
 // Everything lives on one loop; tests reach in through on_loop().
 #pragma once
 
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "schema/seams/io_loop.hpp"
 #include "schema/wire/client.capnp.h"
 

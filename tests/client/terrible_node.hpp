@@ -4,7 +4,7 @@
 #pragma once
 
 #include "client/core/partition_queue.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -3,10 +3,10 @@
 //
 // What must hold, beyond not crashing: what validate_batch accepts is read by batch_reader and can be built
 // again; the verdict on plain records and on the same records behind a codec is the same.
-#include "schema/compression.hpp"
-#include "schema/endian.hpp"
-#include "schema/record_batch.hpp"
-#include "schema/varint.hpp"
+#include "schema/base/endian.hpp"
+#include "schema/base/varint.hpp"
+#include "schema/batch/compression.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "tests/fuzz/byte_source.hpp"
 
 using namespace pessoa;

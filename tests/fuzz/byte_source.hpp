@@ -1,7 +1,7 @@
 // A fuzzer's input, taken apart from its front: first the choices, then the bytes they are about.
 #pragma once
 
-#include "schema/bytes.hpp"
+#include "schema/base/bytes.hpp"
 
 #include <algorithm>
 #include <vector>

@@ -2,7 +2,7 @@
 // or in many, and its own output back.
 #pragma once
 
-#include "schema/compression.hpp"
+#include "schema/batch/compression.hpp"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 //
 // What we accept, zlib must accept when it is given all the room at once (as other clients do), as the same
 // bytes, and leave nothing over; and the other way round.
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/codec_check.hpp"
 

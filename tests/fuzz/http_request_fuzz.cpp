@@ -1,7 +1,7 @@
 // For any input, an accepted request has one meaning. Printing it again and reading that gives the same, and
 // the head holds nothing that a second reader could take for a body or a second request.
 #include "node/http/http_request.hpp"
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <algorithm>
 

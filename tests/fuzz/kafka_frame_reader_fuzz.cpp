@@ -3,8 +3,8 @@
 //
 // Input: one byte of settings, one seed for the cuts, then the stream. Settings: bit 0 known from the beginning, bit 1
 // known after the first request, bit 2 the budgets hold one request at a time, bits 3 and up how large the pieces may be.
-#include "schema/assert.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/assert.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/seams/random.hpp"
 #include "tests/node/next_frame.hpp"
 #include "tests/node/test_loop.hpp"

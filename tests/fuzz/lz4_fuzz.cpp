@@ -1,6 +1,6 @@
 // Any bytes as an LZ4 frame. Input: the size of the pieces to read in, then the frame; its magic and the
 // checksum of its descriptor are written anew, so that the fuzzer gets past them.
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/codec_check.hpp"
 

@@ -3,9 +3,9 @@
 //
 // What is decoded encodes to the same bytes: no two snapshots mean the same table. Truncated or expired, it
 // is still one.
-#include "schema/crc32c.hpp"
-#include "schema/endian.hpp"
-#include "schema/producer_table.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
+#include "schema/records/producer_table.hpp"
 #include "tests/fuzz/byte_source.hpp"
 
 using namespace pessoa;

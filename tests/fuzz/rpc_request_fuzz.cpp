@@ -4,9 +4,9 @@
 // Input: one byte that says which request it is, one byte for the number of segments (1 to 4, of equal size), then the
 // segments. The limits of the message's reader are those of the connection.
 #include "node/rpc/requests.hpp"
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "schema/limits.hpp"
-#include "schema/record_batch.hpp"
 
 #include <sanitizer/allocator_interface.h>
 

@@ -3,7 +3,7 @@
 //
 // A second reader stands here, written from the format alone, one byte at a time: it and ours must give the
 // same verdict and the same bytes.
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/codec_check.hpp"
 

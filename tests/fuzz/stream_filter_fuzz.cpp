@@ -4,7 +4,7 @@
 // Input: one byte of settings, one seed for the cuts, then the stream. Settings: bit 0 logged in, bit 1 the
 // reader is Cap'n Proto's own (else reads of any size), bits 2 and up how large the pieces may be.
 #include "node/rpc/stream_filter.hpp"
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "schema/seams/random.hpp"
 #include "tests/node/test_loop.hpp"
 

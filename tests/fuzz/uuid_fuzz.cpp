@@ -1,5 +1,5 @@
 // Any text is either refused or names exactly one id: printing and reading it again changes nothing.
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "schema/ids.hpp"
 
 #include <string_view>

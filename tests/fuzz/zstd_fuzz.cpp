@@ -3,7 +3,7 @@
 //
 // What we accept, the library's function for whole frames (which other clients call) must accept too, as the
 // same bytes. Not the other way round: that function also takes blocks larger than the frame's window allows.
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/codec_check.hpp"
 

@@ -1,7 +1,7 @@
 // Consumer groups through Kafka's protocol, on a whole node. The rules are tested in
 // tests/protocol/group_*_test.cpp.
-#include "schema/consumer_assignment.hpp"
-#include "schema/group_records.hpp"
+#include "schema/records/consumer_assignment.hpp"
+#include "schema/records/group_records.hpp"
 #include "tests/kafka/kafka_fixture.hpp"
 
 using namespace pessoa;

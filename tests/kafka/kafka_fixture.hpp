@@ -6,7 +6,7 @@
 #include "kafka/messages/all.hpp"
 #include "kafka/server.hpp"
 #include "node/front.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "tests/support/one_thread_node.hpp"
 
 namespace pessoa::kafka::test {

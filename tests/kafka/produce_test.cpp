@@ -1,4 +1,4 @@
-#include "schema/compression.hpp"
+#include "schema/batch/compression.hpp"
 #include "schema/limits.hpp"
 #include "tests/kafka/kafka_fixture.hpp"
 

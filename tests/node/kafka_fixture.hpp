@@ -5,7 +5,7 @@
 #pragma once
 
 #include "node/kafka/kafka_listener.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "tests/support/one_thread_network.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "tests/node/next_frame.hpp"
 #include "tests/node/test_loop.hpp"
 

@@ -1,4 +1,4 @@
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "tests/node/rpc_fixture.hpp"
 #include "tests/support/one_thread_node.hpp"
 

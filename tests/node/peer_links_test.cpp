@@ -2,7 +2,7 @@
 #include "node/peer/frame.hpp"
 #include "node/peer/frame_stream.hpp"
 #include "node/peer/handshake.hpp"
-#include "schema/crc32c.hpp"
+#include "schema/base/crc32c.hpp"
 #include "schema/wire/peer_codec.hpp"
 #include "tests/node/peer_fixture.hpp"
 

@@ -1,7 +1,7 @@
 // A client of a node in the same thread, on the bare wire contract: what a well-behaved library would not send can be sent.
 #pragma once
 
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "schema/wire/client.capnp.h"
 #include "schema/wire/convert.hpp"
 #include "tests/support/one_thread_node.hpp"

@@ -1,7 +1,7 @@
 // An io_loop in the test's own thread, whose time stands still until the test lets it pass.
 #pragma once
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "schema/seams/io_loop.hpp"
 
 #include <kj/async.h>

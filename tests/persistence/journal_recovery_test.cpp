@@ -1,8 +1,8 @@
 // A start reads journal files that were written over older ones, and those of earlier releases.
 #include "persistence/frame.hpp"
 #include "persistence/journal_recovery.hpp"
-#include "schema/crc32c.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
 #include "tests/support/log_fixture.hpp"
 
 using namespace pessoa;

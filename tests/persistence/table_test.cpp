@@ -1,12 +1,12 @@
 #include "persistence/table.hpp"
 
-#include "schema/crc32c.hpp"
+#include "schema/base/crc32c.hpp"
 #include "simulations/disk/sim_disk.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 #include <catch2/catch.hpp>
 
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include <array>
 
 #include <leveldb/db.h>

@@ -1,5 +1,5 @@
 // A living group whose members change from Kafka's classic protocol to the newer one, and back.
-#include "schema/consumer_assignment.hpp"
+#include "schema/records/consumer_assignment.hpp"
 #include "schema/seams/random.hpp"
 #include "tests/protocol/group_fixture.hpp"
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "protocol/raft/raft.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 
 #include <functional>
 #include <list>

@@ -6,7 +6,7 @@
 
 #include "protocol/partition/partition_follower.hpp"
 #include "protocol/partition/partition_leader.hpp"
-#include "schema/joined.hpp"
+#include "schema/base/joined.hpp"
 
 #include <algorithm>
 #include <deque>

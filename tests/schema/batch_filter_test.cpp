@@ -1,5 +1,5 @@
 // Records taken out of a batch, and what readers make of the rest.
-#include "schema/batch_filter.hpp"
+#include "schema/batch/batch_filter.hpp"
 
 #include "tests/schema/batch_tools.hpp"
 

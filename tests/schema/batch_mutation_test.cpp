@@ -1,7 +1,7 @@
 // Thousands of damaged batches: whatever happens to the bytes, the checks give an answer, and the two readers
 // of the grammar (validate_batch, which streams, and batch_reader, which collects) give the same one.
-#include "schema/crc32c.hpp"
-#include "schema/record_batch.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "schema/seams/random.hpp"
 #include "tests/schema/batch_tools.hpp"
 

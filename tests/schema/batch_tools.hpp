@@ -1,9 +1,9 @@
 // Verbs for tests of batches: bytes from hex, records that own what they show, batches put together by hand.
 #pragma once
 
-#include "schema/endian.hpp"
-#include "schema/record_batch.hpp"
-#include "schema/varint.hpp"
+#include "schema/base/endian.hpp"
+#include "schema/base/varint.hpp"
+#include "schema/batch/record_batch.hpp"
 
 #include <algorithm>
 #include <string>

@@ -1,7 +1,7 @@
 // The errors of validate_batch, and their order. Mutations are in batch_mutation_test.cpp.
-#include "schema/compression.hpp"
+#include "schema/batch/compression.hpp"
+#include "schema/batch/record_batch.hpp"
 #include "schema/limits.hpp"
-#include "schema/record_batch.hpp"
 #include "tests/schema/batch_tools.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,6 +1,6 @@
 // Small batches that expand without end. They are refused at the limit, and what that costs is bounded:
 // measured as the process's peak of resident memory, which the kernel lets us reset.
-#include "schema/compression.hpp"
+#include "schema/batch/compression.hpp"
 #include "tests/schema/batch_tools.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-#include "schema/compression.hpp"
+#include "schema/batch/compression.hpp"
 
 #include "schema/seams/random.hpp"
 #include "tests/schema/batch_tools.hpp"

@@ -1,4 +1,4 @@
-#include "schema/crc32c.hpp"
+#include "schema/base/crc32c.hpp"
 #include "schema/seams/random.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,5 +1,5 @@
+#include "schema/base/result.hpp"
 #include "schema/error.hpp"
-#include "schema/result.hpp"
 
 #include <catch2/catch.hpp>
 

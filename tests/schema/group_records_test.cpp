@@ -1,5 +1,5 @@
-#include "schema/consumer_assignment.hpp"
-#include "schema/group_records.hpp"
+#include "schema/records/consumer_assignment.hpp"
+#include "schema/records/group_records.hpp"
 #include "schema/seams/random.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,8 +1,8 @@
 // The bytes of docs/formats/metadata-snapshot.md.
 #include "schema/wire/metadata_snapshot.hpp"
 
-#include "schema/crc32c.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
 
 #include <catch2/catch.hpp>
 

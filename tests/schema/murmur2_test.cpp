@@ -1,4 +1,4 @@
-#include "schema/murmur2.hpp"
+#include "schema/base/murmur2.hpp"
 
 #include <catch2/catch.hpp>
 

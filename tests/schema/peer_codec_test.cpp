@@ -1,4 +1,4 @@
-#include "schema/endian.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/seams/random.hpp"
 #include "schema/wire/peer_codec.hpp"
 

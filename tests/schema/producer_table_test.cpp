@@ -1,7 +1,7 @@
-#include "schema/producer_table.hpp"
+#include "schema/records/producer_table.hpp"
 
-#include "schema/crc32c.hpp"
-#include "schema/endian.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/seams/random.hpp"
 #include "tests/schema/batch_tools.hpp"
 

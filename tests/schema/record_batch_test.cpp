@@ -1,4 +1,4 @@
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 
 #include "schema/seams/random.hpp"
 #include "tests/schema/batch_tools.hpp"

@@ -1,7 +1,7 @@
 // Versions of a large state that share what did not change: each stays as it was when it was copied.
+#include "schema/base/snapshot_map.hpp"
+#include "schema/base/snapshot_vector.hpp"
 #include "schema/seams/random.hpp"
-#include "schema/snapshot_map.hpp"
-#include "schema/snapshot_vector.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
+#include "schema/base/varint.hpp"
 #include "schema/seams/random.hpp"
-#include "schema/varint.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,7 +1,7 @@
 // How a Kafka producer treats its batches: numbers, repetitions, holes.
 #include "simulations/workload/kafka_queue.hpp"
 
-#include "schema/compression.hpp"
+#include "schema/batch/compression.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,7 +1,7 @@
 // Records with keys, and a log of them read back as people see it: for tests of compaction.
 #pragma once
 
-#include "schema/record_batch.hpp"
+#include "schema/batch/record_batch.hpp"
 
 #include <map>
 #include <optional>

@@ -5,7 +5,7 @@
 // connections.
 #pragma once
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 #include "schema/seams/io_loop.hpp"
 
 #include <kj/async.h>

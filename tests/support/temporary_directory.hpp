@@ -1,7 +1,7 @@
 // A directory of a test's own below TMPDIR, removed with everything in it at the end.
 #pragma once
 
-#include "schema/assert.hpp"
+#include "schema/base/assert.hpp"
 
 #include <cstdlib>
 #include <filesystem>

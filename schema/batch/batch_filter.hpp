@@ -1,0 +1,61 @@
+// Taking records out of a stored batch, which leaves the others at their offsets (log compaction).
+//
+// A batch keeps its base offset, last offset, leader epoch, producer and sequence, so that readers continue
+// behind it and duplicates are still recognised. Batches of which no record is needed are replaced by one
+// batch without records, a *gap*. So the batches of a log follow each other without a hole.
+//
+// Pure: bytes in, bytes out.
+#pragma once
+
+#include "schema/batch/record_batch.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <vector>
+
+namespace pessoa {
+
+// A record for the decision whether it stays. The key is valid during the call.
+struct stored_record {
+  offset at;
+  std::optional<byte_view> key;
+  bool tombstone = false; // it has a key and no value
+};
+
+// The part of a stored batch that stays.
+struct batch_rest {
+  enum class part : uint8_t { whole, changed, nothing } what = part::whole;
+  std::vector<uint8_t> data; // of a batch that was changed, in the same place
+};
+
+struct filtered_batch {
+  int32_t records = 0;       // that are left
+  bool changed = false;      // else `data` is empty, and the batch stays as it is
+  std::vector<uint8_t> data; // the new batch, perhaps without records
+};
+
+// Attribute bit 6: some record is a tombstone that compaction has seen, and the base timestamp is the time from which on such may go.
+[[nodiscard]] std::optional<timestamp> delete_horizon(const batch_header& header);
+
+// Asks `keep` for each record, in order. A batch that keeps a tombstone and has no delete horizon gets `horizon`. The codec stays,
+// unless it makes the rest larger. Requires: `batch` holds exactly one whole batch. Errors: those of batch_reader; more than
+// `expanded_bytes_max` are message_too_large.
+result<filtered_batch> filter_batch(byte_view batch, const std::function<bool(const stored_record&)>& keep,
+                                    timestamp horizon, size_t expanded_bytes_max = 64u << 20);
+
+// The same place without a record.
+std::vector<uint8_t> without_records(const batch_header& header);
+
+// The batch without its records before `from`, as if its producer had begun there. Requires: base offset <
+// from < next offset. Errors: those of filter_batch.
+result<std::vector<uint8_t>> without_front(byte_view batch, offset from,
+                                           size_t expanded_bytes_max = 64u << 20);
+
+// A gap over [begin, end). Requires: 0 < end - begin <= gap_offsets_max.
+inline constexpr int64_t gap_offsets_max = INT32_MAX;
+std::vector<uint8_t> make_gap(offset begin, offset end, leader_epoch epoch);
+// Nothing is lost when a part of it is left out, or when it is joined with its neighbour.
+[[nodiscard]] bool is_gap(const batch_header& header);
+
+} // namespace pessoa

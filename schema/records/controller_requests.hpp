@@ -1,0 +1,148 @@
+// Requests to the controller, from its own node or from another one: plain values, so that they can be
+// forwarded.
+#pragma once
+
+#include "schema/ids.hpp"
+#include "schema/records/metadata_records.hpp"
+
+#include <map>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace pessoa {
+
+struct create_topic_request {
+  std::string name;
+  int32_t partitions = -1; // -1: one
+  int32_t replicas = -1;   // -1: min(3, nodes), and 3 are wanted as nodes join
+  std::map<std::string, std::string> config;
+  bool validate_only = false; // decided, but not committed
+  friend bool operator==(const create_topic_request&, const create_topic_request&) = default;
+};
+
+struct alter_topic_request {
+  std::string name;
+  int32_t partitions = -1;                   // -1: as many as there are
+  std::map<std::string, std::string> config; // the changes; an empty value restores the default
+  bool replaces_config = false; // settings that do not stand in `config` go back to their defaults, too
+  bool validate_only = false;   // as above
+  friend bool operator==(const alter_topic_request&, const alter_topic_request&) = default;
+};
+
+struct delete_topic_request {
+  std::string name;
+  std::optional<topic_id> id; // if set, it identifies the topic and `name` is ignored
+  friend bool operator==(const delete_topic_request&, const delete_topic_request&) = default;
+};
+
+struct register_node_request {
+  node_registered registration;
+  friend bool operator==(const register_node_request&, const register_node_request&) = default;
+};
+
+struct allocate_producer_ids_request {
+  node_id node;
+  friend bool operator==(const allocate_producer_ids_request&,
+                         const allocate_producer_ids_request&) = default;
+};
+
+// A directory that belongs to no cluster yet asks for the id of its node.
+struct reserve_node_id_request {
+  friend bool operator==(const reserve_node_id_request&, const reserve_node_id_request&) = default;
+};
+
+// A replica in a proposal, with the incarnation that was seen in sync. The controller refuses another one
+// (KIP-903).
+struct member_life {
+  node_id node;
+  incarnation life;
+  friend auto operator<=>(const member_life&, const member_life&) = default;
+  friend bool operator==(const member_life&, const member_life&) = default;
+};
+
+// Where a log ends. Of two logs that may have lost their tails the greater one has more of what was committed.
+struct log_tip {
+  leader_epoch last_epoch = no_epoch; // of its last record
+  offset end{0};
+  friend auto operator<=>(const log_tip&, const log_tip&) = default;
+  friend bool operator==(const log_tip&, const log_tip&) = default;
+};
+
+// The leader of a partition proposes another in-sync set. Compared for equality with what is committed: (epoch, partition
+// epoch). It counts from the proposal on, until the leader knows a higher partition epoch (docs/protocols/membership.md).
+struct change_in_sync_request {
+  partition_key key;
+  member_life leader;
+  leader_epoch epoch{0};
+  int32_t partition_epoch = 0;
+  std::vector<member_life> isr;
+  bool swap = false; // the end of a move: `adding` takes the place of `removing`
+  // Set by a replica of a partition that has no leader: it proposes itself, with what its log has. A controller of an earlier
+  // release takes that for a stale proposal and refuses it, where a request of a new kind would end the link.
+  std::optional<log_tip> candidate = {};
+  offset log_start = no_offset; // of the candidate; no_offset from earlier releases
+  bool folder_lost = false;     // the candidate found no folder, so its log proves nothing
+  friend bool operator==(const change_in_sync_request&, const change_in_sync_request&) = default;
+};
+
+// The log of a replica has failed, or its recovery found a loss: it leaves the in-sync set and cannot be
+// elected.
+struct replica_failed_request {
+  partition_key key;
+  member_life replica;
+  std::string why;
+  friend bool operator==(const replica_failed_request&, const replica_failed_request&) = default;
+};
+
+// The node is about to stop: its partitions get other leaders first. Answered when it leads only partitions
+// without another possible leader.
+struct leave_request {
+  member_life node;
+  friend bool operator==(const leave_request&, const leave_request&) = default;
+};
+
+// An operator has seen that the cluster was recovered, or has lost records.
+struct acknowledge_recovery_request {
+  friend bool operator==(const acknowledge_recovery_request&, const acknowledge_recovery_request&) = default;
+};
+
+// A node reports the state of its disk.
+struct mark_disk_request {
+  member_life node;
+  bool low = false, full = false;
+  friend bool operator==(const mark_disk_request&, const mark_disk_request&) = default;
+};
+
+// A node has found that the leader's metadata log lacks its history.
+struct mark_diverged_request {
+  node_id node;
+  friend bool operator==(const mark_diverged_request&, const mark_diverged_request&) = default;
+};
+
+// A replica is about to truncate records that it knows as committed.
+struct record_loss_request {
+  records_lost loss;
+  friend bool operator==(const record_loss_request&, const record_loss_request&) = default;
+};
+
+using controller_request =
+    std::variant<create_topic_request, alter_topic_request, delete_topic_request, register_node_request,
+                 allocate_producer_ids_request, reserve_node_id_request, change_in_sync_request,
+                 replica_failed_request, leave_request, acknowledge_recovery_request, mark_disk_request,
+                 mark_diverged_request, record_loss_request>;
+
+// The decision. Each request fills its own fields; `index` is that of the newest record behind the answer.
+struct controller_outcome {
+  metadata_index index{-1};
+  std::optional<topic_id> topic;
+  producer_id first_producer{0};
+  int64_t producers = 0;
+  node_id node{-1};
+  std::optional<partition_changed>
+      partition; // the committed record, also beside a refusal that raised its epoch
+  friend bool operator==(const controller_outcome&, const controller_outcome&) = default;
+};
+
+} // namespace pessoa

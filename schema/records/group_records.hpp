@@ -1,0 +1,106 @@
+// The topic of committed offsets has consumer groups as records, each a key with its newest value.
+//
+// The coordinator of a group (actors/group) writes them, and reads them when it begins. All changes of one
+// decision are in one batch. Format and versions: docs/formats/group-records.md.
+#pragma once
+
+#include "schema/base/bytes.hpp"
+#include "schema/base/result.hpp"
+#include "schema/ids.hpp"
+
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+namespace pessoa {
+
+// Where they lie. Kafka's name, which its tools know.
+inline constexpr std::string_view offsets_topic = "__consumer_offsets";
+
+// Carries no data. Once it is committed, its writer is known to have led the partition until then.
+struct group_barrier {
+  friend bool operator==(const group_barrier&, const group_barrier&) = default;
+};
+
+// Groups that are made from now on begin above this generation: one with the same name may have had them all.
+struct generations_passed {
+  int32_t highest = 0;
+  friend bool operator==(const generations_passed&, const generations_passed&) = default;
+};
+
+struct group_changed {
+  std::string group;
+  int32_t generation = 0;
+  std::string protocol_type, protocol; // "consumer", "range"
+  std::string leader;                  // the member that assigns
+  bool assigned = false;               // the members' assignments are those of this generation
+  timestamp emptied = no_timestamp;    // when the last member went; -1: there are members
+  friend bool operator==(const group_changed&, const group_changed&) = default;
+};
+struct group_removed {
+  std::string group;
+  friend bool operator==(const group_removed&, const group_removed&) = default;
+};
+
+struct group_member_changed {
+  std::string group, member;
+  std::optional<std::string> instance; // of a static member
+  std::string client_id, client_host;
+  int32_t session_ms = 0, rebalance_ms = 0;
+  std::string assignment; // as the leading member wrote it
+  friend bool operator==(const group_member_changed&, const group_member_changed&) = default;
+};
+struct group_member_removed {
+  std::string group, member;
+  friend bool operator==(const group_member_removed&, const group_member_removed&) = default;
+};
+
+// A member to whom the coordinator assigns: it speaks Kafka's newer protocol, or is in a group with one that does.
+struct reconciled_member_changed {
+  std::string group, member;
+  std::optional<std::string> instance, rack; // the first: of a static member
+  std::string client_id, client_host;
+  int32_t rebalance_ms = 0;
+  std::vector<std::string> topics; // that it wants, and those whose names match the pattern
+  std::string pattern, assignor;   // empty: none
+  int32_t epoch = 0, epoch_before = 0;
+  std::set<partition_key> owned, revoking, target;
+  int32_t session_ms = 0; // of a member that speaks the classic protocol; 0: it speaks the newer one
+  friend bool operator==(const reconciled_member_changed&, const reconciled_member_changed&) = default;
+};
+struct reconciled_member_removed {
+  std::string group, member;
+  friend bool operator==(const reconciled_member_removed&, const reconciled_member_removed&) = default;
+};
+
+struct offset_committed {
+  std::string group;
+  partition_key partition;
+  offset next{0};
+  leader_epoch epoch = no_epoch; // of the last record that was read; -1: not told
+  std::string metadata;          // the client's own words
+  timestamp at = no_timestamp;
+  friend bool operator==(const offset_committed&, const offset_committed&) = default;
+};
+struct offset_removed {
+  std::string group;
+  partition_key partition;
+  friend bool operator==(const offset_removed&, const offset_removed&) = default;
+};
+
+using group_record = std::variant<group_barrier, generations_passed, group_changed, group_removed,
+                                  group_member_changed, group_member_removed, offset_committed,
+                                  offset_removed, reconciled_member_changed, reconciled_member_removed>;
+
+struct encoded_group_record {
+  std::vector<uint8_t> key;
+  std::optional<std::vector<uint8_t>> value; // nullopt: what the key names is gone
+};
+encoded_group_record encode(const group_record& record);
+// Errors: corrupt_data (not such a record), unsupported_version (of a newer release).
+result<group_record> decode_group_record(byte_view key, std::optional<byte_view> value);
+
+} // namespace pessoa
