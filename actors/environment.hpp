@@ -3,9 +3,9 @@
 #pragma once
 
 #include "actors/direct_delivery.hpp"
-#include "persistence/commit_service.hpp"
-#include "persistence/partition_log.hpp"
-#include "persistence/storage_env.hpp"
+#include "persistence/commit/commit_service.hpp"
+#include "persistence/env/storage_env.hpp"
+#include "persistence/log/partition_log.hpp"
 #include "protocol/group/group_settings.hpp"
 #include "schema/base/counters.hpp"
 #include "schema/ids.hpp"

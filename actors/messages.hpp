@@ -7,8 +7,8 @@
 
 #include "actors/peers.hpp"
 #include "actors/responder.hpp"
-#include "persistence/commit_service.hpp"
-#include "persistence/partition_log.hpp"
+#include "persistence/commit/commit_service.hpp"
+#include "persistence/log/partition_log.hpp"
 #include "protocol/group/requests.hpp"
 #include "protocol/metadata/controller_rules.hpp"
 #include "protocol/metadata/metadata_image.hpp"

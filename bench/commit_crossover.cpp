@@ -3,7 +3,7 @@
 // recovers.
 //
 //   commit_crossover [DIRECTORY [ROUNDS [BATCH_BYTES]]]
-#include "persistence/commit_service.hpp"
+#include "persistence/commit/commit_service.hpp"
 #include "schema/seams/seams_posix.hpp"
 
 #include <algorithm>

@@ -14,7 +14,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Where things lie in a frame's header (persistence/frame.hpp) and an index (persistence/segment_index.hpp).
+// Where things lie in a frame's header (persistence/log/frame.hpp) and an index (persistence/log/segment_index.hpp).
 constexpr uint32_t frame_magic = 0x4d465350;
 constexpr size_t frame_header_size = 80, length_at = 8, base_at = 32, synced_end_at = 56;
 constexpr size_t index_header_size = 64, index_entry_size = 40, position_at = 8;

@@ -2,7 +2,7 @@
 // here.
 //
 //   log_throughput [DIRECTORY [MIB]]
-#include "persistence/partition_log.hpp"
+#include "persistence/log/partition_log.hpp"
 #include "schema/seams/random.hpp"
 #include "schema/seams/seams_posix.hpp"
 

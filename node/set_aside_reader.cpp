@@ -1,7 +1,7 @@
 #include "node/set_aside_reader.hpp"
 
 #include "persistence/data_directory.hpp"
-#include "persistence/set_aside.hpp"
+#include "persistence/log/set_aside.hpp"
 
 namespace pessoa::node {
 

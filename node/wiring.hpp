@@ -16,7 +16,7 @@
 #include "node/settings/settings.hpp"
 #include "node/stream/byte_budget.hpp"
 #include "persistence/data_directory.hpp"
-#include "persistence/set_aside.hpp"
+#include "persistence/log/set_aside.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/seams/io_loop.hpp"
 

@@ -3,37 +3,37 @@ pessoa_library(pessoa_persistence PLANTED
   SOURCES
     data_directory.cpp
     directory_identity.cpp
-    epoch_lineage.cpp
-    frame.cpp
-    frame_walk.cpp
-    group_commit.cpp
-    group_commit_journal.cpp
-    journal.cpp
-    journal_format.cpp
-    journal_recovery.cpp
-    log_files.cpp
-    open_segments.cpp
-    producer_snapshots.cpp
-    read_window.cpp
-    replica_marks.cpp
-    segment.cpp
-    segment_file.cpp
-    segment_index.cpp
-    segmented_log_cut.cpp
-    segmented_log_doubt.cpp
-    segmented_log_open.cpp
-    segmented_log_producers.cpp
-    segmented_log_read.cpp
-    segmented_log_recover.cpp
-    segmented_log_rewrite.cpp
-    segmented_log_verify.cpp
-    segmented_log_write.cpp
-    set_aside.cpp
+    log/epoch_lineage.cpp
+    log/frame.cpp
+    log/frame_walk.cpp
+    commit/group_commit.cpp
+    commit/group_commit_journal.cpp
+    commit/journal.cpp
+    commit/journal_format.cpp
+    commit/journal_recovery.cpp
+    log/log_files.cpp
+    log/open_segments.cpp
+    log/producer_snapshots.cpp
+    log/read_window.cpp
+    log/replica_marks.cpp
+    log/segment.cpp
+    log/segment_file.cpp
+    log/segment_index.cpp
+    log/segmented_log_cut.cpp
+    log/segmented_log_doubt.cpp
+    log/segmented_log_open.cpp
+    log/segmented_log_producers.cpp
+    log/segmented_log_read.cpp
+    log/segmented_log_recover.cpp
+    log/segmented_log_rewrite.cpp
+    log/segmented_log_verify.cpp
+    log/segmented_log_write.cpp
+    log/set_aside.cpp
     snapshot_files.cpp
-    storage_env.cpp
-    storage_env_leveldb.cpp
-    storage_env_posix.cpp
-    table.cpp
-    table_head.cpp
+    env/storage_env.cpp
+    env/storage_env_leveldb.cpp
+    env/storage_env_posix.cpp
+    table/table.cpp
+    table/table_head.cpp
     vote_file.cpp
   LINK pessoa_schema pessoa_leveldb)

@@ -17,7 +17,7 @@
 #pragma once
 
 #include "persistence/directory_identity.hpp"
-#include "persistence/storage_env.hpp"
+#include "persistence/env/storage_env.hpp"
 
 #include <memory>
 #include <optional>

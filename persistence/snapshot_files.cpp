@@ -1,6 +1,6 @@
 #include "persistence/snapshot_files.hpp"
 
-#include "persistence/log_files.hpp"
+#include "persistence/log/log_files.hpp"
 
 #include <algorithm>
 

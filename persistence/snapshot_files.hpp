@@ -4,7 +4,7 @@
 // Does not know what is in them. Thread-safe. Blocking.
 #pragma once
 
-#include "persistence/storage_env.hpp"
+#include "persistence/env/storage_env.hpp"
 #include "schema/ids.hpp"
 
 #include <mutex>

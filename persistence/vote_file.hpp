@@ -5,7 +5,7 @@
 // bytes.
 #pragma once
 
-#include "persistence/storage_env.hpp"
+#include "persistence/env/storage_env.hpp"
 #include "schema/records/metadata_records.hpp"
 
 #include <memory>

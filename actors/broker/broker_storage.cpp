@@ -3,7 +3,7 @@
 
 #include "actors/type_ids.hpp"
 #include "persistence/data_directory.hpp"
-#include "persistence/set_aside.hpp"
+#include "persistence/log/set_aside.hpp"
 #include "schema/feature_level.hpp"
 
 #include <caf/send.hpp>

@@ -3,8 +3,8 @@
 // Raft term.
 #pragma once
 
-#include "persistence/commit_service.hpp"
-#include "persistence/partition_log.hpp"
+#include "persistence/commit/commit_service.hpp"
+#include "persistence/log/partition_log.hpp"
 #include "persistence/snapshot_files.hpp"
 #include "persistence/vote_file.hpp"
 #include "protocol/metadata/metadata_image.hpp"

@@ -1,6 +1,6 @@
 #include "actors/controller/metadata_repair.hpp"
 
-#include "persistence/set_aside.hpp"
+#include "persistence/log/set_aside.hpp"
 #include "schema/probes.hpp"
 
 namespace pessoa::actors {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "actors/interfaces.hpp"
-#include "persistence/partition_log.hpp"
+#include "persistence/log/partition_log.hpp"
 
 namespace pessoa::actors {
 

@@ -1,7 +1,7 @@
 // The record with the largest time, for Kafka's ListOffsets with timestamp -3.
 #pragma once
 
-#include "persistence/partition_log.hpp"
+#include "persistence/log/partition_log.hpp"
 
 namespace pessoa::actors {
 

@@ -4,7 +4,7 @@
 // thread and a read for each. The cache is optional: on a miss the leader reads the log.
 #pragma once
 
-#include "persistence/partition_log.hpp"
+#include "persistence/log/partition_log.hpp"
 
 #include <optional>
 #include <vector>

@@ -3,7 +3,7 @@
 // Replicas are compacted at different times, so of a compacted topic the newest value of each key is hashed, not the batches.
 #pragma once
 
-#include "persistence/partition_log.hpp"
+#include "persistence/log/partition_log.hpp"
 
 #include <map>
 

@@ -1,7 +1,7 @@
 #include "actors/replica/setting_aside.hpp"
 
 #include "actors/routing.hpp"
-#include "persistence/set_aside.hpp"
+#include "persistence/log/set_aside.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/probes.hpp"
 

@@ -2,7 +2,7 @@
 
 #include "actors/routing.hpp"
 #include "node/http/health.hpp"
-#include "persistence/log_files.hpp"
+#include "persistence/log/log_files.hpp"
 #include "simulations/check/copies.hpp"
 
 #include <algorithm>

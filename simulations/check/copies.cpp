@@ -1,7 +1,7 @@
 #include "simulations/check/copies.hpp"
 
-#include "persistence/frame.hpp"
-#include "persistence/log_files.hpp"
+#include "persistence/log/frame.hpp"
+#include "persistence/log/log_files.hpp"
 
 #include <functional>
 #include <iterator>

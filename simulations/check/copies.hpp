@@ -1,7 +1,7 @@
 // The records of two copies of a partition, read from the disks of their nodes.
 #pragma once
 
-#include "persistence/frame.hpp"
+#include "persistence/log/frame.hpp"
 #include "schema/ids.hpp"
 #include "simulations/world/world.hpp"
 

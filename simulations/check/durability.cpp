@@ -1,8 +1,8 @@
 #include "simulations/check/durability.hpp"
 
-#include "persistence/frame.hpp"
-#include "persistence/journal_format.hpp"
-#include "persistence/log_files.hpp"
+#include "persistence/commit/journal_format.hpp"
+#include "persistence/log/frame.hpp"
+#include "persistence/log/log_files.hpp"
 
 #include <algorithm>
 

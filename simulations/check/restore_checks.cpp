@@ -2,7 +2,7 @@
 
 #include "actors/routing.hpp"
 #include "persistence/data_directory.hpp"
-#include "persistence/log_files.hpp"
+#include "persistence/log/log_files.hpp"
 #include "schema/base/joined.hpp"
 #include "simulations/check/copies.hpp"
 

@@ -1,6 +1,6 @@
 #include "simulations/check/snapshot_check.hpp"
 
-#include "persistence/log_files.hpp"
+#include "persistence/log/log_files.hpp"
 #include "schema/wire/metadata_snapshot.hpp"
 
 namespace pessoa::sim {

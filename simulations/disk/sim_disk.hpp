@@ -13,7 +13,7 @@
 // ends.
 #pragma once
 
-#include "persistence/storage_env.hpp"
+#include "persistence/env/storage_env.hpp"
 #include "simulations/disk/fault_plan.hpp"
 #include "simulations/disk/sim_tree.hpp"
 

@@ -1,6 +1,6 @@
 #include "simulations/run/restores.hpp"
 
-#include "persistence/log_files.hpp"
+#include "persistence/log/log_files.hpp"
 
 #include <algorithm>
 #include <limits>

@@ -2,7 +2,7 @@
 // doubt. The model is told what was asked and answered, never what the log thinks.
 #pragma once
 
-#include "persistence/partition_log.hpp"
+#include "persistence/log/partition_log.hpp"
 
 namespace pessoa::sim {
 

@@ -1,7 +1,7 @@
 // The checks: at each answer and after each start.
-#include "persistence/frame_walk.hpp"
-#include "persistence/journal_format.hpp"
-#include "persistence/log_files.hpp"
+#include "persistence/commit/journal_format.hpp"
+#include "persistence/log/frame_walk.hpp"
+#include "persistence/log/log_files.hpp"
 #include "simulations/storage/storage_world.hpp"
 
 namespace pessoa::sim {

@@ -1,5 +1,5 @@
 // One bit rots while the process is down: what flips, and what must hold after each start since.
-#include "persistence/log_files.hpp"
+#include "persistence/log/log_files.hpp"
 #include "simulations/storage/storage_world.hpp"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // Queries of a log beside reading records: where a time is, and what retention would take.
-#include "persistence/frame.hpp"
+#include "persistence/log/frame.hpp"
 #include "simulations/storage/storage_world.hpp"
 
 namespace pessoa::sim {

@@ -3,9 +3,9 @@
 // storage_flips.cpp compare.
 #pragma once
 
-#include "persistence/commit_service.hpp"
+#include "persistence/commit/commit_service.hpp"
 #include "persistence/data_directory.hpp"
-#include "persistence/frame_walk.hpp"
+#include "persistence/log/frame_walk.hpp"
 #include "simulations/disk/sim_disk.hpp"
 #include "simulations/storage/log_model.hpp"
 #include "simulations/storage/stepped_pool.hpp"

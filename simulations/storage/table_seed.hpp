@@ -1,10 +1,10 @@
-// A table of the node's (persistence/table.hpp), driven from a seed: batches of changes, clean ends, power cuts and kills at any
+// A table of the node's (persistence/table/table.hpp), driven from a seed: batches of changes, clean ends, power cuts and kills at any
 // moment, failing writes and syncs, now and then a flipped bit.
 //
 // What is written follows from its position alone, so that a table can be compared with the one that no disk has ever failed.
 #pragma once
 
-#include "persistence/table.hpp"
+#include "persistence/table/table.hpp"
 
 #include <cstdint>
 #include <string>

@@ -4,9 +4,9 @@
 // Input: edits of six bytes each, applied to the files of a small log that was written once: what to do, which file, where
 // (two bytes), how much, with what. Checksums around the place are mended when an edit asks for it, so that what they guard
 // is reached, too.
-#include "persistence/commit_service.hpp"
-#include "persistence/frame.hpp"
-#include "persistence/journal_format.hpp"
+#include "persistence/commit/commit_service.hpp"
+#include "persistence/commit/journal_format.hpp"
+#include "persistence/log/frame.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/endian.hpp"
 #include "simulations/disk/sim_disk.hpp"

@@ -1,6 +1,6 @@
 // A start reads journal files that were written over older ones, and those of earlier releases.
-#include "persistence/frame.hpp"
-#include "persistence/journal_recovery.hpp"
+#include "persistence/commit/journal_recovery.hpp"
+#include "persistence/log/frame.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/endian.hpp"
 #include "tests/support/log_fixture.hpp"

@@ -1,5 +1,5 @@
 // Logs that get shorter: truncation at the end, removal of old segments at the start.
-#include "persistence/frame.hpp"
+#include "persistence/log/frame.hpp"
 #include "tests/support/log_fixture.hpp"
 
 using namespace pessoa;

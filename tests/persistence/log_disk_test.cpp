@@ -1,6 +1,6 @@
 // A log when the disk fails or is full, and the files that it holds open.
-#include "persistence/log_files.hpp"
-#include "persistence/open_segments.hpp"
+#include "persistence/log/log_files.hpp"
+#include "persistence/log/open_segments.hpp"
 #include "tests/support/log_fixture.hpp"
 
 using namespace pessoa;

@@ -1,6 +1,6 @@
 // By what a start knows that something is missing, when the frames that would say so are gone.
-#include "persistence/frame.hpp"
-#include "persistence/log_files.hpp"
+#include "persistence/log/frame.hpp"
+#include "persistence/log/log_files.hpp"
 #include "tests/support/log_fixture.hpp"
 
 using namespace pessoa;

@@ -1,6 +1,6 @@
 // The start of a log after a crash: it keeps all that was synced, and never returns what was not written there.
-#include "persistence/frame.hpp"
-#include "persistence/log_files.hpp"
+#include "persistence/log/frame.hpp"
+#include "persistence/log/log_files.hpp"
 #include "tests/support/log_fixture.hpp"
 
 using namespace pessoa;

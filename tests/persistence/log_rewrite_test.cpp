@@ -1,5 +1,5 @@
 // Closed segments written anew, and what a crash leaves of that.
-#include "persistence/log_files.hpp"
+#include "persistence/log/log_files.hpp"
 #include "tests/support/keyed_records.hpp"
 #include "tests/support/log_fixture.hpp"
 

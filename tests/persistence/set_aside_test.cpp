@@ -1,5 +1,5 @@
 // Records that are set aside, the marks beside a log, and the verification of its files.
-#include "persistence/set_aside.hpp"
+#include "persistence/log/set_aside.hpp"
 
 #include "persistence/data_directory.hpp"
 #include "tests/support/log_fixture.hpp"

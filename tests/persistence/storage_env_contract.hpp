@@ -3,7 +3,7 @@
 // Call it inside a TEST_CASE with a fresh, empty directory `root`; it is made of SECTIONs.
 #pragma once
 
-#include "persistence/storage_env.hpp"
+#include "persistence/env/storage_env.hpp"
 
 #include <catch2/catch.hpp>
 #include <leveldb/db.h>

@@ -1,4 +1,4 @@
-#include "persistence/table.hpp"
+#include "persistence/table/table.hpp"
 
 #include "schema/base/crc32c.hpp"
 #include "simulations/disk/sim_disk.hpp"

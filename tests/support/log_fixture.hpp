@@ -1,7 +1,7 @@
 // A log on a simulated disk, with verbs: append, reopen, crash.
 #pragma once
 
-#include "persistence/partition_log.hpp"
+#include "persistence/log/partition_log.hpp"
 #include "simulations/disk/sim_disk.hpp"
 
 #include <catch2/catch.hpp>

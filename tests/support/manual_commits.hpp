@@ -1,7 +1,7 @@
 // A commit service whose commits finish when the test says so, and how it says so.
 #pragma once
 
-#include "persistence/commit_service.hpp"
+#include "persistence/commit/commit_service.hpp"
 
 #include <algorithm>
 #include <deque>

@@ -1,7 +1,7 @@
 // The memory twin of partition_log: batches in a vector. For tests of actors, where files are noise.
 #pragma once
 
-#include "persistence/partition_log.hpp"
+#include "persistence/log/partition_log.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,0 +1,333 @@
+#include "persistence/commit/journal.hpp"
+
+#include "schema/base/crc32c.hpp"
+#include "schema/probes.hpp"
+
+#include <algorithm>
+
+namespace pessoa::persistence {
+
+namespace {
+
+// A small round that makes a file longer writes zeros behind itself. The syncs of the next rounds then find
+// their blocks and the file's length on the disk, as in a spare. Larger rounds would gain less than the
+// zeros cost.
+constexpr size_t zeros_ahead_max = 256u << 10;
+constexpr size_t rounds_ahead_min = 8;
+
+byte_view zeros_behind(uint64_t round_bytes, uint64_t file_bytes, uint64_t file_bytes_max) {
+  static const std::vector<uint8_t> zeros(zeros_ahead_max);
+  // At most as many as the file has bytes, so that a quiet node keeps a small journal.
+  auto size = std::min({zeros_ahead_max, file_bytes, file_bytes_max - std::min(file_bytes, file_bytes_max)});
+  return byte_view{zeros}.first(size >= rounds_ahead_min * round_bytes ? size : 0);
+}
+
+} // namespace
+
+journal::journal(storage_env& env, std::string directory, const clock& time, uint64_t next_number,
+                 uint64_t previous_bytes, limits sizes)
+    : env_(env), directory_(std::move(directory)), time_(time), sizes_(sizes), next_number_(next_number),
+      previous_bytes_(previous_bytes) {}
+
+result<void> journal::remove_old_spares(storage_env& env, const std::string& directory) {
+  PESSOA_TRY(auto names, env.list_directory(directory));
+  for (auto& name : names)
+    if (is_spare_journal_file(name)) PESSOA_CHECK(env.remove_file(directory + "/" + name));
+  return {};
+}
+
+bool journal::usable() const {
+  std::lock_guard lock{mutex_};
+  return !broken_;
+}
+bool journal::full() const {
+  std::lock_guard lock{mutex_};
+  return bytes_ >= sizes_.bytes_max;
+}
+uint64_t journal::bytes() const {
+  std::lock_guard lock{mutex_};
+  return bytes_;
+}
+
+// -- append ---
+
+result<uint64_t> journal::append(std::vector<entry>& round) {
+  std::lock_guard one{append_};
+  auto written = write(round);
+  if (written.ok()) return written;
+  std::lock_guard lock{mutex_};
+  if (!broken_) broken_ = written.error();
+  return written;
+}
+
+// Requires: append_ held.
+result<uint64_t> journal::write(std::vector<entry>& round) {
+  file* to = nullptr;
+  {
+    std::lock_guard lock{mutex_};
+    if (broken_) return *broken_;
+    if (!files_.empty() && files_.back()->open && files_.back()->size < sizes_.file_bytes_max)
+      to = files_.back().get();
+  }
+  if (!to) {
+    PESSOA_CHECK(begin_file());
+    std::lock_guard lock{mutex_};
+    to = files_.back().get();
+  }
+  // Only this function writes the newest file's size and chain, under append_.
+  std::vector<uint8_t> headers(round.size() * journal_record_header_size);
+  std::vector<byte_view> parts;
+  uint64_t bytes = 0;
+  auto previous_crc = to->last_crc;
+  for (size_t i = 0; i < round.size(); ++i) {
+    auto& record = round[i].record;
+    uint64_t length = journal_record_header_size;
+    uint32_t frames_crc = 0;
+    for (auto& piece : round[i].frames) {
+      length += piece.size();
+      frames_crc = crc32c(piece, frames_crc);
+    }
+    if (length > UINT32_MAX)
+      return error{ec::internal, "a journal record of " + std::to_string(length) + " bytes"};
+    record.length = static_cast<uint32_t>(length);
+    record.durable_bytes = to->size;
+    record.file_number = to->number;
+    record.previous_crc = previous_crc;
+    record.tag = to->tag;
+    record.frames_crc = frames_crc;
+    auto* at = headers.data() + i * journal_record_header_size;
+    encode_journal_record(record, at);
+    previous_crc = record.crc;
+    parts.push_back({at, journal_record_header_size});
+    for (auto& piece : round[i].frames)
+      parts.push_back(piece.view());
+    bytes += length;
+  }
+  auto room = to->room;
+  if (auto end = to->size + bytes; end > room) {
+    auto zeros = zeros_behind(bytes, end, sizes_.file_bytes_max);
+    if (!zeros.empty()) parts.push_back(zeros);
+    room = end + zeros.size();
+  }
+  {
+    // Before the write: a failed write may have reached the disk.
+    std::lock_guard lock{mutex_};
+    for (auto& entry : round)
+      if (entry.record.kind == journal_kind::frames) to->holds[entry.record.key] = true;
+  }
+  PESSOA_PROBE("journal_written");
+  PESSOA_CHECK(to->open->write_at(to->size, parts));
+  PESSOA_CHECK(to->open->sync());
+  std::lock_guard lock{mutex_};
+  to->size += bytes;
+  to->last_crc = previous_crc;
+  bytes_ += room - to->room;
+  to->room = room;
+  for (auto& entry : round) {
+    auto& key = entry.record.key;
+    if (entry.record.kind == journal_kind::forget) {
+      for (auto& f : files_) {
+        f->leans.erase(key);
+        f->holds.erase(key);
+      }
+      continue;
+    }
+    to->leans[key] = {entry.record.end, entry.log};
+  }
+  return bytes;
+}
+
+result<void> journal::begin_file() {
+  journal_file_header header;
+  header.tag = static_cast<uint32_t>(time_.now().time_since_epoch().count()) | 1; // 0 is that of version 1
+  std::optional<spare> old;
+  {
+    std::lock_guard lock{mutex_};
+    header.number = next_number_;
+    header.previous_bytes = files_.empty() ? previous_bytes_ : files_.back()->size;
+    if (!spares_.empty()) {
+      old = spares_.back();
+      spares_.pop_back();
+    }
+  }
+  auto data = encode_journal_file_header(header);
+  auto made = std::make_unique<file>();
+  made->number = header.number;
+  made->tag = header.tag;
+  made->size = data.size();
+  made->room = old ? old->room : data.size();
+  made->last_crc = header.crc;
+  PESSOA_TRY(made->open, make_file(data, header.number, old));
+  PESSOA_CHECK(env_.sync_directory(directory_));
+  std::lock_guard lock{mutex_};
+  ++next_number_;
+  bytes_ += made->room;
+  if (!files_.empty()) files_.back()->open.reset();
+  files_.push_back(std::move(made));
+  return {};
+}
+
+result<std::unique_ptr<random_file>> journal::make_file(byte_view header, uint64_t number,
+                                                        const std::optional<spare>& old) {
+  PESSOA_TRY(auto made, old ? env_.open_file(spare_path(old->number), open_mode::read_write)
+                            : env_.open_file(path(number), open_mode::create_new));
+  PESSOA_CHECK(made->write_at(0, header));
+  PESSOA_CHECK(made->sync());
+  if (!old) return made;
+  // It gets the name of a journal file only with a header that disowns what it holds.
+  PESSOA_PROBE("journal_written_over");
+  made.reset();
+  PESSOA_CHECK(env_.rename(spare_path(old->number), path(number)));
+  return env_.open_file(path(number), open_mode::read_write);
+}
+
+// -- trim ---
+
+bool journal::wants_trim() const {
+  std::lock_guard lock{mutex_};
+  if (stuck_ || files_.size() < 2) return false;
+  auto& newest = *files_.back();
+  // Trimming begins with the file that will make the journal half full.
+  if (bytes_ - newest.room + std::max(newest.room, sizes_.file_bytes_max) < sizes_.bytes_max / 2)
+    return false;
+  auto& oldest = *files_.front();
+  if (oldest.leans.empty() || bytes_ >= sizes_.bytes_max / 4 * 3) return true;
+  // The oldest file's logs are synced at the pace at which the newest file fills. A thousand syncs in a row would
+  // slow every commit down for seconds.
+  auto room_left = sizes_.file_bytes_max - std::min(newest.size, sizes_.file_bytes_max);
+  return oldest.leans.size() * sizes_.file_bytes_max >= oldest.holds.size() * room_left;
+}
+
+result<bool> journal::trim_step() {
+  std::lock_guard one{trim_};
+  {
+    std::lock_guard lock{mutex_};
+    if (files_.size() < 2) return false; // the newest is being written
+  }
+  return step(true);
+}
+
+// Requires: trim_ held, a file that no round writes to.
+result<bool> journal::step(bool keep_spares) {
+  file* oldest;
+  for (;;) {
+    std::optional<std::pair<partition_key, lean>> behind;
+    {
+      std::lock_guard lock{mutex_};
+      oldest = files_.front().get();
+      // Without this file, frames in older files that cannot be removed yet would come back.
+      if (oldest->forgets_older) return false;
+      if (!oldest->leans.empty()) behind = *oldest->leans.begin();
+    }
+    if (!behind) break;
+    // A log that was truncated meanwhile never reaches that end. But a sync covers all that was written
+    // before it, and these frames were.
+    auto known = behind->second.log->synced_end();
+    bool must_sync = !known.ok() || *known < behind->second.end;
+    auto synced = must_sync ? behind->second.log->sync() : known;
+    std::lock_guard lock{mutex_};
+    if (!synced.ok()) {
+      stuck_ = true; // only the journal still has its frames: until the next start the file stays
+      return synced.error();
+    }
+    oldest->leans.erase(behind->first);
+    if (must_sync) return true;
+  }
+  PESSOA_CHECK(remove(*oldest, keep_spares));
+  std::lock_guard lock{mutex_};
+  PESSOA_PROBE("journal_trimmed");
+  previous_bytes_ = oldest->size;
+  bytes_ -= oldest->room;
+  files_.pop_front();
+  return true;
+}
+
+// Durably and in order: a file that came back after a crash could bring back a deleted log.
+result<void> journal::remove(const file& oldest, bool keep_spare) {
+  {
+    std::lock_guard lock{mutex_};
+    auto all = bytes_;
+    for (auto& s : spares_)
+      all += s.room;
+    keep_spare = keep_spare && !broken_ && all <= sizes_.bytes_max;
+  }
+  if (!keep_spare) {
+    PESSOA_CHECK(env_.remove_file(path(oldest.number)));
+    return env_.sync_directory(directory_);
+  }
+  PESSOA_CHECK(env_.rename(path(oldest.number), spare_path(oldest.number)));
+  PESSOA_CHECK(env_.sync_directory(directory_));
+  std::lock_guard lock{mutex_};
+  spares_.push_back({oldest.number, oldest.room});
+  return {};
+}
+
+bool journal::remove_spares() {
+  std::vector<spare> all;
+  {
+    std::lock_guard lock{mutex_};
+    all.swap(spares_);
+  }
+  // A file that cannot be removed only takes space; the next start tries again.
+  for (auto& s : all)
+    (void)env_.remove_file(spare_path(s.number));
+  return !all.empty();
+}
+
+result<void> journal::flush() {
+  std::lock_guard trim{trim_};
+  std::lock_guard write{append_};
+  remove_spares();
+  for (;;) {
+    {
+      std::lock_guard lock{mutex_};
+      if (files_.empty()) return {};
+      files_.back()->open.reset(); // the next round begins another
+    }
+    PESSOA_TRY(auto more, step(false));
+    if (!more)
+      return error{ec::storage_failed,
+                   directory_ + " keeps a file as long as those of an earlier life are there"};
+  }
+}
+
+void journal::old_files_are_gone() {
+  std::lock_guard lock{mutex_};
+  for (auto& f : files_)
+    f->forgets_older = false;
+}
+
+result<void> journal::forget(const partition_key& key, segment_sync& log, bool held_before) {
+  PESSOA_TRY([[maybe_unused]] auto synced, log.sync());
+  std::unique_lock one{append_};
+  bool held = held_before;
+  std::optional<error> broken;
+  {
+    std::lock_guard lock{mutex_};
+    for (auto& f : files_)
+      held = held || f->holds.count(key) > 0;
+    broken = broken_;
+  }
+  if (!held) return {};
+  if (!broken) {
+    std::vector<entry> round(1);
+    round[0].record.kind = journal_kind::forget;
+    round[0].record.key = key;
+    auto written = write(round);
+    if (written.ok()) {
+      std::lock_guard lock{mutex_};
+      files_.back()->forgets_older = files_.back()->forgets_older || held_before;
+      return {};
+    }
+    broken = written.error();
+    std::lock_guard lock{mutex_};
+    if (!broken_) broken_ = broken;
+  }
+  // No `forget` can be written to it any more, so its files must be removed; those of an earlier process that
+  // recovery still needs cannot.
+  if (held_before) return *broken;
+  one.unlock();
+  return flush();
+}
+
+} // namespace pessoa::persistence

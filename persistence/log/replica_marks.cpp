@@ -1,0 +1,99 @@
+#include "persistence/log/replica_marks.hpp"
+
+#include "persistence/log/log_files.hpp"
+
+#include <algorithm>
+
+namespace pessoa::persistence {
+
+namespace {
+
+constexpr std::string_view high_watermark_name = "high-watermark", purged_name = "purged",
+                           recreated_name = "recreated";
+constexpr size_t file_bytes_max = 64;
+
+std::vector<uint8_t> encode(file_kind kind, offset value) {
+  file_writer out{kind};
+  out.put<int64_t>(value.value());
+  return std::move(out).finish();
+}
+
+result<offset> read_offset(storage_env& env, const std::string& path, file_kind kind) {
+  auto data = read_whole_file(env, path, file_bytes_max);
+  if (!data && data.error().code != ec::corrupt_data) return data.error();
+  auto in = data ? file_reader::open(*data, kind) : result<file_reader>{data.error()};
+  if (!in) return offset{0};
+  return std::clamp(offset{in->get<int64_t>()}, offset{0}, offset_max);
+}
+
+} // namespace
+
+result<void> replica_marks::load(storage_env& env, const std::string& directory,
+                                 const std::vector<std::string>& names) {
+  env_ = &env;
+  directory_ = directory;
+  for (auto& name : names) {
+    if (name == high_watermark_name) {
+      PESSOA_TRY(auto end, read_offset(env, path(name), file_kind::high_watermark));
+      high_watermark_ = saved_ = end;
+    } else if (name == purged_name) {
+      PESSOA_TRY(auto end, read_offset(env, path(name), file_kind::purged));
+      purged_end_ = end;
+    } else if (name == recreated_name) {
+      recreated_ = true;
+    }
+  }
+  return {};
+}
+
+void replica_marks::note_high_watermark(offset end) {
+  if (end > high_watermark_.load(std::memory_order_relaxed))
+    high_watermark_.store(end, std::memory_order_relaxed);
+}
+
+void replica_marks::save_high_watermark() {
+  std::lock_guard lock{files_};
+  if (env_ == nullptr || high_watermark_is_saved()) return;
+  saved_ = high_watermark_.load(); // also after a failure, which may have written it
+  if (auto file = env_->open_file(path(high_watermark_name), open_mode::create))
+    (void)(*file)->write_at(0, encode(file_kind::high_watermark, saved_));
+}
+
+result<void> replica_marks::lower_high_watermark(offset end) {
+  std::lock_guard lock{files_};
+  high_watermark_ = std::min(high_watermark_.load(), end);
+  if (saved_.load() <= end) return {};
+  // Removing needs no space.
+  PESSOA_CHECK(env_->remove_file(path(high_watermark_name)));
+  PESSOA_CHECK(env_->sync_directory(directory_));
+  saved_ = offset{0};
+  return {};
+}
+
+result<void> replica_marks::raise_purged_end(offset end) {
+  std::lock_guard lock{files_};
+  if (end <= purged_end_.load()) return {};
+  if (env_ != nullptr) PESSOA_CHECK(replace_file(*env_, path(purged_name), encode(file_kind::purged, end)));
+  purged_end_ = end;
+  return {};
+}
+
+result<void> replica_marks::mark_if_missing(storage_env& env, const std::string& directory) {
+  auto names = env.list_directory(directory);
+  if (!names && names.error().code != ec::not_found) return names.error();
+  auto is_segment = [](const std::string& name) { return parse_file_name(name, segment_suffix).has_value(); };
+  if (names && std::any_of(names->begin(), names->end(), is_segment)) return {};
+  PESSOA_CHECK(env.create_directories(directory));
+  return replace_file(env, directory + "/" + std::string{recreated_name}, {});
+}
+
+result<void> replica_marks::clear_recreated() {
+  std::lock_guard lock{files_};
+  if (!recreated_) return {};
+  PESSOA_CHECK(env_->remove_file(path(recreated_name)));
+  PESSOA_CHECK(env_->sync_directory(directory_));
+  recreated_ = false;
+  return {};
+}
+
+} // namespace pessoa::persistence

@@ -1,0 +1,51 @@
+// Facts about a replica that its frames do not show, in small files beside its segments (docs/formats/segment.md).
+//
+// Each is safe to lose: a missing or damaged file reads as "nothing is known". Thread-safe; functions that say so block.
+#pragma once
+
+#include "persistence/env/storage_env.hpp"
+#include "schema/ids.hpp"
+
+#include <atomic>
+#include <mutex>
+
+namespace pessoa::persistence {
+
+class replica_marks {
+public:
+  // Reads the files among `names`, the content of `directory`. Without this call the marks stay in memory. Blocking.
+  result<void> load(storage_env& env, const std::string& directory, const std::vector<std::string>& names);
+
+  // -- a lower bound of the high watermark: a truncation below it loses committed records ---
+  [[nodiscard]] offset high_watermark() const { return high_watermark_.load(); }
+  // Only by the log's owner. A lower value than the known one changes nothing.
+  void note_high_watermark(offset end);
+  [[nodiscard]] bool high_watermark_is_saved() const { return saved_.load() >= high_watermark_.load(); }
+  // Without a sync, and a failure is ignored. Blocking.
+  void save_high_watermark();
+  // Before the log is truncated to `end`. Durable when it returns. Blocking.
+  result<void> lower_high_watermark(offset end);
+
+  // -- tombstones below it may be missing, here or in the log that this one was copied from ---
+  [[nodiscard]] offset purged_end() const { return purged_end_.load(); }
+  // Durable when it returns. Blocking.
+  result<void> raise_purged_end(offset end);
+
+  // -- the folder was missing at a start, and the replica has not been in sync since ---
+  [[nodiscard]] bool is_recreated() const { return recreated_.load(); }
+  // Before the log is opened: marks `directory` if it has no segment. Blocking.
+  static result<void> mark_if_missing(storage_env& env, const std::string& directory);
+  // Blocking.
+  result<void> clear_recreated();
+
+private:
+  [[nodiscard]] std::string path(std::string_view name) const { return directory_ + "/" + std::string{name}; }
+
+  storage_env* env_ = nullptr;
+  std::string directory_;
+  std::mutex files_; // held over I/O
+  std::atomic<offset> high_watermark_{offset{0}}, saved_{offset{0}}, purged_end_{offset{0}};
+  std::atomic<bool> recreated_{false};
+};
+
+} // namespace pessoa::persistence

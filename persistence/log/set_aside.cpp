@@ -1,0 +1,177 @@
+#include "persistence/log/set_aside.hpp"
+
+#include "persistence/data_directory.hpp"
+#include "persistence/log/frame.hpp"
+#include "persistence/log/log_files.hpp"
+#include "schema/topic_config.hpp"
+
+#include <charconv>
+
+namespace pessoa::persistence {
+
+namespace {
+
+constexpr size_t piece_bytes = 1 << 20;
+constexpr size_t topic_bytes_max = 4096;
+
+std::optional<set_aside_store::entry> parse_name(const std::string& name) {
+  auto dot = name.find('.');
+  if (dot == std::string::npos) return std::nullopt;
+  auto key = parse_partition_name(std::string_view{name}.substr(0, dot));
+  int64_t time = 0;
+  auto [end, failed] = std::from_chars(name.data() + dot + 1, name.data() + name.size(), time);
+  if (!key || failed != std::errc{} || end != name.data() + name.size()) return std::nullopt;
+  return set_aside_store::entry{name, *key, timestamp{time}};
+}
+
+result<void> copy_tail(const partition_log& log, offset from, random_file& to) {
+  uint64_t size = 0;
+  for (auto end = log.log_end(); from < end;) {
+    PESSOA_TRY(auto piece, log.read(from, end, piece_bytes));
+    if (piece.next <= from) return error{ec::corrupt_data, log.directory() + " cannot be read to its end"};
+    PESSOA_CHECK(to.write_at(size, piece.data));
+    size += piece.data.size();
+    from = piece.next;
+  }
+  return to.sync();
+}
+
+result<std::vector<uint8_t>> read_part(const random_file& file, uint64_t at, size_t size) {
+  std::vector<uint8_t> out(size);
+  PESSOA_TRY(auto got, file.read_at(at, out.data(), out.size()));
+  out.resize(got);
+  return out;
+}
+
+// Each of these reads the batch or frame at `at`, and returns its length; 0 if there is no intact one.
+result<size_t> visit_batch(const random_file& file, uint64_t at, const batch_visitor& visit) {
+  PESSOA_TRY(auto head, read_part(file, at, batch_header_size));
+  auto header = parse_batch_header(head);
+  if (!header || header->size() > framed_batch_bytes_max) return size_t{0};
+  PESSOA_TRY(auto batch, read_part(file, at, header->size()));
+  if (batch.size() != header->size() || !batch_crc_matches(batch)) return size_t{0};
+  visit(*header, batch);
+  return batch.size();
+}
+
+result<size_t> visit_frame(const random_file& file, uint64_t at, const partition_key& key,
+                           const batch_visitor& visit) {
+  frame_view view;
+  PESSOA_TRY(auto head, read_part(file, at, frame_head_size));
+  if (parse_frame_head(head, key, view) != frame_defect::none) return size_t{0};
+  PESSOA_TRY(auto frame, read_part(file, at, view.header.frame_length));
+  if (parse_frame(frame, key, view) != frame_defect::none) return size_t{0};
+  visit(view.batch, byte_view{frame}.subspan(frame_header_size, view.header.batch_length));
+  return frame.size();
+}
+
+} // namespace
+
+result<void> set_aside_store::load() {
+  auto names = env_.list_directory(path_);
+  if (!names) return names.error().code == ec::not_found ? result<void>{} : names.error();
+  std::lock_guard lock{mutex_};
+  for (auto& name : *names)
+    if (auto found = parse_name(name)) entries_.emplace(name, *found);
+  return {};
+}
+
+std::vector<set_aside_store::entry> set_aside_store::entries() const {
+  std::lock_guard lock{mutex_};
+  std::vector<entry> out;
+  for (auto& [name, one] : entries_)
+    out.push_back(one);
+  return out;
+}
+
+result<set_aside_store::entry> set_aside_store::prepare(const partition_key& key, timestamp now) {
+  PESSOA_CHECK(create_directories_durably(env_, path_));
+  for (;; now = now + 1) {
+    auto name = to_string(key) + "." + std::to_string(now.value());
+    if (!env_.exists(path_of(name))) return entry{name, key, now};
+  }
+}
+
+result<std::string> set_aside_store::publish(const std::string& folder, const entry& added) {
+  PESSOA_CHECK(env_.rename(folder, path_of(added.name)));
+  {
+    std::lock_guard lock{mutex_};
+    entries_.emplace(added.name, added);
+  }
+  PESSOA_CHECK(env_.sync_directory(path_));
+  return added.name;
+}
+
+result<std::string> set_aside_store::save_tail(const partition_log& log, offset from,
+                                               const std::string& topic, timestamp now) {
+  PESSOA_TRY(auto added, prepare(log.key(), now));
+  // One name for each partition, so that the next attempt replaces what a crash has left.
+  auto unfinished = path_of(to_string(log.key()) + ".tmp");
+  auto write = [&]() -> result<std::string> {
+    PESSOA_CHECK(env_.remove_tree(unfinished));
+    PESSOA_CHECK(env_.create_directories(unfinished));
+    PESSOA_TRY(auto file, env_.open_file(unfinished + "/records", open_mode::create_new));
+    PESSOA_CHECK(copy_tail(log, from, *file));
+    PESSOA_CHECK(replace_file(env_, unfinished + "/topic", as_bytes(topic))); // syncs the folder too
+    return publish(unfinished, added);
+  };
+  auto name = write();
+  if (!name) (void)env_.remove_tree(unfinished);
+  return name;
+}
+
+result<std::string> set_aside_store::move_replica(const std::string& folder, const partition_key& key,
+                                                  const std::string& topic, timestamp now) {
+  PESSOA_TRY(auto added, prepare(key, now));
+  (void)replace_file(env_, folder + "/topic", as_bytes(topic)); // the id is enough on a full disk
+  PESSOA_TRY(auto name, publish(folder, added));
+  PESSOA_CHECK(env_.sync_directory(parent_directory(folder)));
+  return name;
+}
+
+result<std::string> set_aside_store::move_metadata(const std::string& folder,
+                                                   const std::vector<std::string>& names, timestamp now) {
+  auto target = path_of("metadata." + std::to_string(now.value()));
+  PESSOA_CHECK(create_directories_durably(env_, target));
+  for (auto& name : names)
+    PESSOA_CHECK(env_.rename(folder + "/" + name, target + "/" + name));
+  PESSOA_CHECK(env_.sync_directory(target));
+  PESSOA_CHECK(env_.sync_directory(folder));
+  return target;
+}
+
+result<void> set_aside_store::remove(const std::string& name) {
+  PESSOA_CHECK(env_.remove_tree(path_of(name)));
+  PESSOA_CHECK(env_.sync_directory(path_));
+  std::lock_guard lock{mutex_};
+  entries_.erase(name);
+  return {};
+}
+
+std::string set_aside_store::topic_of(const entry& which) const {
+  auto name = read_whole_file(env_, path_of(which.name) + "/topic", topic_bytes_max);
+  return name && check_topic_name(as_text(*name)) ? std::string{as_text(*name)} : to_string(which.key.topic);
+}
+
+result<uint64_t> set_aside_store::read(const entry& which, const batch_visitor& visit) const {
+  PESSOA_TRY(auto names, env_.list_directory(path_of(which.name)));
+  uint64_t damaged = 0;
+  for (auto& name : names) {
+    const bool framed = parse_file_name(name, segment_suffix).has_value();
+    if (!framed && name != "records") continue;
+    PESSOA_TRY(auto file, env_.open_file(path_of(which.name) + "/" + name, open_mode::read));
+    PESSOA_TRY(auto size, file->size());
+    for (uint64_t at = 0; at < size;) {
+      PESSOA_TRY(auto length,
+                 framed ? visit_frame(*file, at, which.key, visit) : visit_batch(*file, at, visit));
+      if (length == 0) { // the next intact one may begin anywhere
+        length = framed ? frame_alignment : 1;
+        damaged += length;
+      }
+      at += length;
+    }
+  }
+  return damaged;
+}
+
+} // namespace pessoa::persistence

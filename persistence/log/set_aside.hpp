@@ -1,0 +1,61 @@
+// The folder `set-aside/` of a data directory: records that a replica had to give up, and that may exist nowhere else.
+//
+//   set-aside/TOPICID-INDEX.MILLISECONDS/topic      the topic's name
+//   set-aside/TOPICID-INDEX.MILLISECONDS/records    a truncated tail: record batches, one after another
+//   set-aside/TOPICID-INDEX.MILLISECONDS/*.log      or the files of a whole replica
+//   set-aside/metadata.MILLISECONDS/                the files of a damaged metadata log
+//
+// Thread-safe. Everything but entries() blocks, and is durable when it returns.
+#pragma once
+
+#include "persistence/log/partition_log.hpp"
+
+#include <map>
+#include <mutex>
+
+namespace pessoa::persistence {
+
+class set_aside_store {
+public:
+  struct entry {
+    std::string name;
+    partition_key key;
+    timestamp time;
+  };
+
+  set_aside_store(storage_env& env, const std::string& data_directory)
+      : env_(env), path_(data_directory + "/set-aside") {}
+
+  // Lists the entries, and changes nothing.
+  result<void> load();
+  [[nodiscard]] std::vector<entry> entries() const; // in order of name
+  [[nodiscard]] std::string path_of(const std::string& name) const { return path_ + "/" + name; }
+
+  // Copies the batches from the one that holds `from` to the end of the log. Returns the entry's name.
+  result<std::string> save_tail(const partition_log& log, offset from, const std::string& topic,
+                                timestamp now);
+  // Moves the folder of a closed log. Returns the entry's name.
+  result<std::string> move_replica(const std::string& folder, const partition_key& key,
+                                   const std::string& topic, timestamp now);
+  // Moves these files of the metadata log's folder. They are no entry, and stay until a person removes them. Returns their path.
+  result<std::string> move_metadata(const std::string& folder, const std::vector<std::string>& names,
+                                    timestamp now);
+  result<void> remove(const std::string& name);
+
+  // The topic's id if its name could not be saved.
+  [[nodiscard]] std::string topic_of(const entry& which) const;
+  // Visits the intact batches in order. Returns how many bytes are damaged.
+  result<uint64_t> read(const entry& which, const batch_visitor& visit) const;
+
+private:
+  // Creates the store's folder, and finds a name that is free.
+  result<entry> prepare(const partition_key& key, timestamp now);
+  result<std::string> publish(const std::string& folder, const entry& added);
+
+  storage_env& env_;
+  const std::string path_;
+  mutable std::mutex mutex_;
+  std::map<std::string, entry> entries_;
+};
+
+} // namespace pessoa::persistence
