@@ -4,8 +4,8 @@
 // a producer that writes to another topic at a fixed rate, whose p99 is compared with that of a quiet time.
 //
 // The last line is `compacted: X GiB to Y MiB, Z s of processor time per GiB`. Exit status 1 when a record is missing.
-#include "bench/command.hpp"
-#include "bench/processes.hpp"
+#include "bench/support/command.hpp"
+#include "bench/support/processes.hpp"
 #include "pessoa/client.hpp"
 
 #include <chrono>

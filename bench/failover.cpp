@@ -15,10 +15,10 @@
 //
 // With --calm S no node is struck. For so many seconds every core is busy with other work, and whatever the cluster does about a
 // node, all of which are well, is a false alarm: exit status 1.
-#include "bench/cluster.hpp"
-#include "bench/command.hpp"
-#include "bench/failover_witness.hpp"
-#include "bench/percentile.hpp"
+#include "bench/support/cluster.hpp"
+#include "bench/support/command.hpp"
+#include "bench/support/failover_witness.hpp"
+#include "bench/support/percentile.hpp"
 
 #include <pessoa/admin.hpp>
 

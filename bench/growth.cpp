@@ -11,9 +11,9 @@
 //
 // The bar: ten times the work takes at most twelve times as long. The last line is `growth: X`, the steepest step; exit status 1
 // when it is above the bar. Steps from figures below 50 ms are not judged: there, starting a process counts.
-#include "bench/command.hpp"
-#include "bench/kafka_wire.hpp"
-#include "bench/processes.hpp"
+#include "bench/support/command.hpp"
+#include "bench/support/kafka_wire.hpp"
+#include "bench/support/processes.hpp"
 #include "kafka/codec/frame.hpp"
 #include "kafka/messages/create_topics.hpp"
 #include "pessoa/client.hpp"

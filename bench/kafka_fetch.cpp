@@ -9,8 +9,8 @@
 // how full the answers are. Then what the node's own metrics say of
 // batches that were changed on their way to a client: none should be. The last line is `ratio: X`, the median over the
 // rounds of (b)'s throughput over (a)'s.
-#include "bench/kafka_wire.hpp"
-#include "bench/processes.hpp"
+#include "bench/support/kafka_wire.hpp"
+#include "bench/support/processes.hpp"
 #include "kafka/codec/frame.hpp"
 #include "kafka/messages/fetch.hpp"
 #include "schema/batch/record_batch.hpp"

@@ -3,8 +3,8 @@
 //
 // The last line is `p99: X ms`, the median over the rounds with three replicas. The bar: below 10 ms on a machine that does
 // nothing else.
-#include "bench/cluster.hpp"
-#include "bench/command.hpp"
+#include "bench/support/cluster.hpp"
+#include "bench/support/command.hpp"
 
 #include <cstdio>
 

@@ -5,9 +5,9 @@
 // controller.
 //
 // Exit status 1: a coordinator's failover took 2 s or more.
-#include "bench/cluster.hpp"
-#include "bench/command.hpp"
-#include "bench/in_sync.hpp"
+#include "bench/support/cluster.hpp"
+#include "bench/support/command.hpp"
+#include "bench/support/in_sync.hpp"
 #include "schema/base/murmur2.hpp"
 #include "schema/records/group_records.hpp"
 

@@ -4,8 +4,8 @@
 //
 // The bar: at most the node's byte budget and 128 MiB. Everything that was acknowledged must be in the logs afterwards, and
 // the node must stop in order. The last line is `peak RSS above budget: X MiB (allowed 128)`; exit status 1 when it is more.
-#include "bench/command.hpp"
-#include "bench/processes.hpp"
+#include "bench/support/command.hpp"
+#include "bench/support/processes.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -5,9 +5,9 @@
 //       acknowledgement.
 // Sender, pump, client and node are processes of their own; all files lie on the same file system. The last line is
 // `ratio: X`, the median over the rounds of (b)'s bytes per second over (a)'s.
-#include "bench/command.hpp"
-#include "bench/processes.hpp"
-#include "bench/pump.hpp"
+#include "bench/support/command.hpp"
+#include "bench/support/processes.hpp"
+#include "bench/support/pump.hpp"
 
 #include <cstdio>
 #include <stdexcept>

@@ -14,10 +14,10 @@
 //
 // Exit status 1: a record was skipped, or native members miss a bar. Those are, at p99: below 1 s for joining and leaving, below the
 // session of 3 s and 1 s more for a kill; and partitions that stay have no gap longer than 100 ms above that of the quiet times.
-#include "bench/cluster.hpp"
-#include "bench/command.hpp"
-#include "bench/group_members.hpp"
-#include "bench/percentile.hpp"
+#include "bench/support/cluster.hpp"
+#include "bench/support/command.hpp"
+#include "bench/support/group_members.hpp"
+#include "bench/support/percentile.hpp"
 
 #include <algorithm>
 #include <array>

@@ -5,9 +5,9 @@
 //
 // The last line is `ratio: X`, the median over the rounds of three replicas' bytes per second over one's. The bar: at least 0.3 of
 // one replica, or 0.6 of the pumps.
-#include "bench/cluster.hpp"
-#include "bench/command.hpp"
-#include "bench/pump.hpp"
+#include "bench/support/cluster.hpp"
+#include "bench/support/command.hpp"
+#include "bench/support/pump.hpp"
 
 #include <cstdio>
 #include <cstdlib>

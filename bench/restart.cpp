@@ -7,9 +7,9 @@
 //
 // With --against-tenth a node with a tenth of the bytes and partitions runs first. The bar is then growth: the time to write, the
 // memory and the median start may each grow 12 times, as in `growth`.
-#include "bench/command.hpp"
-#include "bench/log_doubt.hpp"
-#include "bench/processes.hpp"
+#include "bench/support/command.hpp"
+#include "bench/support/log_doubt.hpp"
+#include "bench/support/processes.hpp"
 
 #include <algorithm>
 #include <chrono>

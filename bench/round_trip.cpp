@@ -3,8 +3,8 @@
 //
 // Then the same once more with a probe in client and node (probe_posix.cpp), and a table of where the time of a median trip
 // goes: its parts add up to the trip. The last line has the figures of the rounds, which ran without the probe.
-#include "bench/hops.hpp"
-#include "bench/processes.hpp"
+#include "bench/support/hops.hpp"
+#include "bench/support/processes.hpp"
 
 #include <pessoa/cluster.hpp>
 #include <pessoa/producer.hpp>

@@ -7,9 +7,9 @@
 //   records   until a record was acknowledged by each of a sample of them, with acks=all
 //
 // Exit status 1: a bar is missed: 64 KiB for each replica, 1 % of a core for all nodes, 4,096 open files a node, 2 s.
-#include "bench/cluster.hpp"
-#include "bench/command.hpp"
-#include "bench/in_sync.hpp"
+#include "bench/support/cluster.hpp"
+#include "bench/support/command.hpp"
+#include "bench/support/in_sync.hpp"
 
 #include <pessoa/admin.hpp>
 #include <pessoa/producer.hpp>

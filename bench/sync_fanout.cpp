@@ -2,8 +2,8 @@
 // active partitions: one node, fresh for each, 1 KiB records. Rounds alternate over the widths, and the
 // medians are compared: throughput flat out at 1,000 against 1, p99 at a fixed rate at 1,000 against 1, and
 // syncs per second.
-#include "bench/command.hpp"
-#include "bench/processes.hpp"
+#include "bench/support/command.hpp"
+#include "bench/support/processes.hpp"
 
 #include <cstdio>
 #include <map>

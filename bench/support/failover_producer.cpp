@@ -1,6 +1,6 @@
-#include "bench/failover_producer.hpp"
+#include "bench/support/failover_producer.hpp"
 
-#include "bench/in_sync.hpp"
+#include "bench/support/in_sync.hpp"
 
 #include <pessoa/producer.hpp>
 

@@ -1,6 +1,6 @@
-#include "bench/group_witness.hpp"
+#include "bench/support/group_witness.hpp"
 
-#include "bench/processes.hpp"
+#include "bench/support/processes.hpp"
 
 #include <algorithm>
 #include <numeric>

@@ -2,8 +2,8 @@
 // "PARTITION OFFSET" for every record it reads; a witness hears of them.
 #pragma once
 
-#include "bench/group_witness.hpp"
-#include "bench/processes.hpp"
+#include "bench/support/group_witness.hpp"
+#include "bench/support/processes.hpp"
 
 #include <map>
 #include <memory>

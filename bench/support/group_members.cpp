@@ -1,4 +1,4 @@
-#include "bench/group_members.hpp"
+#include "bench/support/group_members.hpp"
 
 #include <csignal>
 #include <cstdio>

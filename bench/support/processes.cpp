@@ -1,4 +1,4 @@
-#include "bench/processes.hpp"
+#include "bench/support/processes.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>

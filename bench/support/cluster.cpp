@@ -1,4 +1,4 @@
-#include "bench/cluster.hpp"
+#include "bench/support/cluster.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>

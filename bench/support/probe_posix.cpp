@@ -5,7 +5,7 @@
 //   PESSOA_PROBE_PROCESS  a number that identifies the writing process
 //
 // A moment costs one look at the clock and 16 bytes. A measuring tool: no product links it.
-#include "bench/probe_ring.hpp"
+#include "bench/support/probe_ring.hpp"
 
 #include <cerrno>
 #include <cstdlib>

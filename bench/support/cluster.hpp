@@ -2,7 +2,7 @@
 // directory and ports. All of them end with the benchmark.
 #pragma once
 
-#include "bench/processes.hpp"
+#include "bench/support/processes.hpp"
 
 #include <memory>
 #include <string>

@@ -1,6 +1,6 @@
-#include "bench/pump.hpp"
+#include "bench/support/pump.hpp"
 
-#include "bench/processes.hpp"
+#include "bench/support/processes.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>

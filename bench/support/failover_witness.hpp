@@ -2,7 +2,7 @@
 // the judge that reads everything back: what was acknowledged is there once, at its offset.
 #pragma once
 
-#include "bench/failover_producer.hpp"
+#include "bench/support/failover_producer.hpp"
 
 #include <pessoa/cluster.hpp>
 

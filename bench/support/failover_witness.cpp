@@ -1,6 +1,6 @@
-#include "bench/failover_witness.hpp"
+#include "bench/support/failover_witness.hpp"
 
-#include "bench/processes.hpp"
+#include "bench/support/processes.hpp"
 
 #include <pessoa/consumer.hpp>
 

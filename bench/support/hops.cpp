@@ -1,6 +1,6 @@
-#include "bench/hops.hpp"
+#include "bench/support/hops.hpp"
 
-#include "bench/probe_ring.hpp"
+#include "bench/support/probe_ring.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "bench/log_doubt.hpp"
+#include "bench/support/log_doubt.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Waits for a cluster that has got over a blow: every replica is in sync again, and each partition led by the one that it prefers.
 #pragma once
 
-#include "bench/processes.hpp"
+#include "bench/support/processes.hpp"
 
 #include <pessoa/cluster.hpp>
 
