@@ -35,9 +35,9 @@ class routing_table;
 struct actor_counters : counter_list {
   counter records_in{*this, "pessoa_records_in_total", "Records appended."};
   counter batches_in{*this, "pessoa_batches_in_total", "Batches appended."};
-  counter bytes_in{*this, "pessoa_bytes_in_total", "Bytes of batches appended, as they came."};
+  counter bytes_in{*this, "pessoa_bytes_in_total", "Bytes of batches appended, as received."};
   counter duplicates{*this, "pessoa_duplicate_batches_total",
-                     "Repeated batches, recognised and not appended again."};
+                     "Duplicate batches, detected and not appended again."};
   counter bytes_out{*this, "pessoa_bytes_out_total", "Bytes of batches read for consumers."};
   counter fetches{*this, "pessoa_fetches_total", "Fetches that reached a partition."};
   counter produce_errors{*this, errors, errors_about, {{"api", "produce"}}};
@@ -46,7 +46,7 @@ struct actor_counters : counter_list {
   counter replicas_open{*this, "pessoa_partition_replicas", "Replicas open on this node."};
   counter replicas_offline{*this, "pessoa_partition_replicas_offline", "Replicas whose log failed."};
   counter retention_bytes{*this, "pessoa_retention_bytes_total", "Bytes that retention and deletion freed."};
-  counter compactions{*this, "pessoa_compactions_total", "Rounds of log compaction that came to their end."};
+  counter compactions{*this, "pessoa_compactions_total", "Completed rounds of log compaction."};
   counter compaction_bytes{*this, "pessoa_compaction_bytes_total", "Bytes that log compaction freed."};
   counter verified_bytes{*this, "pessoa_verified_bytes_total",
                          "Bytes of logs that the scrub and 'cluster verify' have read."};

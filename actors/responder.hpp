@@ -27,7 +27,8 @@ public:
   responder& operator=(const responder&) = delete;
   ~responder() {
     if (!handler_) return;
-    if (begun_) if_dropped_ = error{ec::unknown_result, "the request was begun when its leader went away"};
+    if (begun_)
+      if_dropped_ = error{ec::unknown_result, "the request was in progress when its leader stopped"};
     answer(std::move(if_dropped_));
   }
 

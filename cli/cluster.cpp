@@ -104,7 +104,7 @@ public:
 private:
   static client::cluster_health unreachable(const client::error& e) {
     client::cluster_health out;
-    out.reasons.push_back("the cluster cannot be asked: " + e.message);
+    out.reasons.push_back("the cluster cannot be queried: " + e.message);
     for (auto& cause : e.last_causes)
       out.reasons.push_back(cause);
     return out;
@@ -117,7 +117,7 @@ int health(console& term, const cluster_options& o) {
   using clock = std::chrono::steady_clock;
   constexpr std::chrono::milliseconds between_questions{250};
   if (o.timeout && !o.exit_when_healthy)
-    return term.usage("--timeout belongs to -e, which waits for a healthy cluster", "pessoa cluster health");
+    return term.usage("--timeout needs -e, which waits for a healthy cluster", "pessoa cluster health");
   auto to = resolve(o.connection, term);
   if (!to) return term.fail(to.error());
   auto timeout = o.timeout.value_or(std::chrono::seconds{60});
@@ -167,7 +167,7 @@ void add_cluster(command root, invocation& inv) {
   show.callback([&inv, o] { inv.run = [&term = inv.term, o] { return info(term, *o); }; });
 
   auto check = app.add_subcommand("health", "Exit 0 when healthy, 3 when not");
-  check.add_flag("-w,--watch", o->watch, "Go on, and print on every change");
+  check.add_flag("-w,--watch", o->watch, "Keep running, and print every change");
   check.add_flag("-e,--exit-when-healthy", o->exit_when_healthy, "Wait until it is healthy");
   check.add_parsed("--timeout", o->timeout, parse_duration, "How long -e waits (60s)");
   add_output(check, o->as_json);
@@ -177,7 +177,7 @@ void add_cluster(command root, invocation& inv) {
   add_cluster_verify(app, inv);
 
   auto seen =
-      app.add_subcommand("acknowledge", "End the health warnings about lost records and 'pessoa recover'");
+      app.add_subcommand("acknowledge", "Clear the health warnings about lost records and 'pessoa recover'");
   add_connection(seen, o->connection);
   seen.callback([&inv, o] { inv.run = [&term = inv.term, o] { return acknowledge(term, *o); }; });
 }

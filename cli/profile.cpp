@@ -25,7 +25,8 @@ result<std::string> check_profile_name(std::string_view text) {
                || c == '_' || c == '-');
   if (!good)
     return error{ec::invalid_argument,
-                 pessoa::quoted(text) + " is no name: letters, digits, '.', '_' and '-', at most 64"};
+                 pessoa::quoted(text)
+                     + " is not a valid name: letters, digits, '.', '_' and '-', at most 64"};
   return std::string{text};
 }
 

@@ -88,7 +88,7 @@ void add_profile(command root, invocation& inv) {
   add_output(list, o->as_json);
   list.callback([&inv, o] { inv.run = [&term = inv.term, o] { return list_profiles(term, o->as_json); }; });
 
-  auto use = app.add_subcommand("use", "Select a profile; with -b, make it first");
+  auto use = app.add_subcommand("use", "Select a profile; with -b, create it first");
   use.add_text("NAME", o->name, "The profile").required();
   use.add_text("-b,--bootstrap,--bootstrap-server,--brokers", o->bootstrap,
                "HOST:PORT[,...] of a new profile");

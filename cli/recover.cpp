@@ -35,7 +35,7 @@ int run_recover(console& term, const node::recover_options& o) {
     term.line("lost       " + name + " has no replica left, and begins again empty");
   term.flush();
   if (!o.apply)
-    return term.usage("nothing was changed. If these nodes are lost for good, stop all others, and repeat "
+    return term.usage("nothing was changed. If these nodes are permanently lost, stop all others, and repeat "
                       "this with --yes on the one with the highest term and index",
                       "pessoa recover");
   term.say("this node is now the only voter: start it, then the other survivors, and restart the clients. "
@@ -46,13 +46,14 @@ int run_recover(console& term, const node::recover_options& o) {
 } // namespace
 
 void add_recover(command root, invocation& inv) {
-  auto app = root.add_subcommand("recover", "Go on after most voters are lost for good; may lose records");
+  auto app = root.add_subcommand(
+      "recover", "Recover from the permanent loss of a majority of the voters; may lose records");
   auto o = std::make_shared<node::recover_options>();
   app.add_text("--data", o->data, "The data directory of a surviving node, which is stopped").required();
   app.add_each_taken(
       "--lost", [o](const std::string& text) { return parse_nodes(text, o->lost); },
       "The lost nodes, such as 2,3 (with up to three nodes: all others)");
-  app.add_flag("--yes", o->apply, "Carry the plan out; otherwise it is only printed");
+  app.add_flag("--yes", o->apply, "Execute the plan; otherwise it is only printed");
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_recover(term, *o); }; });
 }
 

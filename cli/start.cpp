@@ -42,8 +42,8 @@ int start(console& term, start_options& o) {
 void add_start(command root, invocation& inv) {
   auto app = root.add_subcommand("start", "Run a node in the foreground");
   app.footer(
-      "An empty data directory needs --new (begin a cluster) or --join HOST:PORT (enter one).\n"
-      "Each setting may also stand in the environment (--peer-listen is PESSOA_PEER_LISTEN) or, under the "
+      "An empty data directory needs --new (create a cluster) or --join HOST:PORT (join one).\n"
+      "Each setting may also be given in the environment (--peer-listen is PESSOA_PEER_LISTEN) or, under the "
       "flag's\n"
       "name, in the TOML file of --config; a flag wins over the environment, the environment over the file.");
   auto o = std::make_shared<start_options>();

@@ -50,7 +50,7 @@ struct cluster::state : std::enable_shared_from_this<cluster::state> {
   template <class T>
   result<T> wait(std::function<kj::Promise<result<T>>(engine&)> ask) const {
     PESSOA_CHECK(check_process());
-    if (on_loop()) return {ec::invalid_argument, "a function that waits was called from a callback"};
+    if (on_loop()) return {ec::invalid_argument, "a blocking function was called from a callback"};
     auto slot = std::make_shared<answer_slot<T>>();
     auto future = slot->future();
     loop->post([core = core, slot = std::move(slot), ask = std::move(ask)] {

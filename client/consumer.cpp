@@ -67,8 +67,9 @@ result<consumer> consumer::create(const cluster& cluster) { return create(cluste
 
 result<void> consumer::assign(std::vector<topic_partition> partitions) {
   if (state_->group)
-    return {ec::invalid_argument, "the group " + state_->core->config().group
-                                      + " says what this consumer reads: subscribe(), or leave group.id out"};
+    return {ec::invalid_argument,
+            "the group " + state_->core->config().group
+                + " assigns this consumer's partitions: call subscribe(), or leave group.id out"};
   std::set<std::string> names;
   for (auto& at : partitions)
     names.insert(at.topic);
@@ -266,7 +267,7 @@ void consumer::close() {
 result<void> consumer::process(size_t credit, const std::function<void(task)>& take) {
   PESSOA_CHECK(state_->home->check_process());
   if (credit == 0)
-    return {ec::invalid_argument, "with a credit of 0 no record is ever handed out: give 1 or more"};
+    return {ec::invalid_argument, "with a credit of 0 no record is ever delivered: give 1 or more"};
   if (state_->home->on_loop() || state_->processing)
     return {ec::invalid_argument, "process() waits for records: call it outside of callbacks"};
   state_->stopped = false;

@@ -175,7 +175,7 @@ result<void> consumer::subscribe_matching(std::string_view pattern) {
   try {
     matches.assign(pattern.begin(), pattern.end());
   } catch (const std::regex_error& e) {
-    return {ec::invalid_argument, "'" + std::string{pattern} + "' is no regular expression: " + e.what()};
+    return {ec::invalid_argument, "'" + std::string{pattern} + "' is not a regular expression: " + e.what()};
   }
   return said(state_->home->wait<bool>([group, matches](engine&) -> kj::Promise<result<bool>> {
     group->subscribe(matches);

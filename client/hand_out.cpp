@@ -146,7 +146,7 @@ result<void> hand_out::check_tasks() {
   if (auto at = tasks_->dropped())
     return {ec::invalid_argument,
             "the record at offset " + std::to_string(at->second) + " of " + to_string(at->first)
-                + " was let go without done(): call done() on each task that is processed"};
+                + " was dropped without done(): call done() on each task that is processed"};
   auto now = of_.home->time->now();
   auto ended = tasks_->ended();
   if (ended != ended_ || tasks_->count() == 0) {
@@ -156,7 +156,7 @@ result<void> hand_out::check_tasks() {
     auto first = tasks_->first();
     return {ec::timed_out,
             "none of " + std::to_string(tasks_->count())
-                + " records in hand was done within max.poll.interval.ms"
+                + " records in progress was done within max.poll.interval.ms"
                 + (first.empty() ? ""
                                  : "; the first is at offset " + std::to_string(first.begin()->second)
                                        + " of " + to_string(first.begin()->first))};

@@ -129,7 +129,7 @@ result<void> producer::send(std::string_view topic, const record_ref& record, de
   for (;;) {
     auto now = time.now();
     if (now >= deadline) {
-      error why{ec::overloaded, "max.block.ms is over: " + tried.error().message};
+      error why{ec::overloaded, "max.block.ms has expired: " + tried.error().message};
       return why;
     }
     core.wait_for_change(seen, std::min(deadline - now, wait_step));
@@ -171,7 +171,7 @@ result<void> producer::flush(std::chrono::milliseconds timeout) {
   PESSOA_CHECK(state_->home->check_process());
   if (state_->home->on_loop()) return {ec::invalid_argument, "flush() was called from a callback"};
   if (auto missing = state_->deliver(timeout); missing > 0) {
-    error why{ec::timed_out, std::to_string(missing) + " records are still on their way"};
+    error why{ec::timed_out, std::to_string(missing) + " records are still in flight"};
     why.hint = "allow more time; each record is answered by delivery.timeout.ms";
     return why;
   }

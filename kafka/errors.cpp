@@ -157,9 +157,9 @@ std::optional<std::string_view> hint_for_kafka(ec code) {
   case ec::topic_exists:
     return "choose another name, or use the topic as it is";
   case ec::leader_not_available:
-    return "retry; if it lasts, the broker's log gives the reason";
+    return "retry; if it persists, the broker's log gives the reason";
   case ec::not_enough_replicas:
-    return "retry; if it lasts, a broker that has a replica is down";
+    return "retry; if it persists, a broker that has a replica is down";
   case ec::offset_out_of_range:
     return "read from the beginning or the end (auto.offset.reset), or from an offset between them";
   case ec::denied: // the message says what is not there

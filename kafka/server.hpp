@@ -31,7 +31,7 @@ struct counters : counter_list {
 private:
   static constexpr const char* bytes = "pessoa_kafka_record_bytes_total";
   static constexpr const char* bytes_about =
-      "Record bytes of Kafka clients: in place, or moved in memory. None is encoded again.";
+      "Record bytes of Kafka clients, by whether they were used in place or copied.";
 };
 
 struct service_options {

@@ -77,7 +77,7 @@ ec run_node(const node_settings& settings) {
   if (descriptors_for_connections(descriptors) < settings.connections_max)
     log->warn("node",
               "the system allows " + std::to_string(descriptors)
-                  + " open files: fewer connections than connections-max are taken (raise 'ulimit -Hn')");
+                  + " open files: fewer connections than connections-max are accepted (raise 'ulimit -Hn')");
   auto time = make_system_clock();
   auto random = make_system_random();
   auto disk = persistence::make_posix_storage_env();
@@ -95,7 +95,7 @@ ec run_node(const node_settings& settings) {
   seams.fatal = [](const std::string& what) {
     // Not through the log, whose thread may not write it before the process ends.
     std::fprintf(stderr,
-                 "pessoa start: %s; the process ends and recovers from disk when it is started again\n",
+                 "pessoa start: %s; the process exits and recovers from disk when it is started again\n",
                  what.c_str());
     std::fflush(stderr);
     std::abort();

@@ -127,12 +127,12 @@ result<void> running_node::lock_directory() {
   PESSOA_TRY(auto kind, data_directory::inspect(*seams_.disk, settings_.data));
   if (kind != directory_kind::known && !settings_.begin_new && settings_.join.empty())
     return error{ec::invalid_argument, "the data directory " + settings_.data
-                                           + " is empty: begin a cluster with 'pessoa start --data "
+                                           + " is empty: create a cluster with 'pessoa start --data "
                                            + settings_.data
-                                           + " --new', or enter one with 'pessoa start --data "
+                                           + " --new', or join one with 'pessoa start --data "
                                            + settings_.data + " --join HOST:PORT'"};
   if (kind != directory_kind::known && settings_.begin_new && !settings_.join.empty())
-    return error{ec::invalid_argument, "--new begins a cluster and --join enters one: give one of them"};
+    return error{ec::invalid_argument, "--new creates a cluster and --join joins one: give one of them"};
 
   persistence::data_directory_options options;
   options.reserve_bytes = settings_.disk_reserve_bytes;
@@ -506,7 +506,7 @@ void running_node::when_registered(std::function<void(result<void>)> on_ready) {
 void running_node::note_boot() {
   std::lock_guard guard{directory_mutex_};
   if (auto noted = directory_->note_boot(); !noted)
-    seams_.log->warn("node", "this run of the machine cannot be noted: " + to_string(noted.error()));
+    seams_.log->warn("node", "the machine's boot id cannot be recorded: " + to_string(noted.error()));
 }
 
 void running_node::serve(std::function<void(result<void>)> on_ready) {
@@ -601,7 +601,7 @@ void running_node::serve_http() {
   http_handlers handlers;
   handlers.why_not_ready = [this] {
     auto reasons = why_not_ready(env_);
-    if (listener_ended_) reasons.push_back("a listener takes no more connections: restart the node");
+    if (listener_ended_) reasons.push_back("a listener accepts no more connections: restart the node");
     return reasons;
   };
   handlers.before_metrics = [lag = std::make_shared<group_lag>(services_, *http_loop_, metrics_)] {
@@ -645,8 +645,7 @@ void running_node::stop(std::function<void(result<void>)> on_stopped) {
 void running_node::hand_over(std::function<void()> done) {
   auto reply = actors::make_responder<metadata_index>(
       [this, done = std::move(done)](const result<metadata_index>& left) {
-        if (!left)
-          seams_.log->warn("node", "what this node leads was not handed over: " + to_string(left.error()));
+        if (!left) seams_.log->warn("node", "leadership was not handed over: " + to_string(left.error()));
         read_pool_->post(done);
       },
       {ec::shutting_down, "the broker had ended already"});
@@ -691,7 +690,7 @@ void running_node::finish_stop(bool clean, std::function<void(result<void>)> on_
     stopped_ = true;
     auto flushed = commits_->flush();
     if (!flushed) return on_stopped(flushed.error());
-    if (!clean) return on_stopped(error{ec::storage_failed, "not every log could be closed in order"});
+    if (!clean) return on_stopped(error{ec::storage_failed, "not every log could be closed cleanly"});
     auto marked = [this] {
       std::lock_guard guard{directory_mutex_};
       return directory_->mark_clean_stop();

@@ -258,7 +258,7 @@ result<void> data_directory::check_space(uint64_t bytes) const {
   if (bytes <= usable) return {};
   return {ec::disk_full, "the disk of " + path_ + " has " + mebibytes(now.free_bytes) + " free of "
                              + mebibytes(now.total_bytes) + ", " + mebibytes(options_.reserve_bytes)
-                             + " are kept back, and " + std::to_string(bytes) + " bytes more do not fit"};
+                             + " are reserved, and " + std::to_string(bytes) + " bytes more do not fit"};
 }
 
 } // namespace pessoa::persistence

@@ -56,7 +56,7 @@ result<directory_identity> directory_identity::decode(byte_view data) {
   if (!number) return damaged("it does not begin with 'pessoa-directory VERSION'");
   if (*number > format_version)
     return {ec::unsupported_version, "the data directory has format " + std::to_string(*number)
-                                         + ", this software knows " + std::to_string(format_version)};
+                                         + ", this release supports " + std::to_string(format_version)};
   auto cluster = take_line(text, "cluster ");
   auto directory = take_line(text, "directory ");
   auto node = take_line(text, "node ");
@@ -65,7 +65,7 @@ result<directory_identity> directory_identity::decode(byte_view data) {
   auto node_number = node ? parse_number(*node) : std::nullopt;
   if (!cluster_raw || !directory_raw || !node_number) return damaged("a line is missing or damaged");
   directory_identity identity{cluster_id{*cluster_raw}, directory_id{*directory_raw}, node_id{*node_number}};
-  if (identity.encode() != as_text(data)) return damaged("it contradicts its checksum");
+  if (identity.encode() != as_text(data)) return damaged("its checksum does not match");
   return identity;
 }
 

@@ -46,10 +46,10 @@ std::array<uint8_t, slot_size> encode(const slot& what) {
 result<slot> decode(byte_view data) {
   if (load_le<uint32_t>(&data[0]) != slot_magic
       || load_le<uint32_t>(&data[crc_at]) != crc32c(data.first(crc_at)))
-    return error{ec::corrupt_data, "it contradicts its checksum"};
+    return error{ec::corrupt_data, "its checksum does not match"};
   if (auto version = load_le<uint32_t>(&data[4]); version != format_version)
     return error{ec::unsupported_version, "it has format " + std::to_string(version)
-                                              + ", this software knows " + std::to_string(format_version)};
+                                              + ", this release supports " + std::to_string(format_version)};
   slot out{load_le<uint64_t>(&data[number_at]),
            {leader_epoch{load_le<int32_t>(&data[term_at])}, std::nullopt}};
   if (auto node = load_le<int32_t>(&data[node_at]); node != -1) {

@@ -135,8 +135,8 @@ row fixed(topic_config_key key) {
     auto what = std::string{name} + '=' + quoted(text);
     if (std::find(kafkas.begin(), kafkas.end(), text) != kafkas.end())
       return error{ec::invalid_config, what + " is not supported: Kafka's values other than "
-                                           + std::string{Value} + " are not there yet"};
-    return error{ec::invalid_config, what + " is not " + std::string{Value} + ", the only value there is"};
+                                           + std::string{Value} + " are not implemented yet"};
+    return error{ec::invalid_config, what + " is not " + std::string{Value} + ", the only supported value"};
   };
   return {std::move(key), set, [](const topic_config&) { return std::string{Value}; }};
 }
@@ -149,8 +149,7 @@ const std::vector<row>& rows() {
   static const std::vector<row> all = {
       {{.name = "cleanup.policy",
         .type = "some of compact, delete",
-        .about = "what happens to old records: whole segments go, or all but the newest record of each key, "
-                 "or both",
+        .about = "what is deleted: whole old segments, all but the newest record of each key, or both",
         .kafka_type = k::list,
         .broker_name = "log.cleanup.policy"},
        set_cleanup_policy,
@@ -164,14 +163,14 @@ const std::vector<row>& rows() {
       number<&t::delete_retention_ms, 0, no_maximum>(
           {.name = "delete.retention.ms",
            .type = "ms",
-           .about = "how long compaction keeps a record without a value after it has first seen it",
+           .about = "how long compaction keeps a tombstone after it has first seen it",
            .kafka_type = k::int64,
            .broker_name = "log.cleaner.delete.retention.ms"}),
       number<&t::flush_messages, 1, no_maximum>(
           {.name = "flush.messages",
            .type = "records",
-           .about = "how many records are acknowledged from memory before they are synced (1: none; nor of a "
-                    "compacted topic)",
+           .about = "how many records are acknowledged from memory before they are synced (1: none; a "
+                    "compacted topic always syncs first)",
            .kafka_type = k::int64,
            .broker_name = "log.flush.interval.messages",
            .feature_level = feature_level_1}), // earlier releases know the value 1 alone
@@ -193,7 +192,7 @@ const std::vector<row>& rows() {
       number<&t::max_message_bytes, 1024, message_bytes_max>(
           {.name = "max.message.bytes",
            .type = "bytes",
-           .about = "the largest batch accepted, compressed as it comes (at most 67108864)",
+           .about = "the largest batch accepted, after compression (at most 67108864)",
            .kafka_type = k::int32,
            .broker_name = "message.max.bytes",
            .tiny = "8192",
@@ -201,7 +200,7 @@ const std::vector<row>& rows() {
       number<&t::message_timestamp_after_max_ms, 0, no_maximum>(
           {.name = "message.timestamp.after.max.ms",
            .type = "ms",
-           .about = "how far in the future a record's time may lie",
+           .about = "how far in the future a record's timestamp may be",
            .kafka_type = k::int64,
            .broker_name = "log.message.timestamp.after.max.ms",
            .tiny = "600000",
@@ -209,14 +208,14 @@ const std::vector<row>& rows() {
       number<&t::message_timestamp_before_max_ms, 0, no_maximum>(
           {.name = "message.timestamp.before.max.ms",
            .type = "ms",
-           .about = "how far in the past a record's time may lie",
+           .about = "how far in the past a record's timestamp may be",
            .kafka_type = k::int64,
            .broker_name = "log.message.timestamp.before.max.ms",
            .tiny = "600000",
            .huge = "9223372036854775807"}),
       {{.name = "message.timestamp.type",
         .type = "one of CreateTime, LogAppendTime",
-        .about = "whose clock dates a record: the producer's or the node's",
+        .about = "whose clock sets a record's timestamp: the producer's or the node's",
         .kafka_type = k::string,
         .broker_name = "log.message.timestamp.type",
         .tiny = "CreateTime",
@@ -238,7 +237,8 @@ const std::vector<row>& rows() {
       number<&t::min_insync_replicas, 0, 32767>(
           {.name = "min.insync.replicas",
            .type = "int",
-           .about = "replicas that must have synced an acks=all record (0: follows the factor)",
+           .about =
+               "replicas that must have synced an acks=all record (0: derived from the replication factor)",
            .kafka_type = k::int32,
            .broker_name = "min.insync.replicas",
            .tiny = "1",
@@ -252,19 +252,18 @@ const std::vector<row>& rows() {
       number<&t::retention_bytes, -1, no_maximum>(
           {.name = "retention.bytes",
            .type = "bytes",
-           .about = "a partition's size above which its oldest segments go (-1: no limit)",
+           .about = "a partition's size above which its oldest segments are deleted (-1: no limit)",
            .kafka_type = k::int64,
            .broker_name = "log.retention.bytes",
            .tiny = "20000",
            .huge = "1099511627776"}),
-      number<&t::retention_ms, -1, no_maximum>(
-          {.name = "retention.ms",
-           .type = "ms",
-           .about = "the age at which a segment goes (-1: it stays for ever)",
-           .kafka_type = k::int64,
-           .broker_name = "log.retention.ms",
-           .tiny = "4000",
-           .huge = "315360000000"}),
+      number<&t::retention_ms, -1, no_maximum>({.name = "retention.ms",
+                                                .type = "ms",
+                                                .about = "the age at which a segment is deleted (-1: never)",
+                                                .kafka_type = k::int64,
+                                                .broker_name = "log.retention.ms",
+                                                .tiny = "4000",
+                                                .huge = "315360000000"}),
       // Kafka 4 wants 1 MiB at least; smaller segments let people watch retention at work.
       number<&t::segment_bytes, 16 << 10, int32_highest>(
           {.name = "segment.bytes",
@@ -277,8 +276,8 @@ const std::vector<row>& rows() {
       number<&t::segment_jitter_ms, 0, no_maximum>(
           {.name = "segment.jitter.ms",
            .type = "ms",
-           .about = "up to so much earlier than segment.ms a new one begins, so that not all partitions sync "
-                    "theirs at once",
+           .about = "a segment rolls up to this much before segment.ms, so that partitions do not all sync "
+                    "at once",
            .kafka_type = k::int64,
            .broker_name = "log.roll.jitter.ms",
            .tiny = "1",

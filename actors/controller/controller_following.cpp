@@ -31,7 +31,7 @@ duration patience_for(const controller_request& what) {
 void controller_state::ask(controller_request what, answer_function answer) {
   if (closed_) return; // the caller's responder answers
   if (waiting_.size() + sent_.size() >= waiting_max)
-    return answer({ec::overloaded, "too many changes of metadata wait"}, {});
+    return answer({ec::overloaded, "too many metadata changes are pending"}, {});
   auto deadline = now() + patience_for(what);
   waiting_.push_back({std::move(what), std::move(answer), std::nullopt, deadline});
   go_on();
@@ -66,7 +66,7 @@ void controller_state::hear_request(const peer_identity& from, const peer::ask_c
     peers->send(to, peer::message{peer::controller_answered{id, refused, outcome}});
   };
   if (waiting_.size() >= waiting_max)
-    return answer({ec::overloaded, "too many changes of metadata wait"}, {});
+    return answer({ec::overloaded, "too many metadata changes are pending"}, {});
   waiting_.push_back({m.what, std::move(answer), from.node, now() + patience_for(m.what)});
   go_on();
 }
@@ -140,9 +140,8 @@ void controller_state::expire() {
       waiting_.push_back(std::move(one));
     } else if (std::holds_alternative<register_node_request>(
                    one.what)) { // a node that starts waits for the others
-      env_->log->warn(
-          "controller",
-          "no node leads the metadata log: this one waits until a majority of the voters is there");
+      env_->log->warn("controller",
+                      "no node leads the metadata log: this one waits until a majority of the voters is up");
       one.deadline = now() + patience;
       waiting_.push_back(std::move(one));
     } else {

@@ -122,13 +122,12 @@ void controller_state::check_foreign_leader() {
 
 void controller_state::end_diverged(node_id leader, const std::string& why) {
   PESSOA_PROBE("history_diverged");
-  ending_ = {
-      {ec::directory_foreign, "the metadata has another history on the other nodes: " + why
-                                  + ". Probably they, or this node, were restored from older disks. Nothing "
-                                    "here was changed. To go on with this node's "
-                                    "data, stop the others and run 'pessoa recover' on this directory; "
-                                    "otherwise keep the directory, and join with an empty one"},
-      now() + report_wait};
+  ending_ = {{ec::directory_foreign,
+              "the metadata has another history on the other nodes: " + why
+                  + ". Probably they, or this node, were restored from older disks. Nothing here was "
+                    "changed. To continue with this node's data, stop the others and run 'pessoa recover' on "
+                    "this directory; otherwise keep the directory, and join with an empty one"},
+             now() + report_wait};
   if (links_[leader].version < peer::version_with_history) return halt();
   env_->peers->send(leader, peer::ask_controller{++last_id_, mark_diverged_request{env_->self}});
   self->delayed_send(self, report_wait, tick_atom::value);

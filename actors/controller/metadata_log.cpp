@@ -35,7 +35,7 @@ result<void> append_batches(const bytes& batches, metadata_log& into) {
     at += header.size();
     PESSOA_TRY(auto records, decode_proposal(batch));
     if (static_cast<int64_t>(records.size()) != header.next_offset() - header.base_offset)
-      return error{ec::corrupt_data, "metadata log: a batch has not one record for each offset"};
+      return error{ec::corrupt_data, "metadata log: a batch does not have one record for each offset"};
     into.entries.push_back(
         {header.base_offset, header.next_offset(), header.epoch, std::move(batch), voters_in(records)});
     into.records.insert(into.records.end(), std::make_move_iterator(records.begin()),

@@ -18,7 +18,7 @@ result<fetched> read_segment(const persistence::partition_log& log, const protoc
   // less.
   auto bytes_max = std::max<size_t>(there.first_bytes, std::min<uint64_t>(read.bytes_max, there.bytes_left));
   if (command.reserve && !(out.charge = command.reserve(bytes_max)))
-    return error{ec::overloaded, "answers that are not sent yet fill the memory for requests"};
+    return error{ec::overloaded, "unsent responses have used up the memory for requests"};
   PESSOA_TRY(auto data, log.read(there.begin.value_or(read.from), read.limit, bytes_max));
   out.batches = std::move(data.data);
   out.next = data.next;

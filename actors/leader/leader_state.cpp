@@ -61,7 +61,7 @@ void leader_state::tell_of_late_syncs() const {
   env_->log->info("partition", "topic " + to_string(log_->key().topic)
                                    + " acknowledges records from memory, and syncs them within "
                                    + std::to_string(config_.flush_ms)
-                                   + " ms (flush.messages, flush.ms): a power cut may take them");
+                                   + " ms (flush.messages, flush.ms): a power failure may lose them");
 }
 
 leader_settings leader_state::settings(const topic_config& config) const {
@@ -119,7 +119,7 @@ void leader_state::query(const ptr<offset_query>& query) {
     return query->reply->answer(checked.error());
   if (leader_->hands_over())
     return query->reply->answer(
-        error{ec::leader_not_available, to_string(leader_->key()) + " is getting another leader"});
+        error{ec::leader_not_available, to_string(leader_->key()) + " is changing its leader"});
   if (query->at == offset_query::place::start) return answer(query, {});
   wait_for_offsets(query);
 }
@@ -447,7 +447,7 @@ void leader_state::delete_waiting() {
     else if (deadline <= env_->time->now())
       command->reply->answer(error{ec::timed_out,
                                    "not every in-sync replica has removed the records in time; "
-                                   "they may still go"});
+                                   "they may still be deleted"});
     else
       return;
     waiting_deletes_.pop_front();

@@ -133,7 +133,7 @@ void following::perform(const protocol::truncate_log& e) {
                                            + std::to_string(e.to.value()) + " to "
                                            + std::to_string(e.committed_end.value())
                                            + " are lost: they were acknowledged before they were synced "
-                                             "(flush.messages), and their leader has not got them any more");
+                                             "(flush.messages), and the leader no longer has them");
   cut_ = e;
 }
 

@@ -53,7 +53,7 @@ void add_bench_options(command app, bench_options& o, bool writes) {
           return error{ec::invalid_argument, pessoa::quoted(t) + " is not a number of records above 0"};
         return static_cast<int64_t>(n);
       },
-      "How many, such as 100k or 4M (100000)");
+      "Number of records, such as 100k or 4M (100000)");
   app.add_parsed(
       "--clients", o.clients,
       [](const std::string& t) { return parse_integer(t, 1, 1024, "a number of clients"); },
@@ -68,18 +68,18 @@ void add_bench_options(command app, bench_options& o, bool writes) {
           return n;
         },
         "Bytes of a record's value (1024)");
-    app.add_parsed(
-        "--rate", o.rate, parse_rate,
-        "Records per second over all clients; latency is then measured from when a record was due");
+    app.add_parsed("--rate", o.rate, parse_rate,
+                   "Records per second over all clients; latency is then measured from each record's "
+                   "scheduled send time");
     app.add_parsed(
         "--partitions-touched", o.partitions_touched,
         [](const std::string& t) { return parse_integer(t, 1, 10'000, "a number of partitions"); },
-        "Spread records over exactly so many partitions, in turn");
+        "Spread records round-robin over exactly this many partitions");
     app.add_parsed(
         "--acks", o.acks,
         [](const std::string& t) -> result<std::string> {
           if (t == "all" || t == "1" || t == "0") return t;
-          return error{ec::invalid_argument, pessoa::quoted(t) + " is none of all, 1, 0"};
+          return error{ec::invalid_argument, pessoa::quoted(t) + " is not one of all, 1, 0"};
         },
         "all, 1 or 0 (all)");
     app.add_parsed(
@@ -87,10 +87,11 @@ void add_bench_options(command app, bench_options& o, bool writes) {
         [](const std::string& t) -> result<std::string> {
           for (auto* known : {"none", "gzip", "snappy", "lz4", "zstd"})
             if (t == known) return t;
-          return error{ec::invalid_argument, pessoa::quoted(t) + " is none of none, gzip, snappy, lz4, zstd"};
+          return error{ec::invalid_argument,
+                       pessoa::quoted(t) + " is not one of none, gzip, snappy, lz4, zstd"};
         },
         "none, gzip, snappy, lz4 or zstd (none)");
-    app.add_flag("--create", o.create, "Create the topic if it is not there");
+    app.add_flag("--create", o.create, "Create the topic if it does not exist");
   }
   add_output(app, o.as_json);
   add_connection(app, o.connection);
@@ -147,7 +148,7 @@ client::result<client::topic_info> bench_topic(console& term, const bench_option
     topic = create_topic(term, cluster, {o.topic, wanted, {}, {}});
   if (topic && static_cast<size_t>(wanted) > topic->partitions.size())
     return client::error{ec::unknown_partition,
-                         fmt::format("{} has {} partitions, fewer than the {} to be touched", o.topic,
+                         fmt::format("{} has {} partitions, fewer than the {} requested", o.topic,
                                      topic->partitions.size(), wanted)};
   return topic;
 }

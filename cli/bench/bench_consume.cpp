@@ -79,7 +79,7 @@ int bench_consume(console& term, bench_options& o) {
   auto clients = std::min<int64_t>(o.clients, static_cast<int64_t>(topic->partitions.size()));
   if (clients < o.clients)
     term.warn(
-        fmt::format("{} has {} partitions: only so many clients have something to read", o.topic, clients));
+        fmt::format("{} has {} partitions: only that many clients have something to read", o.topic, clients));
   bench_progress progress;
   std::vector<std::unique_ptr<consume_worker>> workers;
   int64_t there = 0;
@@ -112,8 +112,8 @@ int bench_consume(console& term, bench_options& o) {
 } // namespace
 
 void add_bench_consume(command bench, invocation& inv) {
-  auto app = bench.add_subcommand("consume",
-                                  "Read records from the start; latency is that of a poll that brought some");
+  auto app = bench.add_subcommand(
+      "consume", "Read records from the start; latency is that of polls that return records");
   auto o = std::make_shared<bench_options>();
   add_bench_options(app, *o, false);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return bench_consume(term, *o); }; });

@@ -137,7 +137,7 @@ int bench_end_to_end(console& term, const bench_options& o) {
 
 void add_bench_end_to_end(command bench, invocation& inv) {
   auto app = bench.add_subcommand(
-      "end-to-end", "From when a record is due to when a consumer has it (1000/s unless --rate)");
+      "end-to-end", "Latency from a record's scheduled send time to its consumption (1000/s unless --rate)");
   auto o = std::make_shared<bench_options>();
   o->records = 10'000;
   add_bench_options(app, *o, true);

@@ -105,11 +105,10 @@ void add_bench_produce(command bench, invocation& inv) {
       [](const std::string& t) -> result<std::chrono::milliseconds> {
         PESSOA_TRY(auto d, parse_duration(t));
         if (d <= std::chrono::milliseconds{0})
-          return error{ec::invalid_argument, pessoa::quoted(t) + " is no time to send records in"};
+          return error{ec::invalid_argument, pessoa::quoted(t) + " is too short to send records"};
         return d;
       },
-      "Send for so long, such as 60s, and then wait for the answers; ends sooner after --records, if that is "
-      "given");
+      "Send for this long, such as 60s, then wait for the acknowledgements; --records may end it sooner");
   app.callback([&inv, app, o] {
     if (o->duration && !app.given("--records")) o->records = bench_records_unbounded;
     inv.run = [&term = inv.term, o] { return bench_produce(term, *o); };

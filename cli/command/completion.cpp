@@ -90,7 +90,7 @@ void add_completion(command root, invocation& inv) {
          "SHELL", *shell,
          [](const std::string& text) -> result<std::string> {
            if (text == "bash" || text == "zsh" || text == "fish") return text;
-           return error{ec::invalid_argument, pessoa::quoted(text) + " is none of bash, zsh, fish"};
+           return error{ec::invalid_argument, pessoa::quoted(text) + " is not one of bash, zsh, fish"};
          },
          "bash: source <(pessoa completion bash)")
       .required();

@@ -151,7 +151,8 @@ public:
   [[nodiscard]] const interrupts& signals() const { return signals_; }
   // When all is done and remembered. Error: shutting_down.
   result<void> keep() {
-    if (signals_.raised()) return error{ec::shutting_down, "broken off: what was started is ended"};
+    if (signals_.raised())
+      return error{ec::shutting_down, "interrupted: the nodes that were started are stopped again"};
     kept_ = true;
     return {};
   }
@@ -191,9 +192,9 @@ int up(console& term, const dev_options& o) {
   if (found && directory != cluster.directory) {
     for (auto& node : cluster.nodes)
       if (state_of(node.runs) != process_state::gone)
-        return term.fail({ec::invalid_argument,
-                          "cluster " + o.name + " runs in " + cluster.directory
-                              + ": 'pessoa dev down' ends it, --name NAME begins another beside it"});
+        return term.fail(
+            {ec::invalid_argument, "cluster " + o.name + " runs in " + cluster.directory
+                                       + ": 'pessoa dev down' stops it, --name NAME starts a second one"});
     cluster.nodes.clear();
   }
   cluster.name = o.name;
@@ -277,7 +278,7 @@ result<void> do_start(console& term, dev_cluster& cluster, dev_node& node) {
   auto state = state_of(node.runs);
   if (state == process_state::paused) return do_resume(term, cluster, node);
   if (state == process_state::up) {
-    term.say("node " + std::to_string(node.id) + " runs already");
+    term.say("node " + std::to_string(node.id) + " is already running");
     return {};
   }
   auto up = std::count_if(cluster.nodes.begin(), cluster.nodes.end(),
@@ -375,8 +376,8 @@ void add_dev(command root, invocation& inv) {
   start.add_parsed(
       "-n,--nodes", o->count,
       [](const std::string& t) { return parse_integer(t, 1, 100, "a number of nodes"); },
-      "How many nodes, at least (1; a cluster keeps those it has)");
-  start.add_text("--dir", o->directory, "Where its data lies (~/.local/share/pessoa/NAME)");
+      "Minimum number of nodes (1; existing nodes are kept)");
+  start.add_text("--dir", o->directory, "Directory for its data (~/.local/share/pessoa/NAME)");
   verb("status", "The nodes and their addresses", status);
   add_node_verb(app, inv, "kill", "SIGKILL; returns when the process is gone", do_kill);
   add_node_verb(app, inv, "pause", "SIGSTOP", do_pause);

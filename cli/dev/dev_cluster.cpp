@@ -183,9 +183,8 @@ result<begun> begin(const dev_cluster& cluster, const dev_node& node, bool dies_
       std::filesystem::exists(out.log, trouble) ? std::filesystem::file_size(out.log, trouble) : 0;
   auto join = peers_of(cluster, node);
   if (join.empty() && cluster.nodes.size() > 1)
-    return error{ec::unsupported_version,
-                 "the other nodes were started by an older pessoa and listen to no peers: 'pessoa "
-                 "dev restart N' mends that"};
+    return error{ec::unsupported_version, "the other nodes were started by an older pessoa and have no peer "
+                                          "listener: 'pessoa dev restart N' fixes that"};
   PESSOA_TRY(out.runs, spawn({start_arguments(cluster.data_of(node), node.at, join), out.log, dies_with_us}));
   return out;
 }
@@ -196,10 +195,11 @@ result<void> await_ready(const begun& started, dev_node& node, int broken_off) {
   if (!line) {
     auto name = "node " + std::to_string(node.id);
     auto code = line.error().code;
-    if (code == ec::shutting_down) return error{code, name + " was not ready yet when this was broken off"};
+    if (code == ec::shutting_down)
+      return error{code, name + " was not ready yet when this command was interrupted"};
     bool slow = code == ec::timed_out;
     if (line.error().message.find(port_taken) != std::string::npos) code = ec::address_in_use;
-    return error{code, name + (slow ? " was not ready within 60 s" : " ended before it was ready")
+    return error{code, name + (slow ? " was not ready within 60 s" : " exited before it was ready")
                            + "; its log (" + started.log + ") ends with:\n" + line.error().message};
   }
   PESSOA_TRY(auto ready, parse_ready_line(*line));

@@ -186,8 +186,9 @@ int dev_run(console& term, const run_options& o) {
     auto waited = run_child(term, o.command, environment_for(term.env(), told["nodes"]), alive.writing());
     status = WIFSIGNALED(waited) ? 128 + WTERMSIG(waited) : WEXITSTATUS(waited);
   } else {
-    auto why = told.is_object() && told.contains("error") ? told["error"].get<std::string>()
-                                                          : std::string{"the guardian died"};
+    auto why = told.is_object() && told.contains("error")
+                   ? told["error"].get<std::string>()
+                   : std::string{"the process that supervises the cluster died"};
     (void)term.fail({ec::storage_failed, "the cluster did not start: " + why});
   }
   ::close(alive.writing());
@@ -206,7 +207,7 @@ void add_dev_run(command dev, invocation& inv) {
   app.add_parsed(
       "-n,--nodes", o->count,
       [](const std::string& t) { return parse_integer(t, 1, 100, "a number of nodes"); },
-      "How many nodes (1)");
+      "Number of nodes (1)");
   app.add_words("CMD", o->command, "The command and its arguments, after --").required();
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return dev_run(term, *o); }; });
 }

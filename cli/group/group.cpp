@@ -38,7 +38,7 @@ int list(console& term, const group_options& o) {
   if (o.as_json)
     term.line(print(rows));
   else if (groups->empty())
-    term.say("there are no consumer groups; one begins with pessoa consume TOPIC -g GROUP, or when a Kafka "
+    term.say("there are no consumer groups; one is created by pessoa consume TOPIC -g GROUP, or when a Kafka "
              "client subscribes");
   else
     term.write(text.text());
@@ -72,7 +72,7 @@ int members(console& term, const group_options& o) {
 
 int remove(console& term, const group_options& o) {
   if (!o.yes)
-    return term.usage("deleting " + o.id + " forgets how far it has come: say so with --yes",
+    return term.usage("deleting " + o.id + " deletes its committed offsets: confirm with --yes",
                       "pessoa group delete");
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
@@ -91,7 +91,7 @@ int refuse_change(console& term, const group_options& o, const client::error& wh
 }
 
 void add_group(command root, invocation& inv) {
-  auto app = root.add_subcommand("group", "Consumer groups: who reads what, and how far they have come");
+  auto app = root.add_subcommand("group", "Consumer groups: members, committed offsets and lag");
   app.require_subcommand();
   auto o = std::make_shared<group_options>();
   auto add = [&](const char* name, const char* about, int (*what)(console&, const group_options&)) {
@@ -102,23 +102,22 @@ void add_group(command root, invocation& inv) {
   auto listing = add("list", "All consumer groups", list);
   add_output(listing, o->as_json);
   add_connection(listing, o->connection);
-  auto one =
-      add("describe", "One group: its members, their partitions, and how far it is behind", describe_group);
+  auto one = add("describe", "One group: its members, their partitions, and its lag", describe_group);
   add_group_id(one, o->id);
-  one.add_flag("-w,--watch", o->watch, "Go on, and print on every change");
+  one.add_flag("-w,--watch", o->watch, "Keep running, and print every change");
   add_output(one, o->as_json);
   add_connection(one, o->connection);
-  auto who = add("members", "Who is in a group, and reads which partitions", members);
+  auto who = add("members", "A group's members and their assigned partitions", members);
   add_group_id(who, o->id);
   add_output(who, o->as_json);
   add_connection(who, o->connection);
-  auto seek = add("seek", "Let a group without members go on somewhere else", seek_group);
-  seek.footer("Places: start, end, N, +N (from the start), -N (from the end), @TIME (RFC 3339, seconds or "
+  auto seek = add("seek", "Reset the offsets of a group without members", seek_group);
+  seek.footer("Offsets: start, end, N, +N (from the start), -N (from the end), @TIME (RFC 3339, seconds or "
               "milliseconds since\n"
               "1970, or @-1h for an hour ago).\n"
               "Example: pessoa group seek billing --to @-1h --dry-run");
   add_group_id(seek, o->id);
-  seek.add_parsed("--to", o->to, parse_place_now, "Where it goes on, in every partition").required();
+  seek.add_parsed("--to", o->to, parse_place_now, "The new offset, for every partition").required();
   seek.add_texts("--topic", o->topics, "Only this topic; may be repeated (all that the group has read)");
   seek.add_flag("--dry-run", o->dry_run, "Only show what would change");
   add_output(seek, o->as_json);

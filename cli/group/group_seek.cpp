@@ -13,7 +13,8 @@ result<place> parse_place_now(const std::string& text) {
   auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::system_clock::now().time_since_epoch());
   PESSOA_TRY(auto range, parse_offset(text, timestamp{now.count()}));
-  if (range.to) return error{ec::invalid_argument, "'" + text + "' is a range; a group goes on at one place"};
+  if (range.to)
+    return error{ec::invalid_argument, "'" + text + "' is a range; a group needs a single offset"};
   return range.from;
 }
 
@@ -93,12 +94,13 @@ int seek_group(console& term, const group_options& o) {
     for (auto& member : group->members)
       names += (names.empty() ? "" : ", ") + member.id + " (" + member.host + ")";
     return term.refuse(exit_failed, "consumer group " + o.id + " has members: " + names,
-                       "stop them first, or they would take it back to where they are");
+                       "stop them first, or their commits would overwrite the new offsets");
   }
   auto planned = plan(*cluster, *group, o);
   if (!planned) return fail(term, planned.error());
   if (planned->empty())
-    return term.refuse(exit_failed, "consumer group " + o.id + " has read no topic", "name one with --topic");
+    return term.refuse(exit_failed, "consumer group " + o.id + " has no committed offsets",
+                       "name one with --topic");
   if (!o.dry_run) {
     announce(term, *cluster);
     std::map<client::topic_partition, int64_t> offsets;

@@ -104,7 +104,7 @@ public:
   // Prints until it is done, is told to stop, or stdout is closed. The signals' watch calls stop().
   client::result<void> print_all(const growth_watch* growth) {
     if (follows_ && term_.error_is_terminal() && !o_.count)
-      term_.say("following " + o_.topic + "; Ctrl-C ends, -e would stop at the end");
+      term_.say("following " + o_.topic + "; Ctrl-C stops, -e would stop at the end");
     while (!open_.empty() && !stopped_ && !enough()) {
       if (growth != nullptr && growth->partitions() > open_.size())
         PESSOA_CHECK(take_in(growth->partitions()));
@@ -264,7 +264,7 @@ void add_consume(command parent, invocation& inv) {
   add_topic_name(app, o->topic);
   app.add_parsed(
       "-o,--offset", o->range, [](const std::string& t) { return parse_offset(t, wall_clock()); },
-      "Where to begin, and to end (start)");
+      "Start offset, or range of offsets (start)");
   app.add_each_taken(
       "-p,--partition",
       [o](const std::string& text) -> result<void> {
@@ -276,10 +276,9 @@ void add_consume(command parent, invocation& inv) {
   app.add_parsed(
       "-n,--count", o->count,
       [](const std::string& t) { return parse_integer(t, 1, INT64_MAX, "a number of records"); },
-      "End after so many records");
-  app.add_flag("-e,--end", o->stop_at_end, "End where the topic ends now");
-  app.add_text("-g,--group", o->group,
-               "Share the partitions with all who name this group, and go on where it stands");
+      "Stop after this many records");
+  app.add_flag("-e,--end", o->stop_at_end, "Stop at the current end of the topic");
+  app.add_text("-g,--group", o->group, "Join this consumer group, and resume from its committed offsets");
   app.add_parsed(
       "-f,--format", o->format, [](const std::string& t) { return record_printer::parse(t); },
       "How to print a record, or json ('%v\\n')");

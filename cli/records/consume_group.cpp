@@ -139,9 +139,9 @@ private:
 int consume_in_group(console& term, const consume_options& o) {
   if (o.group->empty()) return term.usage("-g names no group", "pessoa consume");
   if (!o.partitions.empty())
-    return term.usage("-p cannot be had with -g: the group says who reads which partition", "pessoa consume");
+    return term.usage("-p cannot be used with -g: the group assigns the partitions", "pessoa consume");
   if (o.range.to)
-    return term.usage("-o A:B cannot be had with -g: say where the group begins, and end with -n or -e",
+    return term.usage("-o A:B cannot be used with -g: give only the start offset, and stop with -n or -e",
                       "pessoa consume");
   auto to = resolve(o.connection, term);
   if (!to) return term.fail(to.error());

@@ -26,7 +26,7 @@ public:
         return failed();
       }
       for (size_t i = 0; i + 1 < waited_.size(); ++i)
-        if (waited_[i].revents != 0) return error{ec::timed_out, "reading " + name_ + " was broken off"};
+        if (waited_[i].revents != 0) return error{ec::timed_out, "reading " + name_ + " was interrupted"};
       auto n = ::read(waited_.back().fd, into, size);
       if (n >= 0) return static_cast<size_t>(n);
       if (errno != EINTR && errno != EAGAIN) return failed();

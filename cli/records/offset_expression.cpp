@@ -53,7 +53,7 @@ result<reading_range> parse_offset(std::string_view text, timestamp now) {
   }
   return error{ec::invalid_argument,
                "offset " + pessoa::quoted(text)
-                   + " is none of start, end, N, +N (from the start), -N (from the end), @TIME"
+                   + " is not one of start, end, N, +N (from the start), -N (from the end), @TIME"
                      " (RFC 3339, seconds or milliseconds since 1970, or -1h), A:B"};
 }
 

@@ -147,8 +147,8 @@ private:
   std::optional<int32_t> place(int32_t wanted) {
     if (!o_.format->json() || static_cast<size_t>(wanted) < partitions_) return wanted;
     if (!std::exchange(told_of_partitions_, true))
-      term_.warn(fmt::format("{} has {} partitions: records of others go where their key leads", o_.topic,
-                             partitions_));
+      term_.warn(fmt::format("{} has {} partitions: records for other partitions are placed by their key",
+                             o_.topic, partitions_));
     return std::nullopt;
   }
 
@@ -305,7 +305,7 @@ int produce(console& term, produce_options& o) {
   // An input that cannot be read, or is not what the format says, is a failure but no usage error.
   if (!read) {
     client::error why{read.error()};
-    if (why.code == ec::invalid_argument) why.hint = "mend the input there, or say with -f how it is written";
+    if (why.code == ec::invalid_argument) why.hint = "correct the input there, or give its format with -f";
     return conclude(term, o, s, why, exit_failed);
   }
   if (signals.signal() == SIGTERM && !run.read_to_the_end())
@@ -321,7 +321,7 @@ auto one_of(Words... words) {
     if (((text == words) || ...)) return text;
     std::string list;
     ((list += (list.empty() ? "" : ", ") + std::string{words}), ...);
-    return error{ec::invalid_argument, "'" + text + "' is none of " + list};
+    return error{ec::invalid_argument, "'" + text + "' is not one of " + list};
   };
 }
 
@@ -358,10 +358,10 @@ void add_produce(command parent, invocation& inv) {
       [](const std::string& t) { return parse_integer(t, 0, INT32_MAX, "a partition"); },
       "Write to this partition only");
   app.add_parsed("--acks", o->acks, one_of("all", "1", "0"),
-                 "all: synced on all in-sync replicas; 1: on the leader; 0: not told");
+                 "all: synced on all in-sync replicas; 1: on the leader; 0: no acknowledgement");
   app.add_parsed("-z,--compression", o->codec, one_of("none", "gzip", "snappy", "lz4", "zstd"),
                  "none, gzip, snappy, lz4 or zstd (none)");
-  app.add_flag("--create", o->create, "Create the topic if it is not there");
+  app.add_flag("--create", o->create, "Create the topic if it does not exist");
   app.add_parsed("--rate", o->rate, parse_rate, "At most this many records per second");
   app.add_parsed(
       "--report", o->report, [](const std::string& t) { return record_printer::parse(t); },
@@ -371,10 +371,10 @@ void add_produce(command parent, invocation& inv) {
       [](const std::string& t) -> result<std::chrono::milliseconds> {
         PESSOA_TRY(auto time, parse_duration(t));
         if (time.count() < 1 || time > std::chrono::hours{7 * 24})
-          return error{ec::invalid_argument, "a delivery timeout lies between 1ms and 7d"};
+          return error{ec::invalid_argument, "the delivery timeout must be between 1ms and 7d"};
         return time;
       },
-      "By then all is done and acknowledged, or the exit status is 3 (120s for each record)");
+      "Exit with 3 unless all records are acknowledged within this time (120s for each record)");
   add_output(app, o->as_json);
   add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return produce(term, *o); }; });

@@ -186,7 +186,7 @@ result<void> record_input::assign(input_record& out, char verb, std::string_view
     int64_t value = 0;
     auto parsed = std::from_chars(text.data(), text.data() + text.size(), value);
     if (text.empty() || parsed.ec != std::errc{} || parsed.ptr != text.data() + text.size())
-      return refused(std::string{"%"} + verb + " is no whole number: " + pessoa::quoted(text));
+      return refused(std::string{"%"} + verb + " is not a whole number: " + pessoa::quoted(text));
     return value;
   };
   bool null = null_text_ && text == *null_text_;
@@ -205,7 +205,8 @@ result<void> record_input::assign(input_record& out, char verb, std::string_view
   }
   case 'p': {
     PESSOA_TRY(auto index, number());
-    if (index < 0 || index > INT32_MAX) return refused("%p is no partition: " + pessoa::quoted(text));
+    if (index < 0 || index > INT32_MAX)
+      return refused("%p is not a partition number: " + pessoa::quoted(text));
     out.partition = static_cast<int32_t>(index);
     break;
   }

@@ -183,7 +183,7 @@ result<json_record> parse_json_record(std::string_view line) {
   auto parsed = json::parse(line, nullptr, false);
   if (parsed.is_discarded() && !is_utf8(line))
     return refused("not UTF-8; " + name_encoding(line)
-                   + "; bytes that are no text are {\"base64\":\"...\"}: " + pessoa::quoted(line));
+                   + "; binary data is written as {\"base64\":\"...\"}: " + pessoa::quoted(line));
   if (parsed.is_discarded()) return refused("not JSON" + where_it_breaks(line) + ": " + pessoa::quoted(line));
   if (!parsed.is_object()) return refused("not a JSON object: " + pessoa::quoted(line));
   json_record out;

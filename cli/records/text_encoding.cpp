@@ -119,11 +119,12 @@ result<void> utf8_source::convert() {
   size_t i = 0;
   for (; i + 2 <= raw_.size(); i += 2) {
     auto c = unit(i);
-    if (c >= 0xdc00 && c < 0xe000) return damaged("the second half of a character has no first");
+    if (c >= 0xdc00 && c < 0xe000) return damaged("a low surrogate has no high surrogate before it");
     if (c >= 0xd800 && c < 0xdc00) {
       if (i + 4 > raw_.size()) break;
       auto second = unit(i + 2);
-      if (second < 0xdc00 || second >= 0xe000) return damaged("the first half of a character has no second");
+      if (second < 0xdc00 || second >= 0xe000)
+        return damaged("a high surrogate has no low surrogate after it");
       c = 0x10000 + ((c - 0xd800) << 10) + (second - 0xdc00);
       i += 2;
     }

@@ -18,7 +18,7 @@ void add_topic_name(command app, std::string& target) {
 
 void add_topic_config(command app, std::map<std::string, std::string>& target, bool empty_resets) {
   std::string about = "KEY=VALUE of the topic's settings; may be repeated";
-  if (empty_resets) about += "; an empty value goes back to the default";
+  if (empty_resets) about += "; an empty value restores the default";
   app.add_each_taken(
       "-c,--topic-config",
       [&target, empty_resets](const std::string& entry) -> result<void> {
@@ -60,9 +60,9 @@ void tell_of_late_syncs(console& term, const client::topic_info& topic) {
   for (auto& [key, value] : topic.config)
     (void)settings.set(key, value); // of a newer node: not ours to judge
   if (!settings.syncs_later()) return;
-  term.say("acknowledged means in the memory of each replica in sync, and on disk "
+  term.say("acknowledged means in the memory of each in-sync replica, and on disk "
            + std::to_string(settings.flush_ms)
-           + " ms later: a power cut may take such records (flush.messages, flush.ms)");
+           + " ms later: a power failure may lose such records (flush.messages, flush.ms)");
 }
 
 void add_topic(command root, invocation& inv) {

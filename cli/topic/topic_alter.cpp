@@ -44,7 +44,7 @@ void add_topic_alter(command topic, invocation& inv) {
   app.add_parsed(
       "-p,--partitions", o->partitions,
       [](const std::string& text) { return parse_integer(text, 1, 10'000, "a number of partitions"); },
-      "The new total");
+      "The new number of partitions");
   add_topic_config(app, o->config, true);
   add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return alter(term, *o); }; });

@@ -61,10 +61,10 @@ client::result<client::topic_info> create_topic(console& term, const client::clu
     term.say(
         "  one consumer of a group can work on it; adding partitions later moves keys to other partitions");
   if (created->wanted_replicas > static_cast<int32_t>(replicas))
-    term.say(fmt::format("  {} replicas are wanted; they come as nodes join", created->wanted_replicas));
+    term.say(fmt::format("  {} replicas are wanted; they are added as nodes join", created->wanted_replicas));
   auto policy = created->config.find("cleanup.policy");
   const bool compacts = policy != created->config.end() && policy->second.starts_with("compact");
-  if (compacts) term.say("  of each key the newest record stays; older ones go with time");
+  if (compacts) term.say("  compaction keeps the newest record of each key, and removes older ones");
   auto retention = created->config.find("retention.ms");
   if (retention != created->config.end() && retention->second != "-1"
       && (!compacts || policy->second != "compact")) {
@@ -87,13 +87,13 @@ void add_topic_create(command topic, invocation& inv) {
   app.add_parsed(
       "-p,--partitions", o->partitions,
       [](const std::string& text) { return parse_integer(text, 1, 10'000, "a number of partitions"); },
-      "How many partitions (1)");
+      "Number of partitions (1)");
   app.add_parsed(
       "-r,--replicas,--replication-factor", o->replicas,
       [](const std::string& text) { return parse_integer(text, 1, 32'767, "a number of replicas"); },
-      "How many copies of each (3, or as many as there are nodes)");
+      "Replicas of each partition (3, or as many as there are nodes)");
   add_topic_config(app, o->config, false);
-  app.add_flag("--if-not-exists", o->if_not_exists, "Succeed if it is there already");
+  app.add_flag("--if-not-exists", o->if_not_exists, "Succeed if the topic already exists");
   add_output(app, o->as_json);
   add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return create(term, *o); }; });

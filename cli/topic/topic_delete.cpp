@@ -15,7 +15,7 @@ struct delete_options {
 
 // Asks for confirmation, on a terminal only.
 bool confirmed(console& term, const std::string& name) {
-  term.say("this deletes topic " + name + " and its records for ever. Type its name to go on:");
+  term.say("this deletes topic " + name + " and its records for ever. Type its name to confirm:");
   std::string answer;
   char c = 0;
   while (::read(term.input(), &c, 1) == 1 && c != '\n')
@@ -25,7 +25,7 @@ bool confirmed(console& term, const std::string& name) {
 
 int remove(console& term, const delete_options& o) {
   if (!o.yes && !term.input_is_terminal())
-    return term.usage("deleting " + o.name + " deletes its records: say so with --yes",
+    return term.usage("deleting " + o.name + " deletes its records: confirm with --yes",
                       "pessoa topic delete");
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());

@@ -44,7 +44,7 @@ int list(console& term, const list_options& o) {
 void add_topic_list(command topic, invocation& inv) {
   auto app = topic.add_subcommand("list", "All topics");
   auto o = std::make_shared<list_options>();
-  app.add_flag("--internal", o->internal, "Also those that the cluster keeps for itself");
+  app.add_flag("--internal", o->internal, "Include internal topics");
   add_output(app, o->as_json);
   add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return list(term, *o); }; });

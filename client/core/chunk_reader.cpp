@@ -28,7 +28,7 @@ result<void> chunk_reader::open_next() {
   if (!batch_crc_matches(whole)) return {ec::corrupt_message, where + "the batch's checksum is wrong"};
   if (header.base_offset < offset{0} || header.last_offset_delta < 0
       || header.base_offset.value() > INT64_MAX - 1 - header.last_offset_delta)
-    return {ec::invalid_record, where + "the batch's offsets make no sense"};
+    return {ec::invalid_record, where + "the batch's offsets are invalid"};
   auto end = header.next_offset().value();
   rest_begin_ += whole.size();
   // Behind the position already, or nothing for people: only its place counts.

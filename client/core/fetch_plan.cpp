@@ -296,7 +296,7 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
   if (!forward) {
     return failed(p, at,
                   {ec::malformed_message,
-                   "the node sent batches that do not lead on from offset " + std::to_string(p.fetch_next)},
+                   "the node sent batches that do not continue from offset " + std::to_string(p.fetch_next)},
                   now, random);
   }
   p.empty = p.resets = 0;

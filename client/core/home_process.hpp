@@ -19,7 +19,7 @@ public:
     if (!left()) return {};
     error why{ec::invalid_argument,
               "this process is a fork of the one that connected, and has none of its threads"};
-    why.hint = "connect anew in the child, or fork before connecting";
+    why.hint = "connect again in the child, or fork before connecting";
     return why;
   }
 

@@ -261,7 +261,7 @@ void consumer_engine::ask(const fetch_plan::question& q) {
   if (known && known->id != q.topic) {
     {
       std::lock_guard lock{mutex_};
-      plan_.lost(q.at, {ec::unknown_topic_id, "topic " + q.at.topic + " was deleted and created anew"});
+      plan_.lost(q.at, {ec::unknown_topic_id, "topic " + q.at.topic + " was deleted and recreated"});
     }
     changed();
     return;
@@ -328,7 +328,7 @@ kj::Promise<result<fetched>> consumer_engine::fetch(std::shared_ptr<fetch_call> 
         byte_view got{data.begin(), data.size()};
         if (size_t whole = in.getBatchBytes(); whole > 0) {
           if (got.empty() || whole > message_bytes_max || got.size() + call->parts.size() > whole)
-            return error{ec::malformed_message, "the node sent parts that make no batch"};
+            return error{ec::malformed_message, "the node sent parts that do not form a batch"};
           call->parts.reserve(whole);
           call->parts.insert(call->parts.end(), got.begin(), got.end());
           if (call->parts.size() < whole) return out;

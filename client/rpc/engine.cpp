@@ -473,7 +473,7 @@ void engine::drop_gone_nodes() {
     if (node != nullptr && node->state == "up") continue;
     auto gone = place.current; // its end changes the place
     loop().post([gone, id] {
-      gone->kill({ec::disconnected, gone->address() + " is silent, and the cluster goes on without node "
+      gone->kill({ec::disconnected, gone->address() + " does not respond, and the cluster has fenced node "
                                         + std::to_string(id)});
     });
   }
@@ -509,7 +509,8 @@ kj::Promise<result<metadata_answer>> engine::add_parts(link& at, metadata_questi
                                                        metadata_answer so_far) {
   // A node that sends the same part again would never come to an end.
   if (so_far.topics.empty() || so_far.topics.back().id <= q.after)
-    return result<metadata_answer>{ec::malformed_message, "the node's list of topics does not go on"};
+    return result<metadata_answer>{ec::malformed_message,
+                                   "the node's paged list of topics makes no progress"};
   if (!at.ready())
     return result<metadata_answer>{
         at.failure().value_or(error{ec::disconnected, "the connection has ended"})};
@@ -562,7 +563,7 @@ kj::Promise<result<known_topic>> engine::topic(const std::string& name, purpose 
       if (topic.info.name == name) return topic;
     for (auto& entry : found.missing)
       if (entry.first == name) return entry.second;
-    return {ec::malformed_message, "the node said nothing of topic " + name};
+    return {ec::malformed_message, "the node returned no metadata for topic " + name};
   });
 }
 

@@ -157,7 +157,7 @@ kj::Promise<result<bool>> seek_group(engine& core, const std::string& id, const 
   return count_partitions(core).then(
       [&core, id, offsets](result<int32_t> count) -> kj::Promise<result<bool>> {
         if (!count.ok()) return result<bool>{count.error()};
-        auto what = "moving consumer group " + id;
+        auto what = "resetting the offsets of consumer group " + id;
         if (*count > 0) {
           auto partition = partition_of_key(as_bytes(id), *count);
           return core.ask_leader<bool>(

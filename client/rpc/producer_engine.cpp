@@ -70,7 +70,7 @@ result<std::shared_ptr<producer_engine::topic_sink>> producer_engine::find(std::
       }
       here->take_metadata();
     });
-  return {ec::overloaded, "the metadata of topic " + quoted(topic) + " is on its way"};
+  return {ec::overloaded, "the metadata of topic " + quoted(topic) + " is being fetched"};
 }
 
 result<producer_engine::sink_ptr> producer_engine::choose(topic_sink& topic, const record_ref& record,
@@ -99,7 +99,7 @@ result<void> producer_engine::append(std::string_view topic, const record_ref& r
   pessoa::record_view view;
   if (record.timestamp_ms && *record.timestamp_ms < 0)
     return {ec::invalid_timestamp,
-            "a record's time is " + std::to_string(*record.timestamp_ms) + " ms, before 1970"};
+            "a record's timestamp is " + std::to_string(*record.timestamp_ms) + " ms, before 1970"};
   view.time = record.timestamp_ms ? timestamp{*record.timestamp_ms} : cluster_->wall();
   if (record.key) view.key = as_bytes(*record.key);
   if (record.value) view.value = as_bytes(*record.value);
@@ -134,7 +134,7 @@ result<void> producer_engine::append(std::string_view topic, const record_ref& r
   if (buffered_.fetch_add(charge) + charge > config_.buffer_bytes) {
     buffered_.fetch_sub(charge);
     return {ec::overloaded,
-            "buffer.memory is full: " + std::to_string(buffered_.load()) + " bytes wait or are on their way"};
+            "buffer.memory is full: " + std::to_string(buffered_.load()) + " bytes are queued or in flight"};
   }
   auto due = partition_queue::wake::no;
   {
@@ -298,7 +298,7 @@ void producer_engine::pump(const sink_ptr& sink) {
       hindrance = *trouble; // the reason behind the reason
   } else if (sink->wants_id) {
     hindrance =
-        cluster_->metadata_trouble().value_or(error{ec::overloaded, "a new producer id is on its way"});
+        cluster_->metadata_trouble().value_or(error{ec::overloaded, "a new producer id is being requested"});
   }
   auto* gate = [&]() -> send_gate<sink_ptr>* {
     auto found = got.ok() ? gates_.find(*got) : gates_.end();
@@ -534,8 +534,8 @@ void producer_engine::take_metadata() {
         update_topic(*at->second, *known);
         ++at;
       } else if (known) {
-        ended.emplace_back(
-            at->second, error{ec::unknown_topic_id, "topic " + at->first + " was deleted and created anew"});
+        ended.emplace_back(at->second,
+                           error{ec::unknown_topic_id, "topic " + at->first + " was deleted and recreated"});
         at->second = make_topic(*known);
         ++at;
       } else if (missing) {

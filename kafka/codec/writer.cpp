@@ -77,7 +77,7 @@ void writer::length(size_t count, size_t fixed_width, bool flexible, const char*
 }
 
 void writer::null(size_t fixed_width, bool flexible, bool nullable, const char* field) {
-  if (!nullable) fail(ec::unsupported_version, std::string{field} + " is null where null cannot be said");
+  if (!nullable) fail(ec::unsupported_version, std::string{field} + " is null where null is not allowed");
   if (flexible)
     uvarint(0);
   else if (fixed_width == 2)

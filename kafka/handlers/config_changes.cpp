@@ -48,7 +48,7 @@ result<std::string> value_of(const config_change& in, const actors::topic_route&
     if (setting.name != in.name) continue;
     if (setting.type == config_type::list) return with_parts(setting.value, *in.value, in.operation);
     return error{ec::invalid_config,
-                 in.name + " is no list: it can be set, but nothing is added to it or taken away"};
+                 in.name + " is not a list: it can be set, but not appended to or subtracted from"};
   }
   return *in.value; // one that has no effect, or is unknown
 }
@@ -57,7 +57,7 @@ result<void> add(const config_change& in, const actors::topic_route& topic, alte
   if (in.operation < config_operation::set || in.operation > config_operation::subtract)
     return {ec::invalid_argument, "operation " + std::to_string(static_cast<int>(in.operation)) + " on "
                                       + quoted(in.name)
-                                      + " is none of set (0), delete (1), append (2), subtract (3)"};
+                                      + " is not one of set (0), delete (1), append (2), subtract (3)"};
   if (in.operation == config_operation::remove) {
     if (!is_idle(in.name)) out.config[in.name] = ""; // back to the default
     return {};
@@ -66,7 +66,8 @@ result<void> add(const config_change& in, const actors::topic_route& topic, alte
   PESSOA_TRY(auto in_force, has_effect(in.name, value));
   if (!in_force) return {};
   if (value.empty())
-    return {ec::invalid_config, quoted(in.name) + " needs a value; delete the setting to have its default"};
+    return {ec::invalid_config,
+            quoted(in.name) + " needs a value; delete the setting to restore its default"};
   out.config[in.name] = std::move(value);
   return {};
 }

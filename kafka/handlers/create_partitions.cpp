@@ -25,7 +25,7 @@ std::optional<refusal> refuse_assignment(const topic_question& in, size_t have,
                   + std::to_string(static_cast<size_t>(in.count) - have) + " are new");
   for (auto& assigned : *in.assignments)
     if (assigned.broker_ids != std::vector<int32_t>{routes.nodes.begin()->first.value()})
-      return refuse("a partition is assigned to other replicas than the one node there is");
+      return refuse("a partition is assigned to replicas other than the cluster's only node");
   return std::nullopt;
 }
 
@@ -33,9 +33,10 @@ std::optional<refusal> refuse(const open_request& r, const topic_question& in) {
   auto because = [&](ec code, std::string what) {
     return refusal{r.x.number_of(code), {code, std::move(what)}};
   };
-  if (r.twice.contains(in.name)) return because(ec::invalid_argument, quoted(in.name) + " stands here twice");
+  if (r.twice.contains(in.name))
+    return because(ec::invalid_argument, quoted(in.name) + " is in the request twice");
   if (r.x.to().time().now() >= r.deadline)
-    return because(ec::timed_out, quoted(in.name) + " was not changed: its turn did not come in time");
+    return because(ec::timed_out, quoted(in.name) + " was not changed: the request timed out in the queue");
   auto routes = r.x.to().routes();
   auto topic = topic_named(*routes, in.name);
   if (!topic) return because(topic.error().code, topic.error().message);

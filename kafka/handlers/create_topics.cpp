@@ -28,7 +28,7 @@ result<int32_t> partitions_of(const std::vector<topic_question::assignment>& by_
     seen.insert(a.partition_index);
     if (a.broker_ids != std::vector<int32_t>{routes.nodes.begin()->first.value()})
       return error{ec::invalid_argument, "partition " + std::to_string(a.partition_index)
-                                             + " is assigned to other replicas than the one node there is"};
+                                             + " is assigned to replicas other than the cluster's only node"};
   }
   auto count = static_cast<int32_t>(by_hand.size());
   if (seen.size() != by_hand.size() || *seen.begin() != 0 || *seen.rbegin() != count - 1)
@@ -41,7 +41,8 @@ std::variant<protocol::create_topic_request, refusal> read(const open_request& r
   auto refuse = [&](ec code, std::string what) {
     return refusal{r.x.number_of(code), {code, std::move(what)}};
   };
-  if (r.twice.contains(in.name)) return refuse(ec::invalid_argument, quoted(in.name) + " stands here twice");
+  if (r.twice.contains(in.name))
+    return refuse(ec::invalid_argument, quoted(in.name) + " is in the request twice");
   protocol::create_topic_request out;
   out.name = in.name;
   out.validate_only = r.asked.validate_only;
@@ -49,7 +50,8 @@ std::variant<protocol::create_topic_request, refusal> read(const open_request& r
   out.replicas = in.replication_factor;
   if (!in.assignments.empty()) {
     if (in.num_partitions != by_default || in.replication_factor != by_default)
-      return refuse(ec::invalid_argument, "an assignment says how many partitions and replicas there are");
+      return refuse(ec::invalid_argument,
+                    "with an assignment, the numbers of partitions and replicas must be -1");
     auto count = partitions_of(in.assignments, *r.x.to().routes());
     if (!count) return refusal{+number::invalid_replica_assignment, count.error()};
     out.partitions = *count;
@@ -108,7 +110,7 @@ kj::Promise<void> create_next(const std::shared_ptr<open_request>& r) {
     if (auto* refused = std::get_if<refusal>(&made)) {
       refuse(*r, out, refused->code, refused->why);
     } else if (r->x.to().time().now() >= r->deadline) {
-      error late{ec::timed_out, quoted(in.name) + " was not created: its turn did not come in time"};
+      error late{ec::timed_out, quoted(in.name) + " was not created: the request timed out in the queue"};
       refuse(*r, out, r->x.number_of(late.code), late);
     } else {
       auto request = std::get<protocol::create_topic_request>(std::move(made));

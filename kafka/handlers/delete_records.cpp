@@ -13,8 +13,8 @@ kj::Promise<outcome> remove(const exchange& x, const result<const actors::topic_
                             const partition_question& in, duration patience) {
   if (!topic) return outcome{topic.error()};
   if ((*topic)->name == offsets_topic)
-    return outcome{error{ec::invalid_topic_name,
-                         "only the coordinators of consumer groups delete from " + (*topic)->name}};
+    return outcome{
+        error{ec::invalid_topic_name, "only group coordinators may delete from " + (*topic)->name}};
   auto late = x.to().after(patience).then([] {
     return outcome{error{ec::timed_out, "the partition did not answer in time"}};
   });

@@ -32,7 +32,7 @@ kj::Promise<outcome> remove(open_request& r, const wanted& topic, delete_topics_
     return refuse(ec::invalid_argument, "a topic is named by its name or by its id, not by both");
   if (r.twice.contains(topic)) return refuse(ec::invalid_argument, "the topic is in the request twice");
   if (r.x.to().time().now() >= r.deadline)
-    return refuse(ec::timed_out, "the topic was not deleted: its turn did not come in time");
+    return refuse(ec::timed_out, "the topic was not deleted: the request timed out in the queue");
   auto routes = r.x.to().routes();
   if (topic.name) {
     if (auto* route = routes->find(*topic.name)) out.topic_id = route->id;

@@ -77,16 +77,16 @@ void describe(const exchange& x, const describe_configs_request& asked, const re
   for (auto& address : addresses)
     if (address.node == known.node)
       add("advertised.listeners", "PLAINTEXT://" + to_string(address.at), s::broker, t::string,
-          "where clients find this node");
+          "the addresses that clients use for this node");
   if (known.node == x.to().self())
     add("auto.create.topics.enable", x.to().auto_create() ? "true" : "false", s::broker, t::boolean,
-        "whether a topic comes into being when it is first asked for to write to it");
-  add("broker.id", id, s::broker, t::int32, "the node's number in the cluster");
-  if (!known.rack.empty()) add("broker.rack", known.rack, s::broker, t::string, "where the node stands");
-  add("node.id", id, s::broker, t::int32, "the node's number in the cluster");
+        "whether writing to an unknown topic creates it");
+  add("broker.id", id, s::broker, t::int32, "the node's id in the cluster");
+  if (!known.rack.empty()) add("broker.rack", known.rack, s::broker, t::string, "the node's rack");
+  add("node.id", id, s::broker, t::int32, "the node's id in the cluster");
   auto partitions = x.to().default_partitions();
   add("num.partitions", std::to_string(partitions), partitions == 1 ? s::default_value : s::broker, t::int32,
-      "of a topic that is created without a number");
+      "the default for new topics");
   if (known.node == x.to().self()) {
     auto lag = x.options->replica_lag_max;
     add("replica.lag.time.max.ms", std::to_string(lag / std::chrono::milliseconds{1}),

@@ -31,7 +31,7 @@ kj::Promise<answer> in_room(exchange x, std::function<answer()> build, int tries
   }
   if (tries <= 1)
     return closing({ec::overloaded, "an answer of " + std::to_string(made.message->size)
-                                        + " bytes finds no room in the memory for answers"});
+                                        + " bytes exceeds the free memory for responses"});
   return x.to().after(pause).then(
       [x, build = std::move(build), tries]() mutable { return in_room(x, std::move(build), tries - 1); });
 }

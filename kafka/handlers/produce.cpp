@@ -37,7 +37,7 @@ result<batch_facts> check(const exchange& x, const std::optional<payload>& recor
   if (!header && header.error().code == ec::unsupported_version)
     return error{ec::invalid_record, "a record batch of version 2 is needed: " + header.error().message};
   if (header && header->size() < data.size())
-    return error{ec::invalid_record, "more than one record batch for a partition, or bytes behind it"};
+    return error{ec::invalid_record, "more than one record batch for a partition, or trailing bytes"};
   if (header && header->codec() == compression::zstd && x.version < first_with_zstd)
     return error{ec::unsupported_compression, "zstd needs Produce version 7"};
   PESSOA_TRY(auto facts, validate_batch(data, limits, &wrong_record));
@@ -45,13 +45,14 @@ result<batch_facts> check(const exchange& x, const std::optional<payload>& recor
     return error{ec::invalid_record, "a producer's batch begins at offset 0, this one at "
                                          + std::to_string(facts.header.base_offset.value())};
   if (facts.header.transactional())
-    return error{ec::invalid_record, "the batch is transactional, and there are no transactions here yet"};
+    return error{ec::invalid_record, "the batch is transactional, and transactions are not supported yet"};
   return facts;
 }
 
 result<acks> read_acks(int16_t number) {
   if (number >= -1 && number <= 1) return static_cast<acks>(number);
-  return error{ec::invalid_required_acks, "acks " + std::to_string(number) + " is none of -1 (all), 1 and 0"};
+  return error{ec::invalid_required_acks,
+               "acks " + std::to_string(number) + " is not one of -1 (all), 1 and 0"};
 }
 
 bool has_one_replica(const actors::topic_route& route, int32_t partition) {
@@ -91,7 +92,7 @@ answer refuse_old_format(const exchange& x, const produce_request& asked) {
 
 // Only a coordinator gives out transactions, and there is none.
 answer refuse_transaction(const exchange& x, const produce_request& asked) {
-  error why{ec::denied, "there are no transactions here yet"};
+  error why{ec::denied, "transactions are not supported yet"};
   if (asked.acks == 0) return closing(why);
   produce_response out;
   answer_each(asked.topics, out.topics, [&](auto& partition, auto& refused) {
@@ -168,7 +169,7 @@ result<void> open_produce::send(const produce_request::topic& topic,
                                 const actors::routing_snapshot& routes, size_t place) {
   PESSOA_TRY(auto* route, topic_named(routes, topic.name));
   if (route->name == offsets_topic)
-    return error{ec::invalid_topic_name, "only the coordinators of consumer groups write to " + route->name};
+    return error{ec::invalid_topic_name, "only group coordinators may write to " + route->name};
   int32_t wrong_record = -1;
   auto facts = check(exchange_, in.records, route->config.max_message_bytes, wrong_record);
   if (wrong_record >= 0) wrong_records_.emplace(place, wrong_record);

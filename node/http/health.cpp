@@ -219,7 +219,8 @@ std::vector<std::string> why_not_ready(const actors::environment& env) {
   else if (self == routes->nodes.end())
     reasons.push_back("this node has not registered yet");
   else if (self->second.fenced)
-    reasons.push_back(self->second.left ? "this node is stopping" : "the controller does not hear this node");
+    reasons.push_back(self->second.left ? "this node is stopping"
+                                        : "the controller receives no heartbeats from this node");
   if (live_controller(env, *routes) == node_id{-1}) reasons.push_back(no_controller_reason(*routes));
   partition_reasons unserved{reasons};
   for (auto& [id, topic] : routes->topics) {

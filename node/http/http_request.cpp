@@ -132,7 +132,8 @@ std::variant<http_request, http_reply> parse_http_request(std::string_view head)
     if (same_ignoring_case(name, "Content-Length") && ++lengths > 1) return refuse("two lengths");
     if (same_ignoring_case(name, "Host")) ++hosts;
   }
-  if (hosts > 1 || (hosts == 0 && version != "HTTP/1.0")) return refuse("it names not one host (Host: NAME)");
+  if (hosts > 1 || (hosts == 0 && version != "HTTP/1.0"))
+    return refuse("it needs exactly one Host header (Host: NAME)");
   return http_request{std::string{method}, std::string{target.substr(0, target.find('?'))}};
 }
 

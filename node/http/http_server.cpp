@@ -66,7 +66,7 @@ private:
           if (auto bytes = http_head_bytes(head_); bytes && *bytes <= http_head_bytes_max)
             return answer(*bytes);
           if (head_.size() > http_head_bytes_max)
-            return to_text({431, "the request's head is above 16 KiB\n"}, false);
+            return to_text({431, "the request's headers exceed 16 KiB\n"}, false);
           return read_head();
         });
   }
@@ -96,8 +96,8 @@ private:
     byte_view seen = as_bytes(head_);
     auto spoken = recognise(seen);
     std::string what = spoken != foreign_protocol::unknown ? name_of(spoken) : "no HTTP";
-    options_.on_refused(
-        peer_, {ec::wrong_protocol, "the peer speaks " + what + " (" + quoted(seen) + "), this port HTTP"});
+    options_.on_refused(peer_, {ec::wrong_protocol, "the peer speaks " + what + " (" + quoted(seen)
+                                                        + "), but this port speaks HTTP"});
     auto hint = options_.rpc_hint.empty() ? std::string{} : "; " + options_.rpc_hint;
     return to_text({400, "this port speaks HTTP" + hint + "\n"}, false);
   }
@@ -154,7 +154,7 @@ private:
       if (open_ >= options_.connections_max) {
         options_.on_refused(accepted.peer,
                             {ec::overloaded, "there are " + std::to_string(open_)
-                                                 + " HTTP connections, the most this listener takes"});
+                                                 + " HTTP connections, this listener's limit"});
       } else {
         ++open_;
         auto counted = kj::defer([this] { --open_; });

@@ -247,15 +247,15 @@ void kafka_connection::check_deadlines() {
   if (writing_now_ && now >= write_began_ + to_kj(patience))
     return refuse(
         {ec::overloaded, std::to_string(unsent_bytes())
-                             + " bytes of answers wait for the peer, which takes less than "
+                             + " bytes of responses wait for the peer, which reads less than "
                              + std::to_string(options_.write_bytes_max) + " in "
                              + std::to_string(patience / std::chrono::seconds{1}) + " s"
-                             + (short_of_memory ? ", and all such answers take too much memory" : "")});
+                             + (short_of_memory ? ", and unread responses use too much memory" : "")});
   if (auto since = frames_.idle_since();
       since && !leaving_ && turns_.empty()
       && now >= std::max(*since, last_written_) + to_kj(options_.idle_deadline))
-    refuse({ec::timed_out, "nothing was asked for "
-                               + std::to_string(options_.idle_deadline / std::chrono::seconds{1}) + " s"});
+    refuse({ec::timed_out,
+            "idle for " + std::to_string(options_.idle_deadline / std::chrono::seconds{1}) + " s"});
 }
 
 void kafka_connection::refuse(error reason) {

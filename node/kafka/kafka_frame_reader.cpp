@@ -80,7 +80,8 @@ kj::Promise<void> kafka_frame_reader::fill_buffer() {
             if (count == 0) {
               over_.emplace(std::optional<kafka_frame>{});
               if (buffered() > 0)
-                over_.emplace(error{ec::disconnected, "the peer ended after " + std::to_string(buffered())
+                over_.emplace(error{ec::disconnected, "the peer disconnected after "
+                                                          + std::to_string(buffered())
                                                           + " bytes of a request (" + quoted(seen()) + ")"});
               return;
             }
@@ -100,15 +101,15 @@ error kafka_frame_reader::judge_length() {
     spoken_ = recognise(seen());
     if (spoken_ != foreign_protocol::unknown && spoken_ != foreign_protocol::kafka)
       return {ec::wrong_protocol, std::string{"the peer speaks "} + name_of(spoken_) + " (" + quoted(seen())
-                                      + "), this port the Kafka protocol"};
+                                      + "), but this port speaks the Kafka protocol"};
   }
   if (fits) return {};
   if (size < static_cast<int32_t>(request_bytes_min))
     return {ec::malformed_message, "a request of " + std::to_string(size) + " bytes (it begins with "
                                        + quoted(seen()) + "), at least " + std::to_string(request_bytes_min)
-                                       + " are its head"};
+                                       + " are needed for its header"};
   return {ec::message_too_large, "a request of " + std::to_string(size) + " bytes (it begins with "
-                                     + quoted(seen()) + "), at most " + std::to_string(limit) + " are taken"
+                                     + quoted(seen()) + "), at most " + std::to_string(limit) + " are allowed"
                                      + (known_ ? "" : " before the first answer")};
 }
 
@@ -158,8 +159,8 @@ kj::Promise<void> kafka_frame_reader::read_body() {
             reading_ = false;
             if (count == 0) {
               over_ =
-                  error{ec::disconnected, "the peer ended after " + std::to_string(had_) + " of a request's "
-                                              + std::to_string(frame_.size) + " bytes"};
+                  error{ec::disconnected, "the peer disconnected after " + std::to_string(had_)
+                                              + " of a request's " + std::to_string(frame_.size) + " bytes"};
               return;
             }
             had_ += count;
@@ -191,8 +192,8 @@ std::optional<kj::TimePoint> kafka_frame_reader::idle_since() const {
 std::optional<error> kafka_frame_reader::overdue() const {
   auto now = loop_.timer().now();
   if (waiting_ && !known_ && now >= opened_ + to_kj(options_.first_deadline))
-    return error{ec::overloaded, "no room for a first request of " + std::to_string(*size_) + " bytes within "
-                                     + in_seconds(options_.first_deadline)};
+    return error{ec::overloaded, "no memory for a first request of " + std::to_string(*size_)
+                                     + " bytes within " + in_seconds(options_.first_deadline)};
   if (!reading_) return std::nullopt;
   if (frames_ == 0 && now >= opened_ + to_kj(options_.first_deadline))
     return error{ec::timed_out, "no request within " + in_seconds(options_.first_deadline)};
@@ -202,7 +203,7 @@ std::optional<error> kafka_frame_reader::overdue() const {
                + (size_ ? std::to_string(*size_) : std::string{"unknown number of"}) + " bytes";
   if (now >= last_byte_ + to_kj(options_.frame_deadline))
     return error{ec::timed_out,
-                 "nothing came for " + in_seconds(options_.frame_deadline) + " after " + which};
+                 "nothing was received for " + in_seconds(options_.frame_deadline) + " after " + which};
   bool in_turns = size_ && *size_ > overdraft_bytes_max && frame_.data && budget_at_hand().crowded();
   auto rate = in_turns ? options_.bytes_per_second_of_turns_min : options_.bytes_per_second_min;
   auto whole = to_kj(options_.frame_deadline) + size_.value_or(0) / rate * kj::SECONDS;

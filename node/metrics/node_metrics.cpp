@@ -81,10 +81,11 @@ metric_handles budget_metrics(metrics_registry& registry, const std::string& que
   };
   using f = byte_budget::figures;
   return {
-      of("pessoa_queue_bytes", "Bytes held at this moment.", &f::used),
-      of("pessoa_queue_bytes_limit", "Bytes that may be held: above it readers wait.", &f::limit),
-      of("pessoa_queue_bytes_high_water", "The most bytes held since the start.", &f::high_water),
-      of("pessoa_queue_waiting", "Messages that wait for room.", &f::waiting),
+      of("pessoa_queue_bytes", "Bytes currently in the queue.", &f::used),
+      of("pessoa_queue_bytes_limit", "Limit of the queue; above it the node stops reading requests.",
+         &f::limit),
+      of("pessoa_queue_bytes_high_water", "Peak bytes in the queue since the start.", &f::high_water),
+      of("pessoa_queue_waiting", "Messages waiting for memory.", &f::waiting),
   };
 }
 
@@ -101,7 +102,7 @@ metric_handles listener_metrics(metrics_registry& registry, const std::string& p
   return {
       registry.gauge(prefix + "_connections", "Open connections of " + who + ".", {},
                      [now] { return static_cast<double>(now().connections); }),
-      counter("_accepted_total", "Connections of " + who + " taken since the start.", &f::accepted),
+      counter("_accepted_total", "Connections of " + who + " accepted since the start.", &f::accepted),
       counter("_refused_total", "Connections of " + who + " that were refused or closed on an error.",
               &f::refused),
       counter("_received_bytes_total", "Bytes read from " + who + ".", &f::bytes_read),
@@ -124,7 +125,7 @@ metric_handles kafka_listener_metrics(metrics_registry& registry, const stream_l
   out.push_back(registry.counter("pessoa_kafka_requests_total", "Requests read from Kafka clients.", {},
                                  [&listener] { return static_cast<double>(listener.now().messages_read); }));
   out.push_back(registry.gauge("pessoa_kafka_requests_open",
-                               "Requests of Kafka clients whose answer is not written yet.", {},
+                               "Requests of Kafka clients whose response is not written yet.", {},
                                [&listener] { return static_cast<double>(listener.now().unanswered); }));
   return out;
 }

@@ -36,19 +36,19 @@ metric_handles storage_metrics(metrics_registry& registry, const actors::environ
     });
   };
   return {
-      count("pessoa_storage_commit_rounds_total",
-            "Rounds of the commit service: each is one wait for the disk.", &counters::rounds),
+      count("pessoa_storage_commit_rounds_total", "Group commits: each is one wait for the disk.",
+            &counters::rounds),
       count("pessoa_storage_commits_total", "Commits of one log each.", &counters::requests),
       count("pessoa_storage_committed_bytes_total", "Bytes of frames committed.", &counters::bytes),
-      count("pessoa_storage_syncs_total", "Syncs that answers waited for.", &counters::segment_syncs,
+      count("pessoa_storage_syncs_total", "Syncs that acknowledgements waited for.", &counters::segment_syncs,
             {{"file", "segment"}}),
-      count("pessoa_storage_syncs_total", "Syncs that answers waited for.", &counters::journal_syncs,
+      count("pessoa_storage_syncs_total", "Syncs that acknowledgements waited for.", &counters::journal_syncs,
             {{"file", "journal"}}),
       count("pessoa_storage_journal_bytes_total", "Bytes written to the journal.", &counters::journal_bytes),
       count("pessoa_storage_refused_total", "Commits refused because the disk is full.",
             &counters::refused_disk_full),
       count("pessoa_io_errors_total", "Commits that failed.", &counters::failures),
-      registry.gauge("pessoa_queue_bytes", "Bytes held at this moment.", {{"queue", "commit"}},
+      registry.gauge("pessoa_queue_bytes", "Bytes currently in the queue.", {{"queue", "commit"}},
                      [commits] { return static_cast<double>(commits->counters().queued_bytes); }),
       registry.histogram("pessoa_storage_fsync_seconds", "How long syncs took.", {},
                          [commits] { return from_micros(commits->counters().sync_micros_histogram); }),
@@ -66,12 +66,10 @@ metric_handles storage_metrics(metrics_registry& registry, const actors::environ
 metric_handles recovery_metrics(metrics_registry& registry, const recovery_figures& figures) {
   auto seconds = std::chrono::duration<double>(figures.took).count();
   return {
-      registry.gauge("pessoa_storage_recovery_seconds",
-                     "How long the start worked on the data directory before it served.", {},
+      registry.gauge("pessoa_storage_recovery_seconds", "Duration of the recovery at startup.", {},
                      [seconds] { return seconds; }),
-      registry.counter("pessoa_storage_recovery_bytes_read_total",
-                       "Bytes that the start read before it served.", {},
-                       [bytes = figures.bytes_read] { return static_cast<double>(bytes); }),
+      registry.counter("pessoa_storage_recovery_bytes_read_total", "Bytes read by the recovery at startup.",
+                       {}, [bytes = figures.bytes_read] { return static_cast<double>(bytes); }),
   };
 }
 

@@ -37,15 +37,15 @@ result<frame_head> decode_head(byte_view data, const peer_limits& limits) {
   PESSOA_ASSERT(data.size() >= frame_head_bytes, data.size());
   if (!is_frame(data))
     return {ec::wrong_protocol, std::string{"the peer speaks "} + name_of(recognise(data)) + " ("
-                                    + quoted(data) + "), this port the protocol between nodes"};
+                                    + quoted(data) + "), but this port speaks the protocol between nodes"};
   if (data[4] != version)
     return {ec::unsupported_version, "frames of version " + std::to_string(data[4])
                                          + ", this node knows version " + std::to_string(version)};
   if (load_le<uint32_t>(&data[checksum_at]) != crc32c(data.first(checksum_at)))
-    return {ec::malformed_message, "the head of a frame is damaged (" + quoted(data, frame_head_bytes) + ")"};
+    return {ec::malformed_message, "a frame's header is damaged (" + quoted(data, frame_head_bytes) + ")"};
   if (data[5] < 1 || data[5] > 2 || data[6] > 1)
     return {ec::malformed_message, "a frame of kind " + std::to_string(data[5]) + " on lane "
-                                       + std::to_string(data[6]) + " is none of ours"};
+                                       + std::to_string(data[6]) + " is unknown"};
   frame_head out;
   out.what = static_cast<frame_head::kind>(data[5]);
   out.lane = static_cast<peer::lane>(data[6]);
@@ -55,7 +55,7 @@ result<frame_head> decode_head(byte_view data, const peer_limits& limits) {
   auto most = out.what == frame_head::kind::signal ? signal_bytes_max : limits.message_bytes_max[data[6]];
   if (out.body_bytes() > most)
     return {ec::message_too_large, "a frame of " + std::to_string(out.body_bytes()) + " bytes, at most "
-                                       + std::to_string(most) + " are taken"};
+                                       + std::to_string(most) + " are allowed"};
   return out;
 }
 

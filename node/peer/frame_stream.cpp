@@ -56,9 +56,8 @@ kj::Promise<error> frame_stream::fill_buffer() {
   return stream_->tryRead(buffer_.begin() + buffer_end_, 1, buffer_.size() - buffer_end_)
       .then([this](size_t count) -> kj::Promise<error> {
         if (count == 0)
-          return error{ec::disconnected, buffered() == 0
-                                             ? std::string{"the connection was closed"}
-                                             : "the connection was closed in the head of a frame"};
+          return error{ec::disconnected, buffered() == 0 ? std::string{"the connection was closed"}
+                                                         : "the connection was closed in a frame's header"};
         buffer_end_ += count;
         came(count);
         return read_on();

@@ -29,7 +29,7 @@ error judge(const wire::link_hello& hello, const peer_self& self,
                                    + ", the caller belongs to cluster " + to_string(hello.cluster)};
   if (hello.to != node_id{-1} && hello.to != self.node)
     return {ec::not_found, "this is " + name(self.node) + ", not " + name(hello.to)};
-  if (hello.process == self.process) return {ec::invalid_argument, "this is the caller itself"};
+  if (hello.process == self.process) return {ec::invalid_argument, "the node has connected to itself"};
   if (hello.node == self.node)
     return {ec::directory_in_use, "two processes say that they are " + name(self.node) + ": one at "
                                       + self.address + ", one at " + hello.address

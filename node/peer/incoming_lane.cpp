@@ -98,7 +98,7 @@ error incoming_lane::take(peer_frame frame) {
   auto lane = static_cast<size_t>(lane_);
   if (auto most = limits_.window_bytes[lane] + limits_.message_bytes_max[lane] + frame_head_bytes;
       ledger_->held() > most)
-    return {ec::overloaded, std::to_string(ledger_->held()) + " bytes were sent and not let go of, at most "
+    return {ec::overloaded, std::to_string(ledger_->held()) + " bytes are in flight, at most "
                                 + std::to_string(most) + " were granted"};
   auto message = wire::decode_peer(frame.message, std::move(frame.batches));
   if (!message) return message.error();
@@ -109,7 +109,7 @@ error incoming_lane::take(peer_frame frame) {
 error incoming_lane::take_signal(const wire::link_signal& signal) {
   if (!greeted_) {
     auto* hello = std::get_if<wire::link_hello>(&signal);
-    if (hello == nullptr) return {ec::malformed_message, "the first word is no handshake"};
+    if (hello == nullptr) return {ec::malformed_message, "the first message is not a handshake"};
     greeted_ = true;
     (*door_)->greet(*this, *hello);
     return {};
@@ -118,7 +118,7 @@ error incoming_lane::take_signal(const wire::link_signal& signal) {
     frames_.push(wire::link_heartbeat_answer{heartbeat->number});
     return {};
   }
-  return {ec::malformed_message, "a signal that has no place here"};
+  return {ec::malformed_message, "an unexpected control message"};
 }
 
 // -- the end ---

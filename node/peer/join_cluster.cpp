@@ -84,7 +84,7 @@ private:
         return {ec::disconnected, "answered"}; // ends the reading
       }
     }
-    return {ec::malformed_message, "the answer is no answer to a request to join"};
+    return {ec::malformed_message, "the response is not a join response"};
   }
 
   [[nodiscard]] error give_up(bool hopeless) const {

@@ -59,7 +59,7 @@ link_room::~link_room() noexcept { shared_->door = nullptr; }
 
 void link_room::listen(std::shared_ptr<listening_socket> socket) {
   if (is_everywhere(setup_.self.address))
-    setup_.log->warn("peer", "other nodes cannot keep the address " + setup_.self.address
+    setup_.log->warn("peer", "other nodes cannot use the address " + setup_.self.address
                                  + ": none can join this one until it is started with 'advertise'");
   stream_listener_options options;
   options.connections = shared_->limits.connections;
@@ -138,7 +138,7 @@ void link_room::greet(incoming_lane& who, const wire::link_hello& hello) {
   if (!version) return refuse(who, version.error());
   if (hello.cluster.is_nil() && hello.node == node_id{-1}) {
     if (hello.process == setup_.self.process)
-      return refuse(who, {ec::invalid_argument, "this is the caller itself"});
+      return refuse(who, {ec::invalid_argument, "the node has connected to itself"});
     return join(who);
   }
   std::optional<directory_id> directory;
@@ -180,7 +180,7 @@ void link_room::turned_away(const std::string& peer, const error& why) {
     return;
   }
   auto again =
-      before.silent > 0 ? " (and " + std::to_string(before.silent) + " times since it was told)" : "";
+      before.silent > 0 ? " (and " + std::to_string(before.silent) + " times since it was last logged)" : "";
   before = {now};
   setup_.log->warn("peer", "refused a connection from " + peer + ": " + to_string(why) + again);
 }

@@ -28,7 +28,7 @@ node_link::node_link(const link_context& context, node_id id)
 node_link::~node_link() noexcept {
   for (auto& lane : out_)
     if (lane) lane->abandon();
-  drop_in({ec::shutting_down, "this node has let go of the link"});
+  drop_in({ec::shutting_down, "this node has closed the link"});
 }
 
 std::string node_link::name() const {
@@ -118,7 +118,7 @@ void node_link::out_ended(outgoing_lane::ending how, const error& why) {
     warn_once(name() + " rejects this node: " + to_string(why));
     // Another node or program has the address, so the former process has ended.
     if (why.code == ec::not_found || why.code == ec::wrong_cluster || why.code == ec::wrong_protocol)
-      node_ended("its address is another's now");
+      node_ended("another node has its address now");
   }
   if (!hint_.empty() && how != ending::broken) std::swap(address_, hint_);
   dial_later();
@@ -143,7 +143,7 @@ error node_link::judge_life(const wire::link_hello& hello) const {
                                       + address_ + ", and alive; the caller is at " + hello.address
                                       + ": was a data directory copied?"};
   if (hello.process == caller_.process && hello.generation < caller_.generation)
-    return {ec::disconnected, "a newer link of this node is there"};
+    return {ec::disconnected, "this node has a newer link"};
   return {};
 }
 
@@ -152,9 +152,9 @@ void node_link::arrived(incoming_lane& lane, const wire::link_hello& hello, wire
   bool same_link = hello.process == caller_.process && hello.generation == caller_.generation;
   if (!same_link || in_[slot] != nullptr) {
     if (liveness_.is_up() && liveness_.life().process != hello.process)
-      node_ended("another process has taken its place");
-    if (whole_) renew(same_link ? "it connected twice" : "it made its link anew");
-    drop_in({ec::disconnected, "a newer link of this node is there"});
+      node_ended("another process has replaced it");
+    if (whole_) renew(same_link ? "it connected twice" : "it reconnected");
+    drop_in({ec::disconnected, "this node has a newer link"});
   }
   caller_ = hello;
   caller_.known.clear();
@@ -295,13 +295,13 @@ void node_link::send(const peer::message& what) {
   if (size > context_.limits.message_bytes_max[lane]) {
     context_.dropped();
     return context_.log.fail("peer", "a message of " + std::to_string(size) + " bytes to " + name()
-                                         + " is larger than nodes take: it is not sent");
+                                         + " exceeds the size limit: it is not sent");
   }
   auto waiting = out_[lane]->queued_bytes(); // without this one, which may be larger than the limit
   out_[lane]->push(std::move(parts));
   if (waiting > context_.limits.queue_bytes_max[lane]) {
     context_.dropped();
-    renew(std::to_string(waiting) + " bytes waited for it, more than may");
+    renew(std::to_string(waiting) + " bytes were queued for it, above the limit");
   }
 }
 

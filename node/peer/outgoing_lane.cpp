@@ -59,7 +59,7 @@ error outgoing_lane::take(peer_frame frame) {
     how_ = ending::rejected;
     return refused->why;
   } else if (!std::holds_alternative<wire::link_heartbeat_answer>(*signal))
-    return {ec::malformed_message, "a signal that has no place here"};
+    return {ec::malformed_message, "an unexpected control message"};
   return {};
 }
 

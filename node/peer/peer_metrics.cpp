@@ -13,16 +13,16 @@ metric_handles peer_metrics(metrics_registry& registry, const peer_links& links)
     return registry.counter(name, help, labels, read(what));
   };
   using f = peer_links_figures;
-  const char* bytes = "Bytes moved over the links between nodes.";
-  const char* messages = "Messages moved over the links between nodes.";
+  const char* bytes = "Bytes sent and received between nodes.";
+  const char* messages = "Messages sent and received between nodes.";
   return {
       gauge("pessoa_peers_known", "Other nodes whose address this node knows.", &f::known),
       gauge("pessoa_peers_up", "Other nodes with a working link.", &f::up),
-      gauge("pessoa_peer_queue_bytes", "Bytes that wait for the other nodes.", &f::queued_bytes),
-      counter("pessoa_peer_link_renewals_total", "Links made anew while the node behind them lived on.",
-              &f::renewals),
+      gauge("pessoa_peer_queue_bytes", "Bytes queued for other nodes.", &f::queued_bytes),
+      counter("pessoa_peer_link_renewals_total", "Reconnects to nodes that had not restarted.", &f::renewals),
       counter("pessoa_peer_refused_total", "Connections to the peer port that were refused.", &f::refused),
-      counter("pessoa_peer_dropped_total", "Messages for which there was no link.", &f::dropped),
+      counter("pessoa_peer_dropped_total", "Messages dropped because their node was not connected.",
+              &f::dropped),
       counter("pessoa_peer_bytes_total", bytes, &f::bytes_sent, {{"direction", "out"}}),
       counter("pessoa_peer_bytes_total", bytes, &f::bytes_received, {{"direction", "in"}}),
       counter("pessoa_peer_messages_total", messages, &f::messages_sent, {{"direction", "out"}}),

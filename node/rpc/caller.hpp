@@ -51,8 +51,8 @@ struct rpc_caller {
   result<place> park() {
     if (*parked_ >= parked_calls_max)
       return error{ec::overloaded, std::to_string(*parked_)
-                                       + " calls of this connection wait, the most that one may have:"
-                                         " wait for their answers, or open another connection"};
+                                       + " calls are pending on this connection, which is the limit: wait "
+                                         "for their responses, or open another connection"};
     ++*parked_;
     return place{nullptr, [count = parked_](void*) { --*count; }};
   }

@@ -115,7 +115,7 @@ private:
   }
   static error slow_reader() {
     return {ec::overloaded, "more than " + std::to_string(unread_answers_bytes_max)
-                                + " bytes of answers wait to be read on this connection"};
+                                + " bytes of responses are unread on this connection"};
   }
 
   std::shared_ptr<rpc_caller> caller_;

@@ -141,8 +141,9 @@ kj::Promise<void> seek_group(front& to, seek_group_context context) {
       if (!done) return refuse(context, done.error());
       for (auto why : std::get<protocol::offsets_committed>(*done).offsets)
         if (why != protocol::group_error::none)
-          return refuse(context, {ec::invalid_argument, "consumer group " + pessoa::quoted(id)
-                                                            + " has members: stop them before it is moved"});
+          return refuse(context,
+                        {ec::invalid_argument, "consumer group " + pessoa::quoted(id)
+                                                   + " has members: stop them before its offsets are reset"});
     });
   });
 }

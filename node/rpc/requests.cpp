@@ -25,7 +25,7 @@ result<produce_target> read_target(Request in) {
   to.timeout_ms = in.getTimeoutMs();
   if (to.acks < -1 || to.acks > 1)
     return error{ec::invalid_required_acks,
-                 "acks " + std::to_string(to.acks) + " is none of -1 (all), 1 and 0"};
+                 "acks " + std::to_string(to.acks) + " is not one of -1 (all), 1 and 0"};
   return to;
 }
 
@@ -51,7 +51,7 @@ result<record_view> read_record(wire::Record::Reader in, timestamp now) {
   if (headers.size() > headers_per_record_max)
     return error{ec::message_too_large, "a record has " + std::to_string(headers.size())
                                             + " headers, at most " + std::to_string(headers_per_record_max)
-                                            + " are possible"};
+                                            + " are allowed"};
   PESSOA_CHECK(check_entries(headers));
   for (auto header : headers) {
     header_view out{{header.getKey().cStr(), header.getKey().size()}, std::nullopt};
@@ -105,7 +105,7 @@ result<hello> read_hello(wire::Hello::Reader in) {
   if (client.size() > client_id_bytes_max)
     return error{ec::invalid_argument, "the client id has more than 249 bytes"};
   if (!in.getCredentials().isNone())
-    return error{ec::denied, "this node knows no credentials: connect without"};
+    return error{ec::denied, "this node does not support credentials: connect without them"};
   hello out;
   out.client_id = text_of(client);
   out.follows_leaders = in.getFollowsLeaders();
@@ -183,7 +183,7 @@ result<offset_request> read_offset_request(wire::OffsetRequest::Reader in) {
     out.time = timestamp{at.getTime()};
     return out;
   }
-  return error{ec::unsupported_version, "this node knows start, end and time"};
+  return error{ec::unsupported_version, "this node supports start, end and time"};
 }
 
 // -- consumer groups ---
@@ -196,7 +196,7 @@ template <class List>
 result<void> check_list(List list, const char* of) {
   if (list.size() > group_entries_max)
     return error{ec::message_too_large, std::to_string(list.size()) + " " + of + " were sent, at most "
-                                            + std::to_string(group_entries_max) + " are possible"};
+                                            + std::to_string(group_entries_max) + " are allowed"};
   return {};
 }
 

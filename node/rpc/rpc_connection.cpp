@@ -89,8 +89,8 @@ void rpc_connection::check_deadlines() {
   auto now = loop_.timer().now();
   KJ_IF_MAYBE (since, too_much_since_) {
     if (now - *since < options_.slow_reader_deadline.count() * kj::NANOSECONDS) return;
-    close({ec::overloaded,
-           std::to_string(outgoing_bytes()) + " bytes of answers wait for the peer, which reads too slowly"});
+    close({ec::overloaded, std::to_string(outgoing_bytes())
+                               + " bytes of responses wait for the peer, which reads too slowly"});
   } else {
     too_much_since_ = now;
   }

@@ -136,7 +136,7 @@ kj::Promise<size_t> stream_filter::fill_buffer(kj::byte* out, size_t min_bytes, 
         reading_ = false;
         if (count == 0) {
           if (place_ == place::between) return done;
-          return refuse_read({ec::disconnected, "the peer ended after " + std::to_string(buffered())
+          return refuse_read({ec::disconnected, "the peer disconnected after " + std::to_string(buffered())
                                                     + " bytes of a message's segment table"});
         }
         buffer_end_ += count;
@@ -156,7 +156,7 @@ kj::Promise<size_t> stream_filter::read_body(kj::byte* out, size_t min_bytes, si
         reading_ = false;
         if (count == 0)
           return refuse_read(
-              {ec::disconnected, "the peer ended after " + std::to_string(message_bytes_ - body_left_)
+              {ec::disconnected, "the peer disconnected after " + std::to_string(message_bytes_ - body_left_)
                                      + " of a message's " + std::to_string(message_bytes_) + " bytes"});
         saw_bytes(count);
         body_left_ -= count;
@@ -210,14 +210,14 @@ error stream_filter::judge_first_word() {
     spoken_ = recognise(seen);
     if (spoken_ != foreign_protocol::unknown)
       return {ec::wrong_protocol, std::string{"the peer speaks "} + name_of(spoken_) + " (" + quoted(seen)
-                                      + "), this port Pessoa's RPC"
+                                      + "), but this port speaks Pessoa's RPC"
                                       + (spoken_ == foreign_protocol::kafka && !options_.kafka_hint.empty()
                                              ? "; " + options_.kafka_hint
                                              : std::string{})};
   }
   return {ec::malformed_message, "a message of " + std::to_string(segments) + " segments (it begins with "
                                      + quoted(seen, word_bytes) + "), at most "
-                                     + std::to_string(options_.segments_max) + " are taken"};
+                                     + std::to_string(options_.segments_max) + " are allowed"};
 }
 
 error stream_filter::judge_sizes() {
@@ -226,12 +226,12 @@ error stream_filter::judge_sizes() {
   uint64_t words = 0; // 64 sizes of 32 bits fit
   for (size_t i = 0; i < segments; ++i)
     words += little_endian_32(begin + 4 * (i + 1));
-  if (words == 0) return {ec::malformed_message, "a message without a word in it"};
+  if (words == 0) return {ec::malformed_message, "an empty message"};
   auto total = table_bytes() + words * word_bytes;
   auto limit = logged_in_ ? options_.bytes_max : options_.bytes_before_login_max;
   if (total > limit)
     return {ec::message_too_large, "a message of " + std::to_string(total) + " bytes, at most "
-                                       + std::to_string(limit) + " are taken"
+                                       + std::to_string(limit) + " are allowed"
                                        + (logged_in_ ? "" : " before the login")};
   message_bytes_ = total;
   table_left_ = table_bytes();
@@ -293,8 +293,8 @@ void stream_filter::check_deadlines() {
                  + (message_bytes_ ? std::to_string(message_bytes_) : std::string{"unknown number of"})
                  + " bytes";
     if (now >= last_byte_ + to_kj(options_.frame_deadline))
-      return refuse(
-          {ec::timed_out, "nothing came for " + in_seconds(options_.frame_deadline) + " after " + which});
+      return refuse({ec::timed_out,
+                     "nothing was received for " + in_seconds(options_.frame_deadline) + " after " + which});
     refuse({ec::timed_out, "too slow: only " + which + " came in time, less than "
                                + std::to_string(options_.bytes_per_second_min) + " a second"});
   }

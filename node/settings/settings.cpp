@@ -104,8 +104,7 @@ const std::vector<row>& rows() {
       {{"join", "host:port list", "", "",
         "Join the cluster of one of these nodes if the directory is empty."},
        set_join},
-      {{"host", "host", "", "127.0.0.1", "The address of all listeners that have none of their own."},
-       set_host},
+      {{"host", "host", "", "127.0.0.1", "The default bind address of all listeners."}, set_host},
       {{"advertise", "host[:port]", "", "",
         "The address that others use for this node; by default the one that they reached. The port is for "
         "clients."},
@@ -149,7 +148,7 @@ const std::vector<row>& rows() {
         "2s", "30m"},
        set_duration<&s::group_session, 2'000, 30 * minute_ms>},
       {{"memory-budget", "bytes", "32MiB to 1TiB", "256MiB",
-        "Memory for open requests; when it is used up, the node stops reading from clients.", "32MiB",
+        "Memory for requests in flight; when it is used up, the node stops reading from clients.", "32MiB",
         "4GiB"},
        set_bytes<&s::memory_budget_bytes, 32ull << 20, 1ull << 40>},
       {{"disk-reserve", "bytes", "0 to 1TiB", "256MiB", "Free disk space below which writes are refused.",
@@ -171,8 +170,8 @@ const std::vector<row>& rows() {
         "Connections of one listener from one address.", "8", "1000000"},
        set_count<&s::connections_per_address_max, 1, 1'000'000>},
       {{"slow-reader-deadline", "duration", "100ms to 1d", "30s",
-        "Time after which a client that does not read its answers is disconnected; a Kafka client only while "
-        "such answers take too much memory.",
+        "Time after which a client that does not read its responses is disconnected; a Kafka client only "
+        "while unread responses use too much memory.",
         "2s", "1h"},
        set_duration<&s::slow_reader_deadline, 100, day_ms>},
       {{"idle-deadline", "duration", "1s to 365d", "10m",
@@ -192,15 +191,14 @@ const std::vector<row>& rows() {
         "1s", "1m"},
        set_duration<&s::replica_lag_max, second_ms, 60 * minute_ms>},
       {{"node-lost-after", "duration", "5s to 365d", "10m",
-        "Time after which a node that is down counts as lost, and its replicas are made again on other "
-        "nodes.",
+        "Time after which a node that is down counts as lost, and its replicas are recreated on other nodes.",
         "5s", "365d"},
        set_duration<&s::node_lost_after, 5 * second_ms, 365 * day_ms>},
       // -- logs ---
       {{"upkeep-interval", "duration", "10ms to 1d", "30s",
         "How often retention runs, idle files are closed and free disk space is checked.", "200ms", "60s"},
        set_duration<&s::upkeep_interval, 10, day_ms>},
-      {{"opens-in-parallel", "count", "1 to 1000", "8", "Logs that are recovered in parallel at a start.",
+      {{"opens-in-parallel", "count", "1 to 1000", "8", "Logs that are recovered in parallel at startup.",
         "1", "100"},
        set_count<&s::opens_in_parallel, 1, 1000>},
       {{"scrub-interval", "duration", "1s to 365d", "24h",
@@ -210,7 +208,7 @@ const std::vector<row>& rows() {
         "Bytes a second that the background scrub reads at most.", "64KiB", "1TiB"},
        set_bytes<&s::scrub_bytes_per_second, 64ull << 10, 1ull << 40>},
       {{"journal-from-logs", "count", "1 to 1000000", "1",
-        "Number of logs with new records from which on one journal is synced instead of each log.", "1",
+        "When at least this many logs have new records, one journal is synced instead of each log.", "1",
         "1000000"},
        set_count<&s::journal_from_logs, 1, 1'000'000>},
       {{"journal-max", "bytes", "16KiB to 1TiB", "256MiB",
@@ -220,11 +218,11 @@ const std::vector<row>& rows() {
         "512", "1GiB"},
        set_bytes<&s::index_interval_bytes, 512, 1ull << 30>},
       {{"producer-snapshot-interval", "bytes", "1KiB to 1GiB", "64KiB",
-        "Bytes of a log that a start may have to read to restore its idempotent producers.", "1KiB", "1GiB"},
+        "Bytes of a log that startup may have to read to restore its idempotent producers.", "1KiB", "1GiB"},
        set_bytes<&s::producer_snapshot_bytes, 1 << 10, 1ull << 30>},
       {{"metadata-snapshot-interval", "bytes", "4KiB to 1GiB", "4MiB",
-        "Bytes of the metadata log that a start may have to read; a snapshot replaces what lies before.",
-        "4KiB", "1GiB"},
+        "Bytes of the metadata log that startup may have to read; a snapshot replaces older records.", "4KiB",
+        "1GiB"},
        set_bytes<&s::metadata_snapshot_bytes, 4 << 10, 1ull << 30>},
       {{"cut-metadata-log", "switch", "", "off",
         "Whether records of the metadata log are removed from the disk when two snapshots replace them.",
@@ -300,7 +298,7 @@ result<void> apply_environment(loaded_settings& loaded,
       return error{ec::invalid_argument, "environment: unknown setting " + pessoa::quoted(name)
                                              + "; did you mean " + environment_name(guess) + "?"};
     loaded.warnings.push_back("the environment variable " + pessoa::quoted(name)
-                              + " is no setting of a node; ignored");
+                              + " is not a node setting; ignored");
   }
   return {};
 }

@@ -71,8 +71,7 @@ result<std::map<std::string, std::string>> parse_settings_file(std::string_view 
       for (auto& element : *list) {
         auto one = scalar_text(element);
         if (!one)
-          return error{ec::invalid_argument,
-                       place(name, element.source()) + ": a list of texts belongs here"};
+          return error{ec::invalid_argument, place(name, element.source()) + ": expected a list of strings"};
         if (!joined.empty()) joined.push_back(',');
         joined.append(*one);
       }
@@ -81,7 +80,7 @@ result<std::map<std::string, std::string>> parse_settings_file(std::string_view 
     } else {
       return error{ec::invalid_argument,
                    place(name, value.source()) + ": " + pessoa::quoted(key.str())
-                       + " holds neither a text, a whole number, true or false, nor a list of texts"};
+                       + " must be a string, a whole number, true or false, or a list of strings"};
     }
     out.emplace(std::string{key.str()}, std::move(joined));
   }

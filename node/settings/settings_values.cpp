@@ -77,7 +77,7 @@ result<std::string> parse_host(std::string_view text) {
   // One colon is a port that has no place here; an IPv6 address has at least two.
   if (auto colon = text.find(':');
       colon != std::string_view::npos && text.find(':', colon + 1) == std::string_view::npos)
-    return bad("a host without a port belongs here");
+    return bad("expected a host without a port");
   return std::string{text};
 }
 

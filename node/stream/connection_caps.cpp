@@ -6,12 +6,11 @@ result<std::unique_ptr<connection_caps::slot>> connection_caps::enter(const std:
   auto address = peer.substr(0, peer.rfind(':'));
   std::lock_guard guard{mutex_};
   if (open_ >= limits_.all)
-    return {ec::overloaded,
-            "there are " + std::to_string(open_) + " connections, the most this listener takes"};
+    return {ec::overloaded, "there are " + std::to_string(open_) + " connections, this listener's limit"};
   auto at = by_address_.find(address);
   if (at != by_address_.end() && at->second >= limits_.per_address)
     return {ec::overloaded, "there are " + std::to_string(at->second) + " connections from " + address
-                                + ", the most this listener takes from one address"};
+                                + ", this listener's limit for one address"};
   ++by_address_[address];
   ++open_;
   return std::make_unique<slot>(*this, std::move(address));

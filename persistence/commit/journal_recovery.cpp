@@ -71,7 +71,7 @@ result<journal_recovery> journal_recovery::read(storage_env& env, std::string di
 void journal_recovery::doubt(uint64_t number, uint64_t position) {
   if (!damage_)
     damage_ = path(number) + " is damaged at byte " + std::to_string(position)
-              + ", and it cannot be told whose records were there";
+              + ", and it is unknown which partitions had records there";
 }
 
 void journal_recovery::accept(const journal_record& record, uint64_t number, uint64_t position) {

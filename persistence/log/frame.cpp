@@ -62,7 +62,7 @@ const char* to_string(frame_defect defect) {
   case frame_defect::wrong_log:
     return "it belongs to another partition";
   case frame_defect::wrong_batch:
-    return "the batch contradicts its header";
+    return "the batch does not match its header";
   case frame_defect::bad_batch:
     return "the batch is damaged";
   case frame_defect::wrong_offset:

@@ -52,7 +52,7 @@ result<file_reader> file_reader::open(byte_view data, file_kind kind, uint16_t n
   auto version = load_le<uint16_t>(data.data() + 4);
   if (version < 1 || version > newest_version)
     return error{ec::unsupported_version, "it has format version " + std::to_string(version)
-                                              + ", this software reads " + std::to_string(newest_version)};
+                                              + ", this release reads " + std::to_string(newest_version)};
   if (load_le<uint16_t>(data.data() + 6) != static_cast<uint16_t>(kind))
     return error{ec::corrupt_data, "it is a file of another kind"};
   return file_reader{fields.subspan(prefix_size), version};

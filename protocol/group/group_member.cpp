@@ -248,14 +248,13 @@ bool group_member::react(group_error why, instant now) {
       rejoin();
     return true;
   case group_error::fenced_instance_id:
-    end(ec::denied, "another consumer has taken the place of " + options_.who.instance.value_or("")
+    end(ec::denied, "another consumer has replaced " + options_.who.instance.value_or("")
                         + " in consumer group " + options_.group);
     return true;
   case group_error::inconsistent_group_protocol:
-    end(ec::invalid_argument,
-        "the members of consumer group " + options_.group
-            + " share partitions in a way that this one does not know: let them use range,"
-              " roundrobin or cooperative-sticky, and Kafka's classic protocol");
+    end(ec::invalid_argument, "the members of consumer group " + options_.group
+                                  + " use an assignor that this client does not support: let them use range,"
+                                    " roundrobin or cooperative-sticky, and Kafka's classic protocol");
     return true;
   case group_error::group_max_size_reached:
     end(ec::invalid_argument, "consumer group " + options_.group + " is full");
@@ -285,7 +284,7 @@ void group_member::heard_of(const group_synced& answer, instant now) {
       answer.assignment.empty() ? partitions_by_topic{} : read_consumer_assignment(answer.assignment);
   if (!assigned)
     return end(ec::malformed_message,
-               "what the leading member of consumer group " + options_.group + " assigned cannot be read");
+               "the assignment from the leader of consumer group " + options_.group + " cannot be read");
   target_ = as_set(*assigned);
   step_ = step::settled;
   settled_at_ = now;

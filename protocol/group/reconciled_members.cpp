@@ -116,14 +116,14 @@ std::optional<reconciled_members::heard> reconciled_members::refuse(const consum
     return because(group_error::invalid_request, "there is no such member epoch, or its id is too long");
   if (asked.epoch == consumer_group_heartbeat::joins) {
     if (!asked.topics && !asked.pattern)
-      return because(group_error::invalid_request, "a member that joins says which topics it wants");
+      return because(group_error::invalid_request, "a joining member must name its subscription");
     auto old = asked.who.instance ? holder(*asked.who.instance) : members_.end();
     // A static member of the classic protocol says nothing when it ends, so the next one takes its place at once.
     if (old != members_.end() && old->first != asked.who.member && !old->second.is_classic()
         && old->second.known.epoch != consumer_group_heartbeat::steps_out)
       return because(group_error::unreleased_instance_id,
                      "another member has the instance id " + *asked.who.instance
-                         + ": it has to end first, or be silent for its session");
+                         + ": it must leave first, or its session must expire");
     if (!members_.contains(asked.who.member) && old == members_.end()
         && members_.size() >= c.at.settings.members_max)
       return because(group_error::group_max_size_reached, "the group is full");
@@ -131,7 +131,7 @@ std::optional<reconciled_members::heard> reconciled_members::refuse(const consum
   }
   auto found = members_.find(asked.who.member);
   if (auto old = asked.who.instance ? holder(*asked.who.instance) : found; old != found)
-    return because(group_error::fenced_instance_id, "another member has taken this one's place");
+    return because(group_error::fenced_instance_id, "another member has replaced this one");
   if (found == members_.end() || found->second.is_classic())
     return because(group_error::unknown_member_id, "the member is not in the group: join again", true);
   if (asked.epoch < consumer_group_heartbeat::joins) return std::nullopt;
@@ -171,7 +171,7 @@ reconciled_members::refuse_words(const consumer_group_heartbeat& asked, const ca
     if (name != asked.who.member) bytes += words_of(who.known);
   if (bytes <= c.at.settings.metadata_bytes_max) return std::nullopt;
   out.answer.error = group_error::group_max_size_reached;
-  out.answer.reason = "the members of the group want too many topics by name";
+  out.answer.reason = "the members of the group subscribe to too many topics by name";
   return out;
 }
 

@@ -19,7 +19,7 @@ std::vector<liveness_change> node_liveness::linked(const node_life& life, uint64
   PESSOA_ASSERT(generation > generation_, generation, generation_);
   std::vector<liveness_change> out;
   if (is_up() && life != life_)
-    if (auto end = ended("another process has taken its place")) out.push_back(std::move(*end));
+    if (auto end = ended("another process has replaced it")) out.push_back(std::move(*end));
   state_ = state::up;
   life_ = life;
   generation_ = generation;
@@ -44,7 +44,7 @@ std::optional<liveness_change> node_liveness::look(instant now) {
   silence_ += passed;
   incomplete_ = whole_ ? duration{0} : incomplete_ + passed;
   if (state_ == state::down) return std::nullopt;
-  if (silence_ >= settings_.lease) return ended("nothing was heard of it for " + in_words(settings_.lease));
+  if (silence_ >= settings_.lease) return ended("no heartbeat for " + in_words(settings_.lease));
   if (incomplete_ >= settings_.half_open)
     return ended("it answers, but for " + in_words(settings_.half_open)
                  + " there was no link in both directions: can it reach this node?");

@@ -45,21 +45,21 @@ std::string wrong_in(const change_in_sync_request& request, const partition_stat
   for (auto& member : request.isr) {
     if (contains(members, member.node)) return joined("node ", member.node, " is named twice");
     if (!living(member.node)) return joined("node ", member.node, " is down");
-    if (!lives(member, image)) return joined("node ", member.node, " was seen in an earlier life");
+    if (!lives(member, image)) return joined("node ", member.node, " was seen in an earlier incarnation");
     bool stays =
         contains(now.replicas, member.node) && !(request.swap && contains(now.removing, member.node));
     bool comes = request.swap && contains(now.adding, member.node);
     if (!stays && !comes) return joined("node ", member.node, " is no replica");
     members.push_back(member.node);
   }
-  if (members.empty()) return "nobody would be in sync";
+  if (members.empty()) return "no replica would be in sync";
   if (!request.swap) {
     bool enough = members.size() >= static_cast<size_t>(now.min_in_sync);
     return enough || contains(members, now.leader) ? "" : "too few would be in sync without the leader";
   }
-  if (now.adding.empty() && now.removing.empty()) return "no replica is to come or to go";
+  if (now.adding.empty() && now.removing.empty()) return "no replica is being added or removed";
   for (auto node : now.adding)
-    if (!contains(members, node)) return joined("node ", node, " is to come, and not in sync yet");
+    if (!contains(members, node)) return joined("node ", node, " is being added, and not in sync yet");
   return "";
 }
 
@@ -80,7 +80,7 @@ partition_decision change_in_sync(const change_in_sync_request& request, const m
             record_of(request.key, now),
             {ec::fenced_leader_epoch,
              joined("node ", request.leader.node, " cannot lead ", to_string(request.key), " in epoch ",
-                    request.epoch, ": that epoch or life is over")}};
+                    request.epoch, ": that epoch or incarnation is stale")}};
   }
   if (request.epoch != now.epoch || request.partition_epoch != now.partition_epoch
       || request.leader.node != now.leader || !lives(request.leader, image)) {

@@ -109,8 +109,8 @@ bool is_everywhere(std::string_view address) {
 
 result<void> check_peer_address(std::string_view address) {
   if (!is_everywhere(address)) return {};
-  return refusal(ec::invalid_argument, "other nodes cannot keep the address ", address,
-                 ": say with --advertise HOST under which name or address they reach this node");
+  return refusal(ec::invalid_argument, "other nodes cannot use the address ", address,
+                 ": give --advertise HOST, the name or address at which they reach this node");
 }
 
 result<metadata_records> reserve_node_id(const metadata_image& image) {
@@ -119,7 +119,7 @@ result<metadata_records> reserve_node_id(const metadata_image& image) {
     return error{ec::leader_not_available, "the first node of the cluster has not registered yet"};
   for (auto& [id, known] : image.nodes()) {
     if (known.fenced || !is_everywhere(known.registration.peer)) continue;
-    return refusal(ec::invalid_argument, "other nodes cannot keep the address ", known.registration.peer,
+    return refusal(ec::invalid_argument, "other nodes cannot use the address ", known.registration.peer,
                    " of node ", id, ": start node ", id,
                    " again with --advertise HOST, under which they reach it, and then join");
   }

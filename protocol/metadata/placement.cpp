@@ -105,7 +105,7 @@ result<void> check_room_on_nodes(const std::vector<partition_assignment>& placed
       return error{ec::invalid_partitions,
                    joined("node ", node, " holds ", there, " partitions, ", count,
                           " more are asked for, and ", partitions_per_node_max,
-                          " are possible: delete topics, or ask for fewer partitions")};
+                          " are allowed: delete topics, or ask for fewer partitions")};
   }
   return {};
 }

@@ -32,8 +32,9 @@ result<std::set<node_id>> check_lost(const metadata_image& image, node_id surviv
     return error{ec::invalid_argument, "this node is the whole cluster and needs no recovery: start it"};
   if (lost.empty() && others.size() <= 2) return others;
   if (lost.empty() || !std::includes(others.begin(), others.end(), lost.begin(), lost.end()))
-    return error{ec::invalid_argument, joined("this is node ", survivor,
-                                              ": say with --lost which of the nodes ", names, " are lost")};
+    return error{
+        ec::invalid_argument,
+        joined("this is node ", survivor, ": specify with --lost which of the nodes ", names, " are lost")};
   return lost;
 }
 

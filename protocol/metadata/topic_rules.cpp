@@ -20,7 +20,7 @@ error refusal(ec code, const Ts&... parts) {
 result<void> check_partitions(int32_t count) {
   if (count >= 1 && count <= partitions_per_topic_max) return {};
   return refusal(ec::invalid_partitions, count, " partitions are asked for; 1 to ", partitions_per_topic_max,
-                 " are possible");
+                 " are allowed");
 }
 
 // The texts as they will be shown: "0050" and "50" are one value, and a value of a megabyte of zeros is not kept.

@@ -47,8 +47,8 @@ result<void> partition_leader::check_epoch(const std::optional<leader_epoch>& kn
   if (!known || *known == epoch_) return {};
   if (*known < epoch_) {
     PESSOA_PROBE("stale_epoch_refused");
-    return {ec::fenced_leader_epoch,
-            joined("leader epoch ", *known, " of ", to_string(key_), " is over; it is ", epoch_)};
+    return {ec::fenced_leader_epoch, joined("leader epoch ", *known, " of ", to_string(key_),
+                                            " is stale; the current one is ", epoch_)};
   }
   return {ec::unknown_leader_epoch,
           joined("leader epoch ", *known, " of ", to_string(key_), " is ahead of ", epoch_)};

@@ -85,7 +85,7 @@ result<void> refused_sequences::check(const batch_header& header, instant now) c
   auto ahead = sequence_distance(known.sequence, header.base_sequence);
   if (ahead == 0 || ahead >= ahead_max) return {}; // what lies before it is admit()'s to judge
   return refusal(known.why, header,
-                 "but sequence " + std::to_string(known.sequence) + " was refused and must come again first");
+                 "but sequence " + std::to_string(known.sequence) + " was refused and must be resent first");
 }
 
 void refused_sequences::admitted(const batch_header& header) {

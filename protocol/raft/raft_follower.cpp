@@ -15,7 +15,7 @@ result<std::vector<raft_entry>> raft::entries_of(const peer::append_request& m) 
     PESSOA_TRY(auto header, parse_batch_header(rest.subspan(begin)));
     if (header.size() > rest.size() - begin) return error{ec::corrupt_message, "a batch is cut short"};
     auto batch = m.batches.slice(begin, header.size());
-    if (!batch_crc_matches(batch)) return error{ec::corrupt_message, "a batch contradicts its checksum"};
+    if (!batch_crc_matches(batch)) return error{ec::corrupt_message, "a batch's checksum does not match"};
     if (header.base_offset != at || header.last_offset_delta < 0 || header.epoch < newest
         || header.epoch > m.term || header.epoch < leader_epoch{0}
         || header.record_count - 1 != header.last_offset_delta)

@@ -151,7 +151,7 @@ void raft::advance_commit(instant now) {
 void raft::leave(instant now) {
   find_heir(now);
   tell_heir();
-  say("this node votes no longer, and leads no longer");
+  say("this node is no longer a voter, and steps down");
   follow(term(), now);
 }
 

@@ -48,7 +48,8 @@ result<void> walk(byte_view records, const batch_header& header, const Visit& vi
     auto before = in.rest();
     if (auto* wrong = detail::walk_record(in, i, seen))
       return error{ec::invalid_record, "record " + std::to_string(i) + ' ' + wrong};
-    if (!seen.time) return error{ec::invalid_record, "record " + std::to_string(i) + " has no possible time"};
+    if (!seen.time)
+      return error{ec::invalid_record, "record " + std::to_string(i) + " has an invalid timestamp"};
     visit(seen, before.first(before.size() - in.left()));
   }
   if (in.left() == 0) return {};
@@ -84,7 +85,7 @@ result<opened_batch> open_records(byte_view batch, size_t expanded_bytes_max) {
   PESSOA_TRY(auto header, parse_batch_header(batch));
   if (header.size() != batch.size() || header.record_count < 0)
     return error{ec::corrupt_message, "the batch at offset " + std::to_string(header.base_offset.value())
-                                          + " contradicts its header"};
+                                          + " does not match its header"};
   opened_batch out{header, batch.subspan(batch_header_size), {}};
   if (header.codec() == compression::none) return out;
   PESSOA_TRY(out.expanded, decompress(header.codec(), out.records, expanded_bytes_max));

@@ -54,7 +54,7 @@ result<void> check_blocks(byte_view data, const frame_shape& shape) {
     last = (header & 1) != 0;
     auto type = header >> 1 & 3;
     size_t size = header >> 3;
-    if (type == reserved || (type == compressed && size == 0)) return broken("a block of no kind");
+    if (type == reserved || (type == compressed && size == 0)) return broken("a block of unknown type");
     at += 3 + (type == run_length ? 1 : size);
   }
   at += shape.checksum ? 4 : 0;

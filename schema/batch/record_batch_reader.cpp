@@ -77,7 +77,7 @@ result<std::optional<batch_reader::entry>> batch_reader::next() {
     int64_t time = 0;
     if (__builtin_add_overflow(header_.base_timestamp.value(), out.delta, &time)
         || time < no_timestamp.value())
-      return invalid(index_, "has a time before 1970 or beyond all time");
+      return invalid(index_, "has a timestamp that is negative or overflows");
     found->record.time = timestamp{time};
   }
   found->at = header_.base_offset + out.offset_delta;

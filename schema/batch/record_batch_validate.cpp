@@ -160,7 +160,7 @@ result<void> check_records(Cursor& in, batch_facts& facts, int32_t& wrong_record
     if (auto* wrong = walk_record(in, i, seen)) return invalid(record_text(i, wrong));
     int64_t time = 0;
     if (__builtin_add_overflow(base, seen.delta, &time) || time < no_timestamp.value())
-      return invalid(record_text(i, "has a time before 1970 or beyond all time"));
+      return invalid(record_text(i, "has a timestamp that is negative or overflows"));
     earliest = std::min(earliest, time);
     latest = std::max(latest, time);
   }

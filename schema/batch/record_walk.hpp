@@ -76,15 +76,16 @@ const char* walk_record(Cursor& in, int32_t index, Out& out) {
   int32_t offset_delta = 0;
   if (!in.byte(attributes) || !in.varlong(time_delta) || !in.varint(offset_delta))
     return "is cut off in its first fields";
-  if (!out.place(index, offset_delta)) return "has an offset delta that is not its place in the batch";
+  if (!out.place(index, offset_delta))
+    return "has an offset delta that does not match its position in the batch";
   out.time_delta(time_delta);
 
   bool null = false;
   byte_view part;
-  if (!walk_bytes(in, end, null, part)) return "has a key that passes its end";
+  if (!walk_bytes(in, end, null, part)) return "has a key that runs past its end";
   out.key(null, part);
   part = {};
-  if (!walk_bytes(in, end, null, part)) return "has a value that passes its end";
+  if (!walk_bytes(in, end, null, part)) return "has a value that runs past its end";
   out.value(null, part);
 
   int32_t headers = 0;
@@ -95,9 +96,9 @@ const char* walk_record(Cursor& in, int32_t index, Out& out) {
   out.header_count(static_cast<size_t>(headers));
   for (int32_t i = 0; i < headers; ++i) {
     byte_view key, value;
-    if (!walk_bytes(in, end, null, key)) return "has a header key that passes its end";
+    if (!walk_bytes(in, end, null, key)) return "has a header key that runs past its end";
     if (null) return "has a header without a key";
-    if (!walk_bytes(in, end, null, value)) return "has a header value that passes its end";
+    if (!walk_bytes(in, end, null, value)) return "has a header value that runs past its end";
     out.header(key, null, value);
   }
   if (in.position() != end) return "has fields that do not add up to its length";

@@ -189,7 +189,7 @@ result<producer_table> producer_table::decode(byte_view data) {
   auto body = data.first(data.size() - crc_bytes);
   if (load_le<uint32_t>(data.data() + body.size()) != crc32c(body)) return damaged("its CRC does not match");
   if (version != snapshot_version || load_le<uint16_t>(data.data() + 6) != 0)
-    return damaged("its head is wrong");
+    return damaged("its header is wrong");
 
   auto count = load_le<uint32_t>(data.data() + 8);
   auto rest = body.subspan(head_bytes);

@@ -24,7 +24,7 @@ result<kj::AutoCloseFd> bind_and_listen(const socket_address& where) {
     case EADDRNOTAVAIL:
       return {ec::invalid_argument, "this machine does not have that address"};
     case EACCES:
-      return {ec::denied, "ports below 1024 need more rights"};
+      return {ec::denied, "ports below 1024 need privileges"};
     case EMFILE:
     case ENFILE:
       return {ec::overloaded, text};

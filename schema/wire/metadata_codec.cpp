@@ -343,7 +343,7 @@ std::vector<uint8_t> encode_metadata(const metadata_record& record) {
 result<metadata_record> decode_metadata(byte_view data) {
   if (data.size() % sizeof(capnp::word) != 0 || data.empty())
     return {ec::corrupt_data,
-            "metadata record of " + std::to_string(data.size()) + " bytes is no whole message"};
+            "metadata record of " + std::to_string(data.size()) + " bytes is not a complete message"};
   // The reader wants aligned words; a record inside a batch lies anywhere.
   auto words = kj::heapArray<capnp::word>(data.size() / sizeof(capnp::word));
   std::memcpy(words.begin(), data.data(), data.size());

@@ -45,10 +45,10 @@ result<metadata_snapshot> decode_snapshot(byte_view data) {
     return damaged("its " + std::to_string(data.size()) + " bytes do not begin like one");
   if (auto version = load_le<uint32_t>(&data[4]); version > newest_version)
     return error{ec::unsupported_version, "snapshot of the metadata: it has format " + std::to_string(version)
-                                              + ", this software knows " + std::to_string(newest_version)};
+                                              + ", this release supports " + std::to_string(newest_version)};
   auto body = data.first(data.size() - crc_size);
   if (load_le<uint32_t>(data.data() + body.size()) != crc32c(body))
-    return damaged("it contradicts its checksum, or is cut short");
+    return damaged("its checksum does not match, or is cut short");
   metadata_snapshot out{
       offset{load_le<int64_t>(&data[end_at])}, leader_epoch{load_le<int32_t>(&data[term_at])}, {}};
   auto count = load_le<uint32_t>(&data[count_at]);
@@ -62,7 +62,7 @@ result<metadata_snapshot> decode_snapshot(byte_view data) {
     out.records.push_back(std::move(record));
     rest = rest.subspan(size);
   }
-  if (!rest.empty() || out.end < offset{1}) return damaged("its length or its end cannot be");
+  if (!rest.empty() || out.end < offset{1}) return damaged("its length or its end offset is invalid");
   return out;
 }
 

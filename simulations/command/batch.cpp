@@ -174,7 +174,7 @@ judged judge_seed(const batch_options& options, uint64_t seed) {
   if (of.rerun == false && of.out.verdict != verdict::failed) {
     of.out.verdict = verdict::failed;
     of.out.reason = "same_seed_same_trace";
-    of.out.why = "a second run of the seed went another way";
+    of.out.why = "a second run of the seed diverged";
   }
   return of;
 }

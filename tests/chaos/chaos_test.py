@@ -140,7 +140,7 @@ def cuts(run: Run) -> None:
         if run.random.random() < 0.3:
             others = [run.random.choice(others)]
         deaf, mute = run.random.choice([(True, True), (True, False), (False, True)])
-        run.say(f"node {node.id} and {names(others)}: " + " and ".join(["does not hear"] * deaf + ["is not heard"] * mute))
+        run.say(f"node {node.id} and {names(others)}: " + " and ".join(["receives no heartbeats"] * deaf + ["is not heard"] * mute))
         for other in others:
             if deaf:
                 network.drop(node.place, other.place.host)

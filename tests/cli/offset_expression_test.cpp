@@ -53,7 +53,7 @@ TEST_CASE("offsets: what cannot mean anything is refused, never guessed", "[cli]
   for (auto text :
        {"", ":", "newest", "+", "-", "--5", "+-5", "1.5", "5x", "@", "@yesterday", "@2023-13-01T00:00:00Z",
         "@2023-11-14", "10:20:30", "99999999999999999999", "@1h:foo", "0x10", " 5"})
-    CHECK_THAT(refusal(text), Catch::Contains("is none of start"));
+    CHECK_THAT(refusal(text), Catch::Contains("is not one of start"));
   CHECK_THAT(refusal("@-1h:500"), Catch::Contains("@-1h:@500"));
 }
 

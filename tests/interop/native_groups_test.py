@@ -101,7 +101,7 @@ class Natives(Members):
         self.send(topic, 20)
         read = self.ok("consume", topic, "-g", self.group, "-o", "start", "-e").out.split()
         self.assertEqual(sorted(read), sorted(value.encode() for value in self.sent[50:]))
-        self.fails(2, "-p cannot be had with -g", "consume", topic, "-g", self.group, "-p", "0")
+        self.fails(2, "-p cannot be used with -g", "consume", topic, "-g", self.group, "-p", "0")
         self.fails(2, "-g names no group", "consume", topic, "-g", "")
 
     def test_members_of_kafkas_clients_are_in_the_same_group(self):
@@ -123,7 +123,7 @@ class Natives(Members):
         self.send(topic, 10)
         sticky = self.member("sticky", topic)  # Kafka's older way, which needs a leader that knows it
         self.until_all_is_seen()
-        self.fails(2, r"share partitions in a way(.|\n)*choose another group", "consume", topic, "-g", self.group)
+        self.fails(2, r"use an assignor that this client does not support(.|\n)*choose another group", "consume", topic, "-g", self.group)
         sticky.leave()
         self.member("pessoa", topic)
         self.until_shared(2)
@@ -248,7 +248,7 @@ class ThroughTheClient(Members):
         self.until_committed()
         new = self.member("client", topic, *flags)
         old.wait()
-        self.assertIn("has taken the place of one", old.errors())
+        self.assertIn("has replaced one", old.errors())
         new.kill()
         self.send(topic, 20)
         self.member("client", topic, *flags)  # nobody waits for the end of the session

@@ -65,10 +65,10 @@ TEST_CASE("kafka: what a version cannot say is refused, with the name of the fie
     CHECK(wire.error().code == ec::unsupported_version);
     return wire.error().message;
   };
-  CHECK(refusal(metadata_request{}, 0) == "metadata_request.topics is null where null cannot be said");
+  CHECK(refusal(metadata_request{}, 0) == "metadata_request.topics is null where null is not allowed");
   metadata_request by_id;
   by_id.topics = std::vector<metadata_request::topic>{{{}, std::nullopt}};
-  CHECK(refusal(by_id, 9) == "metadata_request_topic.name is null where null cannot be said");
+  CHECK(refusal(by_id, 9) == "metadata_request_topic.name is null where null is not allowed");
   produce_request transactional;
   transactional.transactional_id = "t";
   CHECK(refusal(transactional, 2) == "produce_request.transactional_id is set, and version 2 lacks it");

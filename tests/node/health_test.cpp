@@ -73,7 +73,7 @@ TEST_CASE_METHOD(health_fixture,
   CHECK(verdict().reasons == reasons{"node 3 is down: it was stopped"});
   routes.nodes[node_id{1}].fenced = true;
   verdict();
-  CHECK(why_not_ready(env) == reasons{"the controller does not hear this node"});
+  CHECK(why_not_ready(env) == reasons{"the controller receives no heartbeats from this node"});
 }
 
 TEST_CASE_METHOD(health_fixture, "health: a lost node on which nothing depends any more is only listed",

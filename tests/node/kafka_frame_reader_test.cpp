@@ -130,7 +130,7 @@ TEST_CASE("kafka_frame_reader: a length is judged before anything is taken for i
   CAPTURE(before);
   for (auto& l : std::vector<lie>{{-1, "a request of -1 bytes", ec::malformed_message},
                                   {INT32_MIN, "a request of -2147483648 bytes", ec::malformed_message},
-                                  {7, "at least 8 are its head", ec::malformed_message},
+                                  {7, "at least 8 are needed for its header", ec::malformed_message},
                                   {INT32_MAX, "a request of 2147483647 bytes", ec::message_too_large},
                                   {(100 << 20) + 1, "a request of 104857601 bytes", ec::message_too_large}}) {
     CAPTURE(l.length);
@@ -154,7 +154,7 @@ TEST_CASE("kafka_frame_reader: the first request may be as large as any, from a 
   SECTION("too large") {
     g.send(length_of((100 << 20) + 1) + body_of(buffer, 1)).next();
     CHECK(g.failure().code == ec::message_too_large);
-    CHECK_THAT(g.failure().message, Catch::Contains("at most 104857600 are taken before the first answer"));
+    CHECK_THAT(g.failure().message, Catch::Contains("at most 104857600 are allowed before the first answer"));
   }
   SECTION("before") {
     g.send(frame_of(large)).next();
@@ -258,7 +258,7 @@ TEST_CASE("kafka_frame_reader: a stranger waits for a budget no longer than its 
     g.loop.pass(1s);
     REQUIRE(g.reader.overdue());
     CHECK(g.reader.overdue()->code == ec::overloaded);
-    CHECK(g.reader.overdue()->message == "no room for a first request of 100000 bytes within 60 s");
+    CHECK(g.reader.overdue()->message == "no memory for a first request of 100000 bytes within 60 s");
     g.reading = nullptr; // it leaves the queue
     CHECK(g.budgets.first_large->now().waiting == 0);
   }
@@ -269,7 +269,8 @@ TEST_CASE("kafka_frame_reader: a stranger waits for a budget no longer than its 
     CHECK_FALSE(g.reader.overdue());
     g.loop.pass(1s);
     REQUIRE(g.reader.overdue());
-    CHECK(g.reader.overdue()->message == "nothing came for 30 s after 49996 of a request's 100000 bytes");
+    CHECK(g.reader.overdue()->message
+          == "nothing was received for 30 s after 49996 of a request's 100000 bytes");
   }
 }
 
@@ -314,13 +315,14 @@ TEST_CASE("kafka_frame_reader: a request that has begun must go on, and not too 
     g.loop.pass(1s);
     REQUIRE(g.reader.overdue());
     CHECK(g.reader.overdue()->message
-          == "nothing came for 30 s after 0 of a request's unknown number of bytes");
+          == "nothing was received for 30 s after 0 of a request's unknown number of bytes");
   }
   SECTION("it stops in the body") {
     g.send(part(frame, 0, 10'004));
     g.loop.pass(30s);
     REQUIRE(g.reader.overdue());
-    CHECK(g.reader.overdue()->message == "nothing came for 30 s after 10000 of a request's 65536 bytes");
+    CHECK(g.reader.overdue()->message
+          == "nothing was received for 30 s after 10000 of a request's 65536 bytes");
   }
   SECTION("it drips") {
     g.send(part(frame, 0, 3000));

@@ -197,7 +197,7 @@ TEST_CASE("kafka_listener: a peer that reads slowly is kept as long as an idle o
     s.pass(10s);
     REQUIRE(s.refused.size() == 1);
     CHECK(s.refused[0].code == ec::overloaded);
-    CHECK_THAT(s.refused[0].message, Catch::Contains("takes less than 262144 in 600 s"));
+    CHECK_THAT(s.refused[0].message, Catch::Contains("reads less than 262144 in 600 s"));
     CHECK(s.service->charged == 0);
     s.pass(5s);
     p.hang_up();
@@ -228,7 +228,7 @@ TEST_CASE("kafka_listener: when answers take too much memory, peers that take no
   s.pass(4s);
   REQUIRE_FALSE(s.refused.empty());
   CHECK(s.refused[0].code == ec::overloaded);
-  CHECK_THAT(s.refused[0].message, Catch::Contains("in 30 s, and all such answers take too much memory"));
+  CHECK_THAT(s.refused[0].message, Catch::Contains("in 30 s, and unread responses use too much memory"));
   good.send(request_of(act::answer, 2));
   CHECK(good.answers() == ids{2});
   CHECK(s.budgets.unsent->bytes <= s.budgets.unsent->many);
@@ -260,7 +260,7 @@ TEST_CASE("kafka_listener: requests are as large as Kafka's, and the largest tak
 
   a.send(part(request_of(act::answer, 5, 0, largest - 11), 0, 4000));
   REQUIRE(s.refused.size() == 1);
-  CHECK_THAT(s.refused[0].message, Catch::Contains("at most 104857600 are taken"));
+  CHECK_THAT(s.refused[0].message, Catch::Contains("at most 104857600 are allowed"));
 }
 
 TEST_CASE("kafka_listener: a peer that has the turn and is slow loses it when others wait", "[node][kafka]") {
@@ -347,7 +347,7 @@ TEST_CASE("kafka_listener: who says nothing is cut, before its first request soo
   s.pass(2min);
   CHECK(known.ended);
   REQUIRE(s.refused.size() == 2);
-  CHECK(s.refused[1].message == "nothing was asked for 600 s");
+  CHECK(s.refused[1].message == "idle for 600 s");
   CHECK_FALSE(parked.ended); // it waits for us
   s.service->let_go(2);
   s.pass(9min);
@@ -423,7 +423,7 @@ TEST_CASE("kafka_listener: HTTP and Pessoa's clients are told in their own words
   REQUIRE(s.refused.size() == 2);
   CHECK_THAT(s.refused[0].message, Catch::StartsWith("the peer speaks HTTP ("));
   CHECK_THAT(s.refused[1].message, Catch::StartsWith("the peer speaks Pessoa's RPC (")
-                                       && Catch::EndsWith("), this port the Kafka protocol"));
+                                       && Catch::EndsWith("), but this port speaks the Kafka protocol"));
 }
 
 TEST_CASE("kafka_listener: what is parked goes with its connection", "[node][kafka]") {
@@ -553,7 +553,7 @@ TEST_CASE("kafka_listener: large requests that stop half-way leave room for smal
   s.pass(130s);                       // each has had its 30 s without a byte
   CHECK(good.answers() == ids{1, 2, 3});
   CHECK(s.refused.size() == 40);
-  CHECK(s.refused[0].message == "nothing came for 30 s after 99996 of a request's 16777212 bytes");
+  CHECK(s.refused[0].message == "nothing was received for 30 s after 99996 of a request's 16777212 bytes");
 }
 
 namespace {

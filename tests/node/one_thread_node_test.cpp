@@ -65,7 +65,7 @@ TEST_CASE("one_thread_node: a node whose listener has ended is not ready", "[nod
   CHECK_THAT(readyz(), Catch::Contains(" 200 "));
   n.net.break_socket(GENERATE(uint16_t{18880}, uint16_t{9092}));
   n.settle();
-  CHECK_THAT(readyz(), Catch::Contains(" 503 ") && Catch::Contains("takes no more connections"));
+  CHECK_THAT(readyz(), Catch::Contains(" 503 ") && Catch::Contains("accepts no more connections"));
 }
 
 TEST_CASE("one_thread_node: Kafka's clients are served beside ours, and heard of the stop", "[node][rpc]") {

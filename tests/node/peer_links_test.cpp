@@ -207,7 +207,7 @@ TEST_CASE("peer links: a node that falls silent is down after its lease", "[peer
   w.pass(900ms);
   CHECK(w.a.is_up(two));
   w.pass(300ms);
-  CHECK(w.a.changes.at(1).why == "nothing was heard of it for 1 s");
+  CHECK(w.a.changes.at(1).why == "no heartbeat for 1 s");
   REQUIRE(w.both_up()); // over new connections
 }
 
@@ -223,7 +223,7 @@ TEST_CASE("peer links: a listener that never answers delays nobody else", "[peer
   w.pass(5s);
   CHECK(a.is_up(three));
   CHECK_FALSE(a.is_up(two));
-  CHECK(a.logged("node 2 at " + hole->address() + " is down: nothing was heard of it for 1 s"));
+  CHECK(a.logged("node 2 at " + hole->address() + " is down: no heartbeat for 1 s"));
   CHECK(a.loop->connects < 14);
 }
 
@@ -359,7 +359,7 @@ TEST_CASE("peer links: a queue above its bound renews the link, and what comes a
   for (int i = 0; i < 40; ++i)
     w.a.links->send(two, data(100'000, i));
   REQUIRE(w.until([&] { return w.a.changes.size() == 2 && w.b.changes.size() == 2; }));
-  CHECK(w.a.logged("more than may"));
+  CHECK(w.a.logged("above the limit"));
   CHECK(w.a.changes.back().up);
   auto old = w.b.words.size();
   w.a.links->send(two, data(1, 1000));
@@ -376,7 +376,7 @@ TEST_CASE("peer links: a message that is larger than nodes take is not sent", "[
   w.settle();
   CHECK(w.b.words.size() == 1);
   CHECK(w.a.links->now().dropped == 1);
-  CHECK(w.a.logged("larger than nodes take"));
+  CHECK(w.a.logged("exceeds the size limit"));
 }
 
 // -- a peer that is none ---

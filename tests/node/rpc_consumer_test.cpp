@@ -273,7 +273,7 @@ TEST_CASE("rpc: what waits to be read by one peer is bounded", "[node][rpc]") {
       answers.push_back(fetch());
     c.stream->open_gate();
     n.settle();
-    CHECK(overloaded(answers, "wait to be read") >= 4);
+    CHECK(overloaded(answers, "are unread") >= 4);
   }
   n.settle();
   for (auto& slot : answers)

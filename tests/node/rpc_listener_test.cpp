@@ -205,14 +205,14 @@ TEST_CASE("rpc_listener: a large message is taken after the login, and refused w
     rpc_client before{side, s};
     CHECK_THAT(before.failure_of_login(large),
                Catch::Contains("message_too_large: a message of")
-                   && Catch::Contains("at most 1048576 are taken before the login"));
+                   && Catch::Contains("at most 1048576 are allowed before the login"));
   }
   {
     rpc_client after{side, s};
     after.login();
     CHECK(after.failure_of_login(large).empty());
     CHECK_THAT(after.failure_of_login(std::string(17 << 20, 'x')),
-               Catch::Contains("at most 16777216 are taken"));
+               Catch::Contains("at most 16777216 are allowed"));
   }
   s.check_that_nothing_is_left();
   CHECK(s.refused().size() == 2);
@@ -465,7 +465,7 @@ TEST_CASE("connection_caps: places are counted by address and given back", "[nod
   REQUIRE((c.ok() && d.ok()));
   auto fifth = caps.enter("10.0.0.9:1");
   REQUIRE_FALSE(fifth.ok());
-  CHECK(fifth.error().message == "there are 4 connections, the most this listener takes");
+  CHECK(fifth.error().message == "there are 4 connections, this listener's limit");
   *a = nullptr;
   CHECK(caps.open() == 3);
   CHECK_FALSE(caps.enter("[::1]:3").ok());

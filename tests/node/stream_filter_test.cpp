@@ -169,8 +169,9 @@ TEST_CASE("stream_filter: a lying segment table is refused before a byte of it i
       {"sizes that overflow 32 bits together", table_of(std::vector<uint32_t>(16, huge)),
        ec::message_too_large, "549755813832 bytes"},
       {"one word above the limit", table_of({(1 << 20) / 8 - 1 + 1}), ec::message_too_large, "1048584 bytes"},
-      {"no word at all", table_of({0}), ec::malformed_message, "without a word"},
-      {"16 empty segments", table_of(std::vector<uint32_t>(16, 0)), ec::malformed_message, "without a word"},
+      {"no word at all", table_of({0}), ec::malformed_message, "an empty message"},
+      {"16 empty segments", table_of(std::vector<uint32_t>(16, 0)), ec::malformed_message,
+       "an empty message"},
   };
   for (auto& l : lies) {
     for (bool first : {true, false}) {
@@ -207,7 +208,7 @@ TEST_CASE("stream_filter: the limit is small before the login and large after it
   CHECK(g.read(largest_before.size()).data == largest_before);
   SECTION("before") {
     g.send(above);
-    CHECK_THAT(g.read(1, 10).failure, Catch::Contains("at most 1024 are taken before the login"));
+    CHECK_THAT(g.read(1, 10).failure, Catch::Contains("at most 1024 are allowed before the login"));
   }
   SECTION("after") {
     g.filter->set_logged_in();
@@ -215,7 +216,7 @@ TEST_CASE("stream_filter: the limit is small before the login and large after it
     CHECK(g.read(above.size()).data == above);
     CHECK(g.read(largest.size()).data == largest);
     g.send(message_of({4096 / 8}));
-    CHECK_THAT(g.read(1, 10).failure, Catch::Contains("a message of 4104 bytes, at most 4096 are taken"));
+    CHECK_THAT(g.read(1, 10).failure, Catch::Contains("a message of 4104 bytes, at most 4096 are allowed"));
   }
 }
 

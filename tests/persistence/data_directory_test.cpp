@@ -287,8 +287,7 @@ TEST_CASE("data_directory: a nearly full disk is told with its figures, and a fu
     auto refused = directory->check_space(200 << 20);
     REQUIRE_FALSE(refused.ok());
     CHECK(refused.error().code == ec::disk_full);
-    CHECK(refused.error().message.find("299 MiB free of 300 MiB, 128 MiB are kept back")
-          != std::string::npos);
+    CHECK(refused.error().message.find("299 MiB free of 300 MiB, 128 MiB are reserved") != std::string::npos);
     directory->mark_clean_stop().value();
   }
   disk.set_capacity(disk.bytes_used());

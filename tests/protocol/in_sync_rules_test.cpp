@@ -100,7 +100,7 @@ IN_SYNC_TEST("a refusal that came in time raises the partition epoch") {
     restart(3);
     request = proposal({1, 2});
     request.isr.push_back(earlier);
-    reason = "node 3 was seen in an earlier life";
+    reason = "node 3 was seen in an earlier incarnation";
   }
   SECTION("a stranger") {
     request = proposal({1, 4});
@@ -108,7 +108,7 @@ IN_SYNC_TEST("a refusal that came in time raises the partition epoch") {
   }
   SECTION("nobody") {
     request = proposal({});
-    reason = "nobody would be in sync";
+    reason = "no replica would be in sync";
   }
   SECTION("without the leader") {
     request = proposal({2});
@@ -116,7 +116,7 @@ IN_SYNC_TEST("a refusal that came in time raises the partition epoch") {
   }
   SECTION("the end of a move that was not begun") {
     request.swap = true;
-    reason = "no replica is to come or to go";
+    reason = "no replica is being added or removed";
   }
   auto before = log();
   auto decided = ask(request);

@@ -35,7 +35,7 @@ TEST_CASE("liveness: a node is down after a lease of silence, and that is told o
   REQUIRE(change);
   CHECK_FALSE(change->up);
   CHECK(change->life == first);
-  CHECK(change->why == "nothing was heard of it for 1 s");
+  CHECK(change->why == "no heartbeat for 1 s");
   CHECK_FALSE(o.silence(10s));
   CHECK_FALSE(o.node.ended("connection refused"));
 }

@@ -68,7 +68,7 @@ class Kafka(World):
         lost = self.connect(node.rpc)
         lost.sendall(api_versions(3, 1))
         self.assertEqual(lost.recv(1), b"")
-        told = f"this port Pessoa's RPC; the Kafka protocol is served on {node.kafka}"
+        told = f"but this port speaks Pessoa's RPC; the Kafka protocol is served on {node.kafka}"
         node.until(lambda: told in node.errors())  # the client may hear of the end before the node writes why
         self.assertIn(told, node.errors())
         self.assertIn("the peer speaks Pessoa's RPC", node.errors())

@@ -143,13 +143,13 @@ class Everywhere(World):
 
         first = self.start(self.path("1"), *everywhere, "--advertise", HOST, new=False)
         elsewhere = ["--peer-listen", "0.0.0.0:21002"]
-        refused("0.0.0.0:21002: say with --advertise HOST", 2, "--join", f"{HOST}:21001", *elsewhere)
+        refused("0.0.0.0:21002: give --advertise HOST", 2, "--join", f"{HOST}:21001", *elsewhere)
         second = self.start(self.path("2"), "--join", f"{HOST}:21001", *elsewhere, "--advertise", HOST, new=False)
         self.assertEqual(second.at["node"], "2")
         self.assertEqual(second.end(), 0)
-        refused("0.0.0.0:21002: say with --advertise HOST", 2, *elsewhere)
+        refused("0.0.0.0:21002: give --advertise HOST", 2, *elsewhere)
         self.assertEqual(first.end(), 0)
-        refused("0.0.0.0:21001: say with --advertise HOST", 1, *everywhere)
+        refused("0.0.0.0:21001: give --advertise HOST", 1, *everywhere)
 
 
 if __name__ == "__main__":

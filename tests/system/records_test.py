@@ -163,7 +163,7 @@ class Records(World):
         self.assertEqual(self.ok("consume", "t", "-n", "3").out, b"0\n1\n2\n")
         self.assertEqual(self.ok("topic", "consume", "t", "-e", "-n", "1", "-o", "5", "-f", "%t %p %o %v\\n").out, b"t 0 5 5\n")
         self.fails(1, "holds 0 to 10", "consume", "t", "-e", "-o", "11")
-        self.fails(2, "none of start", "consume", "t", "-e", "-o", "newest")
+        self.fails(2, "not one of start", "consume", "t", "-e", "-o", "newest")
         self.fails(4, "its partitions are 0 to 0", "consume", "t", "-e", "-p", "1")
         self.fails(4, "topic create", "consume", "nope", "-e")
         self.fails(2, "values are %v", "consume", "t", "-e", "-f", "%s\\n")
