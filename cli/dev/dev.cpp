@@ -122,7 +122,10 @@ void next_steps(console& term, const dev_cluster& cluster) {
   std::string kafka;
   for (auto& node : cluster.nodes)
     if (node.at.kafka) kafka += (kafka.empty() ? "" : ",") + *node.at.kafka;
-  if (!kafka.empty()) term.line("export KAFKA_BOOTSTRAP=" + kafka);
+  if (!kafka.empty()) {
+    term.line("export KAFKA_BOOTSTRAP=" + kafka);
+    term.line("export KAFKA_BOOTSTRAP_SERVERS=" + kafka);
+  }
   term.say("profile " + cluster.name + " is selected; next:");
   term.say("  pessoa topic create hello");
   term.say("  seq 3 | pessoa produce hello");

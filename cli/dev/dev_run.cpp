@@ -106,6 +106,7 @@ std::vector<std::string> environment_for(const environment& env, const json& nod
       with[name] = all;
   };
   set("PESSOA_BOOTSTRAP", "rpc");
+  set("KAFKA_BOOTSTRAP", "kafka");
   set("KAFKA_BOOTSTRAP_SERVERS", "kafka");
   with.erase("PESSOA_HTTP");
   if (auto& http = nodes[0]["http"]; http.is_string())
@@ -201,8 +202,8 @@ int dev_run(console& term, const run_options& o) {
 
 void add_dev_run(command dev, invocation& inv) {
   auto app = dev.add_subcommand("run", "Run a command with a fresh cluster: pessoa dev run -- CMD...");
-  app.footer("CMD finds the cluster in PESSOA_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS and PESSOA_HTTP; the exit "
-             "status is CMD's.");
+  app.footer("CMD finds the cluster in PESSOA_BOOTSTRAP, KAFKA_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS and "
+             "PESSOA_HTTP; the exit status is CMD's.");
   auto o = std::make_shared<run_options>();
   app.add_parsed(
       "-n,--nodes", o->count,

@@ -79,14 +79,16 @@ class Kafka(World):
         self.assertIsNone(self.ok("cluster", "info", "--output", "json").json()["nodes"][0]["kafka"])
 
     def test_a_fresh_cluster_tells_its_command_where_kafka_is(self):
-        ended = subprocess.run([BINARY, "dev", "run", "--", "sh", "-c", "echo $KAFKA_BOOTSTRAP_SERVERS"], capture_output=True,
+        both = "echo $KAFKA_BOOTSTRAP $KAFKA_BOOTSTRAP_SERVERS"
+        ended = subprocess.run([BINARY, "dev", "run", "--", "sh", "-c", both], capture_output=True,
                                env=self.env, timeout=PATIENCE)
         self.assertEqual(ended.returncode, 0, ended)
-        self.assertRegex(ended.stdout.decode(), r"^127\.0\.0\.1:\d+\n$")
+        self.assertRegex(ended.stdout.decode(), r"^(127\.0\.0\.1:\d+) \1\n$")
         self.addCleanup(self.run_command, "dev", "down", "--purge")
         up = self.ok("dev", "up")
         address = re.search(rb"^export KAFKA_BOOTSTRAP=(\S+)$", up.out, re.M)
         self.assertTrue(address, up)
+        self.assertIn(b"export KAFKA_BOOTSTRAP_SERVERS=" + address[1], up.out.splitlines())
         client = self.connect(address[1].decode())
         client.sendall(api_versions(0, 7))
         self.assertEqual(struct.unpack(">ih", self.frame(client)[:6]), (7, 0))

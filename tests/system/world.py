@@ -88,7 +88,7 @@ class World(unittest.TestCase):
         os.makedirs(home)
         os.makedirs(tmp)
         self.env = {name: value for name, value in os.environ.items()
-                    if not name.startswith(("PESSOA_", "XDG_")) and name != "KAFKA_BOOTSTRAP_SERVERS"}
+                    if not name.startswith(("PESSOA_", "XDG_", "KAFKA_BOOTSTRAP"))}
         self.env.update(HOME=home, TMPDIR=tmp)
         self.nodes = []
         self.addCleanup(self.clean)
