@@ -122,6 +122,13 @@ class Tools(Java):
         self.assertNotIn("g", self.tool(groups, "--list").splitlines())
         ends = re.findall(r"^t:\d:(\d+)$", self.tool(TOOLS + "GetOffsetShell", "--topic", "t"), re.M)
         self.assertEqual((len(ends), sum(map(int, ends))), (4, 2000))
+        newest: dict[str, tuple[int, str]] = {}  # by partition: the largest timestamp, and its first offset
+        for line in self.ok("consume", "t", "-e", "-f", "%p %d %o\n").out.decode().splitlines():
+            partition, timestamp, offset = line.split()
+            if int(timestamp) > newest.get(partition, (-1, ""))[0]:
+                newest[partition] = (int(timestamp), offset)
+        found = self.tool(TOOLS + "GetOffsetShell", "--topic", "t", "--time", "max-timestamp")
+        self.assertEqual(dict(re.findall(r"^t:(\d):(\d+)$", found, re.M)), {p: offset for p, (_, offset) in newest.items()})
 
     @staticmethod
     def lags(told: str) -> list[int]:
