@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
+#include <cstdint>
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
@@ -25,7 +27,8 @@ std::string api_table() {
   advertised_apis apis;
   for (auto& api : apis.all())
     out << "| " << static_cast<int>(api.api->key) << " | " << api.api->name << " | " << range(api.versions)
-        << " | " << range(api.api->codec) << " | " << api.api->flexible_from << " |\n";
+        << " | " << range(api.api->codec) << " | "
+        << (api.api->flexible_from == INT16_MAX ? "never" : std::to_string(api.api->flexible_from)) << " |\n";
   return out.str();
 }
 
@@ -53,8 +56,14 @@ std::string settings_table() {
   std::ostringstream out;
   out << "| Setting | Type | Values | Default | A broker's name for it | What it does "
          "|\n|---|---|---|---|---|---|\n";
+  auto default_of = [](const shown_setting& s) {
+    if (s.name != "min.insync.replicas") return s.default_value;
+    auto with_three = show_settings({}, {}, 3);
+    return s.default_value + " with one or two replicas, else a majority: "
+           + std::ranges::find(with_three, s.name, &shown_setting::name)->default_value + " with three";
+  };
   for (auto& s : show_settings({}, {}, 1))
-    out << "| `" << s.name << "` | " << type(s.type) << " | " << values.at(s.name) << " | " << s.default_value
+    out << "| `" << s.name << "` | " << type(s.type) << " | " << values.at(s.name) << " | " << default_of(s)
         << " | `" << s.broker_name << "` | " << s.about << " |\n";
   return out.str();
 }
