@@ -6,7 +6,7 @@ namespace pessoa::cli {
 
 namespace {
 
-struct start_options {
+struct start_flags {
   std::map<std::string, std::string> values; // by setting
   bool begin_new = false;
   std::vector<std::string> join;
@@ -22,7 +22,7 @@ std::string help_of(const node::setting_info& info) {
   return out + ")";
 }
 
-int start(console& term, start_options& o) {
+int start(console& term, start_flags& o) {
   if (o.begin_new) o.values["new"] = "on";
   for (auto& address : o.join)
     o.values["join"] += (o.values["join"].empty() ? "" : ",") + address;
@@ -46,7 +46,7 @@ void add_start(command root, invocation& inv) {
       "Each setting may also be given in the environment (--peer-listen is PESSOA_PEER_LISTEN) or, under the "
       "flag's\n"
       "name, in the TOML file of --config; a flag wins over the environment, the environment over the file.");
-  auto o = std::make_shared<start_options>();
+  auto o = std::make_shared<start_flags>();
   for (auto& info : node::setting_table()) {
     if (info.name == "new") {
       app.add_flag("--new", o->begin_new, std::string{info.about});

@@ -226,7 +226,7 @@ bool speaks_as_member(const protocol::group_request& request) {
          || std::holds_alternative<protocol::consumer_group_heartbeat>(request);
 }
 
-const error elsewhere{ec::not_leader, "the coordinator of this group is not here"};
+const error not_coordinator{ec::not_leader, "the coordinator of this group is not here"};
 
 // The partition that has the records of a group, when its coordinator is here.
 struct group_place {
@@ -283,11 +283,11 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
                                                              protocol::group_request request) {
   using outcome = result<protocol::group_answer>;
   auto place = place_of(*node_.env->routes->load(), group);
-  if (!place) return outcome{elsewhere};
+  if (!place) return outcome{not_coordinator};
   // Heartbeats are answered from memory, and would keep members here while the next coordinator expires them.
   if (place->cut_off) {
     note_cut_off_request();
-    return outcome{elsewhere};
+    return outcome{not_coordinator};
   }
   if (speaks_as_member(request)) {
     auto spoke_in = coordinated_->emplace(place->index, place->epoch).first->second;
@@ -300,7 +300,7 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
     if (heard_ == nullptr) heard_ = std::make_shared<heard_members>(node_, connection_);
     heard_->add(group, beat->who.member);
   }
-  auto made = bridge<protocol::group_answer>(loop_, elsewhere);
+  auto made = bridge<protocol::group_answer>(loop_, not_coordinator);
   auto command = std::make_shared<actors::group_command>();
   command->what = std::move(request);
   command->connection = connection_;
@@ -331,8 +331,8 @@ kj::Promise<result<protocol::groups_listed>> front::groups_of(partition_id parti
     return listed{
         error{ec::unknown_partition, "there is no such partition of " + std::string{offsets_topic}}};
   auto& coordinator = topic->partitions[static_cast<size_t>(partition.value())].coordinator;
-  if (coordinator == nullptr) return listed{elsewhere};
-  auto made = bridge<protocol::group_answer>(loop_, elsewhere);
+  if (coordinator == nullptr) return listed{not_coordinator};
+  auto made = bridge<protocol::group_answer>(loop_, not_coordinator);
   auto command = std::make_shared<actors::group_command>();
   command->what = protocol::list_groups{};
   command->reply = made.reply;

@@ -3,7 +3,8 @@ include(/usr/lib/cmake/Catch2/Catch.cmake)
 
 # What a test asserts runs once and is compiled often: -O1 takes two thirds of the time of -O2, and the suite is no slower
 # for it, because the libraries, where its time goes, keep the flags of the preset.
-set(test_flags -O1)
+set(PESSOA_TEST_FLAGS -O1 CACHE STRING "Optimisation of the sources of tests")
+set(test_flags ${PESSOA_TEST_FLAGS})
 
 # The precompiled headers of tests, for programs without and with actors. Programs are compiled with -fPIE.
 pessoa_precompiled(pessoa_test_headers ONLY_GNU PRIVATE_LINK Catch2::Catch2 OPTIONS ${test_flags} -fPIE

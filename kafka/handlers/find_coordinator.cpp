@@ -14,7 +14,7 @@ constexpr size_t keys_max = 10'000;
 
 using entry = find_coordinator_response::coordinator;
 
-entry refusal(int16_t code, std::string text) {
+entry refused_entry(int16_t code, std::string text) {
   entry out;
   out.node_id = out.port = -1;
   out.error_code = code;
@@ -24,9 +24,9 @@ entry refusal(int16_t code, std::string text) {
 
 entry why_none(int8_t type) {
   if (type == of_transaction)
-    return refusal(+number::transactional_id_authorization_failed,
-                   "transactions are not supported yet: leave transactional.id out");
-  return refusal(+number::invalid_request, "there is no such type of coordinator");
+    return refused_entry(+number::transactional_id_authorization_failed,
+                         "transactions are not supported yet: leave transactional.id out");
+  return refused_entry(+number::invalid_request, "there is no such type of coordinator");
 }
 
 // Whether this node would name itself, although it is cut off from the others.
@@ -41,8 +41,8 @@ bool is_cut_off_here(const std::string& group, const actors::routing_snapshot& r
 entry find(const std::string& group, const actors::routing_snapshot& routes,
            const std::vector<broker_address>& brokers) {
   if (is_cut_off_here(group, routes))
-    return refusal(+number::coordinator_not_available,
-                   "this node is cut off from the others: ask another broker");
+    return refused_entry(+number::coordinator_not_available,
+                         "this node is cut off from the others: ask another broker");
   auto* offsets = routes.find(offsets_topic);
   auto leader = offsets != nullptr ? coordinator_of(group, *offsets) : node_id{-1};
   for (auto& broker : brokers) {
@@ -53,7 +53,8 @@ entry find(const std::string& group, const actors::routing_snapshot& routes,
     out.port = broker.at.port;
     return out;
   }
-  return refusal(+number::coordinator_not_available, "the partition that holds this group has no leader yet");
+  return refused_entry(+number::coordinator_not_available,
+                       "the partition that holds this group has no leader yet");
 }
 
 answer finish(const exchange& x, const find_coordinator_request& asked,
@@ -88,7 +89,7 @@ kj::Promise<answer> find_coordinator_handler::handle(exchange x, find_coordinato
   return make_offsets_topic(x.to()).then([x, asked = std::move(asked)](result<void> made) {
     if (!made)
       return finish(x, asked, [&](const std::string&) {
-        return refusal(x.number_of(made.error().code), client_text(made.error()));
+        return refused_entry(x.number_of(made.error().code), client_text(made.error()));
       });
     auto routes = x.to().routes();
     auto cut_off = [&](const std::string& group) { return is_cut_off_here(group, *routes); };

@@ -116,6 +116,14 @@ def unordered(tree: Tree, report: Report) -> None:
 BUILT_ELSEWHERE = ("tests/fuzz/", "tests/install/", "examples/")
 
 
+def sources_of(unit: str) -> list[str]:
+    """The sources that a translation unit compiles: itself, or those that a unity batch includes."""
+    if os.path.basename(os.path.dirname(unit)) != "Unity" or not os.path.exists(unit):
+        return [unit]
+    with open(unit, encoding="utf-8") as stream:
+        return re.findall(r'^#include "(.+)"$', stream.read(), re.MULTILINE)
+
+
 def dead_files(tree: Tree, report: Report) -> None:
     built: set[str] = set()
     known = False
@@ -124,8 +132,9 @@ def dead_files(tree: Tree, report: Report) -> None:
         if os.path.exists(commands):
             known = True
             with open(commands, encoding="utf-8") as stream:
-                built |= {os.path.relpath(os.path.realpath(os.path.join(c["directory"], c["file"])), tree.root)
-                          for c in json.load(stream)}
+                for command in json.load(stream):
+                    built |= {os.path.relpath(os.path.realpath(source), tree.root)
+                              for source in sources_of(os.path.join(command["directory"], command["file"]))}
     for file in tree.code:
         if file.suffix not in (".cpp", ".cc"):
             continue
