@@ -1,4 +1,4 @@
-# The rules. Pure decisions: it sees schema's words and nothing else.
+# The rules. Pure decisions: it sees schema's words, and RE2 for topic patterns.
 pessoa_library(pessoa_protocol PLANTED
   SOURCES
     group/consumer_group.cpp
@@ -51,4 +51,5 @@ pessoa_library(pessoa_protocol PLANTED
     raft/raft_log.cpp
     raft/raft_snapshots.cpp
     raft/voter_choice.cpp
-  LINK pessoa_schema)
+  LINK pessoa_schema
+  PRIVATE_LINK pessoa_re2)

@@ -1,39 +1,34 @@
-// A regular expression for topics' names, as Kafka's consumers send it (RE2's syntax), matched in linear time, so
-// that no pattern can keep the coordinator busy.
+// A regular expression for topic names, as Kafka's consumers send it. The syntax and the engine are RE2's:
+// matching takes linear time and bounded memory, whatever the pattern.
 //
-//   letters, digits, - _ and other plain characters, . [a-z] [^a-z] \d \w \s \D \W \S, \ before punctuation,
-//   (...) (?:...) | * + ? {n} {n,} {n,m}, their lazy forms, ^ $ \A \z, (?i) at the beginning
-//
-// The whole name has to match. Refused, with the place: back-references and looking around, as in RE2; also word boundaries,
-// classes by name, code points, flags but (?i), and what would need more than `steps_max` steps.
+// The whole name has to match. Patterns and names are read as bytes.
 #pragma once
 
 #include "schema/base/result.hpp"
 
-#include <bitset>
+#include <memory>
 #include <string_view>
-#include <vector>
+
+namespace re2 {
+class RE2;
+}
 
 namespace pessoa::protocol {
 
 class topic_pattern {
 public:
-  static constexpr size_t steps_max = 1000;
+  static constexpr size_t text_bytes_max = 4096;
+  // For the compiled pattern and RE2's caches. It also bounds the work for each character of a name.
+  static constexpr size_t memory_bytes_max = 128u << 10;
 
-  // Errors: invalid_argument.
+  // Errors: invalid_argument (bad syntax, or above one of the limits).
   static result<topic_pattern> parse(std::string_view text);
   [[nodiscard]] bool matches(std::string_view name) const;
 
 private:
-  friend class pattern_parser;
-  enum class kind : uint8_t { one_of, fork, begin, end, found };
-  struct step {
-    kind what;
-    size_t next = 0, other = 0;       // steps; `other`: of a fork
-    std::bitset<256> characters = {}; // of one_of
-  };
-  std::vector<step> steps_;
-  size_t first_ = 0;
+  explicit topic_pattern(std::shared_ptr<const re2::RE2> compiled) : compiled_(std::move(compiled)) {}
+
+  std::shared_ptr<const re2::RE2> compiled_;
 };
 
 } // namespace pessoa::protocol

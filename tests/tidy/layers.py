@@ -22,7 +22,11 @@ SEES: dict[str, set[str]] = {
 SEES_LESS = {"kafka/codec/": {"kafka", "schema"}}
 SEES_ALL = {"simulations", "tests", "bench"}
 
-LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), "leveldb": ("leveldb/",)}
+LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), "leveldb": ("leveldb/",),
+             "re2": ("re2/",)}
+
+# Libraries that a single source wraps; no other file includes them.
+WRAPPED_BY = {"re2": "protocol/group/topic_pattern.cpp"}
 
 # Libraries a folder's files do not include themselves.
 NOT_DIRECTLY = {
@@ -116,6 +120,8 @@ def libraries(tree: Tree, report: Report) -> None:
             library = library_of(include.name)
             if library in banned:
                 report(file.path, include.line, f"{file.folder} does not include {library}")
+            elif library in WRAPPED_BY and file.path != WRAPPED_BY[library]:
+                report(file.path, include.line, f"only {WRAPPED_BY[library]} includes {library}")
         wanted = never_reached_from(file)
         if wanted:
             for library, route in reached(tree, file).items():

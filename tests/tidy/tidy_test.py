@@ -94,6 +94,7 @@ PLANTS = {
         ("schema/seams/z_posix.hpp", '#include "schema/seams/y_posix.hpp"\n', "schema/seams/z_posix.hpp:1"),
         ("protocol/b.cpp", "#include <caf/actor.hpp>\n", "protocol/b.cpp:1"),
         ("protocol/b.cpp", "#include <leveldb/db.h>\n", "protocol/b.cpp:1"),
+        ("client/b.cpp", "#include <re2/re2.h>\n", "client/b.cpp:1"),
         ("protocol/b.cpp", '#include "schema/seams/network.hpp"\n', "protocol/b.cpp:1"),
         ("protocol/b.cpp", '#include "schema/client.capnp.h"\n', "protocol/b.cpp:1"),
         ("persistence/b.cpp", "#include <caf/actor.hpp>\n", "persistence/b.cpp:1"),
