@@ -8,6 +8,14 @@ if(TARGET pessoa)
   install(TARGETS pessoa RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT command)
 endif()
 
+# The schema for other languages. It goes without its C++ namespace: the import for that annotation fails in loaders that
+# have no import path, and pycapnp then aborts.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS schema/wire/client.capnp)
+file(READ schema/wire/client.capnp client_schema)
+string(REGEX REPLACE "using Cxx = [^\n]*\n\\$Cxx[^\n]*\n\n" "" client_schema "${client_schema}")
+file(WRITE ${CMAKE_BINARY_DIR}/client.capnp "${client_schema}")
+install(FILES ${CMAKE_BINARY_DIR}/client.capnp DESTINATION ${CMAKE_INSTALL_DATADIR}/pessoa COMPONENT command)
+
 if(NOT TARGET pessoa_client)
   return()
 endif()

@@ -68,11 +68,14 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     recover.cpp
     rpc/admin.cpp
     rpc/consumer.cpp
+    rpc/coordinator_route.cpp
     rpc/elsewhere.cpp
     rpc/group_watchers.cpp
     rpc/groups.cpp
     rpc/membership.cpp
+    rpc/produce_queue.cpp
     rpc/producer.cpp
+    rpc/relayed_membership.cpp
     rpc/session.cpp
     rpc/translate.cpp
     rpc/verify.cpp

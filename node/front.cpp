@@ -158,6 +158,27 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
       .attach(kj::mv(watch));
 }
 
+kj::Promise<result<fetched_records>> front::fetch_records(const topic_id& topic, partition_id partition,
+                                                          std::shared_ptr<actors::fetch_command> command,
+                                                          const page_limits& limits) {
+  auto decode = [replies = replies_, from = command->from,
+                 limits](const actors::fetched& read) -> result<fetched_records> {
+    PESSOA_TRY(auto page, read_record_page(read.batches, from, limits));
+    auto charge = reserve(*replies, page.bytes);
+    if (!charge) return error{ec::overloaded, "replies that are not sent yet fill the memory for replies"};
+    return fetched_records{std::move(page), read.high_watermark, read.log_start, std::move(charge)};
+  };
+  return fetch(topic, partition, std::move(command))
+      .then([this, decode](result<actors::fetched> read) -> kj::Promise<result<fetched_records>> {
+        if (!read) return result<fetched_records>{read.error()};
+        if (node_.env == nullptr) return result<fetched_records>{node_stops};
+        auto made = bridge<fetched_records>(loop_, node_stops);
+        node_.env->reads->post(
+            [decode, batches = std::move(*read), reply = made.reply] { reply->answer(decode(batches)); });
+        return kj::mv(made.promise);
+      });
+}
+
 kj::Promise<result<actors::offset_answer>> front::find_offset(const topic_id& topic, partition_id partition,
                                                               std::shared_ptr<actors::offset_query> query) {
   auto leader = local_leader(topic, partition);

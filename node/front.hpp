@@ -9,6 +9,7 @@
 #include "node/outbox.hpp"
 #include "node/services.hpp"
 #include "node/stream/byte_budget.hpp"
+#include "schema/batch/record_page.hpp"
 
 #include <algorithm>
 
@@ -18,6 +19,12 @@ using kafka::creation_errors;
 
 // Longest time a caller may ask us to hold a request.
 inline constexpr uint32_t wait_ms_max = 600'000;
+
+struct fetched_records {
+  record_page page;
+  offset high_watermark{0}, log_start{0};
+  std::shared_ptr<void> charge; // the page's share of the memory for replies
+};
 
 class front final : public kafka::gateway {
 public:
@@ -65,6 +72,10 @@ public:
                                                 std::shared_ptr<actors::produce_command> command);
   kj::Promise<result<actors::fetched>> fetch(const topic_id& topic, partition_id partition,
                                              std::shared_ptr<actors::fetch_command> command) override;
+  // A fetch whose batches are decoded on a storage thread. Errors also: those of read_record_page.
+  kj::Promise<result<fetched_records>> fetch_records(const topic_id& topic, partition_id partition,
+                                                     std::shared_ptr<actors::fetch_command> command,
+                                                     const page_limits& limits);
   kj::Promise<result<actors::offset_answer>>
   find_offset(const topic_id& topic, partition_id partition,
               std::shared_ptr<actors::offset_query> query) override;

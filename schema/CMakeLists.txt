@@ -20,6 +20,7 @@ pessoa_library(pessoa_schema
     batch/record_batch_header.cpp
     batch/record_batch_reader.cpp
     batch/record_batch_validate.cpp
+    batch/record_page.cpp
     seams/process_posix.cpp
     seams/seams_posix.cpp
     topic_config.cpp

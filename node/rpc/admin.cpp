@@ -147,16 +147,14 @@ public:
     return verify_replica(*caller_, context);
   }
 
-  kj::Promise<void> listGroups(ListGroupsContext context) override {
-    return list_groups(caller_->to, context);
-  }
+  kj::Promise<void> listGroups(ListGroupsContext context) override { return list_groups(*caller_, context); }
   kj::Promise<void> describeGroup(DescribeGroupContext context) override {
-    return describe_group(caller_->to, context);
+    return describe_group(*caller_, context);
   }
   kj::Promise<void> deleteGroup(DeleteGroupContext context) override {
-    return delete_group(caller_->to, context);
+    return delete_group(*caller_, context);
   }
-  kj::Promise<void> seekGroup(SeekGroupContext context) override { return seek_group(caller_->to, context); }
+  kj::Promise<void> seekGroup(SeekGroupContext context) override { return seek_group(*caller_, context); }
 
 private:
   static error no_topic(const std::string& name) {

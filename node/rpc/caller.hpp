@@ -4,6 +4,7 @@
 
 #include "node/front.hpp"
 #include "node/rpc/elsewhere.hpp"
+#include "node/rpc/produce_queue.hpp"
 #include "node/rpc/rpc_connection.hpp"
 
 #include <string>
@@ -45,6 +46,7 @@ struct rpc_caller {
     return others->link_to(other, found->second.registration.rpc);
   }
   std::shared_ptr<elsewhere> others; // made when first needed
+  produce_queue held_batches{to};
 
   // Held by a call while it is parked. Error: overloaded.
   using place = std::shared_ptr<void>;

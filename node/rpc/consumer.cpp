@@ -7,6 +7,38 @@ namespace pessoa::node {
 
 namespace {
 
+capnp::Data::Reader data_of(const std::string& value) { return text(value).asBytes(); }
+
+void write_record(const decoded_record& record, wire::FetchedRecord::Builder out) {
+  out.setOffset(record.at.value());
+  out.setEpoch(record.epoch.value());
+  out.setTimestamp(record.time.value());
+  if (record.key) out.getKey().setSome(data_of(*record.key));
+  if (record.value) out.getValue().setSome(data_of(*record.value));
+  if (record.headers.empty()) return;
+  auto headers = out.initHeaders(static_cast<unsigned>(record.headers.size()));
+  for (unsigned i = 0; i < headers.size(); ++i) {
+    auto& header = record.headers[i];
+    headers[i].setKey(text(header.key));
+    if (header.value) headers[i].getValue().setSome(data_of(*header.value));
+  }
+}
+
+void write_records(const fetched_records& fetched, const fetch_request& request,
+                   wire::FetchedRecords::Builder out) {
+  auto& page = fetched.page;
+  auto records = out.initRecords(static_cast<unsigned>(page.records.size()));
+  for (unsigned i = 0; i < records.size(); ++i)
+    write_record(page.records[i], records[i]);
+  auto next = out.initNext();
+  wire::write(request.topic, next.initTopic());
+  next.setPartition(request.partition.value());
+  next.setOffset(page.next.value());
+  next.setEpoch((page.last_epoch != no_epoch ? page.last_epoch : request.epoch_before).value());
+  out.setHighWatermark(fetched.high_watermark.value());
+  out.setLogStart(fetched.log_start.value());
+}
+
 class consumer final : public wire::Consumer::Server {
 public:
   explicit consumer(std::shared_ptr<rpc_caller> caller) : caller_(std::move(caller)) {}
@@ -17,26 +49,20 @@ public:
     if (reads_too_slowly()) return fail(context, slow_reader());
     if (auto leader = caller_->leader_elsewhere(asked->topic, asked->partition)) {
       context.allowCancellation();
-      return caller_->others->ask(
-          leader, context, std::chrono::milliseconds{std::min(asked->wait_ms, wait_ms_max)} + relay_margin,
-          ec::leader_not_available, [context](wire::Session::Client there) mutable {
-            auto request = there.consumerRequest().send().getConsumer().fetchRequest();
-            request.setRequest(context.getParams().getRequest());
-            return request.send();
-          });
+      return caller_->others->ask(leader, context, relay_timeout(*asked), ec::leader_not_available,
+                                  [context](wire::Session::Client there) mutable {
+                                    auto request =
+                                        there.consumerRequest().send().getConsumer().fetchRequest();
+                                    request.setRequest(context.getParams().getRequest());
+                                    return request.send();
+                                  });
     }
     auto place = caller_->park();
     if (!place) return fail(context, place.error());
 
-    auto command = std::make_shared<actors::fetch_command>();
-    command->from = asked->from;
-    command->epoch_before = asked->epoch_before;
-    command->bytes_min = asked->bytes_min;
-    command->bytes_max = asked->bytes_max;
-    command->deadline = caller_->to.deadline_in(asked->wait_ms);
     context.releaseParams();
     context.allowCancellation();
-    return caller_->to.fetch(asked->topic, asked->partition, std::move(command))
+    return caller_->to.fetch(asked->topic, asked->partition, command_for(*asked))
         .then([this, context, part_at = asked->part_at](result<actors::fetched> outcome) mutable {
           // The client may have sent many fetches at once, so the bytes that wait for it are bounded here.
           if (outcome && reads_too_slowly()) outcome = slow_reader();
@@ -54,6 +80,33 @@ public:
           out.setNextOffset(got.next.value());
         })
         .attach(std::move(*place));
+  }
+
+  kj::Promise<void> fetchRecords(FetchRecordsContext context) override {
+    auto asked = read_fetch_records_request(context.getParams().getRequest());
+    if (!asked) return fail(context, asked.error());
+    if (reads_too_slowly()) return fail(context, slow_reader());
+    context.allowCancellation();
+    auto range = asked->batches;
+    if (auto leader = caller_->leader_elsewhere(range.topic, range.partition))
+      return caller_->others->ask(leader, context, relay_timeout(range), ec::leader_not_available,
+                                  [context](wire::Session::Client there) mutable {
+                                    auto request =
+                                        there.consumerRequest().send().getConsumer().fetchRecordsRequest();
+                                    request.setRequest(context.getParams().getRequest());
+                                    return request.send();
+                                  });
+    auto parked = caller_->park();
+    if (!parked) return fail(context, parked.error());
+    context.releaseParams();
+    return caller_->to.fetch_records(range.topic, range.partition, command_for(range), asked->page)
+        .then([this, context, range](result<fetched_records> fetched) mutable {
+          if (fetched && reads_too_slowly()) fetched = slow_reader();
+          if (!fetched) return refuse(context, fetched.error());
+          capnp::MessageSize size{fetched->page.bytes / sizeof(capnp::word) + 64, 0};
+          write_records(*fetched, range, context.getResults(size).initResult());
+        })
+        .attach(std::move(*parked));
   }
 
   kj::Promise<void> offset(OffsetContext context) override {
@@ -82,6 +135,19 @@ public:
   }
 
 private:
+  [[nodiscard]] std::shared_ptr<actors::fetch_command> command_for(const fetch_request& request) const {
+    auto command = std::make_shared<actors::fetch_command>();
+    command->from = request.from;
+    command->epoch_before = request.epoch_before;
+    command->bytes_min = request.bytes_min;
+    command->bytes_max = request.bytes_max;
+    command->deadline = caller_->to.deadline_in(request.wait_ms);
+    return command;
+  }
+  static duration relay_timeout(const fetch_request& request) {
+    return std::chrono::milliseconds{std::min(request.wait_ms, wait_ms_max)} + relay_margin;
+  }
+
   // The bytes for one answer: everything that was read, or the requested part of a batch that is larger than
   // an answer.
   static result<byte_view> part_of(const bytes& all, const std::optional<size_t>& at) {

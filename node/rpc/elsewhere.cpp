@@ -37,7 +37,7 @@ struct other_node::connection {
 };
 
 other_node::other_node(io_loop& loop, cluster_id cluster, std::string address)
-    : cluster_(cluster), address_(std::move(address)), session_(nullptr), end_(kj::READY_NOW) {
+    : cluster_(cluster), address_(std::move(address)), session_(nullptr), end_(nullptr) {
   auto where = parse_host_port(address_);
   kj::Promise<kj::Own<kj::AsyncIoStream>> opened = nullptr;
   if (where)
@@ -48,7 +48,7 @@ other_node::other_node(io_loop& loop, cluster_id cluster, std::string address)
   end_ = session_.addBranch()
              .then([this](wire::Session::Client) { return connection_->network.onDisconnect(); })
              .then([this] { broken_ = true; }, [this](kj::Exception&&) { broken_ = true; })
-             .eagerlyEvaluate(nullptr);
+             .fork();
 }
 
 other_node::~other_node() noexcept(false) = default;
@@ -75,6 +75,12 @@ kj::Promise<wire::Session::Client> other_node::log_in(kj::Own<kj::AsyncIoStream>
 
 elsewhere::elsewhere(io_loop& loop, cluster_id cluster) : loop_(loop), cluster_(cluster) {}
 elsewhere::~elsewhere() = default;
+
+error elsewhere::no_answer(const std::string& address, bool reached, ec if_lost, const kj::Exception& cause) {
+  return {reached ? if_lost : ec::leader_not_available,
+          "the node at " + address + " leads it, and "
+              + (reached ? "did not answer: " : "cannot be reached: ") + cause.getDescription().cStr()};
+}
 
 std::shared_ptr<other_node> elsewhere::link_to(node_id node, const std::string& address) {
   auto& found = links_[node];

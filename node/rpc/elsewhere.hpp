@@ -26,6 +26,7 @@ public:
 
   [[nodiscard]] const std::string& address() const { return address_; }
   [[nodiscard]] bool broken() const { return broken_; }
+  kj::Promise<void> when_broken() { return end_.addBranch(); }
   // In the order of the calls. Rejects when the node cannot be reached or refuses the login.
   kj::Promise<wire::Session::Client> session() { return session_.addBranch(); }
 
@@ -38,7 +39,7 @@ private:
   bool broken_ = false;
   std::unique_ptr<connection> connection_;
   kj::ForkedPromise<wire::Session::Client> session_;
-  kj::Promise<void> end_;
+  kj::ForkedPromise<void> end_;
 };
 
 class elsewhere {
@@ -68,8 +69,24 @@ public:
   template <class Context, class Call>
   kj::Promise<void> ask(const std::shared_ptr<other_node>& at, Context context, duration patience, ec if_lost,
                         Call call);
+  // Like ask(), but returns a value: the answer's error, or what `read` takes from the answer.
+  template <class T, class Call, class Read>
+  kj::Promise<result<T>> request(const std::shared_ptr<other_node>& at, duration timeout, ec if_lost,
+                                 Call send, Read read) {
+    auto reached = std::make_shared<bool>(false);
+    return call(at, timeout, kj::mv(send), reached)
+        .then(
+            [read](auto&& answer) -> result<T> {
+              if (answer.hasError()) return wire::read_error(answer.getError());
+              return read(answer);
+            },
+            [reached, if_lost, address = at->address()](kj::Exception&& e) -> result<T> {
+              return no_answer(address, *reached, if_lost, e);
+            });
+  }
 
 private:
+  static error no_answer(const std::string& address, bool reached, ec if_lost, const kj::Exception& cause);
   // Without the pipeline, which a call that is given up cannot have.
   template <class Results>
   static kj::Promise<capnp::Response<Results>> answer_of(capnp::RemotePromise<Results>&& sent) {
@@ -98,11 +115,7 @@ kj::Promise<void> elsewhere::ask(const std::shared_ptr<other_node>& at, Context 
   return call(at, patience, kj::mv(what), reached)
       .then([context](auto&& answer) mutable { context.setResults(answer); },
             [context, reached, if_lost, address = at->address()](kj::Exception&& e) mutable {
-              auto why = "the node at " + address + " leads it, and "
-                         + (*reached ? "did not answer: " : "cannot be reached: ")
-                         + e.getDescription().cStr();
-              wire::write_error({*reached ? if_lost : ec::leader_not_available, why},
-                                context.getResults().initError());
+              wire::write_error(no_answer(address, *reached, if_lost, e), context.getResults().initError());
             });
 }
 

@@ -1,9 +1,10 @@
 #include "node/rpc/groups.hpp"
 
-#include "kafka/handlers/offsets_topic.hpp"
+#include "node/rpc/coordinator_route.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 #include "schema/records/consumer_assignment.hpp"
+#include "schema/records/group_records.hpp"
 #include "schema/wire/convert.hpp"
 
 namespace pessoa::node {
@@ -59,6 +60,53 @@ void write(const std::string& id, const std::string& state, const std::string& p
   out.setProtocolType(text(protocol_type));
 }
 
+wire::Admin::Client admin_of(wire::Session::Client& session) {
+  return session.adminRequest().send().getAdmin();
+}
+
+using listing = result<protocol::groups_listed>;
+
+kj::Promise<listing> list_partition(rpc_caller& caller, partition_id partition) {
+  auto route = route_to_coordinator(caller, partition);
+  if (!route) return listing{route.error()};
+  if (!*route) return caller.to.groups_of(partition);
+  auto call = [partition](wire::Session::Client session) {
+    auto request = admin_of(session).listGroupsRequest();
+    request.setPartition(partition.value());
+    return request.send();
+  };
+  return caller.others->request<protocol::groups_listed>(*route, relay_margin, ec::leader_not_available, call,
+                                                         [](wire::Admin::ListGroupsResults::Reader answer) {
+                                                           protocol::groups_listed out;
+                                                           for (auto group : answer.getGroups()) {
+                                                             auto& entry = out.groups.emplace_back();
+                                                             entry.id = text_of(group.getId());
+                                                             entry.state = text_of(group.getState());
+                                                             entry.protocol_type =
+                                                                 text_of(group.getProtocolType());
+                                                           }
+                                                           return out;
+                                                         });
+}
+
+kj::Promise<listing> list_all(rpc_caller& caller) {
+  auto routes = caller.to.routes();
+  auto* offsets = routes->find(offsets_topic);
+  auto count = offsets != nullptr ? offsets->partitions.size() : 0;
+  auto all = kj::heapArrayBuilder<kj::Promise<listing>>(count);
+  for (size_t i = 0; i < count; ++i)
+    all.add(list_partition(caller, partition_id{static_cast<int32_t>(i)}));
+  return kj::joinPromises(all.finish()).then([](kj::Array<listing> parts) -> listing {
+    protocol::groups_listed out;
+    for (auto& part : parts) {
+      if (!part) return part.error();
+      std::move(part->groups.begin(), part->groups.end(), std::back_inserter(out.groups));
+    }
+    std::sort(out.groups.begin(), out.groups.end(), [](auto& a, auto& b) { return a.id < b.id; });
+    return out;
+  });
+}
+
 } // namespace
 
 result<void> complete(std::vector<protocol::offset_to_commit>& offsets,
@@ -79,8 +127,9 @@ result<void> complete(std::vector<protocol::offset_to_commit>& offsets,
   return {};
 }
 
-kj::Promise<void> list_groups(front& to, list_groups_context context) {
-  return to.groups_of(partition_id{context.getParams().getPartition()})
+kj::Promise<void> list_groups(rpc_caller& caller, list_groups_context context) {
+  partition_id partition{context.getParams().getPartition()};
+  return (partition == partition_id{-1} ? list_all(caller) : list_partition(caller, partition))
       .then([context](result<protocol::groups_listed> listed) mutable {
         if (!listed) return refuse(context, listed.error());
         auto out = context.getResults().initGroups(static_cast<unsigned>(listed->groups.size()));
@@ -91,8 +140,18 @@ kj::Promise<void> list_groups(front& to, list_groups_context context) {
       });
 }
 
-kj::Promise<void> describe_group(front& to, describe_group_context context) {
+kj::Promise<void> describe_group(rpc_caller& caller, describe_group_context context) {
   auto id = text_of(context.getParams().getGroup());
+  auto route = route_to_coordinator(caller, id);
+  if (!route) return fail(context, route.error());
+  if (*route)
+    return caller.others->ask(*route, context, relay_margin, ec::leader_not_available,
+                              [id](wire::Session::Client session) {
+                                auto request = admin_of(session).describeGroupRequest();
+                                request.setGroup(text(id));
+                                return request.send();
+                              });
+  auto& to = caller.to;
   auto asked = kj::heapArrayBuilder<kj::Promise<outcome>>(2);
   asked.add(to.ask_group(id, protocol::describe_group{id}));
   asked.add(to.ask_group(id, protocol::fetch_offsets{id, std::nullopt}));
@@ -112,9 +171,18 @@ kj::Promise<void> describe_group(front& to, describe_group_context context) {
   });
 }
 
-kj::Promise<void> delete_group(front& to, delete_group_context context) {
+kj::Promise<void> delete_group(rpc_caller& caller, delete_group_context context) {
   auto id = text_of(context.getParams().getGroup());
-  return to.ask_group(id, protocol::delete_group{id}).then([context, id](outcome done) mutable {
+  auto route = route_to_coordinator(caller, id);
+  if (!route) return fail(context, route.error());
+  if (*route)
+    return caller.others->ask(*route, context, relay_margin, ec::unknown_result,
+                              [id](wire::Session::Client session) {
+                                auto request = admin_of(session).deleteGroupRequest();
+                                request.setGroup(text(id));
+                                return request.send();
+                              });
+  return caller.to.ask_group(id, protocol::delete_group{id}).then([context, id](outcome done) mutable {
     if (!done) return refuse(context, done.error());
     auto why = std::get<protocol::group_acknowledged>(*done).error;
     if (why == protocol::group_error::group_id_not_found) return refuse(context, no_group(id));
@@ -124,28 +192,36 @@ kj::Promise<void> delete_group(front& to, delete_group_context context) {
   });
 }
 
-kj::Promise<void> seek_group(front& to, seek_group_context context) {
-  // A group may be given its place before there ever was one.
-  return kafka::make_offsets_topic(to).then([&to, context](result<void> made) mutable -> kj::Promise<void> {
-    auto id = text_of(context.getParams().getGroup());
-    auto offsets = read_group_positions(context.getParams().getOffsets());
-    auto known = offsets ? complete(*offsets, *to.routes()) : result<void>{offsets.error()};
-    if (!made || !known) {
-      refuse(context, made ? known.error() : made.error());
-      return kj::READY_NOW;
-    }
-    protocol::commit_offsets asked;
-    asked.group = id;
-    asked.offsets = std::move(*offsets);
-    return to.ask_group(id, std::move(asked)).then([context, id](outcome done) mutable {
-      if (!done) return refuse(context, done.error());
-      for (auto why : std::get<protocol::offsets_committed>(*done).offsets)
-        if (why != protocol::group_error::none)
-          return refuse(context,
-                        {ec::invalid_argument, "consumer group " + pessoa::quoted(id)
-                                                   + " has members: stop them before its offsets are reset"});
-    });
-  });
+kj::Promise<void> seek_group(rpc_caller& caller, seek_group_context context) {
+  auto id = text_of(context.getParams().getGroup());
+  context.allowCancellation();
+  return ensure_coordinator(caller, id)
+      .then([&caller, id, context](coordinator_route route) mutable -> kj::Promise<void> {
+        if (!route) return fail(context, route.error());
+        if (*route)
+          return caller.others->ask(*route, context, relay_margin, ec::unknown_result,
+                                    [context](wire::Session::Client session) mutable {
+                                      auto request = admin_of(session).seekGroupRequest();
+                                      request.setGroup(context.getParams().getGroup());
+                                      request.setOffsets(context.getParams().getOffsets());
+                                      return request.send();
+                                    });
+        auto& to = caller.to;
+        auto offsets = read_group_positions(context.getParams().getOffsets());
+        auto known = offsets ? complete(*offsets, *to.routes()) : result<void>{offsets.error()};
+        if (!known) return fail(context, known.error());
+        protocol::commit_offsets asked;
+        asked.group = id;
+        asked.offsets = std::move(*offsets);
+        return to.ask_group(id, std::move(asked)).then([context, id](outcome done) mutable {
+          if (!done) return refuse(context, done.error());
+          for (auto why : std::get<protocol::offsets_committed>(*done).offsets)
+            if (why != protocol::group_error::none)
+              return refuse(context, {ec::invalid_argument,
+                                      "consumer group " + pessoa::quoted(id)
+                                          + " has members: stop them before its offsets are reset"});
+        });
+      });
 }
 
 } // namespace pessoa::node

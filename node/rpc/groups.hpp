@@ -1,4 +1,4 @@
-// The Groups capability: administration of consumer groups, through their coordinators on this node.
+// The Groups capability: administration of consumer groups, forwarded to their coordinators.
 #pragma once
 
 #include "node/rpc/caller.hpp"
@@ -21,9 +21,9 @@ inline constexpr std::string_view native_mark = "pessoa";
 result<void> complete(std::vector<protocol::offset_to_commit>& offsets,
                       const actors::routing_snapshot& routes);
 
-kj::Promise<void> list_groups(front& to, list_groups_context context);
-kj::Promise<void> describe_group(front& to, describe_group_context context);
-kj::Promise<void> delete_group(front& to, delete_group_context context);
-kj::Promise<void> seek_group(front& to, seek_group_context context);
+kj::Promise<void> list_groups(rpc_caller& caller, list_groups_context context);
+kj::Promise<void> describe_group(rpc_caller& caller, describe_group_context context);
+kj::Promise<void> delete_group(rpc_caller& caller, delete_group_context context);
+kj::Promise<void> seek_group(rpc_caller& caller, seek_group_context context);
 
 } // namespace pessoa::node

@@ -1,13 +1,12 @@
 #include "node/rpc/membership.hpp"
 
-#include "kafka/handlers/offsets_topic.hpp"
+#include "node/rpc/coordinator_route.hpp"
 #include "node/rpc/group_watchers.hpp"
 #include "node/rpc/groups.hpp"
+#include "node/rpc/relayed_membership.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 #include "protocol/group/group_member.hpp"
-#include "schema/base/murmur2.hpp"
-#include "schema/records/group_records.hpp"
 
 namespace pessoa::node {
 
@@ -100,8 +99,9 @@ private:
     out.group = asked.group;
     out.who.member = asked.member;
     if (!asked.instance.empty()) out.who.instance = asked.instance;
-    out.client_id = caller_->client_id;
-    auto& peer = caller_->connection->peer();
+    const bool relayed = caller_->relayed && !asked.client_address.empty();
+    out.client_id = relayed ? asked.client_id : caller_->client_id;
+    auto& peer = relayed ? asked.client_address : caller_->connection->peer();
     out.client_host = "/" + peer.substr(0, peer.rfind(':')); // as Kafka shows it
     out.rack = asked.rack;
     out.session = asked.session;
@@ -350,32 +350,18 @@ private:
 kj::Promise<void> join_group(const std::shared_ptr<rpc_caller>& caller, join_group_context context) {
   auto asked = read_join_group_request(context.getParams().getRequest());
   if (!asked) return fail(context, asked.error());
-  return kafka::make_offsets_topic(caller->to)
-      .then([caller, context, asked = std::move(*asked)](result<void> made) mutable -> kj::Promise<void> {
-        if (!made) return fail(context, made.error());
-        auto routes = caller->to.routes();
-        auto* topic = routes->find(offsets_topic);
-        const error elsewhere{ec::not_leader,
-                              "the coordinator of consumer group " + asked.group + " is not here"};
-        if (topic == nullptr) return fail(context, elsewhere);
-        auto index = partition_of_key(as_bytes(asked.group), static_cast<int32_t>(topic->partitions.size()));
-        // Passes both capabilities on to the other node, and only relays their calls.
-        if (auto there = caller->leader_elsewhere(topic->id, index))
-          return caller->others->ask(there, context, relay_margin, ec::leader_not_available,
-                                     [context](wire::Session::Client session) mutable {
-                                       auto request = session.joinGroupRequest();
-                                       request.setRequest(context.getParams().getRequest());
-                                       request.setListener(context.getParams().getListener());
-                                       return request.send();
-                                     });
-        auto& partition = topic->partitions[static_cast<size_t>(index.value())];
-        if (partition.coordinator == nullptr || routes->cut_off(partition)) return fail(context, elsewhere);
-        auto place = caller->park();
-        if (!place) return fail(context, place.error());
-        context.getResults().setMembership(kj::heap<membership>(
-            caller, std::move(asked), context.getParams().getListener(), std::move(*place)));
-        return kj::READY_NOW;
-      });
+  context.allowCancellation();
+  auto routed = ensure_coordinator(*caller, asked->group);
+  return routed.then([caller, context,
+                      asked = std::move(*asked)](coordinator_route route) mutable -> kj::Promise<void> {
+    if (!route) return fail(context, route.error());
+    if (*route) return relay_join(caller, *route, context);
+    auto place = caller->park();
+    if (!place) return fail(context, place.error());
+    context.getResults().setMembership(
+        kj::heap<membership>(caller, std::move(asked), context.getParams().getListener(), std::move(*place)));
+    return kj::READY_NOW;
+  });
 }
 
 } // namespace pessoa::node

@@ -8,101 +8,131 @@ namespace pessoa::node {
 namespace {
 
 using protocol::acks;
+using protocol::produced;
+using outcome = kj::Promise<result<produced>>;
+
+// Enough for thousands of new partitions to open.
+constexpr duration hold_max = std::chrono::seconds{20};
+
+// A batch that has left its RPC message.
+struct outgoing_batch {
+  produce_target to;
+  instant deadline;
+  std::shared_ptr<uint8_t[]> data;
+  size_t size = 0;
+  std::shared_ptr<void> charge;
+};
 
 class producer final : public wire::Producer::Server {
 public:
-  explicit producer(std::shared_ptr<rpc_caller> caller) : caller_(std::move(caller)) {}
+  producer(std::shared_ptr<rpc_caller> caller, producer_id id) : caller_(std::move(caller)), id_(id) {}
 
   kj::Promise<void> produce(ProduceContext context) override {
     auto asked = read_produce_request(context.getParams().getRequest());
     if (!asked) return fail(context, asked.error());
-    if (auto leader = caller_->leader_elsewhere(asked->to.topic, asked->to.partition))
-      return caller_->others->ask(leader, context, patience(asked->to), ec::unknown_result,
-                                  [context](wire::Session::Client there) mutable {
-                                    auto request = producer_of(there).produceRequest();
-                                    request.setRequest(context.getParams().getRequest());
-                                    context.releaseParams();
-                                    return request.send();
-                                  });
-    return answer(context, send(asked->to, asked->batch));
+    return submit(context, asked->to, asked->batch);
   }
 
   kj::Promise<void> produceRecords(ProduceRecordsContext context) override {
     auto asked =
-        read_produce_records_request(context.getParams().getRequest(), caller_->node.env->time->wall());
+        read_produce_records_request(context.getParams().getRequest(), caller_->to.time().wall(), id_);
     if (!asked) return fail(context, asked.error());
-    if (auto leader = caller_->leader_elsewhere(asked->to.topic, asked->to.partition))
-      return caller_->others->ask(leader, context, patience(asked->to), ec::unknown_result,
-                                  [context](wire::Session::Client there) mutable {
-                                    auto request = producer_of(there).produceRecordsRequest();
-                                    request.setRequest(context.getParams().getRequest());
-                                    context.releaseParams();
-                                    return request.send();
-                                  });
-    return answer(context, send(asked->to, asked->batch));
+    return submit(context, asked->to, asked->batch);
   }
 
 private:
-  // The id of an idempotent producer came from this node's session: there only the right to write is needed.
-  static wire::Producer::Client producer_of(wire::Session::Client& there) {
-    auto request = there.producerRequest();
-    request.setIdempotent(false);
-    return request.send().getProducer();
+  template <class Context>
+  kj::Promise<void> submit(Context& context, const produce_target& to, byte_view data) {
+    outgoing_batch batch{
+        to, caller_->to.deadline_in(to.timeout_ms), std::shared_ptr<uint8_t[]>(new uint8_t[data.size()]),
+        data.size(), std::make_shared<byte_budget::ticket>(caller_->connection->budget()->take(data.size()))};
+    std::copy(data.begin(), data.end(), batch.data.get());
+    context.releaseParams();
+    return send_when_open(context, std::move(batch)).then([context](result<produced> stored) mutable {
+      if (!stored) return refuse(context, stored.error());
+      auto out = context.getResults().initResult();
+      out.setBaseOffset(stored->base.value());
+      out.setAppendTime(stored->append_time.value());
+      out.setLogStart(stored->log_start.value());
+      out.setDuplicate(stored->duplicate);
+    });
   }
-  static duration patience(const produce_target& to) {
-    return std::chrono::milliseconds{std::min(to.timeout_ms, wait_ms_max)} + relay_margin;
-  }
-
-  using sent_batch = kj::Promise<result<protocol::produced>>;
 
   template <class Context>
-  static kj::Promise<void> answer(Context& context, result<sent_batch> sent) {
-    // The batch was copied, so the request's memory can be released while the answer is awaited.
-    context.releaseParams();
-    if (!sent) return fail(context, sent.error());
-    return kj::mv(*sent).then(
-        [context](result<protocol::produced> outcome) mutable { fill(context, outcome); });
+  outcome send_when_open(Context& context, outgoing_batch batch) {
+    produce_queue::condition until{{batch.to.topic, batch.to.partition},
+                                   batch.to.at_least,
+                                   std::min(batch.deadline, caller_->to.time().now() + hold_max)};
+    if (!caller_->held_batches.must_wait(until)) return send(std::move(batch));
+    auto parked = caller_->park();
+    if (!parked) return result<produced>{parked.error()};
+    context.allowCancellation();
+    return caller_->held_batches
+        .hold(until, [this, batch = std::move(batch)]() mutable { return send(std::move(batch)); })
+        .attach(std::move(*parked));
   }
 
-  // Checks the batch, copies it once and hands it to its partition.
-  result<sent_batch> send(const produce_target& to, byte_view batch) {
+  outcome send(outgoing_batch batch) {
+    if (auto leader = caller_->leader_elsewhere(batch.to.topic, batch.to.partition))
+      return forward(leader, std::move(batch));
     batch_limits limits;
     limits.batch_bytes_max = message_bytes_max;
     auto routes = caller_->to.routes();
-    if (auto* topic = routes->find(to.topic)) // else the front returns the error
+    if (auto* topic = routes->find(batch.to.topic)) // else the front returns the error
       limits.batch_bytes_max =
           std::min(limits.batch_bytes_max, static_cast<size_t>(topic->config.max_message_bytes));
-    PESSOA_TRY(auto facts, validate_batch(batch, limits));
+    auto facts = validate_batch({batch.data.get(), batch.size}, limits);
+    if (!facts) return result<produced>{facts.error()};
 
     auto command = std::make_shared<actors::produce_command>();
-    command->charge =
-        std::make_shared<byte_budget::ticket>(caller_->connection->budget()->take(batch.size()));
-    command->batch = std::shared_ptr<uint8_t[]>(new uint8_t[batch.size()]);
-    std::memcpy(command->batch.get(), batch.data(), batch.size());
-    command->facts = facts;
-    command->level = static_cast<acks>(to.acks);
-    command->deadline = caller_->to.deadline_in(to.timeout_ms);
-    command->known_epoch = to.epoch;
-    return caller_->to.store(to.topic, to.partition, std::move(command));
+    command->charge = std::move(batch.charge);
+    command->batch = std::move(batch.data);
+    command->facts = *facts;
+    command->level = static_cast<acks>(batch.to.acks);
+    command->deadline = batch.deadline;
+    command->known_epoch = batch.to.epoch;
+    return caller_->to.store(batch.to.topic, batch.to.partition, std::move(command));
   }
 
-  template <class Context>
-  static void fill(Context& context, const result<protocol::produced>& outcome) {
-    if (!outcome) return refuse(context, outcome.error());
-    auto out = context.getResults().initResult();
-    out.setBaseOffset(outcome->base.value());
-    out.setAppendTime(outcome->append_time.value());
-    out.setLogStart(outcome->log_start.value());
-    out.setDuplicate(outcome->duplicate);
+  // Plain records are forwarded as their batch, which carries the producer's id and sequence to a leader of any
+  // release.
+  outcome forward(const std::shared_ptr<other_node>& leader, outgoing_batch batch) {
+    auto timeout = std::chrono::ceil<std::chrono::milliseconds>(
+        std::max(batch.deadline - caller_->to.time().now(), duration{0}));
+    auto call = [batch = std::move(batch), timeout,
+                 index = caller_->to.routes()->index](wire::Session::Client session) {
+      auto request = session.producerRequest().send().getProducer().produceRequest();
+      auto out = request.initRequest();
+      wire::write(batch.to.topic, out.initTopic());
+      out.setPartition(batch.to.partition.value());
+      out.setAcks(batch.to.acks);
+      out.setTimeoutMs(static_cast<uint32_t>(timeout.count()));
+      out.setEpoch(batch.to.epoch.value_or(no_epoch).value());
+      out.setAtLeast(index.value());
+      out.setBatch(kj::arrayPtr(batch.data.get(), batch.size));
+      return request.send();
+    };
+    return caller_->others->request<produced>(leader, timeout + relay_margin, ec::unknown_result,
+                                              std::move(call),
+                                              [](wire::Producer::ProduceResults::Reader answer) {
+                                                auto in = answer.getResult();
+                                                produced out;
+                                                out.base = offset{in.getBaseOffset()};
+                                                out.append_time = timestamp{in.getAppendTime()};
+                                                out.log_start = offset{in.getLogStart()};
+                                                out.duplicate = in.getDuplicate();
+                                                return out;
+                                              });
   }
 
   std::shared_ptr<rpc_caller> caller_;
+  producer_id id_;
 };
 
 } // namespace
 
-wire::Producer::Client make_producer(std::shared_ptr<rpc_caller> caller) {
-  return kj::heap<producer>(std::move(caller));
+wire::Producer::Client make_producer(std::shared_ptr<rpc_caller> caller, producer_id id) {
+  return kj::heap<producer>(std::move(caller), id);
 }
 
 } // namespace pessoa::node

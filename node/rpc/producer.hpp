@@ -6,6 +6,7 @@
 
 namespace pessoa::node {
 
-wire::Producer::Client make_producer(std::shared_ptr<rpc_caller> caller);
+// `id` is used for plain records that come with a sequence number; no_producer: the client has asked for none.
+wire::Producer::Client make_producer(std::shared_ptr<rpc_caller> caller, producer_id id);
 
 } // namespace pessoa::node

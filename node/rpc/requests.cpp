@@ -23,6 +23,7 @@ result<produce_target> read_target(Request in) {
   to.partition = partition_id{in.getPartition()};
   to.acks = in.getAcks();
   to.timeout_ms = in.getTimeoutMs();
+  to.at_least = metadata_index{in.getAtLeast()};
   if (to.acks < -1 || to.acks > 1)
     return error{ec::invalid_required_acks,
                  "acks " + std::to_string(to.acks) + " is not one of -1 (all), 1 and 0"};
@@ -61,7 +62,26 @@ result<record_view> read_record(wire::Record::Reader in, timestamp now) {
   return view;
 }
 
-result<std::vector<uint8_t>> build_batch(wire::ProduceRecordsRequest::Reader in, timestamp now) {
+result<batch_identity> read_identity(wire::ProduceRecordsRequest::Reader in, producer_id own_id) {
+  auto sequence = in.getSequence();
+  producer_id named{in.getProducerId()};
+  if (sequence < -1 || named < no_producer)
+    return error{ec::invalid_argument, "sequence and producerId must be 0 or more, or -1 for none"};
+  if (sequence == -1) {
+    if (named == no_producer) return batch_identity{};
+    return error{ec::invalid_argument, "producerId has no effect without a sequence: set both"};
+  }
+  if (named == no_producer && own_id == no_producer)
+    return error{ec::invalid_argument,
+                 "a sequence needs a producer id: call producer(idempotent = true), or set producerId"};
+  if (in.getAcks() != -1)
+    return error{ec::invalid_required_acks,
+                 "a sequence needs acks -1: otherwise the next leader may not have the earlier records"};
+  return batch_identity{named != no_producer ? named : own_id, producer_epoch{0}, sequence};
+}
+
+result<std::vector<uint8_t>> build_batch(wire::ProduceRecordsRequest::Reader in, timestamp now,
+                                         const batch_identity& producer) {
   auto records = in.getRecords();
   if (records.size() == 0) return error{ec::invalid_argument, "no record was sent"};
   if (records.size() > static_cast<size_t>(batch_builder::records_max))
@@ -76,7 +96,23 @@ result<std::vector<uint8_t>> build_batch(wire::ProduceRecordsRequest::Reader in,
                    "the records make a batch above " + std::to_string(message_bytes_max) + " bytes"};
     builder.add(view);
   }
-  return builder.finish();
+  return builder.finish(producer);
+}
+
+template <class Request>
+result<fetch_request> read_fetch_range(Request in) {
+  auto position = in.getPosition();
+  if (position.getLineage() != 0)
+    return error{ec::unsupported_version,
+                 "the position belongs to a partition lineage this node cannot read"};
+  fetch_request out;
+  out.topic = wire::read<topic_id>(position.getTopic());
+  out.partition = partition_id{position.getPartition()};
+  out.from = offset{position.getOffset()};
+  out.epoch_before = leader_epoch{position.getEpoch()};
+  out.bytes_max = std::min<size_t>(in.getBytesMax(), fetch_bytes_max);
+  out.wait_ms = in.getWaitMs();
+  return out;
 }
 
 result<std::map<std::string, std::string>> read_settings(capnp::List<wire::Setting>::Reader in) {
@@ -143,27 +179,24 @@ result<produce_request> read_produce_request(wire::ProduceRequest::Reader in) {
 }
 
 result<produce_records_request> read_produce_records_request(wire::ProduceRecordsRequest::Reader in,
-                                                             timestamp now) {
+                                                             timestamp now, producer_id own_id) {
   PESSOA_TRY(auto to, read_target(in));
-  PESSOA_TRY(auto batch, build_batch(in, now));
+  PESSOA_TRY(auto producer, read_identity(in, own_id));
+  PESSOA_TRY(auto batch, build_batch(in, now, producer));
   return produce_records_request{to, std::move(batch)};
 }
 
 result<fetch_request> read_fetch_request(wire::FetchRequest::Reader in) {
-  auto position = in.getPosition();
-  if (position.getLineage() != 0)
-    return error{ec::unsupported_version,
-                 "the position belongs to a partition lineage this node cannot read"};
-  fetch_request out;
-  out.topic = wire::read<topic_id>(position.getTopic());
-  out.partition = partition_id{position.getPartition()};
-  out.from = offset{position.getOffset()};
-  out.epoch_before = leader_epoch{position.getEpoch()};
+  PESSOA_TRY(auto out, read_fetch_range(in));
   out.bytes_min = in.getBytesMin();
-  out.bytes_max = std::min<size_t>(in.getBytesMax(), fetch_bytes_max);
-  out.wait_ms = in.getWaitMs();
   if (in.getPartAt() >= 0) out.part_at = static_cast<size_t>(in.getPartAt());
   return out;
+}
+
+result<fetch_records_request> read_fetch_records_request(wire::FetchRecordsRequest::Reader in) {
+  PESSOA_TRY(auto batches, read_fetch_range(in));
+  batches.bytes_min = 1;
+  return fetch_records_request{batches, {in.getRecordsMax(), batches.bytes_max, rpc_part_bytes_max}};
 }
 
 result<offset_request> read_offset_request(wire::OffsetRequest::Reader in) {
@@ -224,13 +257,16 @@ result<join_group_request> read_join_group_request(wire::JoinGroupRequest::Reade
   using namespace std::chrono_literals;
   constexpr size_t name_bytes_max = 4096; // of a group, a member, an instance, a rack
   join_group_request out;
-  for (auto name : {in.getGroup(), in.getMemberId(), in.getInstanceId(), in.getRack()})
+  for (auto name : {in.getGroup(), in.getMemberId(), in.getInstanceId(), in.getRack(), in.getClientId(),
+                    in.getClientAddress()})
     if (name.size() > name_bytes_max)
       return error{ec::invalid_argument, "a name has more than " + std::to_string(name_bytes_max) + " bytes"};
   out.group = text_of(in.getGroup());
   out.member = text_of(in.getMemberId());
   out.instance = text_of(in.getInstanceId());
   out.rack = text_of(in.getRack());
+  out.client_id = text_of(in.getClientId());
+  out.client_address = text_of(in.getClientAddress());
   if (out.group.empty()) return error{ec::invalid_argument, "the consumer group has no name"};
   PESSOA_TRY(out.topics, read_topics(in.getTopics()));
   PESSOA_CHECK(check_list(in.getHeld(), "partitions"));

@@ -10,6 +10,7 @@
 #include "protocol/group/requests.hpp"
 #include "protocol/metadata/controller_rules.hpp"
 #include "schema/base/bytes.hpp"
+#include "schema/batch/record_page.hpp"
 #include "schema/limits.hpp"
 #include "schema/wire/client.capnp.h"
 
@@ -55,6 +56,7 @@ struct produce_target {
   int8_t acks = -1; // -1, 0 or 1
   uint32_t timeout_ms = 0;
   std::optional<leader_epoch> epoch;
+  metadata_index at_least{-1};
 };
 struct produce_request {
   produce_target to;
@@ -62,14 +64,15 @@ struct produce_request {
 };
 // Errors: invalid_required_acks.
 result<produce_request> read_produce_request(wire::ProduceRequest::Reader in);
-// The batch is built here; records without a time get `now`. Errors: invalid_required_acks, invalid_argument (no record),
-// malformed_message (a list claims entries that are not there), message_too_large.
+// The batch is built here; records without a time get `now`. A request with a sequence number belongs to the producer
+// that it names, or else to `own_id`. Errors: invalid_required_acks, invalid_argument (no record, a sequence number
+// that cannot work), malformed_message (a list claims entries that are not there), message_too_large.
 struct produce_records_request {
   produce_target to;
   std::vector<uint8_t> batch;
 };
 result<produce_records_request> read_produce_records_request(wire::ProduceRecordsRequest::Reader in,
-                                                             timestamp now);
+                                                             timestamp now, producer_id own_id = no_producer);
 
 struct fetch_request {
   topic_id topic;
@@ -83,6 +86,13 @@ struct fetch_request {
 // Errors: unsupported_version (a lineage).
 result<fetch_request> read_fetch_request(wire::FetchRequest::Reader in);
 
+struct fetch_records_request {
+  fetch_request batches;
+  page_limits page;
+};
+// Errors: unsupported_version (a lineage).
+result<fetch_records_request> read_fetch_records_request(wire::FetchRecordsRequest::Reader in);
+
 struct offset_request {
   enum class place : uint8_t { start, end, time } at = place::end;
   topic_id topic;
@@ -95,6 +105,7 @@ result<offset_request> read_offset_request(wire::OffsetRequest::Reader in);
 // -- consumer groups. Errors: malformed_message (a list claims entries that are not there), message_too_large ---
 struct join_group_request {
   std::string group, member, instance, rack;
+  std::string client_id, client_address; // as a relaying node reports them
   std::vector<std::string> topics;
   protocol::topic_parts held;
   int32_t epoch = -1;

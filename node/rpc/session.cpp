@@ -25,13 +25,13 @@ public:
 
   kj::Promise<void> producer(ProducerContext context) override {
     if (!context.getParams().getIdempotent()) {
-      context.getResults().setProducer(make_producer(caller_));
+      context.getResults().setProducer(make_producer(caller_, no_producer));
       return kj::READY_NOW;
     }
     return caller_->to.new_producer_id().then([this, context](result<producer_id> id) mutable {
       auto out = context.getResults();
       if (!id) return wire::write_error(id.error(), out.initError());
-      out.setProducer(make_producer(caller_));
+      out.setProducer(make_producer(caller_, *id));
       out.setProducerId(id->value());
       out.setProducerEpoch(0);
     });

@@ -1,6 +1,6 @@
 @0xc1f0a6d3b2e94a57;
 # The protocol between clients and nodes. Object capabilities: Bootstrap gives nothing but login; a Session
-# hands out what the caller may do.
+# hands out what the caller may do. The manual is docs/rpc.md.
 #
 # Rules of this contract: fields and methods are only added, at the end; no `-> stream` and replies below 8 MiB, so that
 # every language's library can speak it; every result carries `error`, null when all went well; batches are opaque Data in
@@ -45,6 +45,8 @@ struct Welcome {
 
 interface Session {
   admin @0 () -> (admin :Admin, error :Error);
+  # `idempotent` allocates a producer id. That alone stores nothing once: a batch must carry the id and a sequence number, and
+  # produceRecords needs its `sequence`.
   producer @1 (idempotent :Bool) -> (producer :Producer, producerId :Int64 = -1, producerEpoch :Int16 = -1, error :Error);
   consumer @2 () -> (consumer :Consumer, error :Error);
   metadata @3 (request :MetadataRequest) -> (metadata :Metadata, error :Error);
@@ -64,6 +66,8 @@ struct JoinGroupRequest {
   releaseMs @6 :UInt32 = 300000; # a member may take so long to give partitions up
   epoch @7 :Int32 = -1;          # the newest that it was told, when it comes back
   rack @8 :Text;                 # where the client runs: it is given partitions with a replica there, where that is even
+  clientId @9 :Text;             # these two are read only from a relaying node (Hello.relayed): the client that it speaks for
+  clientAddress @10 :Text;
 }
 
 # On the member's side. Calls arrive in order; an answer to one does not hold up the next.
@@ -156,7 +160,8 @@ struct Position {
 }
 
 interface Producer {
-  # Appends one batch. `batch` is exactly one record batch with base offset 0.
+  # Appends one batch. `batch` is exactly one record batch with base offset 0. While the leader is still opening the
+  # partition's log, as right after createTopic, the call waits.
   produce @0 (request :ProduceRequest) -> (result :Produced, error :Error);
   # The plain form: the node builds the batch.
   produceRecords @1 (request :ProduceRecordsRequest) -> (result :Produced, error :Error);
@@ -169,6 +174,7 @@ struct ProduceRequest {
   timeoutMs @3 :UInt32 = 30000;
   epoch @4 :Int32 = -1;          # the leader epoch the client knows
   batch @5 :Data;
+  atLeast @6 :Int64 = -1;        # a metadata index, such as createTopic's: a node that has not applied it yet waits
 }
 
 struct ProduceRecordsRequest {
@@ -177,6 +183,11 @@ struct ProduceRecordsRequest {
   acks @2 :Int8 = -1;
   timeoutMs @3 :UInt32 = 30000;
   records @4 :List(Record);
+  # With a sequence number, a repeated call is stored once; without one it is stored again. It numbers the first record. Each
+  # partition starts at 0, and the next call has this number plus the count of records, modulo 2^31. Needs acks -1.
+  sequence @5 :Int32 = -1;
+  producerId @6 :Int64 = -1;     # with `sequence`. -1: this Producer's own; else one from an earlier connection, to any node
+  atLeast @7 :Int64 = -1;        # as in ProduceRequest
 }
 
 struct Record {
@@ -199,6 +210,8 @@ interface Consumer {
   fetch @0 (request :FetchRequest) -> (result :Fetched, error :Error);
   # Where `at` lies now.
   offset @1 (request :OffsetRequest) -> (result :OffsetAnswer, error :Error);
+  # The plain form of fetch: the node decodes and decompresses the batches, and begins exactly at the position.
+  fetchRecords @2 (request :FetchRecordsRequest) -> (result :FetchedRecords, error :Error);
 }
 
 struct FetchRequest {
@@ -215,6 +228,26 @@ struct Fetched {
   logStart @2 :Int64;
   nextOffset @3 :Int64;          # where to go on
   batchBytes @4 :UInt32;         # not 0: `batches` is a part of one batch of this size. Ask for the rest at the same position
+}
+struct FetchRecordsRequest {
+  position @0 :Position;
+  bytesMax @1 :UInt32 = 1048576; # of the decoded records, at most 4 MiB. A first record of up to 7 MiB is returned regardless
+  recordsMax @2 :UInt32 = 10000; # likewise
+  waitMs @3 :UInt32 = 500;       # for the first record
+}
+struct FetchedRecords {
+  records @0 :List(FetchedRecord);
+  next @1 :Position;             # for the next call. It may advance without records, over offsets that compaction has removed
+  highWatermark @2 :Int64;
+  logStart @3 :Int64;
+}
+struct FetchedRecord {
+  offset @0 :Int64;
+  epoch @1 :Int32 = -1;          # of the leader that stored it
+  timestamp @2 :Int64 = -1;
+  key :union { none @3 :Void; some @4 :Data; }
+  value :union { none @5 :Void; some @6 :Data; }
+  headers @7 :List(Header);
 }
 struct OffsetRequest {
   topic @0 :Uuid;
@@ -233,7 +266,8 @@ interface Admin {
   # Removes records below `before` (-1: all below the high watermark). Answers with the new log start.
   deleteRecords @6 (topic :Text, partition :Int32, before :Int64) -> (logStart :Int64, error :Error);
   # Consumer groups. A group is looked after by the leader of a partition of __consumer_offsets, the one that murmur2 of its name gives
-  # as for a record's key: that node is asked, any other answers not_leader.
+  # as for a record's key. Other nodes forward the call; to a client that follows leaders they answer not_leader, and name the node.
+  # listGroups lists the groups of one such partition, or with -1 all groups.
   listGroups @7 (partition :Int32) -> (groups :List(GroupListing), error :Error);
   describeGroup @8 (group :Text) -> (description :GroupDescription, error :Error);
   deleteGroup @9 (group :Text) -> (error :Error);     # and its offsets; refused while it has members

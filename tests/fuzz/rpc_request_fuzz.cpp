@@ -60,7 +60,7 @@ std::string read(uint8_t kind, capnp::MessageReader& message, size_t words) {
   }
   case 3: {
     auto asked = checked(read_produce_records_request(message.getRoot<wire::ProduceRecordsRequest>(),
-                                                      timestamp{1'700'000'000'000}),
+                                                      timestamp{1'700'000'000'000}, producer_id{7}),
                          refused);
     check(asked.to);
     if (*refused != 0) break;
@@ -78,6 +78,8 @@ std::string read(uint8_t kind, capnp::MessageReader& message, size_t words) {
   case 4: {
     auto asked = checked(read_fetch_request(message.getRoot<wire::FetchRequest>()), refused);
     PESSOA_ASSERT(asked.bytes_max <= fetch_bytes_max, asked.bytes_max);
+    auto plain = checked(read_fetch_records_request(message.getRoot<wire::FetchRecordsRequest>()), refused);
+    PESSOA_ASSERT(*refused != 0 || plain.page.bytes_max <= fetch_bytes_max, plain.page.bytes_max);
     told = std::to_string(asked.from.value());
     break;
   }

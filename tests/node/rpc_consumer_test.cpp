@@ -318,3 +318,41 @@ TEST_CASE("rpc: calls that wait are counted per connection, and above the cap ar
   CHECK(woken == parked_calls_max - 1);
   CHECK_FALSE(c.fetch("t", 0).hasError());
 }
+
+TEST_CASE("rpc: a reply of plain records is bounded, however far their batch expands", "[node][rpc]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  rpc_session c{n};
+  c.create("t");
+  batch_builder builder{compression::zstd};
+  constexpr int64_t small_records = 100'000;
+  const std::string small(9, 's'), huge(rpc_part_bytes_max, 'h');
+  for (int64_t i = 0; i < small_records; ++i)
+    builder.add({timestamp{1}, as_bytes(small), as_bytes(small), {{"12345678", as_bytes(small)}}});
+  builder.add({timestamp{1}, std::nullopt, as_bytes(huge), {}});
+  auto sending = c.producer.produceRequest();
+  c.fill(sending.initRequest(), "t", builder.finish());
+  REQUIRE_FALSE(c.ask(sending).hasError());
+
+  auto fetch = [&](int64_t from) {
+    auto request = c.consumer.fetchRecordsRequest();
+    auto at = request.initRequest().initPosition();
+    wire::write(c.id_of("t"), at.initTopic());
+    at.setOffset(from);
+    request.getRequest().setBytesMax(UINT32_MAX);
+    request.getRequest().setRecordsMax(UINT32_MAX);
+    return c.ask(request);
+  };
+  for (int64_t next = 0; next < small_records;) {
+    auto reply = fetch(next);
+    auto records = reply.getResult().getRecords();
+    REQUIRE(records.size() > 0);
+    CHECK(reply.totalSize().wordCount * sizeof(capnp::word) <= fetch_bytes_max);
+    CHECK(records[0].getOffset() == next);
+    CHECK(records[0].getHeaders()[0].getKey() == "12345678");
+    next += records.size();
+    CHECK(reply.getResult().getNext().getOffset() == next);
+  }
+  CHECK(name_of(fetch(small_records).getError()) == "message_too_large");
+  CHECK(name_of(fetch(small_records + 2).getError()) == "offset_out_of_range");
+}

@@ -250,3 +250,61 @@ TEST_CASE("rpc: a full disk refuses batches with the figures, and takes them aga
   n.disk.set_capacity(1ull << 40);
   CHECK(c.produce("t", 1).getResult().getBaseOffset() == 0);
 }
+
+TEST_CASE("rpc: repeated plain records are stored once with a sequence number, and twice without",
+          "[node][rpc]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  rpc_session c{n};
+  c.create("t");
+  auto send = [](rpc_session& on, int32_t sequence, int64_t id = -1, int8_t acks = -1) {
+    auto request = records_request(on, 2);
+    request.getRequest().setSequence(sequence);
+    request.getRequest().setProducerId(id);
+    request.getRequest().setAcks(acks);
+    return on.ask(request);
+  };
+  CHECK_THAT(message_of(send(c, 0).getError()), Contains("idempotent = true"));
+  auto begin = c.session.producerRequest();
+  begin.setIdempotent(true);
+  auto idempotent = c.ask(begin);
+  c.producer = idempotent.getProducer();
+
+  CHECK(send(c, -1).getResult().getBaseOffset() == 0);
+  CHECK(send(c, -1).getResult().getBaseOffset() == 2);
+  CHECK(send(c, 0).getResult().getBaseOffset() == 4);
+  CHECK(send(c, 0).getResult().getDuplicate());
+  rpc_session other{n};
+  CHECK(send(other, 0, idempotent.getProducerId()).getResult().getBaseOffset() == 4);
+  CHECK(name_of(send(c, 3).getError()) == "out_of_order_sequence");
+  CHECK(name_of(send(c, -2).getError()) == "invalid_argument");
+  CHECK(name_of(send(c, -1, idempotent.getProducerId()).getError()) == "invalid_argument");
+  CHECK(name_of(send(c, 2, -1, 1).getError()) == "invalid_required_acks");
+  CHECK(send(c, 2).getResult().getBaseOffset() == 6);
+}
+
+TEST_CASE("rpc: batches wait for a log that is opening, and keep their order", "[node][rpc]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  rpc_session c{n};
+  n.hold_reads = true; // logs are opened there
+  auto create = c.admin.createTopicRequest();
+  create.initRequest().setName("t");
+  c.begin(create);
+  REQUIRE_FALSE(c.id_of("t").is_nil());
+  auto send = [&](uint32_t timeout_ms) {
+    auto request = records_request(c, 1);
+    request.getRequest().setTimeoutMs(timeout_ms);
+    return c.begin(request);
+  };
+  auto impatient = send(100), first = send(30'000);
+  n.pass(200ms);
+  CHECK(name_of(KJ_ASSERT_NONNULL(*impatient).getError()) == "leader_not_available");
+  CHECK(*first == nullptr);
+  n.hold_reads = false;
+  n.settle();
+  auto second = send(30'000); // the log is open, and the first batch is still held
+  n.pass(20ms);
+  CHECK(KJ_ASSERT_NONNULL(*first).getResult().getBaseOffset() == 0);
+  CHECK(KJ_ASSERT_NONNULL(*second).getResult().getBaseOffset() == 1);
+}

@@ -87,6 +87,11 @@ class Installed(unittest.TestCase):
     def test_the_alert_rules_are_there(self) -> None:
         self.assertIn("alert: PessoaNoController", self.at.ok("cat", "/usr/share/pessoa/prometheus/alerts.yml"))
 
+    def test_the_rpc_schema_is_there_and_imports_nothing(self) -> None:
+        schema = self.at.ok("cat", "/usr/share/pessoa/client.capnp")
+        self.assertIn("interface Bootstrap", schema)
+        self.assertNotIn("= import", schema)
+
     def test_the_manual_completion_and_an_explained_configuration_are_there(self) -> None:
         page = self.at.ok("zcat", "/usr/share/man/man1/pessoa.1.gz")
         for words in ("pessoa topic create", "\\-\\-kafka\\-listen", "127.0.0.1:9092"):

@@ -13,6 +13,7 @@ pessoa_test(schema
     murmur2_test.cpp
     producer_table_test.cpp
     record_batch_test.cpp
+    record_page_test.cpp
     seams_test.cpp
     snapshot_containers_test.cpp
     topic_config_test.cpp

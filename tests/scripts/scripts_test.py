@@ -83,6 +83,11 @@ class Setup(unittest.TestCase):
             os.symlink(shutil.which(tool), os.path.join(self.bin, tool))
         self.calls = os.path.join(self.folder.name, "calls")
         self.stand_in("apt-get", f'echo "apt-get $*" >>{self.calls}')
+        self.stand_in("python3", f'echo "python3 $*" >>{self.calls}')
+        os.mkdir(os.path.join(self.folder.name, "scripts"))
+        self.script = shutil.copy(os.path.join(ROOT, "scripts", "setup"), os.path.join(self.folder.name, "scripts"))
+        self.pycapnp = os.path.join(self.folder.name, "third_party", "python", "pycapnp-2.2.4.dist-info")
+        os.makedirs(self.pycapnp)
 
     def tearDown(self):
         self.folder.cleanup()
@@ -100,7 +105,7 @@ class Setup(unittest.TestCase):
                                     f'{skip}) ;; *) printf "%s=installed " "$name" ;; esac; done')
 
     def setup_script(self, *arguments):
-        return run("setup", *arguments, PATH=self.bin)
+        return run(self.script, *arguments, PATH=self.bin, PESSOA_SYSTEM_PYTHON="python3")
 
     def called(self):
         if not os.path.exists(self.calls):
@@ -114,6 +119,14 @@ class Setup(unittest.TestCase):
         done = self.setup_script()
         self.assertEqual((done.returncode, self.called()), (0, []), done.stderr)
         self.assertIn("no package is missing", done.stdout)
+
+    def test_pycapnp_is_installed_for_the_tests_only(self):
+        self.installed()
+        os.rmdir(self.pycapnp)
+        self.assertEqual((self.setup_script("--build-only").returncode, self.called()), (0, []))
+        self.assertIn("missing: pycapnp", self.setup_script("--check").stderr)
+        self.assertEqual(self.setup_script().returncode, 0)
+        self.assertEqual([call.split()[-2:] for call in self.called()], [["third_party/python", "pycapnp==2.2.4"]])
 
     def test_a_user_who_may_do_neither_gets_the_exact_line(self):
         self.installed(missing=["libcaf-dev", "mold"])
