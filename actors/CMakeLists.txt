@@ -20,6 +20,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     controller/controller_state_invariants.cpp
     controller/metadata_log.cpp
     controller/metadata_repair.cpp
+    coordinator/coordinator_log.cpp
     gateway/gateway.cpp
     group/group_coordinator.cpp
     group/group_coordinator_state.cpp
@@ -35,5 +36,6 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     replica/log_verification.cpp
     replica/replica.cpp
     replica/replica_state.cpp
+    replica/replica_table.cpp
     replica/setting_aside.cpp
   LINK pessoa_protocol pessoa_persistence pessoa_wire pessoa_caf)

@@ -54,6 +54,8 @@ struct actor_counters : counter_list {
                        "Damaged logs that the scrub and 'cluster verify' have found."};
   counter set_aside{*this, "pessoa_set_aside_total",
                     "Truncated tails and whole replicas that were set aside."};
+  counter tables_rebuilt{*this, "pessoa_tables_rebuilt_total",
+                         "Tables that were damaged or did not match their log, and were rebuilt from it."};
 
 private:
   static constexpr const char* errors = "pessoa_request_errors_total";
@@ -102,13 +104,14 @@ struct environment {
   duration node_lost_after = std::chrono::minutes{10}; // down for longer, a node is replaced by others
 
   protocol::group_settings groups;
-  int64_t group_log_records = 10'000; // in a partition of the offsets topic, before it may be shortened
+  int64_t coordinator_log_records = 10'000; // in a coordinator's partition, before it may be shortened
 
   // The data directory's partitions (persistence/data_directory.hpp); blocking, safe from several storage threads.
   std::function<result<std::string>(const partition_key&)> create_partition; // its path; ok when it is there
   std::function<result<void>(const partition_key&)> delete_partition;        // gone for every later start
   std::function<void()> retry_deletions = [] {}; // frees, in the background, what a failed one has left
   std::function<result<std::vector<partition_key>>()> list_partitions;
+  std::function<std::string(const partition_key&)> table_path; // never blocks
   // The data directory's small files; they return at once, and the work follows in the background.
   std::function<void(bool)> note_other_voters = [](bool) {};
   std::function<void()> end_metadata_recovery = [] {};

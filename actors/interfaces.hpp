@@ -22,9 +22,11 @@ using tick_atom = caf::atom_constant<caf::atom("tick")>;     // INTERNAL: a dead
 using retire_atom = caf::atom_constant<caf::atom("retire")>; // the epoch is over
 using upkeep_atom = caf::atom_constant<caf::atom("upkeep")>; // retention, idle files, producers: now and then
 using compact_atom = caf::atom_constant<caf::atom("compact")>; // INTERNAL: compaction goes on after a pause
-using scrub_atom = caf::atom_constant<caf::atom("scrub")>;     // INTERNAL: the next log is due for the scrub
-using disk_atom = caf::atom_constant<caf::atom("disk")>;       // free space may have changed
-using poll_atom = caf::atom_constant<caf::atom("poll")>;       // INTERNAL: look at the free space again
+using fold_atom = caf::atom_constant<caf::atom("fold")>; // INTERNAL: committed records are due for the table
+using log_used_atom = caf::atom_constant<caf::atom("log_used")>; // files of the log may be open
+using scrub_atom = caf::atom_constant<caf::atom("scrub")>; // INTERNAL: the next log is due for the scrub
+using disk_atom = caf::atom_constant<caf::atom("disk")>;   // free space may have changed
+using poll_atom = caf::atom_constant<caf::atom("poll")>;   // INTERNAL: look at the free space again
 
 // One message a line:
 // clang-format off
@@ -45,6 +47,8 @@ using leader_actor = caf::typed_actor<
   caf::reacts_to<ptr<delete_records_command>>,
   caf::reacts_to<ptr<settings_change>>,
   caf::reacts_to<upkeep_atom>,
+  // The replica has read the log for its table.
+  caf::reacts_to<log_used_atom>,
   // A follower's fetch or progress.
   caf::reacts_to<ptr<peer_word>>,
   // News within this epoch: the in-sync set, and which replicas are alive.
@@ -76,6 +80,8 @@ using replica_actor = caf::typed_actor<
   caf::reacts_to<ptr<peer_changed>>,
   // Answered when the whole log has been read.
   caf::reacts_to<ptr<verify_command>>,
+  // Reads the table of a coordinator's log.
+  caf::reacts_to<ptr<table_query>>,
   // Closes (or deletes) the copy and ends. Once.
   caf::reacts_to<ptr<replica_stop>>,
   // From the partition and the loan.
@@ -85,6 +91,8 @@ using replica_actor = caf::typed_actor<
   caf::reacts_to<ptr<log_job_done>>,
   caf::reacts_to<ptr<compaction_done>>,
   caf::reacts_to<compact_atom>,
+  caf::reacts_to<ptr<table_job_done>>,
+  caf::reacts_to<fold_atom>,
   caf::reacts_to<ptr<replica_closed>>,
   caf::reacts_to<tick_atom>>;
 
@@ -161,9 +169,7 @@ using group_coordinator_actor = caf::typed_actor<
   caf::reacts_to<retire_atom>,
   caf::reacts_to<upkeep_atom>,
   // INTERNAL
-  caf::reacts_to<ptr<group_log_found>>,
-  caf::reacts_to<ptr<group_log_read>>,
-  caf::reacts_to<ptr<group_log_written>>,
+  caf::reacts_to<ptr<coordinator_log_event>>,
   caf::reacts_to<tick_atom>>;
 
 /// The GATEWAY: hands out producer ids.

@@ -15,6 +15,7 @@
 #include "protocol/partition/epoch_rules.hpp"
 #include "protocol/partition/partition_leader.hpp"
 #include "schema/records/metadata_records.hpp"
+#include "schema/records/table_view.hpp"
 
 #include <functional>
 #include <map>
@@ -143,6 +144,7 @@ struct proposal_answered { // INTERNAL, the controller has answered, or the requ
 struct role_command {
   protocol::partition_state state;
   std::map<node_id, incarnation> lives; // of its replicas that are registered and not fenced
+  bool has_table = false;               // a coordinator's log: every replica folds it into a table
 };
 // The loan came back: no epoch uses the log any more and no I/O is outstanding.
 struct log_returned {
@@ -174,6 +176,25 @@ struct log_job_done { // INTERNAL, while it follows: its log was written to, cut
   uint64_t role = 0;  // of the replica's roles, the one that began it
   std::optional<persistence::commit_outcome> written;
   result<void> outcome; // of everything else
+};
+// A read runs on the storage pool; its answer is then delivered in the actor that has asked.
+struct table_answer {
+  std::function<void()> deliver;
+};
+using table_read = std::function<result<table_answer>(table_view&)>;
+// From the coordinator of this epoch: the log is committed below `end`. The read sees all of that.
+struct table_query {
+  leader_epoch epoch = no_epoch;
+  offset end{0};
+  table_read read; // may be null, with `reply`
+  responder_ptr<table_answer> reply;
+};
+struct table_job_done { // INTERNAL
+  offset end{0};        // that the job was to reach
+  bool reached = false, used_log = false;
+  result<void> outcome;
+  bool log_failed = false;                           // the error is the log's
+  std::vector<std::shared_ptr<table_query>> queries; // not answered yet
 };
 struct replica_closed { // INTERNAL
   result<void> outcome;
@@ -294,19 +315,10 @@ struct group_command {
 struct group_command_abandoned {
   std::shared_ptr<group_command> command;
 };
-// INTERNAL: its partition's log. `life`: of the coordinator's lives in this epoch, the one that asked.
-struct group_log_found {
-  uint64_t life = 0;
-  result<partition_status> status;
-};
-struct group_log_read {
-  uint64_t life = 0;
-  result<fetched> records;
-};
-struct group_log_written {
-  uint64_t life = 0;
-  result<protocol::produced> outcome;
-  offset end; // of the batch
+// INTERNAL: an answer to the coordinator's log, and the attempt that has asked for it.
+struct coordinator_log_event {
+  uint64_t attempt = 0;
+  std::function<void()> handle;
 };
 
 // -- to the gateway ---

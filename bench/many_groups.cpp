@@ -1,10 +1,10 @@
-// The cost of 10,000 consumer groups with committed offsets for three nodes, and the time until another node
-// has taken over the groups of a killed one. Memory of all nodes for each group, the time to list them, and
-// after kill -9 of a coordinator the time until it was possible to commit again for each of a sample of its
-// groups, and until that was read back. First the node is one that follows the cluster's controller, then the
-// controller.
+// The cost of many consumer groups without members for three nodes, and the time until another node has taken over the
+// groups of a killed one. Memory of all nodes for each group, the time to list them, and after kill -9 of a coordinator
+// the time until each of a sample of its groups has committed again, and until that was read back. First the node is one
+// that follows the cluster's controller, then the controller.
 //
-// Exit status 1: a coordinator's failover took 2 s or more.
+// Exit status 1: commits took 1 s or more to work again, or, from 100,000 groups on, a group costs 200 bytes or more.
+// With fewer groups the fixed memory of the nodes hides that figure.
 #include "bench/support/cluster.hpp"
 #include "bench/support/command.hpp"
 #include "bench/support/in_sync.hpp"
@@ -24,14 +24,21 @@ namespace {
 using namespace pessoa::bench;
 namespace client = pessoa::client;
 
-constexpr double allowed_seconds = 2;
+constexpr double allowed_seconds = 1, allowed_group_bytes = 200;
+constexpr int groups_for_memory_bar = 100'000;
 constexpr size_t callers = 16; // requests under way
 constexpr double kib = 1024;
 
 struct arguments {
   int groups = 10'000;
+  int offsets = 1;  // of each group
   int sample = 300; // of those that the killed node coordinated
+  std::string binary;
   bool json = false;
+};
+
+struct failover {
+  double commit_seconds = 0, read_seconds = 0; // both since the kill
 };
 
 // Calls `work` for each group, several at a time; throws what one of them has thrown.
@@ -69,13 +76,16 @@ public:
   many_groups(node_group& nodes, const client::cluster& cluster, const arguments& o)
       : nodes_(nodes), cluster_(cluster), admin_(cluster), options_(o) {
     client::new_topic topic;
-    topic.name = read_.topic;
-    topic.partitions = 1;
+    topic.name = topics_.front();
+    topic.partitions = o.offsets;
     need(admin_.create_topic(topic), "the topic cannot be created");
     auto producer = need(client::producer::create(cluster), "the producer cannot begin");
     client::record_ref record;
     record.value = "one";
-    need(producer.send(read_.topic, record).get(), "the topic takes no record");
+    for (int i = 0; i < o.offsets; ++i) {
+      record.partition = i;
+      need(producer.send(topic.name, record).get(), "the topic takes no record");
+    }
     commit("first", 0); // makes the topic of the offsets
     await_in_sync(cluster, topics_);
   }
@@ -96,7 +106,7 @@ public:
     return now_seconds() - begun;
   }
 
-  double kill(bool controller) {
+  failover kill(bool controller) {
     auto leads = need(cluster_.info(), "nobody says who is the controller").controller;
     int victim = -1;
     for (auto id : nodes_.ids())
@@ -104,23 +114,29 @@ public:
     auto sample = coordinated_by(victim);
     auto begun = now_seconds();
     nodes_.kill(victim);
+    failover out;
+    for_each_group(sample, [&](auto& group) { commit(group, 1); });
+    out.commit_seconds = now_seconds() - begun;
     for_each_group(sample, [&](auto& group) {
-      commit(group, 1);
       auto described = need(admin_.describe_group(group), group);
-      if (described.offsets.size() != 1 || described.offsets.front().committed != 1)
-        throw std::runtime_error("the offset that " + group + " has committed is not there");
+      auto is_new = [](auto& offset) { return offset.committed == 1; };
+      if (std::count_if(described.offsets.begin(), described.offsets.end(), is_new) != options_.offsets)
+        throw std::runtime_error("the offsets that " + group + " has committed are not there");
     });
-    auto seconds = now_seconds() - begun;
+    out.read_seconds = now_seconds() - begun;
     nodes_.start(victim);
     await_in_sync(cluster_, topics_);
     list(); // all are still there
-    return seconds;
+    return out;
   }
 
 private:
   void commit(const std::string& group, int64_t at) {
+    std::map<client::topic_partition, int64_t> offsets;
+    for (int i = 0; i < options_.offsets; ++i)
+      offsets[{topics_.front(), i}] = at;
     for (auto end = now_seconds() + patience_seconds;;) {
-      auto done = admin_.seek_group(group, {{read_, at}});
+      auto done = admin_.seek_group(group, offsets);
       if (done) return;
       // It may have been done, and is done again: that changes nothing.
       if (done.error().code != client::ec::unknown_result || now_seconds() >= end) need(done, group);
@@ -146,12 +162,12 @@ private:
   client::cluster cluster_;
   client::admin admin_;
   const arguments& options_;
-  client::topic_partition read_{"read", 0};
   std::vector<std::string> topics_{"read", std::string{pessoa::offsets_topic}};
   std::vector<std::string> groups_;
 };
 
 int measure(const arguments& o) {
+  if (!o.binary.empty()) use_pessoa_binary(o.binary);
   scratch_directory home;
   node_group nodes{home.path(), 3};
   client::settings settings;
@@ -163,7 +179,7 @@ int measure(const arguments& o) {
   auto begun = now_seconds();
   work.make();
   std::fprintf(stderr, "%d groups have committed after %.1f s\n", o.groups, now_seconds() - begun);
-  auto group_kib = (resident_bytes(nodes) - empty) / kib / o.groups;
+  auto group_bytes = (resident_bytes(nodes) - empty) / o.groups;
   std::vector<double> listed;
   for (int i = 0; i < 5; ++i)
     listed.push_back(work.list());
@@ -172,16 +188,22 @@ int measure(const arguments& o) {
   nodes.stop();
 
   if (o.json) {
-    std::printf("{\"groups\":%d,\"groupKib\":%.2f,\"listSeconds\":%.3f,\"failoverSeconds\":%.3f,"
+    std::printf("{\"groups\":%d,\"offsets\":%d,\"groupKib\":%.2f,\"groupBytes\":%.0f,\"listSeconds\":%.3f,"
+                "\"commitSeconds\":%.3f,\"controllerCommitSeconds\":%.3f,\"failoverSeconds\":%.3f,"
                 "\"controllerFailoverSeconds\":%.3f}\n",
-                o.groups, group_kib, median(listed), follower, controller);
+                o.groups, o.offsets, group_bytes / kib, group_bytes, median(listed), follower.commit_seconds,
+                controller.commit_seconds, follower.read_seconds, controller.read_seconds);
   } else {
-    std::printf("%d groups with committed offsets, on three nodes\n", o.groups);
-    std::printf("memory    %.2f KiB a group, all nodes together\n", group_kib);
-    std::printf("list      %.0f ms\n", median(listed) * 1e3);
-    std::printf("failover  %.2f s; of the controller's node %.2f s\n", follower, controller);
+    std::printf("%d groups without members, %d offsets each, on three nodes\n", o.groups, o.offsets);
+    std::printf("memory     %.0f bytes a group, all nodes together (bar: %.0f, from %d groups on)\n",
+                group_bytes, allowed_group_bytes, groups_for_memory_bar);
+    std::printf("list       %.0f ms\n", median(listed) * 1e3);
+    std::printf("commits    %.2f s after the kill; of the controller's node %.2f s (bar: %.0f s)\n",
+                follower.commit_seconds, controller.commit_seconds, allowed_seconds);
+    std::printf("read back  %.2f s; %.2f s\n", follower.read_seconds, controller.read_seconds);
   }
-  return std::max(follower, controller) < allowed_seconds ? 0 : 1;
+  const bool too_large = o.groups >= groups_for_memory_bar && group_bytes >= allowed_group_bytes;
+  return too_large || std::max(follower.commit_seconds, controller.commit_seconds) >= allowed_seconds ? 1 : 0;
 }
 
 } // namespace
@@ -189,6 +211,11 @@ int measure(const arguments& o) {
 int main(int argc, char** argv) {
   arguments o;
   return run(
-      argc, argv, {{"--groups", "N", &o.groups}, {"--sample", "N", &o.sample}, {"--output", "json", &o.json}},
-      [&] { return o.groups >= 1 && o.sample >= 1; }, [&] { return measure(o); });
+      argc, argv,
+      {{"--groups", "N", &o.groups},
+       {"--offsets", "N", &o.offsets},
+       {"--sample", "N", &o.sample},
+       {"--pessoa", "PATH", &o.binary},
+       {"--output", "json", &o.json}},
+      [&] { return o.groups >= 1 && o.offsets >= 1 && o.sample >= 1; }, [&] { return measure(o); });
 }

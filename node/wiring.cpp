@@ -228,10 +228,12 @@ result<void> running_node::open_stores() {
   env_.parked_fetches_max = settings_.parked_fetches_max;
   env_.replica_lag_max = settings_.replica_lag_max;
   env_.node_lost_after = settings_.node_lost_after;
+  env_.coordinator_log_records = settings_.coordinator_log_records;
   env_.groups.offsets_retention = settings_.offsets_retention;
   env_.groups.consumer_session = settings_.group_session;
   // Opening the log makes its directory, and durably. Made here, one after the other, thousands of partitions would wait.
   env_.create_partition = [this](const partition_key& key) { return directory_->partition_path(key); };
+  env_.table_path = [this](const partition_key& key) { return directory_->table_path(key); };
   env_.delete_partition = [this](const partition_key& key) { return delete_partition(key); };
   env_.retry_deletions = [this] {
     if (!freeing_failed_.exchange(false)) return;

@@ -33,6 +33,7 @@ pessoa_library(pessoa_persistence PLANTED
     env/storage_env.cpp
     env/storage_env_leveldb.cpp
     env/storage_env_posix.cpp
+    table/folded_table.cpp
     table/table.cpp
     table/table_head.cpp
     vote_file.cpp

@@ -1,5 +1,6 @@
 #include "persistence/data_directory.hpp"
 
+#include "persistence/table/table.hpp"
 #include "schema/base/endian.hpp"
 #include "schema/seams/random.hpp"
 
@@ -226,6 +227,8 @@ result<std::string> data_directory::create_partition(const partition_key& key) {
 
 result<void> data_directory::delete_partition(const partition_key& key) {
   PESSOA_ASSERT(writing_, path_);
+  // First, so that no table outlives its partition. A log without one has it rebuilt.
+  if (env_.exists(table_path(key))) PESSOA_CHECK(table::discard(env_, table_path(key)));
   auto aside = topics_path() + "/" + std::string{deleted_prefix} + to_string(key);
   // An earlier deletion of the same partition may not have been freed yet; or this call repeats one whose
   // rename is not durable. A partition that is freed must not come back in part.

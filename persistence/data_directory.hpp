@@ -5,7 +5,8 @@
 //   set-aside/                                  set_aside.hpp
 //   topics/TOPICID-INDEX/                       the log of one partition
 //   topics/deleted-*                            being deleted
-//   metadata/  journal/  tables/NAME/           their owners know the contents
+//   tables/TOPICID-INDEX/                       the table of one partition
+//   metadata/  journal/                         their owners know the contents
 //
 // Promises: one process at a time has it (failures S18). A directory that is foreign, damaged, or of another
 // cluster or a newer release is refused and not touched. Opening a known one changes nothing in it;
@@ -97,6 +98,9 @@ public:
   [[nodiscard]] std::string partition_path(const partition_key& key) const {
     return topics_path() + "/" + to_string(key);
   }
+  [[nodiscard]] std::string table_path(const partition_key& key) const {
+    return path_ + "/tables/" + to_string(key);
+  }
 
   // -- partitions ---
   struct partition_list {
@@ -106,8 +110,8 @@ public:
   result<partition_list> partitions();
   // Ok if it is there. Returns its path.
   result<std::string> create_partition(const partition_key& key);
-  // From then on no start finds it; finish_deletions() frees its bytes. Ok when it is already gone. Requires:
-  // the log is closed.
+  // From then on no start finds it; finish_deletions() frees its bytes. Ok when it is already gone. Its table goes
+  // at once. Requires: log and table are closed.
   result<void> delete_partition(const partition_key& key);
   // Frees what delete_partition() left. May take long. Returns how many partitions.
   result<size_t> finish_deletions();

@@ -1,16 +1,18 @@
 # The rules. Pure decisions: it sees schema's words, and RE2 for topic patterns.
 pessoa_library(pessoa_protocol PLANTED
   SOURCES
+    coordinator/log_shortening.cpp
+    group/classic_members.cpp
+    group/committed_offsets.cpp
     group/consumer_group.cpp
-    group/consumer_group_members.cpp
-    group/consumer_group_offsets.cpp
-    group/consumer_group_protocols.cpp
     group/decision_queue.cpp
     group/group_coordinator.cpp
     group/group_member.cpp
+    group/idle_groups.cpp
     group/partition_shares.cpp
     group/reconciled_classic.cpp
     group/reconciled_members.cpp
+    group/stored_groups.cpp
     group/topic_pattern.cpp
     hosting/hosted_replicas.cpp
     hosting/disk_watch.cpp

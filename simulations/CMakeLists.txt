@@ -30,6 +30,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/cut_check.cpp
     check/durability.cpp
     check/group_checks.cpp
+    check/table_checks.cpp
     check/loss_check.cpp
     check/node_checks.cpp
     check/progress.cpp

@@ -83,7 +83,10 @@ void broker_state::carry_out(const protocol::hosting_effects& effects) {
   for (auto& role : effects.tell) {
     auto& local = local_.at(role.key);
     if (local.coordinates != no_epoch && local.coordinates != role.state.epoch) end_coordinator(role.key);
-    self->send(local.replica, std::make_shared<role_command>(role_command{role.state, role.lives}));
+    auto* topic = image_.find(role.key.topic);
+    const bool has_table = topic != nullptr && topic->name == offsets_topic;
+    self->send(local.replica,
+               std::make_shared<role_command>(role_command{role.state, role.lives, has_table}));
   }
   for (auto& key : effects.configure)
     self->send(local_.at(key).replica,
@@ -200,8 +203,9 @@ void broker_state::leading(const partition_leading& message) {
 void broker_state::coordinate(const partition_leading& message) {
   end_coordinator(message.key);
   auto& local = local_.at(message.key);
-  local.coordinator = self->spawn(
-      group_coordinator, group_coordinator_options{env_, message.key, message.epoch, message.partition});
+  local.coordinator =
+      self->spawn(group_coordinator, group_coordinator_options{env_, message.key, message.epoch,
+                                                               message.partition, local.replica});
   local.coordinates = message.epoch;
 }
 

@@ -15,9 +15,7 @@ group_coordinator(group_coordinator_actor::stateful_pointer<group_coordinator_st
       [self](const ptr<group_command_abandoned>& m) { self->state.abandon(*m->command); },
       [self](retire_atom) { self->state.retire(); },
       [self](upkeep_atom) { self->state.upkeep(); },
-      [self](const ptr<group_log_found>& m) { self->state.log_found(*m); },
-      [self](const ptr<group_log_read>& m) { self->state.log_read(*m); },
-      [self](const ptr<group_log_written>& m) { self->state.log_written(*m); },
+      [self](const ptr<coordinator_log_event>& m) { self->state.on_log_event(*m); },
       [self](tick_atom) { self->state.tick(); },
   };
 }

@@ -1,14 +1,10 @@
-// The state behind the GROUP COORDINATOR role: reads the partition of the offsets topic that its node leads, lets
-// protocol::group_coordinator decide, and writes what it decides to the same partition, with acks=all.
+// The state behind the GROUP COORDINATOR role: lets protocol::group_coordinator decide, and has coordinator_log load, write
+// and read the partition of the offsets topic that its node leads.
 //
-// It uses the partition's leader like any producer and consumer. Life: loading -> serving. If a batch is refused, or its result
-// is unknown, the state in memory is dropped and loaded again. While loading, requests get `overloaded`, and clients retry. It
-// ends with the epoch.
-//
-// The log stays small: when newer records have replaced most of its records, the current ones are written again, beside the
-// usual work, and the older part is deleted.
+// While the log does not serve, requests get `overloaded`, and clients retry. The actor ends with the epoch.
 #pragma once
 
+#include "actors/coordinator/coordinator_log.hpp"
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/routing.hpp"
@@ -20,12 +16,7 @@
 
 namespace pessoa::actors {
 
-struct group_coordinator_options {
-  environment* env = nullptr;
-  partition_key key; // of the offsets topic
-  leader_epoch epoch{0};
-  leader_actor leader;
-};
+using group_coordinator_options = coordinator_log_options;
 
 // The cluster's topics, as the coordinator's node knows them.
 class routed_topics final : public protocol::group_topics {
@@ -42,7 +33,7 @@ private:
   std::shared_ptr<const routing_snapshot> routes_ = std::make_shared<const routing_snapshot>();
 };
 
-struct group_coordinator_state {
+struct group_coordinator_state : private coordinator_log::owner {
   static inline const char* name = "group coordinator";
   using pointer = group_coordinator_actor::stateful_pointer<group_coordinator_state>;
 
@@ -54,48 +45,28 @@ struct group_coordinator_state {
   void retire();
   void upkeep();
   void tick();
-
-  // -- the partition's log ---
-  void log_found(const group_log_found& found);
-  void log_read(const group_log_read& read);
-  void log_written(const group_log_written& written);
+  void on_log_event(const coordinator_log_event& event);
 
   // -- for tests and the simulator, between two messages ---
-  [[nodiscard]] bool serves() const { return serves_; }
+  [[nodiscard]] bool serves() const { return groups_.has_value(); }
   [[nodiscard]] const protocol::group_coordinator& groups() const { return *groups_; }
 
 private:
-  void load();
-  void load_again(const error& why);
-  void read_on();
-  result<void> replay(const bytes& batches);
+  table_read load_state() override;
+  void drop_state() override;
+  std::vector<keyed_record> next_batch(size_t bytes_max) override;
+  void on_batch_committed() override { groups_->decisions().committed(); }
+
+  void read_groups(protocol::groups_query query);
   void carry_out();
-  void shorten_log();
-  void write(std::vector<encoded_group_record> records);
   void schedule_tick();
 
   pointer self;
   environment* env_ = nullptr;
-  partition_key key_;
-  leader_actor leader_;
+  std::optional<coordinator_log> log_;
   std::optional<protocol::member_ids> ids_;
   routed_topics topics_;
-  std::optional<protocol::group_coordinator> groups_;
-
-  // The current state is being written again.
-  struct rewriting {
-    std::optional<std::string> last; // group
-    std::optional<offset> begin;     // of the first batch of it
-    std::optional<uint64_t> decided; // all of it, with this decision
-  };
-
-  uint64_t life_ = 0;
-  bool serves_ = false;
-  offset next_{0}, end_{0}; // loading: read up to here, and to be read
-  offset log_start_{0}, log_end_{0};
-  std::optional<rewriting> rewriting_;
-  std::optional<instant> load_at_, read_at_;
-  uint32_t failures_ = 0;      // since it served
+  std::optional<protocol::group_coordinator> groups_; // while the log serves
   std::set<topic_id> missing_; // topics of committed offsets that the last upkeep did not find
 
   protocol::request_id next_id_ = 1;

@@ -52,6 +52,7 @@ struct leader_state {
   void delete_records(const ptr<delete_records_command>& command);
   void apply(const topic_config& config);
   void upkeep();
+  void note_log_used() { used_since_upkeep_ = files_open_ = true; }
   void retire();
 
   // -- the other replicas, and the controller ---

@@ -28,6 +28,10 @@ void replica_state::start(environment* env, broker_actor broker,
 // -- roles ---
 
 void replica_state::take_role(const ptr<role_command>& role) {
+  if (role->has_table && !table_ && !stopping_)
+    table_.emplace(replica_table_options{env_, key_, replica_actor{self}, [this](duration delay) {
+                                           self->delayed_send(self, delay, fold_atom::value);
+                                         }});
   bool registered_again = false;
   if (auto known = role->lives.find(env_->self); known != role->lives.end())
     registered_again = std::exchange(own_life_, known->second) != known->second;
@@ -254,6 +258,7 @@ void replica_state::look_after_follower() {
     env_->log->fail("replica", to_string(key_) + " is offline: " + to_string(*why));
     return failed(*why);
   }
+  if (table_ && follows.rules().matched()) table_->advance(lent_, follows.rules().high_watermark());
   if (follows.rules().removed() && follows.rules().matched())
     self->send(broker_, std::make_shared<replica_released>(replica_released{key_, epoch_}));
   if (auto due = follows.next_deadline()) tick_at(*due);
@@ -264,6 +269,31 @@ void replica_state::tick_at(instant due) {
   ticks_.insert(due);
   auto now = env_->time->now();
   self->delayed_send(self, due > now ? due - now : duration{0}, tick_atom::value);
+}
+
+// -- the table ---
+
+void replica_state::query_table(const ptr<table_query>& query) {
+  if (!table_ || query->epoch != epoch_ || !std::holds_alternative<leading>(life_)) return; // not_leader
+  query->read ? table_->read(lent_, query) : table_->advance(lent_, query->end);
+}
+
+void replica_state::table_done(table_job_done& done) {
+  if (!table_) return;
+  auto why = table_->on_job_done(done);
+  if (auto* follows = std::get_if<following>(&life_)) {
+    if (done.used_log) (void)follows->log_to_read(); // an idle upkeep closes its files
+    if (!why || why->code != ec::corrupt_data) return;
+    env_->log->fail("replica", to_string(key_) + " is damaged: " + why->message);
+    failed(*why);
+  } else if (auto* leads = std::get_if<leading>(&life_)) {
+    if (done.used_log) self->send(leads->partition, log_used_atom::value);
+    if (why && !failure_) after_failed_read(*why, key_, *env_, replica_actor{self});
+  }
+}
+
+void replica_state::fold() {
+  if (table_) table_->on_timer();
 }
 
 // -- whatever the role ---
@@ -338,6 +368,7 @@ void replica_state::apply(const topic_config& config) {
 
 void replica_state::upkeep() {
   save_marks(true);
+  if (table_) table_->upkeep(lent_);
   if (auto* leads = std::get_if<leading>(&life_))
     return static_cast<void>(self->send(leads->partition, upkeep_atom::value));
   auto* follows = std::get_if<following>(&life_);
@@ -360,8 +391,11 @@ void replica_state::close(std::unique_ptr<persistence::partition_log> owned) {
   // The job owns the log: closing and unlinking are file work.
   std::shared_ptr<persistence::partition_log> log = std::move(owned);
   life_ = closing{};
+  auto close_table = table_ ? table_->closer() : nullptr;
+  table_.reset();
   env_->reads->post([env = env_, log = std::move(log), key = key_, remove, set_aside, save, reply,
-                     me = replica_actor{self}]() mutable {
+                     close_table, me = replica_actor{self}]() mutable {
+    if (close_table) close_table();
     auto close_log = [&]() -> result<void> {
       auto detached = env->commits->detach(*log);
       if (!remove && !set_aside) {

@@ -8,6 +8,7 @@
 #include "actors/interfaces.hpp"
 #include "actors/log_loan.hpp"
 #include "actors/replica/following.hpp"
+#include "actors/replica/replica_table.hpp"
 
 #include <optional>
 #include <set>
@@ -36,12 +37,16 @@ struct replica_state {
   void job_done(const log_job_done& done);
   void compacted(const compaction_done& done);
   void compact();
+  void query_table(const ptr<table_query>& query);
+  void table_done(table_job_done& done);
+  void fold();
   void closed(const replica_closed& message);
   void tick();
 
   // -- for tests and the simulator, between two messages ---
   // The rules of a follower; null when it does not follow.
   [[nodiscard]] const protocol::partition_follower* follower() const;
+  [[nodiscard]] const replica_table* table() const { return table_ ? &*table_ : nullptr; }
 
 private:
   struct idle {
@@ -85,6 +90,7 @@ private:
   duration stands_every_{};       // doubles
   ptr<replica_stop> stopping_;
   std::optional<error> failure_;
+  std::optional<replica_table> table_;                        // of a coordinator's log
   std::weak_ptr<persistence::partition_log> lent_;            // to the present role
   bool member_ = true, in_sync_ = false, replicated_ = false; // as the newest role_command says
 };

@@ -145,7 +145,14 @@ scratch_directory::~scratch_directory() {
   std::filesystem::remove_all(path_, ignored);
 }
 
+namespace {
+std::string other_binary;
+} // namespace
+
+void use_pessoa_binary(std::string path) { other_binary = std::move(path); }
+
 std::string pessoa_binary() {
+  if (!other_binary.empty()) return other_binary;
   auto self = std::filesystem::read_symlink("/proc/self/exe");
   auto binary = self.parent_path().parent_path() / "pessoa";
   if (!std::filesystem::exists(binary))

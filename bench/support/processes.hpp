@@ -89,6 +89,8 @@ double metric_in(const std::string& metrics, const std::string& name, const std:
 std::string preload_library(const std::string& name);
 // build/release/pessoa, found from our own executable.
 std::string pessoa_binary();
+// From now on nodes run this program instead, such as that of an earlier release.
+void use_pessoa_binary(std::string path);
 // Runs a command to its end; throws with its stderr's path when it fails. Returns its stdout.
 std::string run(const std::vector<std::string>& arguments, const std::string& log_path,
                 usage* used = nullptr);

@@ -142,6 +142,10 @@ const std::vector<row>& rows() {
       {{"offsets-retention", "duration", "1m to 3650d", "7d",
         "How long the offsets of a consumer group are kept after its last member has left.", "1m", "3650d"},
        set_duration<&s::offsets_retention, minute_ms, 3650 * day_ms>},
+      {{"coordinator-log-records", "count", "1 to 1000000000", "10000",
+        "Records in a partition of the offsets topic above which outdated ones are removed.", "20",
+        "1000000"},
+       set_count<&s::coordinator_log_records, 1, 1'000'000'000>},
       {{"group-session", "duration", "2s to 30m", "45s",
         "How long a consumer with group.protocol=consumer may be silent before others take over its "
         "partitions.",

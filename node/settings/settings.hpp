@@ -40,6 +40,7 @@ struct node_settings {
   std::string log_level = "info";  // error, warning, info, debug
   bool auto_create = false;        // topics come into being when first written to
   uint32_t default_partitions = 1; // of a topic that is created without a number
+  uint32_t coordinator_log_records = 10'000;
   uint32_t offsets_partitions = 8; // of the topic that holds consumer groups, when the first group begins
   duration offsets_retention = std::chrono::hours{24 * 7}; // Kafka's offsets.retention.minutes
   duration group_session = std::chrono::seconds{45};       // Kafka's group.consumer.session.timeout.ms

@@ -2,6 +2,7 @@
 
 #include "schema/probes.hpp"
 
+#include <leveldb/cache.h>
 #include <leveldb/db.h>
 #include <leveldb/write_batch.h>
 
@@ -58,18 +59,8 @@ void table_batch::put(std::string_view key, std::string_view value) { change(key
 void table_batch::remove(std::string_view key) { change(key, std::nullopt); }
 
 void table_batch::change(std::string_view key, std::optional<std::string> value) {
-  auto value_bytes = value ? value->size() : 0;
-  if (key.size() > table_key_bytes_max)
-    too_large_ =
-        "a key of " + std::to_string(key.size()) + " bytes, at most " + std::to_string(table_key_bytes_max);
-  if (value_bytes > table_value_bytes_max)
-    too_large_ = "a value of " + std::to_string(value_bytes) + " bytes, at most "
-                 + std::to_string(table_value_bytes_max);
-  bytes_ += key.size() + value_bytes;
-  if (bytes_ > table_batch_bytes_max)
-    too_large_ =
-        "a batch of " + std::to_string(bytes_) + " bytes, at most " + std::to_string(table_batch_bytes_max);
-  if (too_large_.empty()) changes_.insert_or_assign(std::string{key}, std::move(value));
+  bytes_ += key.size() + (value ? value->size() : 0);
+  if (bytes_ <= table_batch_bytes_max) changes_.insert_or_assign(std::string{key}, std::move(value));
 }
 
 // -- opening ---
@@ -134,6 +125,8 @@ result<table::finding> table::start(const table_options& options) {
   leveldb_options.write_buffer_size = options.write_buffer_bytes;
   leveldb_options.max_file_size = options.file_bytes;
   leveldb_options.max_open_files = 100;
+  cache_.reset(leveldb::NewLRUCache(options.cache_bytes));
+  leveldb_options.block_cache = cache_.get();
   leveldb::DB* raw = nullptr;
   auto status = leveldb::DB::Open(leveldb_options, path_, &raw);
   db_.reset(raw);
@@ -256,7 +249,9 @@ result<void> table::write(const table_batch& batch, int64_t applied, table_sync 
   PESSOA_ASSERT(!closed_);
   if (failed_) return {ec::storage_failed, "table " + path_ + " ended before: " + to_string(*failed_)};
   PESSOA_ASSERT(!head_.applied || applied > *head_.applied, applied, head_);
-  if (!batch.too_large_.empty()) return {ec::invalid_argument, "table " + path_ + ": " + batch.too_large_};
+  if (batch.bytes_ > table_batch_bytes_max)
+    return {ec::invalid_argument, "table " + path_ + ": a batch of " + std::to_string(batch.bytes_)
+                                      + " bytes, at most " + std::to_string(table_batch_bytes_max)};
   if (auto forgotten = forget_closing_note(); !forgotten.ok()) return end_with(forgotten.error());
   auto head = head_after(batch);
   env_.drain_scheduled();

@@ -13,12 +13,13 @@
 //    it is opened anew. A failed write is unknown, never undone (failures S1, S6, S8).
 //
 // Does not: take snapshots (LevelDB 1.23's compaction is wrong with them), reuse logs, repair, or share
-// itself: one caller at a time, on a thread that may block. Opening reads the whole table; it is meant for
-// small state. docs/formats/table.md describes what lies on disk.
+// itself: one caller at a time, on a thread that may block. Opening reads the whole table.
+// docs/formats/table.md describes what lies on disk.
 #pragma once
 
 #include "persistence/env/storage_env.hpp"
 #include "persistence/table/table_head.hpp"
+#include "schema/limits.hpp"
 
 #include <atomic>
 #include <functional>
@@ -28,17 +29,18 @@
 #include <string>
 
 namespace leveldb {
+class Cache;
 class DB;
-}
+} // namespace leveldb
 
 namespace pessoa::persistence {
 
-inline constexpr size_t table_key_bytes_max = 4 << 10;
-inline constexpr size_t table_value_bytes_max = 1 << 20;
-inline constexpr size_t table_batch_bytes_max = 16 << 20;
+// Keys and values together. The largest record batch of a log fits.
+inline constexpr size_t table_batch_bytes_max = 2 * message_bytes_max;
 
 struct table_options {
-  size_t write_buffer_bytes = 4 << 20; // tests make it small, so that LevelDB's files roll
+  size_t write_buffer_bytes = 4 << 20;
+  size_t cache_bytes = 8 << 20;
   size_t file_bytes = 2 << 20;
   // The position that the table had reached, if the caller knows it: an older table has lost writes.
   std::optional<int64_t> applied_at_least;
@@ -57,7 +59,6 @@ private:
 
   std::map<std::string, std::optional<std::string>, std::less<>> changes_; // nullopt: removed
   size_t bytes_ = 0;
-  std::string too_large_; // why it cannot be written; empty: it can
 };
 
 enum class table_sync : uint8_t {
@@ -89,7 +90,7 @@ public:
   [[nodiscard]] const std::optional<error>& failed() const { return failed_; }
 
   // Makes all changes and moves the position, as one. Requires: `applied` above the former one. Errors:
-  // invalid_argument (a key, value or batch above its limit; nothing happened); any other ends the table, and
+  // invalid_argument (the batch is above its limit; nothing happened); any other ends the table, and
   // what happened is unknown.
   result<void> write(const table_batch& batch, int64_t applied, table_sync sync = table_sync::now);
 
@@ -120,6 +121,7 @@ private:
 
   storage_env& env_;
   std::string path_;
+  std::unique_ptr<leveldb::Cache> cache_;
   std::unique_ptr<leveldb::DB> db_;
   table_head head_;
   std::optional<table_head> closing_note_;

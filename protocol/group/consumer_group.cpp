@@ -1,12 +1,33 @@
-// The state of a group, and what the log knows of it.
 #include "protocol/group/consumer_group.hpp"
 
 #include "schema/base/assert.hpp"
-#include "schema/records/consumer_assignment.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 namespace pessoa::protocol {
+
+namespace {
+
+constexpr size_t protocols_max = 32; // that a member may know: they are compared with those of all others
+
+// The answers of members to whom the coordinator assigns. Only the current one may say that a member is not in the group.
+template <class Answer>
+void tell(request_id id, Answer answer, const group_context& at) {
+  bool is_out =
+      answer.error == group_error::unknown_member_id || answer.error == group_error::fenced_instance_id;
+  is_out ? at.out.answer_proven(id, std::move(answer)) : at.out.answer(id, std::move(answer));
+}
+
+void append(std::vector<group_record>& to, std::vector<group_record> more) {
+  std::move(more.begin(), more.end(), std::back_inserter(to));
+}
+
+void decide_any(std::vector<group_record> records, const group_context& at) {
+  if (!records.empty()) at.out.decide(std::move(records));
+}
+
+} // namespace
 
 std::string member_ids::next(std::string_view client_id) {
   constexpr size_t name_bytes_max = 100;
@@ -19,184 +40,253 @@ std::string member_ids::next(std::string_view client_id) {
 
 void consumer_group::apply(const group_record& record) {
   if (auto* r = std::get_if<group_changed>(&record)) {
-    logged_ = true;
-    generation_ = r->generation;
-    protocol_type_ = r->protocol_type;
-    protocol_ = r->protocol;
-    leader_ = r->leader;
-    emptied_ = r->emptied;
-    assigned_ = r->assigned;
-  } else if (std::holds_alternative<group_removed>(record)) {
-    logged_ = false;
-    protocol_type_.clear();
-    emptied_ = no_timestamp;
+    header_ = {*r, true};
   } else if (auto* r = std::get_if<group_member_changed>(&record)) {
-    auto& who = members_[r->member];
-    who.known = *r;
-    who.logged = true;
-    who.changed = false;
-  } else if (auto* r = std::get_if<group_member_removed>(&record)) {
-    members_.erase(r->member);
+    classic_.apply(*r);
   } else if (auto* r = std::get_if<reconciled_member_changed>(&record)) {
     reconciled_.apply(*r);
-  } else if (auto* r = std::get_if<reconciled_member_removed>(&record)) {
-    reconciled_.apply(*r);
   } else if (auto* r = std::get_if<offset_committed>(&record)) {
-    offsets_[r->partition] = {r->next, r->epoch, r->metadata, r->at};
-  } else if (auto* r = std::get_if<offset_removed>(&record)) {
-    offsets_.erase(r->partition);
+    offsets_.store(*r);
   }
 }
 
 void consumer_group::begin(instant now, const group_settings& settings) {
   reconciled_.begin(now, settings);
-  phase_ = members_.empty()  ? phase::empty
-           : assigned_       ? phase::stable
-           : leader_.empty() ? phase::joining
-                             : phase::assigning;
-  for (auto& [id, who] : members_)
-    renew(who, now);
-  join_until_ = sync_until_ = now + rebalance_timeout();
-  if (phase_ == phase::assigning)
-    for (auto& [id, who] : members_)
-      who.owes_sync = true;
-  if (phase_ == phase::stable) learn_owners();
+  classic_.begin(now);
 }
 
-group_changed consumer_group::state() const {
-  return {id_, generation_, protocol_type_, protocol_, leader_, assigned_, emptied_};
-}
-
-std::vector<group_record> consumer_group::records() const {
-  std::vector<group_record> out;
-  if (logged_) out.push_back(state());
-  for (auto& [id, who] : members_)
-    if (who.logged) out.push_back(who.known);
-  for (auto& record : reconciled_.records())
-    out.push_back(std::move(record));
-  for (auto& [partition, stored] : offsets_)
-    out.push_back(offset_committed{id_, partition, stored.next, stored.epoch, stored.metadata, stored.at});
+std::vector<group_record> consumer_group::member_records() const {
+  auto out = classic_.records();
+  append(out, reconciled_.records());
   return out;
 }
 
-std::vector<group_record> consumer_group::removal() const {
-  PESSOA_ASSERT(!has_members(), id_);
-  std::vector<group_record> out{group_removed{id_}};
-  for (auto& [partition, stored] : offsets_)
-    out.push_back(offset_removed{id_, partition});
+std::vector<group_record> consumer_group::remove_all() {
+  PESSOA_ASSERT(!has_members(), header_.group);
+  std::vector<group_record> out{group_removed{header_.group}};
+  append(out, offsets_.remove_if([](auto&, auto) { return true; }));
   return out;
+}
+
+// -- requests of the classic protocol ---
+
+void consumer_group::join(request_id id, const join_group& asked, const context& at) {
+  auto refuse = [&](group_error why) {
+    group_joined out;
+    out.error = why;
+    out.member = asked.who.member;
+    at.out.answer(id, std::move(out));
+  };
+  if (asked.session_timeout < at.settings.session_timeout_min
+      || asked.session_timeout > at.settings.session_timeout_max)
+    return refuse(group_error::invalid_session_timeout);
+  if (asked.protocol_type.empty() || asked.protocols.empty() || asked.protocols.size() > protocols_max)
+    return refuse(group_error::inconsistent_group_protocol);
+  if (!reconciled_.empty()) return join_reconciled(id, asked, at);
+  classic_.join(id, asked, at);
+}
+
+void consumer_group::sync(request_id id, const sync_group& asked, const context& at) {
+  if (reconciled_.empty()) return classic_.sync(id, asked, at);
+  reconciled_members::call changed{at, header_.generation};
+  tell(id, reconciled_.sync(asked, changed), at);
+}
+
+void consumer_group::heartbeat(request_id id, const group_heartbeat& asked, const context& at) {
+  if (reconciled_.empty()) return classic_.heartbeat(id, asked, at);
+  reconciled_members::call changed{at, header_.generation};
+  auto told = reconciled_.heartbeat(asked, changed);
+  write_down(std::move(changed), at);
+  tell(id, group_acknowledged{told}, at);
+}
+
+void consumer_group::leave(request_id id, const leave_group& asked, const context& at) {
+  reconciled_.empty() ? classic_.leave(id, asked, at) : leave_reconciled(id, asked, at);
+}
+
+// -- members to whom the coordinator assigns ---
+
+void consumer_group::heartbeat(request_id id, const consumer_group_heartbeat& asked, const context& at) {
+  reconciled_members::call changed{at, header_.generation};
+  auto answer = [&](reconciled_members::heard heard) {
+    heard.proven ? at.out.answer_proven(id, std::move(heard.answer))
+                 : at.out.answer(id, std::move(heard.answer));
+  };
+  if (!classic_.empty()) {
+    if (auto refused = reconciled_.refuse(asked, changed)) return answer(std::move(*refused));
+    auto former = classic_.hand_over(changed);
+    if (!former) {
+      reconciled_members::heard refused;
+      refused.answer.error = group_error::group_id_not_found;
+      refused.answer.reason = "the members of this group share something else than the partitions of topics";
+      refused.answer.member = asked.who.member;
+      return answer(std::move(refused));
+    }
+    reconciled_.take_over(std::move(*former), changed);
+    ++changed.epoch;
+  }
+  auto heard = reconciled_.hear(asked, changed);
+  write_down(std::move(changed), at);
+  answer(std::move(heard));
+}
+
+void consumer_group::join_reconciled(request_id id, const join_group& asked, const context& at) {
+  if (auto promised = classic_.promise_id(asked, at)) return at.out.answer(id, std::move(*promised));
+  bool is_new = asked.who.member.empty() || classic_.take_promised_id(asked.who.member);
+  reconciled_members::call changed{at, header_.generation};
+  auto joined = reconciled_.join(asked, is_new, changed);
+  write_down(std::move(changed), at);
+  tell(id, std::move(joined), at);
+}
+
+void consumer_group::leave_reconciled(request_id id, const leave_group& asked, const context& at) {
+  group_left out;
+  reconciled_members::call changed{at, header_.generation};
+  for (auto& who : asked.members)
+    out.members.push_back(reconciled_.remove(who, changed));
+  write_down(std::move(changed), at);
+  at.out.answer_proven(id, std::move(out));
+}
+
+void consumer_group::write_down(reconciled_members::call changed, const context& at) {
+  auto records = reconciled_.records_of(changed);
+  if (records.empty()) return;
+  if (reconciled_.empty()) ++changed.epoch;
+  header_.emptied = reconciled_.empty() ? at.wall : no_timestamp;
+  if (std::exchange(header_.generation, changed.epoch) != changed.epoch) {
+    header_.protocol_type = "consumer";
+    header_.protocol = reconciled_.assignor();
+    header_.leader.clear();
+    header_.assigned = false;
+    header_.logged = true;
+    records.push_back(header_.record());
+  }
+  if (reconciled_.all_are_classic())
+    return classic_.take_over(reconciled_.give_back(), std::move(records), at);
+  at.out.decide(std::move(records));
+}
+
+// -- offsets ---
+
+void consumer_group::commit(request_id id, const commit_offsets& asked, const context& at) {
+  offsets_committed out;
+  if (auto refused = check_member(asked, at); refused != group_error::none) {
+    out.offsets.assign(asked.offsets.size(), refused);
+    bool is_unknown = refused == group_error::unknown_member_id || refused == group_error::fenced_instance_id;
+    return is_unknown ? at.out.answer_proven(id, std::move(out)) : at.out.answer(id, std::move(out));
+  }
+  std::vector<group_record> records;
+  for (auto& offset : asked.offsets) {
+    out.offsets.push_back(check_commit(offset, asked, at));
+    if (out.offsets.back() != group_error::none) continue;
+    offset_committed record{header_.group, offset.partition, offset.next,
+                            offset.epoch,  offset.metadata,  at.wall};
+    offsets_.store(record);
+    records.emplace_back(std::move(record));
+  }
+  decide_any(std::move(records), at);
+  at.out.answer(id, std::move(out));
+}
+
+group_error consumer_group::check_member(const commit_offsets& asked, const context& at) {
+  bool by_hand = asked.generation < 0 && asked.who.member.empty() && !asked.who.instance;
+  // While the group has members, only they may commit.
+  if (by_hand && has_members()) return group_error::unknown_member_id;
+  if (by_hand) return group_error::none;
+  if (reconciled_.empty()) return classic_.check_commit(asked, at);
+  if (auto why = reconciled_.check(asked.who, asked.generation); why != group_error::none) return why;
+  return reconciled_.may_commit(asked.who.member, at.connection) ? group_error::none
+                                                                 : group_error::rebalance_in_progress;
+}
+
+group_error consumer_group::check_commit(const offset_to_commit& what, const commit_offsets& asked,
+                                         const context& at) const {
+  if (what.metadata.size() > at.settings.offset_metadata_bytes_max)
+    return group_error::offset_metadata_too_large;
+  // A member that has slept through a change would put the partition back for its new owner, or undo the
+  // commits of one that has left since.
+  bool is_foreign = reconciled_.empty() ? classic_.belongs_to_another(what, asked.who.member)
+                                        : reconciled_.belongs_to_another(what.partition, asked.who.member);
+  return is_foreign ? group_error::illegal_generation : group_error::none;
+}
+
+void consumer_group::fetch(request_id id, const fetch_offsets& asked, const context& at) const {
+  offsets_fetched out;
+  // A member that was told of a change later than it happened would begin at an old place.
+  if (!reconciled_.empty() && !asked.member.empty())
+    out.error = reconciled_.check({asked.member, {}}, asked.epoch);
+  if (out.error == group_error::none) out.offsets = offsets_.find(asked.partitions);
+  // A deposed coordinator would send the group back to where it was long ago (failures G13).
+  at.out.answer_proven(id, std::move(out));
+}
+
+void consumer_group::remove(request_id id, const delete_offsets& asked, const context& at) {
+  offsets_deleted out;
+  std::set<partition_key> unused;
+  for (auto& [topic, partition] : asked.partitions) {
+    bool in_use = classic_.reads(topic) || reconciled_.wants(topic);
+    out.partitions.push_back(in_use ? group_error::group_subscribed_to_topic : group_error::none);
+    if (!in_use) unused.insert(partition);
+  }
+  decide_any(offsets_.remove_if([&](auto& partition, auto) { return unused.contains(partition); }), at);
+  at.out.answer(id, std::move(out));
+}
+
+void consumer_group::clean_up(timestamp cutoff, const std::set<topic_id>& deleted, const context& at) {
+  const bool expires = !has_members() && header_.emptied <= cutoff;
+  decide_any(offsets_.remove_if([&](const partition_key& partition, timestamp committed) {
+    return (expires && committed <= cutoff) || deleted.contains(partition.topic);
+  }),
+             at);
+}
+
+// -- time ---
+
+void consumer_group::tick(const context& at) {
+  if (!reconciled_.empty()) {
+    reconciled_members::call changed{at, header_.generation};
+    reconciled_.tick(changed);
+    write_down(std::move(changed), at);
+  }
+  classic_.tick(at);
+}
+
+std::optional<instant> consumer_group::next_deadline() const {
+  auto one = classic_.next_deadline(), other = reconciled_.next_deadline();
+  return one && other ? std::min(*one, *other) : one ? one : other;
+}
+
+void consumer_group::prolong(duration by, instant now) {
+  reconciled_.prolong(by);
+  classic_.prolong(by, now);
 }
 
 // -- facts ---
 
 // A group whose coordinator assigns has an assignor, and no leading member.
 group_type consumer_group::type() const {
-  bool is_reconciled = !reconciled_.empty() || (members_.empty() && leader_.empty() && !protocol_.empty());
+  bool is_reconciled =
+      !reconciled_.empty() || (classic_.empty() && header_.leader.empty() && !header_.protocol.empty());
   return is_reconciled ? group_type::reconciled : group_type::classic;
 }
 
 std::string_view consumer_group::state_name() const {
-  if (!reconciled_.empty()) return reconciled_.is_settled(generation_) ? "Stable" : "Reconciling";
-  switch (phase_) {
-  case phase::empty:
-    return "Empty";
-  case phase::joining:
-    return "PreparingRebalance";
-  case phase::assigning:
-    return "CompletingRebalance";
-  case phase::stable:
-    break;
-  }
-  return "Stable";
+  if (reconciled_.empty()) return classic_.state_name();
+  return reconciled_.is_settled(header_.generation) ? "Stable" : "Reconciling";
+}
+
+groups_listed::group consumer_group::listed() const {
+  return {header_.group, header_.protocol_type, std::string{state_name()}, type()};
 }
 
 group_description consumer_group::describe(const group_topics& topics) const {
   group_description out;
   out.state = state_name();
-  out.protocol_type = protocol_type_;
-  out.generation = generation_;
+  out.protocol_type = header_.protocol_type;
+  out.generation = header_.generation;
   out.type = type();
-  if (phase_ == phase::stable || out.type == group_type::reconciled) out.protocol = protocol_;
-  out.members = reconciled_.describe(topics);
-  for (auto& [id, who] : members_) {
-    auto& known = who.known;
-    auto& told = out.members.emplace_back(
-        group_description::member{id, known.instance, known.client_id, known.client_host, {}, {}});
-    if (phase_ != phase::stable) continue; // what they have is not what they will have
-    told.assignment = known.assignment;
-    for (auto& protocol : who.protocols)
-      if (protocol.name == protocol_) told.metadata = protocol.metadata;
-  }
-  return out;
-}
-
-duration consumer_group::rebalance_timeout() const {
-  duration longest{0};
-  for (auto& [id, who] : members_)
-    longest = std::max<duration>(longest, std::chrono::milliseconds{who.known.rebalance_ms});
-  return longest;
-}
-
-group_error consumer_group::check(const member_name& who) const {
-  if (who.instance) {
-    auto same = [&](auto& entry) { return entry.second.known.instance == who.instance; };
-    auto found = std::find_if(members_.begin(), members_.end(), same);
-    if (found == members_.end()) return group_error::unknown_member_id;
-    return found->first == who.member ? group_error::none : group_error::fenced_instance_id;
-  }
-  return members_.contains(who.member) ? group_error::none : group_error::unknown_member_id;
-}
-
-// -- time ---
-
-void consumer_group::prolong(duration by, instant now) {
-  reconciled_.prolong(by);
-  for (auto& [id, who] : members_)
-    renew(who, now);
-  for (auto& promised : promised_)
-    promised.expires += by;
-  join_until_ += by;
-  sync_until_ += by;
-}
-
-void consumer_group::tick(const context& at) {
-  if (!reconciled_.empty()) {
-    reconciled_members::call changed{at, generation_};
-    reconciled_.tick(changed);
-    write_down(std::move(changed), at);
-  }
-  std::erase_if(promised_, [&](auto& promised) { return promised.expires <= at.now; });
-  farewell gone;
-  for (auto it = members_.begin(); it != members_.end();) {
-    auto& who = it->second;
-    bool waits = who.joining != 0 || who.syncing != 0;
-    // The leader may be alive and never assign, or a member never ask for its part (failures G8).
-    bool silent =
-        who.owes_sync && (phase_ == phase::assigning || phase_ == phase::stable) && sync_until_ <= at.now;
-    if ((who.expires <= at.now && !waits) || silent)
-      it = take_out(it, gone);
-    else
-      ++it;
-  }
-  if (!gone.records.empty()) return members_went(std::move(gone), at);
-  consider(at);
-}
-
-std::optional<instant> consumer_group::next_deadline() const {
-  auto out = reconciled_.next_deadline();
-  auto due = [&](instant when) { out = out ? std::min(*out, when) : when; };
-  for (auto& promised : promised_)
-    due(promised.expires);
-  for (auto& [id, who] : members_) {
-    if (who.joining == 0 && who.syncing == 0) due(who.expires);
-    if (who.owes_sync && (phase_ == phase::assigning || phase_ == phase::stable)) due(sync_until_);
-  }
-  if (phase_ != phase::joining) return out;
-  due(join_until_);
-  // Deadlines that had passed at the last look no longer delay the round.
-  if (settles_ > considered_) due(settles_);
-  for (auto& promised : promised_)
-    if (promised.holds_until > considered_) due(promised.holds_until);
+  if (now_in() == phase::stable || out.type == group_type::reconciled) out.protocol = header_.protocol;
+  out.members = reconciled_.empty() ? classic_.describe() : reconciled_.describe(topics);
   return out;
 }
 

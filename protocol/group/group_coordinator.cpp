@@ -1,12 +1,16 @@
 #include "protocol/group/group_coordinator.hpp"
 
+#include "schema/probes.hpp"
+
 #include <algorithm>
+#include <utility>
 
 namespace pessoa::protocol {
 
 namespace {
 
 constexpr size_t group_id_bytes_max = 4096;
+constexpr size_t groups_per_query = 256; // bounds the time for which other requests wait
 
 bool is_named(const std::string& group) { return !group.empty() && group.size() <= group_id_bytes_max; }
 
@@ -23,55 +27,104 @@ const std::string* group_of(const group_request& asked) {
 
 } // namespace
 
-// -- the log ---
+// -- the table ---
 
-void group_coordinator::replay(const group_record& record) {
-  if (auto* r = std::get_if<generations_passed>(&record)) {
-    generations_passed_ = r->highest;
-    return;
+void group_coordinator::begin(const std::vector<group_record>& records, instant now) {
+  for (auto& record : records) {
+    if (auto* r = std::get_if<generations_passed>(&record)) generations_passed_ = r->highest;
+    std::visit(
+        [&](auto& r) {
+          if constexpr (requires { r.group; })
+            groups_.try_emplace(r.group, r.group, generations_passed_).first->second.apply(record);
+        },
+        record);
   }
-  std::visit(
-      [&](auto& r) {
-        if constexpr (requires { r.group; })
-          groups_.try_emplace(r.group, r.group, generations_passed_).first->second.apply(record);
-      },
-      record);
-}
-
-void group_coordinator::begin(instant now) {
-  for (auto it = groups_.begin(); it != groups_.end();) {
-    auto which = it++;
+  for (auto which = groups_.begin(); which != groups_.end(); ++which) {
     which->second.begin(now, settings_);
     look_again(which, now);
   }
 }
 
-std::vector<group_record> group_coordinator::records() const {
-  std::vector<group_record> out{generations_passed{generations_passed_}};
-  for (auto& [id, group] : groups_) {
-    auto more = group.records();
-    std::move(more.begin(), more.end(), std::back_inserter(out));
+void group_coordinator::schedule_eviction(entry which) {
+  if (!which->second.is_idle()) return;
+  evictable_after_[which->first] = decisions_.decided();
+  evictions_.emplace_back(decisions_.decided(), which->first);
+}
+
+void group_coordinator::evict() {
+  auto committed = decisions_.committed_so_far();
+  for (; !evictions_.empty() && evictions_.front().first <= committed; evictions_.pop_front()) {
+    auto& name = evictions_.front().second;
+    auto newest = evictable_after_.find(name);
+    if (newest == evictable_after_.end() || newest->second > committed) continue;
+    evictable_after_.erase(newest);
+    auto which = groups_.find(name);
+    if (!which->second.is_idle()) continue;
+    if (!which->second.is_blank()) idle_.add(which->second);
+    forget_due(name);
+    groups_.erase(which);
   }
+}
+
+std::optional<groups_query> group_coordinator::next_query() {
+  if (reading_) return std::nullopt;
+  evict();
+  groups_query out;
+  for (; !to_read_.empty() && out.names.size() < groups_per_query; to_read_.pop_front())
+    if (waiting_.contains(to_read_.front())) out.names.push_back(std::move(to_read_.front()));
+  // The clean-up goes at the pace of the log, or it would bring all groups into memory.
+  if (cleaned_with_ <= decisions_.committed_so_far())
+    for (auto& name : idle_.take_due(groups_per_query)) {
+      cleaning_.insert(name);
+      out.names.push_back(name);
+    }
+  out.list = !waiting_lists_.empty();
+  if (std::exchange(wants_survey_, false)) out.survey = deleted_topics_;
+  reading_ = !out.names.empty() || out.list || out.survey;
+  if (!reading_) return std::nullopt;
   return out;
 }
 
-size_t group_coordinator::record_count() const {
-  size_t out = 1;
-  for (auto& [id, group] : groups_)
-    out += group.record_count();
-  return out;
+void group_coordinator::on_read(const stored_groups& found, instant now, timestamp wall) {
+  reading_ = false;
+  for (size_t i = 0; i < found.records.size(); ++i)
+    restore(found.query.names[i], found.records[i], now, wall);
+  if (found.query.survey) idle_.on_survey(found, groups_, retention_cutoff(wall));
+  if (found.query.list) answer_lists(found.summaries);
 }
 
-bool group_coordinator::write_again(std::optional<std::string>& last, size_t records_max) {
-  if (!last) decisions_.decide({generations_passed{generations_passed_}});
-  auto next = last ? groups_.upper_bound(*last) : groups_.begin();
-  for (size_t written = 0; next != groups_.end() && written < records_max; ++next) {
-    auto records = next->second.records();
-    written += records.size();
-    last = next->first;
-    if (!records.empty()) decisions_.decide(std::move(records));
+void group_coordinator::restore(const std::string& name, const std::vector<group_record>& records,
+                                instant now, timestamp wall) {
+  if (!records.empty() && !groups_.contains(name)) {
+    PESSOA_PROBE("group_read_from_table");
+    auto which = groups_.try_emplace(name, name, generations_passed_).first;
+    for (auto& record : records)
+      which->second.apply(record);
+    idle_.remove();
+    schedule_eviction(which);
   }
-  return next != groups_.end();
+  if (auto waited = waiting_.extract(name)) {
+    for (auto& request : waited.mapped().requests)
+      dispatch(request.id, request.asked, request.connection, now, wall);
+    for (auto& [member, connection] : waited.mapped().lost_connections)
+      lose_connection(name, member, connection, now);
+  }
+  if (cleaning_.erase(name) == 0) return;
+  if (auto which = groups_.find(name); which != groups_.end()) clean_up(which, now, wall);
+  cleaned_with_ = decisions_.decided();
+}
+
+void group_coordinator::answer_lists(const std::map<std::string, group_summary>& stored) {
+  groups_listed out;
+  for (auto& [name, group] : groups_)
+    if (!group.is_blank()) out.groups.push_back(group.listed());
+  auto in_memory = static_cast<std::ptrdiff_t>(out.groups.size());
+  for (auto& [name, group] : stored)
+    if (!groups_.contains(name)) out.groups.push_back(group.listed);
+  std::inplace_merge(out.groups.begin(), out.groups.begin() + in_memory, out.groups.end(),
+                     [](auto& a, auto& b) { return a.id < b.id; });
+  for (auto id : std::exchange(waiting_lists_, {}))
+    decisions_.answer(id, out);
 }
 
 // -- time ---
@@ -82,12 +135,12 @@ consumer_group::context group_coordinator::context(instant now, timestamp wall, 
 
 void group_coordinator::look_again(entry which, instant earliest) {
   auto& [id, group] = *which;
+  schedule_eviction(which);
   auto next = group.next_deadline();
   if (next) next = std::max(*next, earliest);
   auto known = due_by_group_.find(id);
   if (known != due_by_group_.end() && next == known->second) return;
   forget_due(id);
-  if (group.is_blank()) return static_cast<void>(groups_.erase(which));
   if (!next) return;
   due_by_group_[id] = *next;
   due_.insert({*next, id});
@@ -110,8 +163,7 @@ void group_coordinator::tick(instant now, timestamp wall) {
   // While the node itself was paused it received no heartbeats, so the pause must not count against the members.
   if (!due_.empty() && now - due_.begin()->first > late) {
     auto by = now - due_.begin()->first;
-    for (auto it = groups_.begin(); it != groups_.end();) {
-      auto which = it++;
+    for (auto which = groups_.begin(); which != groups_.end(); ++which) {
       which->second.prolong(by, now);
       look_again(which, now);
     }
@@ -127,54 +179,85 @@ void group_coordinator::tick(instant now, timestamp wall) {
   }
 }
 
-void group_coordinator::clean_up(const std::function<bool(const partition_key&)>& is_gone, instant now,
+timestamp group_coordinator::retention_cutoff(timestamp wall) const {
+  return wall - settings_.offsets_retention / std::chrono::milliseconds{1};
+}
+
+void group_coordinator::clean_up(const std::function<bool(const topic_id&)>& is_deleted, instant now,
                                  timestamp wall) {
-  auto at = context(now, wall);
-  auto oldest = wall - settings_.offsets_retention / std::chrono::milliseconds{1};
-  for (auto it = groups_.begin(); it != groups_.end();) {
-    auto which = it++;
-    auto& group = which->second;
-    group.expire_offsets(at);
-    group.forget_offsets(is_gone, at);
-    if (!group.has_members() && !group.has_offsets() && group.now_in() == consumer_group::phase::empty
-        && group.emptied() <= oldest)
-      drop(which);
-  }
+  deleted_topics_ = idle_.topics();
+  for (auto& [name, group] : groups_)
+    deleted_topics_.merge(group.offsets().topics());
+  std::erase_if(deleted_topics_, [&](auto& topic) { return !is_deleted(topic); });
+  for (auto it = groups_.begin(); it != groups_.end();)
+    clean_up(it++, now, wall);
+  wants_survey_ = idle_.needs_survey(retention_cutoff(wall), deleted_topics_);
+}
+
+void group_coordinator::clean_up(entry which, instant now, timestamp wall) {
+  auto& group = which->second;
+  if (group.is_blank()) return;
+  auto cutoff = retention_cutoff(wall);
+  group.clean_up(cutoff, deleted_topics_, context(now, wall));
+  if (group.is_idle() && group.offsets().empty() && group.emptied() <= cutoff) return drop(which);
+  schedule_eviction(which);
 }
 
 void group_coordinator::drop(entry which) {
-  auto records = which->second.removal();
+  auto name = which->first;
+  auto records = which->second.remove_all();
   // Old members may still know a generation of this group. If the name is used again, its generations begin above it.
   generations_passed_ = std::max(generations_passed_, which->second.generation());
   records.push_back(generations_passed{generations_passed_});
   decisions_.decide(std::move(records));
-  forget_due(which->first);
+  forget_due(name);
   groups_.erase(which);
+  // A blank group hides the table's version until the removal is committed.
+  schedule_eviction(groups_.try_emplace(name, name, generations_passed_).first);
 }
 
 // -- requests ---
 
 consumer_group* group_coordinator::find(const std::string& group, bool wanted) {
   auto found = groups_.find(group);
-  if (found != groups_.end()) return &found->second;
-  if (!wanted || groups_.size() >= settings_.groups_max) return nullptr;
-  return &groups_.emplace(group, consumer_group{group, generations_passed_}).first->second;
+  if (found != groups_.end() && !found->second.is_blank()) return &found->second;
+  if (!wanted) return nullptr;
+  if (found != groups_.end())
+    groups_.erase(found);
+  else if (groups_.size() + idle_.count() >= settings_.groups_max)
+    return nullptr;
+  return &groups_.try_emplace(group, group, generations_passed_).first->second;
 }
 
 void group_coordinator::handle(request_id id, const group_request& asked, uint64_t connection, instant now,
                                timestamp wall) {
+  auto* group = group_of(asked);
+  if (group == nullptr || !is_named(*group) || groups_.contains(*group))
+    return dispatch(id, asked, connection, now, wall);
+  auto [waiting, is_first] = waiting_.try_emplace(*group);
+  waiting->second.requests.push_back({id, asked, connection});
+  if (is_first) to_read_.push_back(*group);
+}
+
+void group_coordinator::dispatch(request_id id, const group_request& asked, uint64_t connection, instant now,
+                                 timestamp wall) {
   auto at = context(now, wall, connection);
   std::visit([&](auto& request) { perform(id, request, at); }, asked);
   auto* group = group_of(asked);
   if (group == nullptr) return;
+  auto changed = groups_.find(*group);
+  if (changed == groups_.end()) return;
   // A heartbeat only moves deadlines away, as does the commit of a member: the tick finds out.
-  if (std::holds_alternative<group_heartbeat>(asked) || std::holds_alternative<fetch_offsets>(asked)) return;
-  if (auto* commit = std::get_if<commit_offsets>(&asked); commit != nullptr && commit->generation >= 0)
-    return;
-  if (auto changed = groups_.find(*group); changed != groups_.end()) look_again(changed, now);
+  auto* commit = std::get_if<commit_offsets>(&asked);
+  const bool keeps_deadline = std::holds_alternative<group_heartbeat>(asked)
+                              || std::holds_alternative<fetch_offsets>(asked)
+                              || (commit != nullptr && commit->generation >= 0);
+  keeps_deadline ? schedule_eviction(changed) : look_again(changed, now);
 }
 
 void group_coordinator::abandon(request_id id, const std::string& group, instant now, timestamp wall) {
+  if (auto waiting = waiting_.find(group); waiting != waiting_.end())
+    std::erase_if(waiting->second.requests, [&](auto& request) { return request.id == id; });
   auto found = groups_.find(group);
   if (found == groups_.end()) return;
   found->second.abandon(id, context(now, wall));
@@ -183,6 +266,8 @@ void group_coordinator::abandon(request_id id, const std::string& group, instant
 
 void group_coordinator::lose_connection(const std::string& group, const std::string& member,
                                         uint64_t connection, instant now) {
+  if (auto waiting = waiting_.find(group); waiting != waiting_.end())
+    waiting->second.lost_connections.emplace_back(member, connection);
   auto found = groups_.find(group);
   if (found == groups_.end()) return;
   found->second.lose_connection(member, connection, now);
@@ -265,15 +350,12 @@ void group_coordinator::perform(request_id id, const describe_group& asked, cons
 }
 
 void group_coordinator::perform(request_id id, const list_groups&, const consumer_group::context&) {
-  groups_listed out;
-  for (auto& [name, group] : groups_)
-    out.groups.push_back({name, group.protocol_type(), std::string{group.state_name()}, group.type()});
-  decisions_.answer(id, std::move(out));
+  waiting_lists_.push_back(id);
 }
 
 void group_coordinator::perform(request_id id, const delete_group& asked, const consumer_group::context&) {
   auto found = groups_.find(asked.group);
-  if (found == groups_.end())
+  if (found == groups_.end() || found->second.is_blank())
     return decisions_.answer_proven(id, group_acknowledged{group_error::group_id_not_found});
   if (found->second.has_members())
     return decisions_.answer(id, group_acknowledged{group_error::non_empty_group});

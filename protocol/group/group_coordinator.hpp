@@ -1,14 +1,22 @@
 // The coordinator of all groups whose records lie in one partition of the offsets topic, for one epoch of that partition.
 //
-// Pure. Its life: replay() of every record of the partition, begin(), then requests. Each request is answered once, when the
+// Pure. Its life: begin() with the groups that have members, then requests. Each request is answered once, when the
 // records behind the answer are committed (decision_queue.hpp). If a batch is refused, or its result is unknown, memory may be
-// ahead of the log: this life ends, and the next one begins with replay().
+// ahead of the log: this object is dropped, and a new one begins.
 //
-// Invariants: when no batch is being written, the log holds the records that records() returns; at most `groups_max` groups.
+// A group without members leaves the memory when its last decision is committed. A request for it waits while the group is
+// read from the partition's table: next_query(), then on_read().
+//
+// Invariants: the table has the newest state of every group that is not in memory. One query is open at a time, and no group
+// leaves the memory meanwhile, so an answer of the table is never out of date.
 #pragma once
 
 #include "protocol/group/consumer_group.hpp"
+#include "protocol/group/idle_groups.hpp"
+#include "protocol/group/stored_groups.hpp"
 
+#include <deque>
+#include <functional>
 #include <map>
 #include <set>
 
@@ -20,8 +28,8 @@ public:
   group_coordinator(member_ids& ids, const group_settings& settings, const group_topics& topics)
       : ids_(ids), settings_(settings), topics_(topics) {}
 
-  void replay(const group_record& record);
-  void begin(instant now);
+  // `records`: of read_active_groups().
+  void begin(const std::vector<group_record>& records, instant now);
 
   // -- requests ---
   // `connection`: rises with each connection of the node.
@@ -33,21 +41,31 @@ public:
   void tick(instant now, timestamp wall);
   // When tick() must run next, if anything waits.
   [[nodiscard]] std::optional<instant> next_deadline() const;
-  // Forgets groups that have been empty for long, and offsets in partitions for which `is_gone` says so.
-  void clean_up(const std::function<bool(const partition_key&)>& is_gone, instant now, timestamp wall);
+  // Forgets groups that have been empty for long, and offsets in topics for which `is_deleted` says so.
+  void clean_up(const std::function<bool(const topic_id&)>& is_deleted, instant now, timestamp wall);
+
+  // -- the table ---
+  // What is to be read next, from a table that has all committed decisions. Call it after every other call.
+  std::optional<groups_query> next_query();
+  void on_read(const stored_groups& found, instant now, timestamp wall);
 
   // -- the log, and answers ---
   decision_queue& decisions() { return decisions_; }
-  // Everything that the log must hold.
-  [[nodiscard]] std::vector<group_record> records() const;
-  [[nodiscard]] size_t record_count() const;
-  // Decides again what the log must hold, so that all before it can be removed: the next part of it, by groups behind
-  // `last`, which moves on. False: there is nothing left. A part has `records_max`, or is one group.
-  bool write_again(std::optional<std::string>& last, size_t records_max);
+  // Those in memory.
   [[nodiscard]] const std::map<std::string, consumer_group>& groups() const { return groups_; }
 
 private:
   using entry = std::map<std::string, consumer_group>::iterator;
+  struct waiting_request {
+    request_id id = 0;
+    group_request asked;
+    uint64_t connection = 0;
+  };
+  // For one group that is being read.
+  struct waiting_input {
+    std::vector<waiting_request> requests;
+    std::vector<std::pair<std::string, uint64_t>> lost_connections; // member, connection
+  };
 
   consumer_group::context context(instant now, timestamp wall, uint64_t connection = 0);
   // Null when there is none; made when `wanted` and there is room.
@@ -56,6 +74,17 @@ private:
   void look_again(entry which, instant earliest);
   void forget_due(const std::string& group);
   void drop(entry which);
+  void clean_up(entry which, instant now, timestamp wall);
+  [[nodiscard]] timestamp retention_cutoff(timestamp wall) const;
+  // Requires: its group is in memory, or the table has just said that it does not exist.
+  void dispatch(request_id id, const group_request& asked, uint64_t connection, instant now, timestamp wall);
+
+  // After a change of the group: if it is idle, it leaves the memory when all decisions so far are committed.
+  void schedule_eviction(entry which);
+  void evict();
+  void restore(const std::string& name, const std::vector<group_record>& records, instant now,
+               timestamp wall);
+  void answer_lists(const std::map<std::string, group_summary>& stored);
 
   void perform(request_id id, const join_group& asked, const consumer_group::context& at);
   void perform(request_id id, const sync_group& asked, const consumer_group::context& at);
@@ -77,6 +106,17 @@ private:
   int32_t generations_passed_ = 0; // of groups that are forgotten
   std::map<std::string, instant> due_by_group_;
   std::set<std::pair<instant, std::string>> due_; // the same, in order of time
+
+  idle_groups idle_;
+  std::map<std::string, uint64_t> evictable_after_;        // this many decisions
+  std::deque<std::pair<uint64_t, std::string>> evictions_; // the same in order, with outdated entries
+  std::map<std::string, waiting_input> waiting_;
+  std::deque<std::string> to_read_; // of `waiting_`, in order of arrival
+  std::vector<request_id> waiting_lists_;
+  bool reading_ = false, wants_survey_ = false;
+  std::set<topic_id> deleted_topics_; // as of the last clean-up
+  std::set<std::string> cleaning_;    // being read for their clean-up
+  uint64_t cleaned_with_ = 0;         // the decision that ended the last of these
 };
 
 } // namespace pessoa::protocol

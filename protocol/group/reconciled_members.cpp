@@ -40,7 +40,6 @@ size_t words_of(const reconciled_member_changed& who) {
 void reconciled_members::apply(const reconciled_member_changed& record) {
   members_[record.member].known = record;
 }
-void reconciled_members::apply(const reconciled_member_removed& record) { members_.erase(record.member); }
 
 void reconciled_members::begin(instant now, const group_settings& settings) {
   for (auto& [name, who] : members_) {

@@ -45,7 +45,6 @@ public:
 
   // -- from the log ---
   void apply(const reconciled_member_changed& record);
-  void apply(const reconciled_member_removed& record);
   // All records are applied: every member has its whole session again.
   void begin(instant now, const group_settings& settings);
 
@@ -85,7 +84,6 @@ public:
 
   // -- facts ---
   [[nodiscard]] bool empty() const { return members_.empty(); }
-  [[nodiscard]] size_t size() const { return members_.size(); }
   [[nodiscard]] bool is_settled(int32_t epoch) const; // every member has its target
   [[nodiscard]] const std::string& assignor() const { return assignor_; }
   [[nodiscard]] std::vector<group_description::member> describe(const group_topics& topics) const;

@@ -11,14 +11,7 @@ namespace pessoa {
 
 namespace {
 
-enum class kind : uint8_t {
-  barrier = 0,
-  generations = 1,
-  group = 2,
-  member = 3,
-  offset = 4,
-  reconciled_member = 5
-};
+using kind = group_record_kind;
 constexpr uint8_t value_version = 1;
 
 // The fields in the value of each record, in their order there.
@@ -235,10 +228,15 @@ encoded_group_record encode(const group_record& record) {
   return std::visit([](auto& r) { return to_bytes(r); }, record);
 }
 
+std::string group_key_prefix(group_record_kind which) { return std::string{as_text(key_of(which))}; }
+std::string group_key_prefix(group_record_kind which, const std::string& group) {
+  return std::string{as_text(key_of(which, group))};
+}
+
 result<group_record> decode_group_record(byte_view key, std::optional<byte_view> value) {
   field_reader k{key};
   auto what = static_cast<kind>(k.byte());
-  if (key.empty() || what > kind::reconciled_member)
+  if (key.empty() || what >= kind::first_unknown)
     return key.empty()
                ? damaged("key")
                : error{ec::unsupported_version, "a record of consumer groups is of a kind that a newer "
@@ -252,6 +250,7 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
 
   if (!value) {
     switch (what) {
+    case kind::first_unknown:
     case kind::barrier:
       return group_record{group_barrier{}};
     case kind::generations:
@@ -272,6 +271,7 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
                                               + "; this release reads version "
                                               + std::to_string(value_version)};
   switch (what) {
+  case kind::first_unknown:
   case kind::barrier:
     break;
   case kind::generations:

@@ -7,6 +7,7 @@
 #include "schema/base/bytes.hpp"
 #include "schema/base/result.hpp"
 #include "schema/ids.hpp"
+#include "schema/records/table_view.hpp"
 
 #include <optional>
 #include <set>
@@ -95,12 +96,23 @@ using group_record = std::variant<group_barrier, generations_passed, group_chang
                                   group_member_changed, group_member_removed, offset_committed,
                                   offset_removed, reconciled_member_changed, reconciled_member_removed>;
 
-struct encoded_group_record {
-  std::vector<uint8_t> key;
-  std::optional<std::vector<uint8_t>> value; // nullopt: what the key names is gone
-};
+using encoded_group_record = keyed_record;
 encoded_group_record encode(const group_record& record);
 // Errors: corrupt_data (not such a record), unsupported_version (of a newer release).
 result<group_record> decode_group_record(byte_view key, std::optional<byte_view> value);
+
+// The first byte of a key.
+enum class group_record_kind : uint8_t {
+  barrier = 0,
+  generations = 1,
+  group = 2,
+  member = 3,
+  offset = 4,
+  reconciled_member = 5,
+  first_unknown = 6,
+};
+// The bytes with which all keys of this kind begin; and those of one group, and of no other.
+std::string group_key_prefix(group_record_kind which);
+std::string group_key_prefix(group_record_kind which, const std::string& group);
 
 } // namespace pessoa

@@ -22,7 +22,7 @@ using coordinator_self =
 void look_at(world& of, const std::string& name, const protocol::consumer_group& group) {
   std::map<std::pair<std::string, int32_t>, std::string> owners;
   std::map<partition_key, std::string> readers; // in the newer protocol: until they have let go
-  for (auto& record : group.records()) {
+  for (auto& record : group.member_records()) {
     if (auto* reads = std::get_if<reconciled_member_changed>(&record))
       for (auto* some : {&reads->owned, &reads->revoking})
         for (auto& at : *some)

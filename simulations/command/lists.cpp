@@ -8,6 +8,7 @@
 #include "simulations/check/restore_checks.hpp"
 #include "simulations/check/snapshot_check.hpp"
 #include "simulations/check/survival.hpp"
+#include "simulations/check/table_checks.hpp"
 #include "simulations/run/fault_kinds.hpp"
 #include "simulations/run/scenario.hpp"
 #include "simulations/storage/storage_run.hpp"
@@ -39,6 +40,8 @@ const named_list& checkers() {
         {group_history::one_reader, group_history::one_reader_about},
         {group_history::offsets_stay, group_history::offsets_stay_about},
         {group_history::nothing_skipped, group_history::nothing_skipped_about},
+        {table_checks::committed, table_checks::committed_about},
+        {table_checks::match, table_checks::match_about},
         {group_churn::settles, group_churn::settles_about},
         {"correct_clients_go_on", "no client gets an error that blames its request"},
         {"deleted_is_gone", "nothing is left on the disk of topics that were deleted"},

@@ -6,6 +6,7 @@ namespace pessoa::sim {
 const named_list& probes() {
   static const named_list all = {
       // -- actors ---
+      {"coordinator_log_shortened", "a coordinator wrote the current records of its log again"},
       {"deletion_finished_by_a_start", "a start removed what an interrupted deletion had left"},
       {"fetch_abandoned", "the caller of a parked fetch went away"},
       {"history_diverged", "a node ended because the leader's metadata log lacks its history"},
@@ -47,6 +48,8 @@ const named_list& probes() {
       {"segments_compacted", "closed segments were replaced by a compacted one"},
       {"snapshot_damaged", "a snapshot of producers could not be read"},
       {"sync_failed", "a segment's sync failed"},
+      {"table_did_not_fit_its_log", "a sound table was ahead of its log, behind it or of another history"},
+      {"table_failed", "a table was discarded after an error"},
       {"table_rebuilt", "a table in doubt was thrown away, to be filled again from its log"},
       {"torn_tail_cut", "a start cut a torn tail"},
       {"write_undone", "a write that did not fit was rolled back"},
@@ -59,6 +62,7 @@ const named_list& probes() {
       {"epoch_bumped", "a registration raised an epoch"},
       {"fetch_out_of_range", "a fetch was outside the log"},
       {"fetch_timed_out", "a parked fetch was answered at its deadline"},
+      {"group_read_from_table", "a coordinator read a group without members from its table"},
       {"held_behind_a_refusal", "a batch had to wait for one before it that was refused"},
       {"log_start_moved", "a leader moved its log start"},
       {"out_of_order_refused", "a batch was refused for its sequence"},

@@ -3,6 +3,7 @@
 #include "client/rpc/admin_calls.hpp"
 #include "schema/base/crc32c.hpp"
 #include "simulations/check/group_checks.hpp"
+#include "simulations/check/table_checks.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -134,6 +135,7 @@ void clients::add_group() {
   auto settings = [this](const std::string& name) { return knobs_.of_client(name, bootstrap_of(name)); };
   group_ = std::make_unique<group_churn>(world_, history_, settings, std::move(options));
   check_groups(world_);
+  check_tables(world_);
   group_->start();
 }
 

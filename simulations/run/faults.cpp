@@ -53,6 +53,8 @@ const std::vector<fault_kind>& fault_kinds() {
       {"folder_removed", "the folder of a partition is removed on one node while the cluster is down", 0},
       {"metadata_damage",
        "a bit of one node's metadata log flips, or its folder is removed, while the node is down", 0},
+      {"table_damage",
+       "the tables of one node, or of all, are removed or have a bit flipped while the node is down", 0},
       {"drift", "a machine's clock runs too fast or too slow"},
       {"wall_jump", "a machine's wall clock jumps"},
   };

@@ -30,6 +30,7 @@ void restores::begin_next() {
     if (current_.kind == "directory_goes_back") return directory_goes_back();
     if (current_.kind == "majority_goes_back") return majority_goes_back();
     if (current_.kind == "folder_removed") return remove_folder();
+    if (current_.kind == "table_damage") return damage_tables();
     damage_metadata();
   });
 }
@@ -116,6 +117,27 @@ void restores::damage_metadata() {
       auto path = folder + "/" + *segment;
       world_.say("a bit flips in " + path + " of node " + node.on().address());
       node.disk().flip_bit(path, random().below(node.disk().content(path)->size() * 8));
+    }
+    finish();
+  });
+}
+
+void restores::damage_tables() {
+  auto struck = coin() ? all_ : nodes{all_[0]};
+  end(struck, coin(), [this, struck] {
+    for (auto* node : struck) {
+      auto& disk = node->disk();
+      auto folder = node->settings().data + "/tables";
+      for (auto& table : disk.names_in(folder)) {
+        auto path = folder + "/" + table;
+        auto files = disk.names_in(path);
+        if (!files.empty() && random().below(4) != 0) path += "/" + files[random().below(files.size())];
+        auto size = disk.content(path).value_or(byte_view{}).size();
+        const bool flips = size > 0 && random().below(4) != 0;
+        world_.say(flips ? "a bit flips in " + path + " of node " + node->on().address()
+                         : "node " + node->on().address() + " loses " + path);
+        flips ? disk.flip_bit(path, random().below(size * 8)) : disk.remove(path);
+      }
     }
     finish();
   });

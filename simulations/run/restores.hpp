@@ -14,7 +14,7 @@ namespace pessoa::sim {
 class restores {
 public:
   static constexpr const char* kinds[] = {"directory_goes_back", "majority_goes_back", "folder_removed",
-                                          "metadata_damage"};
+                                          "metadata_damage", "table_damage"};
 
   // `struck` hears of each fault that took effect.
   restores(world& of, cluster_checks& checks, std::function<void(const std::string& kind)> struck)
@@ -40,6 +40,7 @@ private:
   void majority_goes_back();
   void remove_folder();
   void damage_metadata();
+  void damage_tables();
 
   // After a pause of some seconds, as soon as the cluster is whole.
   void when_whole(const step& then);

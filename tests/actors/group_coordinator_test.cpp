@@ -1,8 +1,9 @@
-// A coordinator of consumer groups beside a real leader, on a log in memory.
+// A coordinator of consumer groups beside a real leader, on a log in memory and a table on a simulated disk.
 #include "actors/group/group_coordinator.hpp"
 #include "actors/replica/replica.hpp"
 #include "actors/routing.hpp"
 #include "actors/type_ids.hpp"
+#include "simulations/disk/sim_disk.hpp"
 #include "tests/support/answers.hpp"
 #include "tests/support/deterministic_system.hpp"
 #include "tests/support/manual_commits.hpp"
@@ -22,6 +23,8 @@ using test::listen;
 using answer = answers<protocol::group_answer>;
 
 struct coordinator_fixture : test::deterministic_system {
+  seeded_random random{1};
+  sim::sim_disk disk{random};
   test::manual_commits commits;
   actor_counters counters;
   routing_table routes;
@@ -42,6 +45,8 @@ struct coordinator_fixture : test::deterministic_system {
     env.log = &log_lines;
     env.counters = &counters;
     env.routes = &routes;
+    env.disk = &disk.env();
+    env.table_path = [](const partition_key&) { return "tables/t"; };
     env.fatal = [](const std::string& what) { FAIL(what); };
     broker = sys.spawn([this](broker_actor::pointer) -> broker_actor::behavior_type {
       return {
@@ -70,6 +75,7 @@ struct coordinator_fixture : test::deterministic_system {
     auto box = std::make_shared<std::unique_ptr<persistence::partition_log>>(std::move(owned));
     replica_of_it = sys.spawn(replica, &env, broker, box, topic_config{});
     role_command role;
+    role.has_table = true;
     role.state.leader = env.self;
     role.state.epoch = leader_epoch{1};
     caf::anon_send(replica_of_it, std::make_shared<role_command>(std::move(role)));
@@ -92,7 +98,8 @@ struct coordinator_fixture : test::deterministic_system {
   // Another life of the coordinator.
   void begin() {
     if (subject != nullptr) caf::anon_send(subject, retire_atom::value);
-    subject = sys.spawn(group_coordinator, group_coordinator_options{&env, key, leader_epoch{1}, leader});
+    subject = sys.spawn(group_coordinator,
+                        group_coordinator_options{&env, key, leader_epoch{1}, leader, replica_of_it});
     finish();
   }
   // All that can happen now, the disk included.
@@ -177,7 +184,7 @@ TEST_CASE_METHOD(coordinator_fixture, "group coordinator: with its epoch it ends
 
 TEST_CASE_METHOD(coordinator_fixture, "group coordinator: its log stays as long as what it says",
                  "[groups]") {
-  env.group_log_records = 50;
+  env.coordinator_log_records = 50;
   for (int i = 0; i < 200; ++i) {
     commit(i, "g" + std::to_string(i % 7));
     finish();
@@ -185,9 +192,39 @@ TEST_CASE_METHOD(coordinator_fixture, "group coordinator: its log stays as long 
   CHECK(log->log_start() == offset{0});
   caf::anon_send(subject, upkeep_atom::value);
   finish();
+  pass(1s);
+  finish();
   CHECK(log->log_start() >= offset{200});
   CHECK(log->log_end() - log->log_start() < 20);
   begin();
   for (int i = 193; i < 200; ++i)
     CHECK(committed("g" + std::to_string(i % 7)) == i);
+}
+
+TEST_CASE_METHOD(coordinator_fixture,
+                 "group coordinator: an idle table is closed, and opened by the next request", "[groups]") {
+  CHECK(disk.names_in("tables").empty());
+  commit(5);
+  finish();
+  pass(1s);
+  finish();
+  CHECK_FALSE(disk.open_files().empty());
+  for (int i = 0; i < 2; ++i) {
+    caf::anon_send(replica_of_it, upkeep_atom::value);
+    finish();
+  }
+  CHECK(disk.open_files().empty());
+  CHECK(committed() == 5);
+}
+
+TEST_CASE_METHOD(coordinator_fixture,
+                 "group coordinator: a table that fails is rebuilt, and no commit is lost", "[groups]") {
+  auto heard = commit(5);
+  finish();
+  REQUIRE(done(heard));
+  disk.faults().inject({sim::disk_operation::write, sim::disk_fault::error, 1, 1, ""});
+  CHECK(commit(6)->at(0).error().code == ec::overloaded);
+  pass(1s);
+  finish();
+  CHECK(committed() == 5);
 }

@@ -2,6 +2,7 @@ pessoa_test(persistence
   SOURCES
     commit_service_test.cpp
     data_directory_test.cpp
+    folded_table_test.cpp
     journal_recovery_test.cpp
     log_cut_test.cpp
     log_disk_test.cpp

@@ -97,18 +97,15 @@ void table_contract(storage_env& env, const std::string& path) {
     auto refused = [&](const table_batch& batch) {
       return store->write(batch, 7).error().code == ec::invalid_argument;
     };
-    table_batch long_key, long_value, large;
-    long_key.put(std::string(table_key_bytes_max + 1, 'k'), "");
-    CHECK(refused(long_key));
-    long_value.put("k", std::string(table_value_bytes_max + 1, 'v'));
-    CHECK(refused(long_value));
-    for (size_t i = 0; i <= table_batch_bytes_max / table_value_bytes_max; ++i)
-      large.put("k" + std::to_string(i), std::string(table_value_bytes_max, 'v'));
+    const std::string mebibyte(1 << 20, 'v');
+    table_batch large;
+    for (size_t i = 0; i <= table_batch_bytes_max / mebibyte.size(); ++i)
+      large.put("k", mebibyte);
     CHECK(refused(large));
     CHECK_FALSE(store->failed());
     CHECK(store->head() == table_head{});
     table_batch fits;
-    fits.put(std::string(table_key_bytes_max, 'k'), std::string(table_value_bytes_max, 'v'));
+    fits.put(std::string(10'000, 'k'), mebibyte + mebibyte);
     store->write(fits, 7).value();
   }
   SECTION("a table is opened once, and a discarded one begins anew") {

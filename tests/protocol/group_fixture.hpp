@@ -1,7 +1,8 @@
-// A coordinator of groups with a log in memory, which may be slow, and may lose what was not committed.
+// A coordinator of groups with a log and a table in memory, which may be slow, and may lose what was not committed.
 #pragma once
 
 #include "protocol/group/group_coordinator.hpp"
+#include "tests/support/memory_table.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -71,6 +72,9 @@ public:
   p::group_settings settings;
   named_topics topics;
   std::vector<encoded_group_record> log; // committed
+  memory_table table;                    // of `log`
+  size_t reads = 0;                      // of the table
+  bool hold_reads = false;               // their answers wait for finish_reads()
   bool hold = false;                     // batches wait for commit()
   std::map<p::request_id, p::group_answer> answers;
   std::optional<p::group_coordinator> groups;
@@ -110,15 +114,27 @@ public:
   [[nodiscard]] bool busy() const { return !on_its_way_.empty(); } // a batch waits for commit()
   void commit() {
     REQUIRE_FALSE(on_its_way_.empty());
-    log.insert(log.end(), on_its_way_.begin(), on_its_way_.end());
-    on_its_way_.clear();
+    append(std::exchange(on_its_way_, {}));
     groups->decisions().committed();
+    run();
+  }
+  void append(const std::vector<encoded_group_record>& records) {
+    log.insert(log.end(), records.begin(), records.end());
+    table.apply(records);
+  }
+  void finish_reads() {
+    hold_reads = false;
+    run();
+  }
+  void clean_up(const std::set<topic_id>& deleted = {}) {
+    groups->clean_up([&](auto& topic) { return deleted.contains(topic); }, now, wall);
     run();
   }
   // Another node leads the partition. Uncommitted records are lost, or (`kept`) were on enough replicas after
   // all.
   void fail_over(bool kept = false) {
-    if (kept) log.insert(log.end(), on_its_way_.begin(), on_its_way_.end());
+    if (kept) append(on_its_way_);
+    read_.reset();
     on_its_way_.clear();
     answers.clear();
     begin();
@@ -128,28 +144,29 @@ private:
   void begin() {
     ids_.emplace(++epoch_);
     groups.emplace(*ids_, settings, topics);
-    for (auto& record : log) {
-      std::optional<byte_view> value;
-      if (record.value) value = *record.value;
-      auto read = decode_group_record(record.key, value);
-      REQUIRE(read.ok());
-      groups->replay(*read);
-    }
-    groups->begin(now);
+    groups->begin(p::read_active_groups(table).value(), now);
   }
   void run() {
     for (;;) {
       for (auto& [id, answer] : groups->decisions().take_answers())
         REQUIRE(answers.emplace(id, std::move(answer)).second);
+      if (auto query = groups->next_query()) {
+        ++reads;
+        read_ = p::read_groups(table, *query).value();
+      }
+      if (read_ && !hold_reads) {
+        groups->on_read(*std::exchange(read_, std::nullopt), now, wall);
+        continue;
+      }
       if (!on_its_way_.empty()) return;
       on_its_way_ = groups->decisions().next_batch(1 << 20);
       if (on_its_way_.empty() || hold) return;
-      log.insert(log.end(), on_its_way_.begin(), on_its_way_.end());
-      on_its_way_.clear();
+      append(std::exchange(on_its_way_, {}));
       groups->decisions().committed();
     }
   }
 
+  std::optional<p::stored_groups> read_;
   leader_epoch epoch_{0};
   std::optional<p::member_ids> ids_;
   std::vector<encoded_group_record> on_its_way_;

@@ -1,5 +1,6 @@
 #include "tests/protocol/group_fixture.hpp"
 
+#include "protocol/coordinator/log_shortening.hpp"
 #include "schema/seams/random.hpp"
 
 #include <set>
@@ -165,11 +166,7 @@ TEST_CASE("group: offsets expire only while the group is empty, counted from whe
           "[group]") { // failures G5
   group_world w;
   two_members m{w};
-  auto clean = [&] {
-    w.groups->clean_up([](auto&) { return false; }, w.now, w.wall);
-    w.send(p::list_groups{}); // hands on what was decided
-    w.answers.clear();
-  };
+  auto clean = [&] { w.clean_up(); };
   w.ask<p::offsets_committed>(commit(m.generation, m.first, 0, 10));
   w.wall = w.wall + 30ll * 24 * 3600 * 1000;
   clean();
@@ -358,9 +355,14 @@ TEST_CASE("group: members, failovers and lost answers in any order", "[group][mo
   CHECK(served.size() == partitions);
 
   // The log says what memory does.
-  auto known = w.groups->records();
+  auto state = [&] {
+    auto& group = w.groups->groups().at("g");
+    return std::tuple{group.generation(), group.now_in(), group.member_records(),
+                      group.offsets().find(std::nullopt)};
+  };
+  auto known = state();
   w.fail_over();
-  CHECK(w.groups->records() == known);
+  CHECK(state() == known);
 }
 
 TEST_CASE("group: all that counts can be written again, and what lay before it removed", "[group]") {
@@ -374,17 +376,22 @@ TEST_CASE("group: all that counts can be written again, and what lay before it r
     w.ask<p::offsets_committed>(other);
   }
   w.ask<p::group_acknowledged>(p::delete_group{"g3"});
-  auto before = w.log.size();
-  std::optional<std::string> last;
-  for (bool more = true; more;) {
-    more = w.groups->write_again(last, 5);
-    w.ask<p::offsets_committed>(commit(m.generation, m.first, 0, 100)); // work goes on beside it
+  p::log_shortening shortening{offset{static_cast<int64_t>(w.log.size())}};
+  for (int64_t next = 100; !shortening.is_complete(); ++next) {
+    auto page = p::read_page(w.table, shortening.request_page().value(), 5).value();
+    // Work goes on beside it, and must not be undone.
+    w.ask<p::offsets_committed>(commit(m.generation, m.first, 0, next));
+    shortening.on_append({w.log.back()});
+    shortening.on_page(std::move(page));
+    auto before = w.table.values;
+    w.append(shortening.take_records());
+    CHECK(w.table.values == before);
   }
-  auto known = w.groups->records();
-  w.log.erase(w.log.begin(), w.log.begin() + static_cast<std::ptrdiff_t>(before));
+  w.log.erase(w.log.begin(), w.log.begin() + shortening.begin().value());
   CHECK(w.log.size() < 50);
-  w.fail_over();
-  CHECK(w.groups->records() == known);
+  memory_table rebuilt;
+  rebuilt.apply(w.log);
+  CHECK(rebuilt.values == w.table.values);
 }
 
 TEST_CASE("group: a static member's new process commits on a connection older than its predecessor's",

@@ -1,5 +1,4 @@
-// Members come, are given their parts, and go.
-#include "protocol/group/consumer_group.hpp"
+#include "protocol/group/classic_members.hpp"
 
 #include "schema/base/assert.hpp"
 #include "schema/records/consumer_assignment.hpp"
@@ -13,7 +12,6 @@ namespace {
 
 constexpr size_t promised_max = 1000; // the oldest makes room
 constexpr size_t client_text_bytes_max = 255;
-constexpr size_t protocols_max = 32; // that a member may know: they are compared with those of all others
 // A client that was given an id returns with it at once, or never.
 constexpr duration promise_holds = std::chrono::seconds{1};
 
@@ -33,14 +31,6 @@ int32_t to_ms(duration d) {
   return static_cast<int32_t>(std::clamp<int64_t>(d / std::chrono::milliseconds{1}, 0, INT32_MAX));
 }
 
-// The answers of members to whom the coordinator assigns. Only the current one may say that a member is not in the group.
-template <class Answer>
-void tell(request_id id, Answer answer, const group_context& at) {
-  bool is_out =
-      answer.error == group_error::unknown_member_id || answer.error == group_error::fenced_instance_id;
-  is_out ? at.out.answer_proven(id, std::move(answer)) : at.out.answer(id, std::move(answer));
-}
-
 group_joined refusal(group_error why, std::string member) {
   group_joined out;
   out.error = why;
@@ -50,16 +40,33 @@ group_joined refusal(group_error why, std::string member) {
 
 } // namespace
 
+// -- from the log ---
+
+void classic_members::apply(const group_member_changed& record) {
+  auto& who = members_[record.member];
+  who.known = record;
+  who.logged = true;
+  who.changed = false;
+}
+
+void classic_members::begin(instant now) {
+  phase_ = members_.empty()         ? phase::empty
+           : header_.assigned       ? phase::stable
+           : header_.leader.empty() ? phase::joining
+                                    : phase::assigning;
+  for (auto& [id, who] : members_)
+    renew(who, now);
+  join_until_ = sync_until_ = now + rebalance_timeout();
+  if (phase_ == phase::assigning)
+    for (auto& [id, who] : members_)
+      who.owes_sync = true;
+  if (phase_ == phase::stable) learn_owners();
+}
+
 // -- joining ---
 
-void consumer_group::join(request_id id, const join_group& asked, const context& at) {
+void classic_members::join(request_id id, const join_group& asked, const context& at) {
   auto refuse = [&](group_error why) { at.out.answer(id, refusal(why, asked.who.member)); };
-  if (asked.session_timeout < at.settings.session_timeout_min
-      || asked.session_timeout > at.settings.session_timeout_max)
-    return refuse(group_error::invalid_session_timeout);
-  if (asked.protocol_type.empty() || asked.protocols.empty() || asked.protocols.size() > protocols_max)
-    return refuse(group_error::inconsistent_group_protocol);
-  if (!reconciled_.empty()) return join_reconciled(id, asked, at);
   if (!takes(asked)) return refuse(group_error::inconsistent_group_protocol);
 
   if (asked.who.member.empty()) {
@@ -71,10 +78,7 @@ void consumer_group::join(request_id id, const join_group& asked, const context&
     return add(id, at.ids.next(asked.client_id), asked, at);
   }
 
-  auto promised =
-      std::find_if(promised_.begin(), promised_.end(), [&](auto& p) { return p.member == asked.who.member; });
-  if (promised != promised_.end()) {
-    promised_.erase(promised);
+  if (take_promised_id(asked.who.member)) {
     if (!has_room_for(asked, nullptr, at.settings)) return refuse(group_error::group_max_size_reached);
     return add(id, asked.who.member, asked, at);
   }
@@ -85,7 +89,7 @@ void consumer_group::join(request_id id, const join_group& asked, const context&
   rejoin(id, who, asked, at);
 }
 
-std::optional<group_joined> consumer_group::promise_id(const join_group& asked, const context& at) {
+std::optional<group_joined> classic_members::promise_id(const join_group& asked, const context& at) {
   if (!asked.who.member.empty() || !asked.id_first || asked.who.instance) return std::nullopt;
   auto name = at.ids.next(asked.client_id);
   if (promised_.size() >= promised_max) promised_.pop_front();
@@ -93,12 +97,16 @@ std::optional<group_joined> consumer_group::promise_id(const join_group& asked, 
   return refusal(group_error::member_id_required, std::move(name));
 }
 
-bool consumer_group::takes(const join_group& asked) const {
+bool classic_members::take_promised_id(const std::string& name) {
+  return std::erase_if(promised_, [&](auto& promised) { return promised.member == name; }) > 0;
+}
+
+bool classic_members::takes(const join_group& asked) const {
   for (auto& [name, who] : members_) {
     bool itself =
         name == asked.who.member || (asked.who.instance && who.known.instance == asked.who.instance);
     if (itself) continue;
-    if (asked.protocol_type != protocol_type_) return false;
+    if (asked.protocol_type != header_.protocol_type) return false;
   }
   // An earlier coordinator may have known the protocols of some members. These are asked again before one is chosen.
   auto all_know = [&](const group_protocol& protocol) {
@@ -112,8 +120,8 @@ bool consumer_group::takes(const join_group& asked) const {
   return std::any_of(asked.protocols.begin(), asked.protocols.end(), all_know);
 }
 
-bool consumer_group::has_room_for(const join_group& asked, const member* instead,
-                                  const group_settings& settings) const {
+bool classic_members::has_room_for(const join_group& asked, const member* instead,
+                                   const group_settings& settings) const {
   if (instead == nullptr && members_.size() >= settings.members_max) return false;
   size_t bytes = metadata_bytes(asked.protocols);
   for (auto& [name, who] : members_)
@@ -121,14 +129,14 @@ bool consumer_group::has_room_for(const join_group& asked, const member* instead
   return bytes <= settings.metadata_bytes_max;
 }
 
-consumer_group::members::iterator consumer_group::holder(const std::string& instance) {
+classic_members::members::iterator classic_members::holder(const std::string& instance) {
   return std::find_if(members_.begin(), members_.end(),
                       [&](auto& entry) { return entry.second.known.instance == instance; });
 }
 
-void consumer_group::add(request_id id, std::string name, const join_group& asked, const context& at) {
+void classic_members::add(request_id id, std::string name, const join_group& asked, const context& at) {
   auto& who = members_[name];
-  who.known.group = id_;
+  who.known.group = header_.group;
   who.known.member = std::move(name);
   who.known.instance = asked.who.instance;
   park(id, who, asked, at);
@@ -138,8 +146,8 @@ void consumer_group::add(request_id id, std::string name, const join_group& aske
 }
 
 // A static member has been started again: it takes the place of its former life, which is fenced from now on.
-void consumer_group::replace(request_id id, members::iterator old, const join_group& asked,
-                             const context& at) {
+void classic_members::replace(request_id id, members::iterator old, const join_group& asked,
+                              const context& at) {
   auto before = old->first;
   auto who = std::move(old->second);
   if (who.joining != 0)
@@ -152,19 +160,19 @@ void consumer_group::replace(request_id id, members::iterator old, const join_gr
   who.committed_on = 0; // the new process may have connected before the old one last did
   for (auto& [partition, owner] : owners_)
     if (owner.member == before) owner.member = name;
-  bool leads = leader_ == before;
-  if (leads) leader_ = name;
+  bool leads = header_.leader == before;
+  if (leads) header_.leader = name;
 
-  auto* said = find(who.protocols, protocol_);
-  auto* says = find(asked.protocols, protocol_);
+  auto* said = find(who.protocols, header_.protocol);
+  auto* says = find(asked.protocols, header_.protocol);
   bool as_before = phase_ == phase::stable && said != nullptr && says != nullptr && *said == *says;
   std::vector<group_record> records;
   auto& now = members_[name] = std::move(who);
   park(id, now, asked, at);
   if (now.logged) {
-    records = {group_member_removed{id_, before}, now.known};
+    records = {group_member_removed{header_.group, before}, now.known};
     now.changed = false;
-    if (leads) records.push_back(state());
+    if (leads) records.push_back(header_.record());
   }
   if (!records.empty()) at.out.decide(std::move(records));
   if (phase_ == phase::joining) return consider(at);
@@ -179,14 +187,15 @@ void consumer_group::replace(request_id id, members::iterator old, const join_gr
   at.out.answer(id, std::move(out));
 }
 
-void consumer_group::rejoin(request_id id, member& who, const join_group& asked, const context& at) {
+void classic_members::rejoin(request_id id, member& who, const join_group& asked, const context& at) {
   // A request that was slower than a newer one of the same member.
   if (at.connection < who.joined_on)
     return at.out.answer(id, refusal(group_error::rebalance_in_progress, asked.who.member));
   bool as_before = who.protocols == asked.protocols && who.joining == 0;
   // Its answer was lost, or it only asks whether it is still in.
   bool repeats =
-      as_before && (phase_ == phase::assigning || (phase_ == phase::stable && asked.who.member != leader_));
+      as_before
+      && (phase_ == phase::assigning || (phase_ == phase::stable && asked.who.member != header_.leader));
   if (repeats) {
     who.joined_on = at.connection;
     who.expires = at.now + asked.session_timeout;
@@ -196,7 +205,7 @@ void consumer_group::rejoin(request_id id, member& who, const join_group& asked,
   phase_ == phase::joining ? consider(at) : begin_joining(at);
 }
 
-void consumer_group::park(request_id id, member& who, const join_group& asked, const context& at) {
+void classic_members::park(request_id id, member& who, const join_group& asked, const context& at) {
   if (who.joining != 0) // only the newest counts
     at.out.answer(who.joining, refusal(group_error::rebalance_in_progress, who.known.member));
   auto before = who.known;
@@ -211,10 +220,10 @@ void consumer_group::park(request_id id, member& who, const join_group& asked, c
   who.owes_sync = false;
   who.epoch = 0;
   who.expires = at.now + asked.session_timeout;
-  if (phase_ == phase::empty) protocol_type_ = asked.protocol_type;
+  if (phase_ == phase::empty) header_.protocol_type = asked.protocol_type;
 }
 
-void consumer_group::abandon(request_id id, const context& at) {
+void classic_members::abandon(request_id id, const context& at) {
   for (auto& [name, who] : members_) {
     if (who.joining != id && who.syncing != id) continue;
     if (who.joining == id) who.joining = 0;
@@ -224,7 +233,7 @@ void consumer_group::abandon(request_id id, const context& at) {
   }
 }
 
-void consumer_group::begin_joining(const context& at) {
+void classic_members::begin_joining(const context& at) {
   for (auto& [name, who] : members_) {
     if (who.syncing == 0) continue;
     renew(who, at.now); // it could not be heard while it waited
@@ -238,7 +247,7 @@ void consumer_group::begin_joining(const context& at) {
   consider(at);
 }
 
-void consumer_group::consider(const context& at) {
+void classic_members::consider(const context& at) {
   considered_ = at.now;
   if (phase_ != phase::joining) return;
   if (at.now < join_until_) {
@@ -251,7 +260,7 @@ void consumer_group::consider(const context& at) {
   complete_joining(at);
 }
 
-void consumer_group::complete_joining(const context& at) {
+void classic_members::complete_joining(const context& at) {
   farewell gone;
   // A static member may be on its way back: it keeps its place until its session ends.
   for (auto it = members_.begin(); it != members_.end();) {
@@ -272,16 +281,16 @@ void consumer_group::complete_joining(const context& at) {
     void_assignment(gone);
     return carry_out(std::move(gone), at);
   }
-  ++generation_;
+  ++header_.generation;
   phase_ = phase::assigning;
-  assigned_ = false;
-  emptied_ = no_timestamp;
-  protocol_ = choose_protocol();
-  auto leader = members_.find(leader_.empty() ? former_leader_ : leader_);
-  leader_ = leader == members_.end() || leader->second.joining == 0 ? first->first : leader->first;
+  header_.assigned = false;
+  header_.emptied = no_timestamp;
+  header_.protocol = choose_protocol();
+  auto leader = members_.find(header_.leader.empty() ? former_leader_ : header_.leader);
+  header_.leader = leader == members_.end() || leader->second.joining == 0 ? first->first : leader->first;
   sync_until_ = at.now + rebalance_timeout();
-  logged_ = true;
-  gone.records.push_back(state());
+  header_.logged = true;
+  gone.records.push_back(header_.record());
   for (auto& [name, who] : members_) {
     who.logged = true;
     if (std::exchange(who.changed, false)) gone.records.push_back(who.known);
@@ -296,7 +305,7 @@ void consumer_group::complete_joining(const context& at) {
 }
 
 // Each member votes for the first that all know.
-std::string consumer_group::choose_protocol() const {
+std::string classic_members::choose_protocol() const {
   std::map<std::string_view, std::set<std::string_view>> known; // protocol -> members
   for (auto& [name, who] : members_)
     for (auto& protocol : who.protocols)
@@ -307,21 +316,21 @@ std::string consumer_group::choose_protocol() const {
     auto first = std::find_if(who.protocols.begin(), who.protocols.end(), all_know);
     if (first != who.protocols.end()) ++votes[first->name];
   }
-  PESSOA_ASSERT(!votes.empty(), id_); // takes() refuses members that share none
+  PESSOA_ASSERT(!votes.empty(), header_.group); // takes() refuses members that share none
   auto fewer = [](auto& a, auto& b) { return a.second < b.second; };
   return std::max_element(votes.begin(), votes.end(), fewer)->first;
 }
 
-group_joined consumer_group::joined(const member& who) const {
+group_joined classic_members::joined(const member& who) const {
   group_joined out;
-  out.generation = generation_;
-  out.protocol_type = protocol_type_;
-  out.protocol = protocol_;
-  out.leader = leader_;
+  out.generation = header_.generation;
+  out.protocol_type = header_.protocol_type;
+  out.protocol = header_.protocol;
+  out.leader = header_.leader;
   out.member = who.known.member;
-  if (who.known.member != leader_) return out;
+  if (who.known.member != header_.leader) return out;
   for (auto& [name, each] : members_) {
-    auto* said = find(each.protocols, protocol_);
+    auto* said = find(each.protocols, header_.protocol);
     out.members.push_back({name, each.known.instance, said != nullptr ? said->metadata : std::string{}});
   }
   return out;
@@ -329,18 +338,14 @@ group_joined consumer_group::joined(const member& who) const {
 
 // -- assigning ---
 
-void consumer_group::sync(request_id id, const sync_group& asked, const context& at) {
+void classic_members::sync(request_id id, const sync_group& asked, const context& at) {
   auto refuse = [&](group_error why) { at.out.answer(id, group_synced{why, {}, {}, {}}); };
-  if (!reconciled_.empty()) {
-    reconciled_members::call changed{at, generation_};
-    return tell(id, reconciled_.sync(asked, changed), at);
-  }
   if (auto why = check(asked.who); why != group_error::none)
     return at.out.answer_proven(id, group_synced{why, {}, {}, {}});
   if (!is_current(members_.at(asked.who.member), asked.generation))
     return refuse(group_error::illegal_generation);
-  if ((asked.protocol_type && *asked.protocol_type != protocol_type_)
-      || (asked.protocol && *asked.protocol != protocol_))
+  if ((asked.protocol_type && *asked.protocol_type != header_.protocol_type)
+      || (asked.protocol && *asked.protocol != header_.protocol))
     return refuse(group_error::inconsistent_group_protocol);
   auto& who = members_.at(asked.who.member);
   renew(who, at.now);
@@ -358,10 +363,10 @@ void consumer_group::sync(request_id id, const sync_group& asked, const context&
     at.out.answer(who.syncing, group_synced{group_error::rebalance_in_progress, {}, {}, {}});
   who.syncing = id;
   who.owes_sync = false;
-  if (asked.who.member == leader_) assign(asked, at);
+  if (asked.who.member == header_.leader) assign(asked, at);
 }
 
-void consumer_group::assign(const sync_group& asked, const context& at) {
+void classic_members::assign(const sync_group& asked, const context& at) {
   size_t bytes = 0;
   for (auto& [name, assignment] : asked.assignments)
     bytes += assignment.size();
@@ -376,8 +381,8 @@ void consumer_group::assign(const sync_group& asked, const context& at) {
   for (auto& [name, assignment] : asked.assignments)
     given[name] = &assignment;
   phase_ = phase::stable;
-  assigned_ = true;
-  std::vector<group_record> records{state()};
+  header_.assigned = true;
+  std::vector<group_record> records{header_.record()};
   for (auto& [name, who] : members_) {
     auto found = given.find(name);
     auto assignment = found == given.end() ? std::string{} : *found->second;
@@ -394,15 +399,15 @@ void consumer_group::assign(const sync_group& asked, const context& at) {
   }
 }
 
-group_synced consumer_group::synced(const member& who) const {
-  return {group_error::none, protocol_type_, protocol_, who.known.assignment};
+group_synced classic_members::synced(const member& who) const {
+  return {group_error::none, header_.protocol_type, header_.protocol, who.known.assignment};
 }
 
 // Reads the owners of partitions from the assignments. Groups that are no consumers may have assignments in another format.
-void consumer_group::learn_owners() {
+void classic_members::learn_owners() {
   std::map<std::pair<std::string, int32_t>, owner> next;
   for (auto& [name, who] : members_) {
-    if (protocol_type_ != "consumer" || who.known.assignment.empty()) continue;
+    if (header_.protocol_type != "consumer" || who.known.assignment.empty()) continue;
     auto read = read_consumer_assignment(who.known.assignment);
     if (!read) return owners_.clear();
     for (auto& [topic, partitions] : *read)
@@ -417,13 +422,7 @@ void consumer_group::learn_owners() {
 
 // -- being there ---
 
-void consumer_group::heartbeat(request_id id, const group_heartbeat& asked, const context& at) {
-  if (!reconciled_.empty()) {
-    reconciled_members::call changed{at, generation_};
-    auto told = reconciled_.heartbeat(asked, changed);
-    write_down(std::move(changed), at);
-    return tell(id, group_acknowledged{told}, at);
-  }
+void classic_members::heartbeat(request_id id, const group_heartbeat& asked, const context& at) {
   if (auto why = check(asked.who); why != group_error::none)
     return at.out.answer_proven(id, group_acknowledged{why});
   auto& who = members_.at(asked.who.member);
@@ -434,75 +433,14 @@ void consumer_group::heartbeat(request_id id, const group_heartbeat& asked, cons
   at.out.answer(id, group_acknowledged{told});
 }
 
-// -- members to whom the coordinator assigns ---
-
-void consumer_group::heartbeat(request_id id, const consumer_group_heartbeat& asked, const context& at) {
-  reconciled_members::call changed{at, generation_};
-  auto answer = [&](reconciled_members::heard heard) {
-    heard.proven ? at.out.answer_proven(id, std::move(heard.answer))
-                 : at.out.answer(id, std::move(heard.answer));
-  };
-  if (!members_.empty()) {
-    if (auto refused = reconciled_.refuse(asked, changed)) return answer(std::move(*refused));
-    if (!let_coordinator_assign(changed)) {
-      reconciled_members::heard refused;
-      refused.answer.error = group_error::group_id_not_found;
-      refused.answer.reason = "the members of this group share something else than the partitions of topics";
-      refused.answer.member = asked.who.member;
-      return answer(std::move(refused));
-    }
-  }
-  auto heard = reconciled_.hear(asked, changed);
-  write_down(std::move(changed), at);
-  answer(std::move(heard));
-}
-
-void consumer_group::join_reconciled(request_id id, const join_group& asked, const context& at) {
-  if (auto promised = promise_id(asked, at)) return at.out.answer(id, std::move(*promised));
-  bool is_new = asked.who.member.empty()
-                || std::erase_if(promised_, [&](auto& p) { return p.member == asked.who.member; }) > 0;
-  reconciled_members::call changed{at, generation_};
-  auto joined = reconciled_.join(asked, is_new, changed);
-  write_down(std::move(changed), at);
-  tell(id, std::move(joined), at);
-}
-
-void consumer_group::leave_reconciled(request_id id, const leave_group& asked, const context& at) {
-  group_left out;
-  reconciled_members::call changed{at, generation_};
-  for (auto& who : asked.members)
-    out.members.push_back(reconciled_.remove(who, changed));
-  write_down(std::move(changed), at);
-  at.out.answer_proven(id, std::move(out));
-}
-
-void consumer_group::write_down(reconciled_members::call changed, const context& at) {
-  auto records = reconciled_.records_of(changed);
-  if (records.empty()) return;
-  if (reconciled_.empty()) ++changed.epoch;
-  emptied_ = reconciled_.empty() ? at.wall : no_timestamp;
-  if (std::exchange(generation_, changed.epoch) != changed.epoch) {
-    protocol_type_ = "consumer";
-    protocol_ = reconciled_.assignor();
-    leader_.clear();
-    assigned_ = false;
-    logged_ = true;
-    records.push_back(state());
-  }
-  if (reconciled_.all_are_classic()) return let_members_assign(std::move(records), at);
-  at.out.decide(std::move(records));
-}
-
 // -- going ---
 
-void consumer_group::leave(request_id id, const leave_group& asked, const context& at) {
-  if (!reconciled_.empty()) return leave_reconciled(id, asked, at);
+void classic_members::leave(request_id id, const leave_group& asked, const context& at) {
   group_left out;
   farewell gone;
   bool unknown = false;
   for (auto& who : asked.members) {
-    auto is_promised = [&](auto& p) { return p.member == who.member; };
-    if (!who.member.empty() && std::erase_if(promised_, is_promised) > 0) {
+    if (!who.member.empty() && take_promised_id(who.member)) {
       out.members.push_back(group_error::none);
       continue;
     }
@@ -521,46 +459,253 @@ void consumer_group::leave(request_id id, const leave_group& asked, const contex
   unknown ? at.out.answer_proven(id, std::move(out)) : at.out.answer(id, std::move(out));
 }
 
-consumer_group::members::iterator consumer_group::take_out(members::iterator which, farewell& out) {
+classic_members::members::iterator classic_members::take_out(members::iterator which, farewell& out) {
   auto& [name, who] = *which;
   constexpr auto why = group_error::unknown_member_id;
   if (who.joining != 0) out.answers.emplace_back(who.joining, refusal(why, name));
   if (who.syncing != 0) out.answers.emplace_back(who.syncing, group_synced{why, {}, {}, {}});
-  out.records.push_back(group_member_removed{id_, name});
+  out.records.push_back(group_member_removed{header_.group, name});
   return members_.erase(which);
 }
 
-void consumer_group::void_assignment(farewell& gone) {
-  if (gone.records.empty() || (!assigned_ && leader_.empty())) return;
-  if (!leader_.empty()) former_leader_ = std::exchange(leader_, {});
-  assigned_ = false;
-  gone.records.push_back(state());
+void classic_members::void_assignment(farewell& gone) {
+  if (gone.records.empty() || (!header_.assigned && header_.leader.empty())) return;
+  if (!header_.leader.empty()) former_leader_ = std::exchange(header_.leader, {});
+  header_.assigned = false;
+  gone.records.push_back(header_.record());
 }
 
-void consumer_group::members_went(farewell gone, const context& at) {
+void classic_members::members_went(farewell gone, const context& at) {
   if (members_.empty()) return become_empty(std::move(gone), at);
   void_assignment(gone);
   carry_out(std::move(gone), at);
   phase_ == phase::joining ? consider(at) : begin_joining(at);
 }
 
-void consumer_group::become_empty(farewell gone, const context& at) {
-  ++generation_;
+void classic_members::become_empty(farewell gone, const context& at) {
+  ++header_.generation;
   phase_ = phase::empty;
-  assigned_ = false;
-  protocol_.clear();
-  leader_.clear();
+  header_.assigned = false;
+  header_.protocol.clear();
+  header_.leader.clear();
   owners_.clear();
-  emptied_ = at.wall;
-  logged_ = true;
-  gone.records.push_back(state());
+  header_.emptied = at.wall;
+  header_.logged = true;
+  gone.records.push_back(header_.record());
   carry_out(std::move(gone), at);
 }
 
-void consumer_group::carry_out(farewell gone, const context& at) {
+void classic_members::carry_out(farewell gone, const context& at) {
   if (!gone.records.empty()) at.out.decide(std::move(gone.records));
   for (auto& [id, answer] : gone.answers)
     at.out.answer(id, std::move(answer));
+}
+
+// -- offsets ---
+
+group_error classic_members::check_commit(const commit_offsets& asked, const context& at) {
+  if (auto why = check(asked.who); why != group_error::none) return why;
+  auto& who = members_.at(asked.who.member);
+  if (!is_current(who, asked.generation)) return group_error::illegal_generation;
+  if (phase_ == phase::assigning) return group_error::rebalance_in_progress;
+  // Slower than a newer commit of the same member, which it must not undo.
+  if (at.connection < who.committed_on) return group_error::rebalance_in_progress;
+  who.committed_on = at.connection;
+  renew(who, at.now);
+  return group_error::none;
+}
+
+bool classic_members::belongs_to_another(const offset_to_commit& what, const std::string& name) const {
+  auto found = owners_.find({what.topic, what.partition.index.value()});
+  return found != owners_.end() && found->second.member != name;
+}
+
+bool classic_members::reads(const std::string& topic) const {
+  auto first = owners_.lower_bound({topic, INT32_MIN});
+  return first != owners_.end() && first->first.first == topic;
+}
+
+// -- to the newer protocol and back ---
+
+std::optional<std::vector<reconciled_members::classic_member>>
+classic_members::hand_over(reconciled_members::call& changed) {
+  auto& at = changed.at;
+  if (header_.protocol_type != "consumer") return std::nullopt;
+  std::map<std::string, std::pair<std::set<partition_key>, std::set<partition_key>>> parts; // read, given up
+  for (auto& [partition, owner] : owners_)
+    if (auto topic = at.topics.find(partition.first)) {
+      auto& of = parts[owner.member];
+      (owner.gives_up ? of.second : of.first).insert({topic->id, partition_id{partition.second}});
+    }
+  std::vector<reconciled_members::classic_member> out;
+  for (auto& [name, who] : members_) {
+    auto said = who.protocols.empty() ? std::optional{consumer_subscription{}}
+                                      : read_consumer_subscription(who.protocols.front().metadata);
+    auto assigned = who.known.assignment.empty() ? std::optional{partitions_by_topic{}}
+                                                 : read_consumer_assignment(who.known.assignment);
+    if (!said || !assigned) return std::nullopt;
+    // Until a member has said to this coordinator which topics it wants, they are those that it has.
+    if (who.protocols.empty())
+      for (auto& [topic, indexes] : *assigned)
+        said->topics.push_back(topic);
+    if (!who.logged) continue; // it has never been told a generation, and joins anew
+    reconciled_member_changed known;
+    known.group = header_.group;
+    known.member = name;
+    known.instance = who.known.instance;
+    if (!said->rack.empty()) known.rack = said->rack;
+    known.client_id = who.known.client_id;
+    known.client_host = who.known.client_host;
+    known.rebalance_ms = who.known.rebalance_ms;
+    known.session_ms = who.known.session_ms;
+    known.topics = said->topics;
+    known.epoch = header_.generation;
+    known.owned = known.target = parts[name].first;
+    known.revoking = parts[name].second;
+    out.push_back({std::move(known), who.protocols});
+  }
+  for (auto& [name, who] : members_) {
+    constexpr auto again = group_error::rebalance_in_progress;
+    if (who.logged) changed.removed.push_back(group_member_removed{header_.group, name});
+    if (who.joining != 0) {
+      group_joined refused;
+      refused.error = again;
+      refused.member = name;
+      at.out.answer(who.joining, std::move(refused));
+    }
+    if (who.syncing != 0) at.out.answer(who.syncing, group_synced{again, {}, {}, {}});
+  }
+  members_.clear();
+  owners_.clear();
+  phase_ = phase::empty;
+  return out;
+}
+
+void classic_members::take_over(std::vector<reconciled_members::classic_member> former,
+                                std::vector<group_record> records, const context& at) {
+  for (auto& [from, protocols] : former) {
+    auto& who = members_[from.member];
+    auto held = from.owned;
+    held.insert(from.revoking.begin(), from.revoking.end());
+    who.known = {header_.group,    from.member,     from.instance,     from.client_id,
+                 from.client_host, from.session_ms, from.rebalance_ms, assignment_of(held, at.topics)};
+    who.protocols = std::move(protocols);
+    who.epoch = from.epoch;
+    who.logged = true;
+    who.changed = false;
+    renew(who, at.now);
+    records.push_back(reconciled_member_removed{header_.group, from.member});
+    records.push_back(who.known);
+  }
+  header_.leader.clear();
+  header_.protocol.clear();
+  phase_ = phase::stable;
+  header_.assigned = false;
+  records.push_back(header_.record());
+  at.out.decide(std::move(records));
+  learn_owners();
+  begin_joining(at); // they hear of it with their next heartbeat
+}
+
+// -- facts ---
+
+std::vector<group_record> classic_members::records() const {
+  std::vector<group_record> out;
+  for (auto& [id, who] : members_)
+    if (who.logged) out.emplace_back(who.known);
+  return out;
+}
+
+std::string_view classic_members::state_name() const {
+  switch (phase_) {
+  case phase::empty:
+    return "Empty";
+  case phase::joining:
+    return "PreparingRebalance";
+  case phase::assigning:
+    return "CompletingRebalance";
+  case phase::stable:
+    break;
+  }
+  return "Stable";
+}
+
+std::vector<group_description::member> classic_members::describe() const {
+  std::vector<group_description::member> out;
+  for (auto& [id, who] : members_) {
+    auto& known = who.known;
+    auto& told = out.emplace_back(
+        group_description::member{id, known.instance, known.client_id, known.client_host, {}, {}});
+    if (phase_ != phase::stable) continue; // what they have is not what they will have
+    told.assignment = known.assignment;
+    for (auto& protocol : who.protocols)
+      if (protocol.name == header_.protocol) told.metadata = protocol.metadata;
+  }
+  return out;
+}
+
+duration classic_members::rebalance_timeout() const {
+  duration longest{0};
+  for (auto& [id, who] : members_)
+    longest = std::max<duration>(longest, std::chrono::milliseconds{who.known.rebalance_ms});
+  return longest;
+}
+
+group_error classic_members::check(const member_name& who) const {
+  if (who.instance) {
+    auto same = [&](auto& entry) { return entry.second.known.instance == who.instance; };
+    auto found = std::find_if(members_.begin(), members_.end(), same);
+    if (found == members_.end()) return group_error::unknown_member_id;
+    return found->first == who.member ? group_error::none : group_error::fenced_instance_id;
+  }
+  return members_.contains(who.member) ? group_error::none : group_error::unknown_member_id;
+}
+
+// -- time ---
+
+void classic_members::prolong(duration by, instant now) {
+  for (auto& [id, who] : members_)
+    renew(who, now);
+  for (auto& promised : promised_)
+    promised.expires += by;
+  join_until_ += by;
+  sync_until_ += by;
+}
+
+void classic_members::tick(const context& at) {
+  std::erase_if(promised_, [&](auto& promised) { return promised.expires <= at.now; });
+  farewell gone;
+  for (auto it = members_.begin(); it != members_.end();) {
+    auto& who = it->second;
+    bool waits = who.joining != 0 || who.syncing != 0;
+    // The leader may be alive and never assign, or a member never ask for its part (failures G8).
+    bool silent =
+        who.owes_sync && (phase_ == phase::assigning || phase_ == phase::stable) && sync_until_ <= at.now;
+    if ((who.expires <= at.now && !waits) || silent)
+      it = take_out(it, gone);
+    else
+      ++it;
+  }
+  if (!gone.records.empty()) return members_went(std::move(gone), at);
+  consider(at);
+}
+
+std::optional<instant> classic_members::next_deadline() const {
+  std::optional<instant> out;
+  auto due = [&](instant when) { out = out ? std::min(*out, when) : when; };
+  for (auto& promised : promised_)
+    due(promised.expires);
+  for (auto& [id, who] : members_) {
+    if (who.joining == 0 && who.syncing == 0) due(who.expires);
+    if (who.owes_sync && (phase_ == phase::assigning || phase_ == phase::stable)) due(sync_until_);
+  }
+  if (phase_ != phase::joining) return out;
+  due(join_until_);
+  // Deadlines that had passed at the last look no longer delay the round.
+  if (settles_ > considered_) due(settles_);
+  for (auto& promised : promised_)
+    if (promised.holds_until > considered_) due(promised.holds_until);
+  return out;
 }
 
 } // namespace pessoa::protocol

@@ -1,0 +1,108 @@
+#include "protocol/group/stored_groups.hpp"
+
+#include "protocol/group/consumer_group.hpp"
+
+namespace pessoa::protocol {
+
+namespace {
+
+using kind = group_record_kind;
+
+// Decodes the records whose keys begin with `prefix`, except those that `skip` selects.
+template <class Visit, class Skip>
+result<void> scan(table_view& table, const std::string& prefix, Visit visit, Skip skip) {
+  result<void> decoded;
+  PESSOA_CHECK(table.scan(prefix, {}, [&](std::string_view key, std::string_view value) {
+    if (skip(key)) return true;
+    auto record = decode_group_record(as_bytes(key), as_bytes(value));
+    if (record)
+      visit(std::move(*record));
+    else
+      decoded = record.error();
+    return decoded.ok();
+  }));
+  return decoded;
+}
+
+bool skip_none(std::string_view) { return false; }
+
+result<void> collect(table_view& table, const std::string& prefix, std::vector<group_record>& into) {
+  return scan(
+      table, prefix, [&](group_record record) { into.push_back(std::move(record)); }, skip_none);
+}
+
+// Without its members.
+result<void> collect_group(table_view& table, const std::string& name, std::vector<group_record>& into) {
+  PESSOA_CHECK(collect(table, group_key_prefix(kind::group, name), into));
+  return collect(table, group_key_prefix(kind::offset, name), into);
+}
+
+// A coordinator must not serve from records of which it knows only a part.
+result<void> refuse_unknown_kinds(table_view& table) {
+  result<void> decoded;
+  PESSOA_CHECK(table.scan({}, group_key_prefix(kind::first_unknown), [&](auto key, auto value) {
+    decoded = decode_group_record(as_bytes(key), as_bytes(value)).error();
+    return false;
+  }));
+  return decoded;
+}
+
+result<void> summarize(table_view& table, stored_groups& out) {
+  auto add_group = [&](const group_record& record) {
+    auto& name = std::get<group_changed>(record).group;
+    consumer_group group{name, 0};
+    group.apply(record);
+    out.summaries[name] = {group.listed(), group.emptied()};
+  };
+  PESSOA_CHECK(scan(table, group_key_prefix(kind::group), add_group, skip_none));
+
+  auto& survey = out.query.survey;
+  const auto offsets_only = consumer_group{{}, 0}.listed();
+  group_summary* current = nullptr; // the offsets of a group are adjacent
+  std::string current_prefix;
+  auto add_offset = [&](const group_record& record) {
+    auto& offset = std::get<offset_committed>(record);
+    if (current == nullptr || current->listed.id != offset.group) {
+      current = &out.summaries.try_emplace(offset.group, group_summary{offsets_only}).first->second;
+      current->listed.id = offset.group;
+      current->oldest_commit = offset.at;
+      current_prefix = group_key_prefix(kind::offset, offset.group);
+    }
+    if (!survey) return;
+    current->oldest_commit = std::min(current->oldest_commit, offset.at);
+    current->has_surveyed_topic = current->has_surveyed_topic || survey->contains(offset.partition.topic);
+    out.topics.insert(offset.partition.topic);
+  };
+  auto is_listed = [&](std::string_view key) {
+    return !survey && current != nullptr && key.starts_with(current_prefix);
+  };
+  return scan(table, group_key_prefix(kind::offset), add_offset, is_listed);
+}
+
+} // namespace
+
+result<std::vector<group_record>> read_active_groups(table_view& table) {
+  PESSOA_CHECK(refuse_unknown_kinds(table));
+  std::vector<group_record> out;
+  for (auto each : {kind::generations, kind::member, kind::reconciled_member})
+    PESSOA_CHECK(collect(table, group_key_prefix(each), out));
+  std::set<std::string> names;
+  for (auto& record : out) {
+    if (auto* member = std::get_if<group_member_changed>(&record)) names.insert(member->group);
+    if (auto* member = std::get_if<reconciled_member_changed>(&record)) names.insert(member->group);
+  }
+  for (auto& name : names)
+    PESSOA_CHECK(collect_group(table, name, out));
+  return out;
+}
+
+result<stored_groups> read_groups(table_view& table, groups_query query) {
+  stored_groups out;
+  out.query = std::move(query);
+  for (auto& name : out.query.names)
+    PESSOA_CHECK(collect_group(table, name, out.records.emplace_back()));
+  if (out.query.list || out.query.survey) PESSOA_CHECK(summarize(table, out));
+  return out;
+}
+
+} // namespace pessoa::protocol
