@@ -19,15 +19,15 @@ pessoa_library(pessoa_persistence PLANTED
     log/segment.cpp
     log/segment_file.cpp
     log/segment_index.cpp
-    log/segmented_log_cut.cpp
-    log/segmented_log_doubt.cpp
-    log/segmented_log_open.cpp
-    log/segmented_log_producers.cpp
-    log/segmented_log_read.cpp
-    log/segmented_log_recover.cpp
-    log/segmented_log_rewrite.cpp
+    log/log_trimmer.cpp
+    log/log_repair.cpp
+    log/log_recovery.cpp
+    log/producer_replay.cpp
+    log/log_reader.cpp
+    log/active_scan.cpp
+    log/segment_rewrite.cpp
     log/segmented_log_verify.cpp
-    log/segmented_log_write.cpp
+    log/log_writer.cpp
     log/set_aside.cpp
     snapshot_files.cpp
     env/storage_env.cpp

@@ -1,7 +1,7 @@
 // The log behind partition_log.hpp: a row of segments, of which the last is written, and the files derived
 // from them.
 //
-// Its sources: segmented_log_open.cpp (opening, sealed segments), _recover.cpp (the active segment after a
+// Its sources: log_recovery.cpp (opening, sealed segments), _recover.cpp (the active segment after a
 // crash, the journal's frames), _doubt.cpp (frames that may not be on the disk), _producers.cpp (producer
 // state and its snapshots), _write.cpp (append, roll, sync), _read.cpp, _cut.cpp (truncation, retention),
 // _rewrite.cpp (compaction), _verify.cpp.
@@ -88,7 +88,7 @@ private:
     bool index_next = false;         // a start will want to begin at the next frame
   };
 
-  // -- opening (segmented_log_open.cpp, segmented_log_recover.cpp) ---
+  // -- opening (log_recovery.cpp, active_scan.cpp) ---
   struct doubted { // a frame that is not known to be synced
     frame_view view;
     uint64_t position;
@@ -143,7 +143,7 @@ private:
   result<void> move_to_empty_segment(offset at);
   static result<std::optional<uint32_t>> last_crc_of(const run& sealed, const partition_key& key);
 
-  // -- writing (segmented_log_write.cpp) ---
+  // -- writing (log_writer.cpp) ---
   struct batch_to_write {
     const frame_input* input;
     batch_header head;
@@ -169,7 +169,7 @@ private:
   error fail(error cause);
   [[nodiscard]] result<void> usable() const;
 
-  // -- reading (segmented_log_read.cpp) ---
+  // -- reading (log_reader.cpp) ---
   struct spot {
     std::shared_ptr<segment> file;
     segment_facts facts;
@@ -182,13 +182,13 @@ private:
   void keep_few_open(const spot& used) const;
   result<uint64_t> seek(const spot& at, offset wanted) const; // position of the frame that holds it
 
-  // -- compaction (segmented_log_rewrite.cpp) ---
+  // -- compaction (segment_rewrite.cpp) ---
   result<bool> replace_segments(std::span<const run> old, const std::string& by, segment_facts facts,
                                 const std::vector<index_entry>& index);
   result<void> note_missing_records(std::span<const batch_to_write> batches);
   result<void> note(const log_state& state); // durable when it returns
 
-  // -- cutting (segmented_log_cut.cpp) ---
+  // -- cutting (log_trimmer.cpp) ---
   static result<void> wipe_and_cut(random_file& file, uint64_t from, uint64_t size);
   result<void> cut_files(offset to);
   result<void> keep_producers_of(offset start);

@@ -219,7 +219,7 @@ result<bool> segmented_log::load_sealed(run& sealed, offset next_base, recovery_
   report.bytes_read += walked.bytes_read;
   const bool rotten = walked.defect == frame_defect::false_end;
   if (sealed.facts.end == next_base && walked.position < size && !rotten && !failed_) {
-    // An earlier start had copied the tail to a new segment (segmented_log_doubt.cpp) and was killed before
+    // An earlier start had copied the tail to a new segment (log_repair.cpp) and was killed before
     // it cut it here. The names were synced when this start began.
     PESSOA_CHECK(file->truncate(walked.position));
     PESSOA_CHECK(file->sync());
