@@ -6,7 +6,8 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # In somebody else's project a warning is no error: their flags and compiler may see what ours do not.
 add_compile_options(-Wall -Wextra $<$<BOOL:${PROJECT_IS_TOP_LEVEL}>:-Werror> -Wno-missing-field-initializers)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  add_compile_options(-Wno-missing-braces)
+  # -Wthread-safety checks the annotations of schema/base/mutex.hpp; -beta adds the lock order.
+  add_compile_options(-Wno-missing-braces -Wthread-safety -Wthread-safety-beta)
 else()
   # g++ 12 takes the value inside an empty kj::Maybe for uninitialised, and once headers are precompiled it sees accesses behind the
   # end of short std::strings; clang and the sanitizers see both rightly.

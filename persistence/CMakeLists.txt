@@ -3,38 +3,47 @@ pessoa_library(pessoa_persistence PLANTED
   SOURCES
     data_directory.cpp
     directory_identity.cpp
-    log/epoch_lineage.cpp
-    log/frame.cpp
-    log/frame_walk.cpp
+    snapshot_files.cpp
+    vote_file.cpp
     commit/group_commit.cpp
     commit/group_commit_journal.cpp
     commit/journal.cpp
     commit/journal_format.cpp
     commit/journal_recovery.cpp
+    env/storage_env.cpp
+    env/storage_env_leveldb.cpp
+    env/storage_env_posix.cpp
+    log/active_scan.cpp
+    log/epoch_lineage.cpp
+    log/frame.cpp
+    log/frame_walk.cpp
+    log/journal_replay.cpp
+    log/log_directory.cpp
     log/log_files.cpp
+    log/log_reader.cpp
+    log/log_recovery.cpp
+    log/log_repair.cpp
+    log/log_sync.cpp
+    log/log_trimmer.cpp
+    log/log_verify.cpp
+    log/log_writer.cpp
     log/open_segments.cpp
+    log/partition_log.cpp
+    log/producer_replay.cpp
     log/producer_snapshots.cpp
+    log/producer_state.cpp
     log/read_window.cpp
     log/replica_marks.cpp
     log/segment.cpp
     log/segment_file.cpp
     log/segment_index.cpp
-    log/log_trimmer.cpp
-    log/log_repair.cpp
-    log/log_recovery.cpp
-    log/producer_replay.cpp
-    log/log_reader.cpp
-    log/active_scan.cpp
+    log/segment_list.cpp
     log/segment_rewrite.cpp
-    log/segmented_log_verify.cpp
-    log/log_writer.cpp
+    log/segment_tail.cpp
+    log/segmented_log.cpp
     log/set_aside.cpp
-    snapshot_files.cpp
-    env/storage_env.cpp
-    env/storage_env_leveldb.cpp
-    env/storage_env_posix.cpp
+    log/shared_log.cpp
     table/folded_table.cpp
     table/table.cpp
     table/table_head.cpp
-    vote_file.cpp
   LINK pessoa_schema pessoa_leveldb)

@@ -1,62 +1,10 @@
-// Reading by offset and by time: one read of a chunk into one buffer, every checksum verified, the batches
-// moved together over the frame headers.
-#include "persistence/log/segmented_log.hpp"
+#include "persistence/log/log_reader.hpp"
+
+#include "persistence/log/segment_tail.hpp"
 
 #include <algorithm>
 
 namespace pessoa::persistence {
-
-// -- facts ---
-
-offset segmented_log::log_start() const {
-  std::lock_guard lock{facts_};
-  return state_.log_start;
-}
-offset segmented_log::log_end() const {
-  std::lock_guard lock{facts_};
-  return log_end_;
-}
-offset segmented_log::durable_end() const {
-  std::lock_guard lock{facts_};
-  return durable_end_;
-}
-uint64_t segmented_log::generation() const {
-  std::lock_guard lock{facts_};
-  return state_.generation;
-}
-leader_epoch segmented_log::last_epoch() const {
-  std::lock_guard lock{facts_};
-  return epochs_.last();
-}
-std::vector<epoch_start> segmented_log::lineage() const {
-  std::lock_guard lock{facts_};
-  return epochs_.starts();
-}
-producer_table segmented_log::producers() const {
-  std::lock_guard lock{facts_};
-  return producers_;
-}
-uint64_t segmented_log::size_bytes() const {
-  std::lock_guard lock{facts_};
-  uint64_t size = 0;
-  for (auto& r : runs_)
-    size += r.facts.size;
-  return size;
-}
-size_t segmented_log::segment_count() const {
-  std::lock_guard lock{facts_};
-  return runs_.size();
-}
-std::optional<error> segmented_log::failed() const {
-  std::lock_guard lock{facts_};
-  return failed_;
-}
-bool segmented_log::may_use_reserve() const {
-  std::lock_guard lock{facts_};
-  return settings_.may_use_reserve;
-}
-
-// -- finding a place ---
 
 namespace {
 
@@ -64,82 +12,139 @@ namespace {
 constexpr size_t read_ahead_min = 64u << 10;
 
 error damage_in(const segment& file, uint64_t position, frame_defect defect) {
-  return {ec::corrupt_data,
-          file.path() + " is damaged at byte " + std::to_string(position) + ": " + to_string(defect)};
+  return {ec::corrupt_data, describe_damage(file, position, defect)};
 }
 
 std::shared_ptr<uint8_t[]> buffer_of(size_t size) { return std::shared_ptr<uint8_t[]>(new uint8_t[size]); }
 
+// Whether the frame that an index entry names is really there.
+result<bool> entry_is_valid(const random_file& file, const partition_key& key, const index_entry& entry) {
+  uint8_t head[frame_head_size];
+  PESSOA_TRY(auto got, file.read_at(entry.position, head, sizeof head));
+  frame_view view;
+  return parse_frame_head({head, got}, key, view) == frame_defect::none && view.header.base == entry.at;
+}
+
+// The first record of a segment in [start, limit) whose time is at least `at`.
+result<std::optional<partition_log::time_position>> find_time_in(const segment_entry& entry,
+                                                                 const random_file& file,
+                                                                 const partition_key& key, timestamp at,
+                                                                 offset start, offset limit) {
+  walk_start from{0, entry.base(), std::nullopt};
+  if (auto indexed = entry.file->index().find_time(at); indexed && indexed->kind == index_kind::frame) {
+    PESSOA_TRY(auto valid, entry_is_valid(file, key, *indexed));
+    if (valid) from = {indexed->position, indexed->at, std::nullopt};
+  }
+  std::optional<partition_log::time_position> found;
+  std::optional<uint64_t> candidate;
+  auto pass = [&](const frame_view& view, uint64_t position, byte_view) {
+    if (view.header.base >= limit) return false;
+    if (view.batch.max_timestamp >= at && view.next_offset() > start) candidate = position;
+    return !candidate;
+  };
+  // Batch by batch: the maximum timestamp in a header may belong to a record below the log start.
+  for (;;) {
+    candidate.reset();
+    PESSOA_TRY(auto walked, walk_frames(file, key, from, entry.facts.size, walk_depth::heads, pass));
+    if (!candidate) {
+      if (walked.position < entry.facts.size && walked.defect != frame_defect::none)
+        return damage_in(*entry.file, walked.position, walked.defect);
+      return found;
+    }
+    auto base = *walked.next;
+    auto take = [&](const frame_view& view, uint64_t, byte_view frame) {
+      if (view.header.base != base) return false;
+      auto reader = batch_reader::open(frame.subspan(frame_header_size, view.header.batch_length));
+      while (reader.ok() && !found) {
+        auto next = reader->next();
+        if (!next.ok() || !*next) break;
+        if ((*next)->record.time < at || (*next)->at < start || (*next)->at >= limit) continue;
+        found = partition_log::time_position{(*next)->at, (*next)->record.time, view.header.epoch};
+      }
+      return true;
+    };
+    walk_start one{*candidate, base, std::nullopt};
+    PESSOA_TRY(auto after, walk_frames(file, key, one, entry.facts.size, walk_depth::whole, take));
+    if (found) return found;
+    if (after.position <= *candidate) return damage_in(*entry.file, *candidate, after.defect);
+    from = {after.position, after.next, std::nullopt};
+  }
+}
+
 } // namespace
 
-std::optional<uint64_t> segmented_log::hinted(offset from, offset base) const {
-  std::lock_guard lock{hints_};
-  for (auto& h : read_hints_)
+// -- finding a frame ---
+
+std::optional<uint64_t> log_reader::hinted(offset from, offset base) {
+  mutex_lock lock{mutex_};
+  for (auto& h : hints_)
     if (h.next == from && h.base == base) return h.position;
   return std::nullopt;
 }
 
 // Remembers where the next read will begin, so that sequential consumers never search.
-void segmented_log::hint(offset next, offset base, uint64_t position) const {
-  std::lock_guard lock{hints_};
-  for (auto& h : read_hints_)
+void log_reader::hint(offset next, offset base, uint64_t position) {
+  mutex_lock lock{mutex_};
+  for (auto& h : hints_)
     if (h.next == next && h.base == base) return;
-  read_hints_[next_hint_++ % read_hints_.size()] = {next, base, position};
+  hints_[next_hint_++ % hints_.size()] = {next, base, position};
+}
+
+void log_reader::forget_positions() {
+  mutex_lock lock{mutex_};
+  hints_ = {};
 }
 
 // Of the sealed segments only the one read last stays open.
-void segmented_log::keep_few_open(const spot& used) const {
+void log_reader::keep_few_open(const location& used) {
   if (used.active) return;
   std::shared_ptr<segment> previous;
   {
-    std::lock_guard lock{hints_};
+    mutex_lock lock{mutex_};
     previous = open_sealed_.lock();
     open_sealed_ = used.file;
   }
   if (previous && previous != used.file) previous->release();
 }
 
-result<segmented_log::spot> segmented_log::locate(offset from) const {
-  spot at;
+bool log_reader::is_empty_range(offset from, offset& limit) const {
+  mutex_lock lock{log_.mutex};
+  limit = std::min(limit, log_.log_end);
+  return from >= log_.state.log_start && from >= limit && from <= log_.log_end;
+}
+
+result<log_reader::location> log_reader::locate(offset from) {
+  auto wanted = [&] { return log_.directory.log_name() + ": offset " + std::to_string(from.value()); };
+  location at;
   {
-    std::lock_guard lock{facts_};
-    if (from < state_.log_start || from > log_end_)
-      return error{ec::offset_out_of_range, named() + ": offset " + std::to_string(from.value())
-                                                + " is not in " + std::to_string(state_.log_start.value())
-                                                + " to " + std::to_string(log_end_.value())};
-    auto next = std::upper_bound(runs_.begin(), runs_.end(), from,
-                                 [](offset wanted, const run& r) { return wanted < r.file->base(); });
-    if (next == runs_.begin())
-      return error{ec::corrupt_data, named() + ": offset " + std::to_string(from.value()) + " was lost"};
-    auto& found = *std::prev(next);
-    at = {found.file, found.facts, 0, next == runs_.end()};
+    mutex_lock lock{log_.mutex};
+    if (from < log_.state.log_start || from > log_.log_end)
+      return error{ec::offset_out_of_range, wanted() + " is not in "
+                                                + std::to_string(log_.state.log_start.value()) + " to "
+                                                + std::to_string(log_.log_end.value())};
+    if (auto index = log_.segments.index_of(from))
+      at = {log_.segments[*index].file, log_.segments[*index].facts, 0, *index + 1 == log_.segments.size()};
   }
-  if (from >= at.facts.end)
-    return error{ec::corrupt_data, named() + ": offset " + std::to_string(from.value()) + " was lost"};
+  if (!at.file || from >= at.facts.end) return error{ec::corrupt_data, wanted() + " was lost"};
   if (auto position = hinted(from, at.file->base())) {
     at.position = *position;
     return at;
   }
   PESSOA_TRY(auto file, at.file->file());
   if (auto entry = at.file->index().find(from); entry && entry->position < at.facts.size) {
-    uint8_t head[frame_head_size];
-    PESSOA_TRY(auto got, file->read_at(entry->position, head, sizeof head));
-    frame_view view;
-    if (parse_frame_head({head, got}, key_, view) == frame_defect::none && view.header.base == entry->at)
-      at.position = entry->position;
+    PESSOA_TRY(auto valid, entry_is_valid(*file, log_.directory.key(), *entry));
+    if (valid) at.position = entry->position;
   }
   return at;
 }
 
 // -- read ---
 
-result<read_batches> segmented_log::read(offset from, offset limit, size_t bytes_max) const {
-  std::shared_lock shape{shape_};
-  {
-    std::lock_guard lock{facts_};
-    limit = std::min(limit, log_end_);
-    if (from >= state_.log_start && from >= limit && from <= log_end_) return read_batches{{}, from, from};
-  }
+// One read of a chunk into one buffer. Every checksum is verified, and the batches are moved together over
+// the frame headers.
+result<read_batches> log_reader::read(offset from, offset limit, size_t bytes_max) {
+  shared_lock files{log_.files_mutex};
+  if (is_empty_range(from, limit)) return read_batches{{}, from, from};
   PESSOA_TRY(auto at, locate(from));
   PESSOA_TRY(auto file, at.file->file());
   auto damaged = [&](uint64_t position, frame_defect defect) {
@@ -160,7 +165,7 @@ result<read_batches> segmented_log::read(offset from, offset limit, size_t bytes
     if (position >= at.facts.size) break;
     byte_view rest{buffer.get() + in, have - in};
     frame_view view;
-    auto defect = parse_frame_head(rest, key_, view);
+    auto defect = parse_frame_head(rest, log_.directory.key(), view);
     bool more = defect == frame_defect::incomplete
                 || (defect == frame_defect::none && rest.size() < view.header.frame_length);
     if (more && packed > 0) break; // an incomplete frame belongs to the next read
@@ -190,7 +195,7 @@ result<read_batches> segmented_log::read(offset from, offset limit, size_t bytes
     bool enough = view.next_offset() > limit || packed + view.header.batch_length > bytes_max;
     if (packed > 0 && enough) break;
     // Verifies the batch as well, and with it its record count.
-    defect = parse_frame(rest.first(view.header.frame_length), key_, view);
+    defect = parse_frame(rest.first(view.header.frame_length), log_.directory.key(), view);
     if (defect != frame_defect::none) {
       if (packed > 0) break;
       return damaged(position, defect);
@@ -225,13 +230,9 @@ result<read_batches> segmented_log::read(offset from, offset limit, size_t bytes
   return out;
 }
 
-result<stored_extent> segmented_log::measure(offset from, offset limit) const {
-  std::shared_lock shape{shape_};
-  {
-    std::lock_guard lock{facts_};
-    limit = std::min(limit, log_end_);
-    if (from >= state_.log_start && from >= limit && from <= log_end_) return stored_extent{};
-  }
+result<stored_extent> log_reader::measure(offset from, offset limit) {
+  shared_lock files{log_.files_mutex};
+  if (is_empty_range(from, limit)) return stored_extent{};
   stored_extent out;
   // Kafka's clients take several answers without a record for a batch that is too large for them.
   bool more = false;
@@ -252,7 +253,8 @@ result<stored_extent> segmented_log::measure(offset from, offset limit) const {
       return more;
     };
     walk_start begin{at.position, std::nullopt, std::nullopt};
-    PESSOA_TRY(auto walked, walk_frames(*file, key_, begin, at.facts.size, walk_depth::heads, pass));
+    PESSOA_TRY(auto walked,
+               walk_frames(*file, log_.directory.key(), begin, at.facts.size, walk_depth::heads, pass));
     if (!found || walked.defect != frame_defect::none)
       return damage_in(*at.file, walked.position,
                        walked.defect == frame_defect::none ? frame_defect::wrong_offset : walked.defect);
@@ -263,71 +265,25 @@ result<stored_extent> segmented_log::measure(offset from, offset limit) const {
 
 // -- by time ---
 
-result<std::optional<partition_log::time_position>> segmented_log::offset_for_time(timestamp at,
-                                                                                   offset limit) const {
-  std::shared_lock shape{shape_};
-  std::vector<run> runs;
+result<std::optional<partition_log::time_position>> log_reader::offset_for_time(timestamp at, offset limit) {
+  shared_lock files{log_.files_mutex};
+  segment_list segments;
   offset start;
   {
-    std::lock_guard lock{facts_};
-    runs = runs_;
-    start = state_.log_start;
-    limit = std::min(limit, log_end_);
+    mutex_lock lock{log_.mutex};
+    segments = log_.segments;
+    start = log_.state.log_start;
+    limit = std::min(limit, log_.log_end);
   }
-  for (auto& r : runs) {
-    if (r.facts.max_time < at || r.facts.end <= start) continue;
-    if (r.file->base() >= limit) break;
-    PESSOA_TRY(auto file, r.file->file());
-    walk_start from{0, r.file->base(), std::nullopt};
-    if (auto entry = r.file->index().find_time(at); entry && entry->kind == index_kind::frame) {
-      uint8_t head[frame_head_size];
-      PESSOA_TRY(auto got, file->read_at(entry->position, head, sizeof head));
-      frame_view view;
-      if (parse_frame_head({head, got}, key_, view) == frame_defect::none && view.header.base == entry->at)
-        from = {entry->position, entry->at, std::nullopt};
-    }
-    std::optional<time_position> found;
-    std::optional<uint64_t> candidate;
-    auto pass = [&](const frame_view& view, uint64_t position, byte_view) {
-      if (view.header.base >= limit) return false;
-      if (view.batch.max_timestamp >= at && view.next_offset() > start) candidate = position;
-      return !candidate;
-    };
-    // Batch by batch: the maximum timestamp in a header may belong to a record below the log start.
-    for (;;) {
-      candidate.reset();
-      PESSOA_TRY(auto walked, walk_frames(*file, key_, from, r.facts.size, walk_depth::heads, pass));
-      if (!candidate) {
-        if (walked.position < r.facts.size && walked.defect != frame_defect::none)
-          return error{ec::corrupt_data, r.file->path() + " is damaged at byte "
-                                             + std::to_string(walked.position) + ": "
-                                             + to_string(walked.defect)};
-        break;
-      }
-      auto base = *walked.next;
-      auto take = [&](const frame_view& view, uint64_t, byte_view frame) {
-        if (view.header.base != base) return false;
-        auto reader = batch_reader::open(frame.subspan(frame_header_size, view.header.batch_length));
-        while (reader.ok()) {
-          auto entry = reader->next();
-          if (!entry.ok() || !*entry) break;
-          if ((*entry)->record.time < at || (*entry)->at < start || (*entry)->at >= limit) continue;
-          found = time_position{(*entry)->at, (*entry)->record.time, view.header.epoch};
-          break;
-        }
-        return true;
-      };
-      walk_start one{*candidate, base, std::nullopt};
-      PESSOA_TRY(auto head_end, walk_frames(*file, key_, one, r.facts.size, walk_depth::whole, take));
-      if (found) return std::optional<time_position>{found};
-      if (head_end.position <= *candidate)
-        return error{ec::corrupt_data, r.file->path() + " is damaged at byte " + std::to_string(*candidate)
-                                           + ": " + to_string(head_end.defect)};
-      from = {head_end.position, head_end.next, std::nullopt};
-    }
-    keep_few_open({r.file, r.facts, 0, &r == &runs.back()});
+  for (auto& entry : segments) {
+    if (entry.facts.max_time < at || entry.facts.end <= start) continue;
+    if (entry.base() >= limit) break;
+    PESSOA_TRY(auto file, entry.file->file());
+    PESSOA_TRY(auto found, find_time_in(entry, *file, log_.directory.key(), at, start, limit));
+    if (found) return found;
+    keep_few_open({entry.file, entry.facts, 0, &entry == &segments.active()});
   }
-  return std::optional<time_position>{};
+  return std::optional<partition_log::time_position>{};
 }
 
 } // namespace pessoa::persistence

@@ -1,192 +1,148 @@
-// Opening a log: its small files, its sealed segments, and the short way after a clean stop.
-#include "persistence/log/segmented_log.hpp"
+#include "persistence/log/log_recovery.hpp"
 
+#include "persistence/log/journal_replay.hpp"
+#include "persistence/log/producer_snapshots.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
 
 namespace pessoa::persistence {
 
-log_settings log_settings::with(const topic_config& config) const {
-  auto s = *this;
-  s.segment_bytes = config.segment_bytes;
-  // Only closed segments are compacted.
-  s.segment_ms =
-      config.compacts() ? std::min(config.segment_ms, config.max_compaction_lag_ms) : config.segment_ms;
-  s.segment_jitter_ms = config.segment_jitter_ms;
-  s.retention_ms = config.removes() ? config.retention_ms : -1;
-  s.retention_bytes = config.removes() ? config.retention_bytes : -1;
-  s.flush_messages = config.syncs_later() ? config.flush_messages : 1;
-  s.flush_ms = config.syncs_later() ? config.flush_ms : 0;
-  return s;
-}
+namespace {
 
-partition_log::~partition_log() = default;
+class log_recovery {
+public:
+  log_recovery(const log_directory& directory, const log_settings& settings, recovery_report& report)
+      : directory_(directory), env_(directory.env()), settings_(settings), report_(report) {}
 
-result<std::unique_ptr<partition_log>> partition_log::open(storage_env& env, std::string directory,
-                                                           partition_key key, log_settings settings,
-                                                           bool clean_stop, journal_frames journal,
-                                                           recovery_report& report) {
-  report = {};
-  auto log = std::make_unique<segmented_log>(env, std::move(directory), key, settings);
-  PESSOA_CHECK(log->open(clean_stop, std::move(journal), report));
-  return std::unique_ptr<partition_log>{std::move(log)};
-}
+  result<recovered_log> run(bool clean_stop, const journal_frames& journal, replica_marks& marks) &&;
 
-std::string segmented_log::named() const { return "log " + directory_; }
+private:
+  result<void> load_state();
+  result<void> find_segments(const std::vector<std::string>& names);
+  result<void> finish_removals(std::vector<offset>& bases);
+  result<void> load_sealed_segments();
+  result<bool> load_sealed(segment_entry& sealed, offset next_base);
+  result<bool> load_checkpoint();
+  result<void> scan_active_segment(const journal_frames& journal);
+  result<void> check_for_loss(const scan_result& scan, const journal_frames& journal,
+                              const journal_tail& rest);
+  result<void> load_epochs(const scan_result& scan);
+  result<void> rebuild_epochs();
+  result<void> load_producers(offset end);
 
-void segmented_log::lose(std::string what, recovery_report& report) {
-  std::lock_guard lock{facts_};
-  if (!report.loss) report.loss = named() + ": " + what;
-  if (!failed_) failed_ = error{ec::corrupt_data, *report.loss};
-}
+  void report_loss(const std::string& what) { directory_.report_loss(what, report_); }
+  [[nodiscard]] bool has_loss() const { return report_.loss.has_value(); }
 
-result<void> segmented_log::open(bool clean_stop, journal_frames journal, recovery_report& report) {
-  PESSOA_CHECK(env_.create_directories(directory_));
+  const log_directory& directory_;
+  storage_env& env_;
+  const log_settings& settings_;
+  recovery_report& report_;
+  recovered_log found_;
+};
+
+result<recovered_log> log_recovery::run(bool clean_stop, const journal_frames& journal,
+                                        replica_marks& marks) && {
+  PESSOA_CHECK(env_.create_directories(directory_.path()));
   // Recovery acts on the names that it finds, and cannot undo that: the names must be durable first.
-  if (!clean_stop) PESSOA_CHECK(env_.sync_directory(directory_));
-  PESSOA_CHECK(load_state(report));
-  PESSOA_CHECK(find_segments(report));
-  if (runs_.empty()) return {};
+  if (!clean_stop) PESSOA_CHECK(directory_.sync());
+  PESSOA_CHECK(load_state());
+  PESSOA_TRY(auto names, env_.list_directory(directory_.path()));
+  PESSOA_CHECK(marks.load(env_, directory_.path(), names));
+  PESSOA_CHECK(find_segments(names));
+  if (found_.segments.empty()) return std::move(found_);
   bool clean = false;
-  if (clean_stop && journal.entries.empty() && !journal.damage && !failed_ && !state_.truncating) {
-    PESSOA_TRY(clean, open_clean(report));
+  if (clean_stop && journal.entries.empty() && !journal.damage && !has_loss() && !found_.state.truncating) {
+    PESSOA_TRY(clean, load_checkpoint());
   }
-  if (!clean) PESSOA_CHECK(recover(journal, report));
-  if (clean) PESSOA_CHECK(load_producers(log_end_, report));
-  producers_loaded_ = true;
-  report.clean = clean;
-  // Nothing is removed before everything is checked: the next start must find the same loss.
+  PESSOA_CHECK(clean ? load_producers(found_.log_end) : scan_active_segment(journal));
+  report_.clean = clean;
   if (clean) PESSOA_PROBE("opened_clean");
-  if (failed_) PESSOA_PROBE("loss_reported");
-  if (failed_) {
-    for (auto& r : runs_)
-      r.file->index().drop_unwritten();
-    release_files();
+  if (has_loss()) PESSOA_PROBE("loss_reported");
+  return std::move(found_);
+}
+
+result<void> log_recovery::load_state() {
+  auto state = directory_.read_state();
+  if (state.ok()) {
+    found_.state = *state;
     return {};
   }
-  if (clean) PESSOA_CHECK(drop_snapshots_above(log_end_));
-  if (!clean) PESSOA_CHECK(sync_recovered());
-  durable_end_ = synced_end_ = log_end_;
-  PESSOA_CHECK(marks().lower_high_watermark(log_end_));
-  if (state_.truncating) {
-    auto& index = runs_.back().file->index();
-    index.set_durable_mark(log_end_);
-    index.sync();
-    if (!index.usable()) PESSOA_CHECK(env_.remove_file(runs_.back().file->index_path()));
-    state_.truncating = false;
-    PESSOA_CHECK(save_state());
-  }
-  PESSOA_CHECK(remove_leftovers());
-  release_files();
+  auto& failure = state.error();
+  if (failure.code == ec::unsupported_version)
+    return error{failure.code, directory_.log_name() + ": file 'state': " + failure.message};
+  if (failure.code != ec::not_found && failure.code != ec::corrupt_data) return failure;
+  if (failure.code == ec::corrupt_data) report_loss("file 'state': " + failure.message);
   return {};
 }
 
-// Removes segments below the log start that an interrupted removal left. Recovery needed them for producer
-// state.
-result<void> segmented_log::remove_leftovers() {
-  if (runs_.size() < 2 || runs_.front().facts.end > state_.log_start) return {};
-  PESSOA_CHECK(keep_producers_of(state_.log_start));
-  while (runs_.size() > 1 && runs_.front().facts.end <= state_.log_start) {
-    PESSOA_CHECK(runs_.front().file->remove());
-    runs_.erase(runs_.begin());
-  }
-  return {};
-}
+// -- segments ---
 
-// After a crash the file, the names in its directory and the directory's own name may be in the page cache
-// only (docs/protocols/durability.md).
-result<void> segmented_log::sync_recovered() {
-  auto& active = *runs_.back().file;
-  // The only file is empty, and its name was synced at creation. A mark would need an index file for nothing.
-  if (is_new_ && !touched_ && runs_.back().facts.size == 0 && epochs_saved_)
-    return env_.sync_directory(parent_directory(directory_));
-  // The mark is written after a sync of the file and its name. If it is at the end, the file needs no sync;
-  // only the small files may have newer names.
-  if (!touched_ && synced_end_ == log_end_ && epochs_saved_ && !state_.truncating
-      && active.index().durable_mark() == log_end_)
-    return env_.sync_directory(directory_);
-  PESSOA_TRY(auto file, active.file());
-  PESSOA_CHECK(file->sync());
-  PESSOA_CHECK(save_epochs_if_new());
-  PESSOA_CHECK(env_.sync_directory(directory_));
-  PESSOA_CHECK(env_.sync_directory(parent_directory(directory_)));
-  active.index().set_durable_mark(log_end_);
-  return {};
-}
-
-result<void> segmented_log::load_state(recovery_report& report) {
-  auto data = read_whole_file(env_, directory_ + "/state", small_file_bytes_max);
-  if (!data.ok() && data.error().code == ec::not_found) return {};
-  if (!data.ok() && data.error().code != ec::corrupt_data) return data.error();
-  auto state = data.ok() ? log_state::decode(*data) : result<log_state>{data.error()};
-  if (!state.ok() && state.error().code == ec::unsupported_version)
-    return error{ec::unsupported_version, named() + ": file 'state': " + state.error().message};
-  if (state.ok())
-    state_ = *state;
-  else
-    lose("file 'state': " + state.error().message, report);
-  return {};
-}
-
-result<void> segmented_log::find_segments(recovery_report& report) {
-  PESSOA_TRY(auto names, env_.list_directory(directory_));
-  PESSOA_CHECK(marks().load(env_, directory_, names));
+result<void> log_recovery::find_segments(const std::vector<std::string>& names) {
+  auto& log_start = found_.state.log_start;
   std::vector<offset> bases;
   bool had_content = false;
   for (auto& name : names) {
     if (auto base = parse_file_name(name, segment_suffix)) bases.push_back(*base);
     had_content = had_content || name == "epochs" || name == "checkpoint" || name == "state";
-    if (name == rewrite_folder && !failed_) PESSOA_CHECK(env_.remove_tree(directory_ + "/" + name));
+    if (name == rewrite_folder && !has_loss()) PESSOA_CHECK(env_.remove_tree(directory_.path_of(name)));
   }
   std::sort(bases.begin(), bases.end());
-  auto drop = [&](offset base) { return segment{env_, directory_, key_, base}.remove(); };
-  if (!failed_) {
-    // Finishes an interrupted truncation: nothing can have been written since.
-    while (state_.truncating && bases.size() > 1 && bases.back() > state_.truncated_to) {
-      PESSOA_CHECK(drop(bases.back()));
-      bases.pop_back();
-    }
-    // Finishes an interrupted removal, as far as a snapshot covers the producers. open() removes the rest
-    // later.
-    auto known = bases.size() > 1 && bases[1] <= state_.log_start ? snapshots_.sync_newest()
-                                                                  : result<offset>{offset{0}};
-    PESSOA_CHECK(known);
-    durable_snapshot_end_ = *known;
-    while (bases.size() > 1 && bases[1] <= state_.log_start && bases[1] <= *known) {
-      PESSOA_CHECK(drop(bases.front()));
-      bases.erase(bases.begin());
-    }
-    if (bases.empty() && had_content) lose("all segments are missing", report);
-    if (!bases.empty() && bases.front() > state_.log_start)
-      lose("the first segment begins at " + std::to_string(bases.front().value()) + ", the log at "
-               + std::to_string(state_.log_start.value()),
-           report);
+  if (!has_loss()) {
+    PESSOA_CHECK(finish_removals(bases));
+    if (bases.empty() && had_content) report_loss("all segments are missing");
+    if (!bases.empty() && bases.front() > log_start)
+      report_loss("the first segment begins at " + std::to_string(bases.front().value()) + ", the log at "
+                  + std::to_string(log_start.value()));
   } else if (!bases.empty()) {
-    state_.log_start = bases.front(); // the state file is gone
+    log_start = bases.front(); // the state file is damaged
   }
   // A failed log stays as it is: no file is created.
-  if (bases.empty() && failed_) return {};
+  if (bases.empty() && has_loss()) return {};
   if (bases.empty()) {
-    is_new_ = true;
-    log_end_ = state_.log_start;
-    return add_segment(state_.log_start);
+    found_.is_new = true;
+    PESSOA_TRY(auto first, directory_.create_segment(log_start));
+    found_.segments.push_back(std::move(first));
+    return {};
   }
   for (auto base : bases)
-    runs_.push_back({std::make_shared<segment>(env_, directory_, key_, base), {}});
+    found_.segments.push_back({directory_.segment_at(base), {}});
   for (auto& name : names)
     if (auto base = parse_file_name(name, index_suffix);
         base && !std::binary_search(bases.begin(), bases.end(), *base))
-      PESSOA_CHECK(env_.remove_file(directory_ + "/" + name));
-  // From the end: of the segments that a removal left, only those without a gap to the rest are useful. A
-  // power loss may bring back some names and not others.
-  for (size_t i = runs_.size() - 1; i-- > 0;) {
-    auto next_base = runs_[i + 1].file->base();
-    PESSOA_TRY(auto whole, load_sealed(runs_[i], next_base, report));
-    if (whole || next_base > state_.log_start || failed_) continue;
+      PESSOA_CHECK(env_.remove_file(directory_.path_of(name)));
+  return load_sealed_segments();
+}
+
+result<void> log_recovery::finish_removals(std::vector<offset>& bases) {
+  auto& state = found_.state;
+  // An interrupted truncation: nothing can have been written since.
+  while (state.truncating && bases.size() > 1 && bases.back() > state.truncated_to) {
+    PESSOA_CHECK(directory_.segment_at(bases.back())->remove());
+    bases.pop_back();
+  }
+  // An interrupted removal from the start, as far as a snapshot covers the producers. The repair removes the
+  // rest later.
+  if (bases.size() < 2 || bases[1] > state.log_start) return {};
+  PESSOA_TRY(found_.durable_snapshot_end, producer_snapshots{env_, directory_.path()}.sync_newest());
+  while (bases.size() > 1 && bases[1] <= state.log_start && bases[1] <= found_.durable_snapshot_end) {
+    PESSOA_CHECK(directory_.segment_at(bases.front())->remove());
+    bases.erase(bases.begin());
+  }
+  return {};
+}
+
+// From the end: of the segments that a removal left, only those without a gap to the rest are useful. A power
+// loss may bring back some names and not others.
+result<void> log_recovery::load_sealed_segments() {
+  auto& segments = found_.segments;
+  for (size_t i = segments.size() - 1; i-- > 0;) {
+    auto next_base = segments[i + 1].base();
+    PESSOA_TRY(auto whole, load_sealed(segments[i], next_base));
+    if (whole || next_base > found_.state.log_start || has_loss()) continue;
     for (size_t gone = 0; gone <= i; ++gone)
-      PESSOA_CHECK(runs_[gone].file->remove());
-    runs_.erase(runs_.begin(), runs_.begin() + static_cast<ptrdiff_t>(i) + 1);
+      PESSOA_CHECK(segments[gone].file->remove());
+    segments.drop_first(i + 1);
     break;
   }
   return {};
@@ -194,7 +150,7 @@ result<void> segmented_log::find_segments(recovery_report& report) {
 
 // Whether the segment is whole and reaches the next one. If not, records are lost, unless they were removed
 // on purpose.
-result<bool> segmented_log::load_sealed(run& sealed, offset next_base, recovery_report& report) {
+result<bool> log_recovery::load_sealed(segment_entry& sealed, offset next_base) {
   PESSOA_TRY(auto file, sealed.file->file());
   PESSOA_TRY(auto size, file->size());
   auto& index = sealed.file->index();
@@ -206,90 +162,168 @@ result<bool> segmented_log::load_sealed(run& sealed, offset next_base, recovery_
   }
   // The index is missing or incomplete: it is built again from the frame headers.
   PESSOA_PROBE("index_rebuilt");
-  report.index_rebuilt = true;
+  report_.index_rebuilt = true;
   index.keep(0);
-  sealed.facts.end = sealed.file->base();
-  PESSOA_TRY(auto walked,
-             walk_frames(*file, key_, {0, sealed.file->base(), std::nullopt}, size, walk_depth::heads,
-                         [&](const frame_view& view, uint64_t position, byte_view) {
-                           if (view.header.base == next_base) return false;
-                           note_frame(sealed, view, position);
-                           return true;
-                         }));
-  report.bytes_read += walked.bytes_read;
-  const bool rotten = walked.defect == frame_defect::false_end;
-  if (sealed.facts.end == next_base && walked.position < size && !rotten && !failed_) {
-    // An earlier start had copied the tail to a new segment (log_repair.cpp) and was killed before
-    // it cut it here. The names were synced when this start began.
+  sealed.facts.end = sealed.base();
+  segment_tail tail;
+  auto add = [&](const frame_view& view, uint64_t position, byte_view) {
+    if (view.header.base == next_base) return false;
+    tail.add_frame(sealed, view, position, settings_);
+    return true;
+  };
+  PESSOA_TRY(auto walked, walk_frames(*file, directory_.key(), {0, sealed.base(), std::nullopt}, size,
+                                      walk_depth::heads, add));
+  report_.bytes_read += walked.bytes_read;
+  const bool corrupt = walked.defect == frame_defect::false_end;
+  if (sealed.facts.end == next_base && walked.position < size && !corrupt && !has_loss()) {
+    // An earlier start had copied the tail to a new segment (log_repair.cpp) and was killed before it cut it
+    // here. The names were synced when this start began.
     PESSOA_CHECK(file->truncate(walked.position));
     PESSOA_CHECK(file->sync());
     size = walked.position;
   }
   bool damaged = walked.position != size || sealed.facts.end != next_base;
-  if (damaged && next_base > state_.log_start) // records below the log start cannot be lost
-    lose(sealed.file->path() + " is damaged at byte " + std::to_string(walked.position) + " (offset "
-             + std::to_string(sealed.facts.end.value()) + "): " + to_string(walked.defect),
-         report);
+  if (damaged && next_base > found_.state.log_start) // records below the log start cannot be lost
+    report_loss(sealed.file->path() + " is damaged at byte " + std::to_string(walked.position) + " (offset "
+                + std::to_string(sealed.facts.end.value()) + "): " + to_string(walked.defect));
   else if (!damaged)
     index.add({next_base, size, sealed.facts.max_time, sealed.facts.last_append, index_kind::end});
   sealed.facts.end = std::min(sealed.facts.end, next_base);
-  tail_.last_indexed = 0;
   sealed.file->release();
   return !damaged;
 }
 
-result<std::optional<log_checkpoint>> segmented_log::checkpoint_of_generation() {
-  auto data = read_whole_file(env_, directory_ + "/checkpoint", small_file_bytes_max);
-  if (!data.ok() && data.error().code != ec::not_found && data.error().code != ec::corrupt_data)
-    return data.error();
-  auto checkpoint = data.ok() ? log_checkpoint::decode(*data) : result<log_checkpoint>{data.error()};
-  if (!checkpoint.ok() || checkpoint->generation != state_.generation) return std::optional<log_checkpoint>{};
-  return std::optional{*checkpoint};
-}
+// -- the active segment ---
 
-result<bool> segmented_log::open_clean(recovery_report&) {
-  auto left = checkpoint_of_generation();
-  auto& active = runs_.back();
-  if (!left.ok() || !*left || (*left)->active_base != active.file->base()) return false;
-  auto& checkpoint = *left;
+// False if there is no checkpoint that fits the files.
+result<bool> log_recovery::load_checkpoint() {
+  auto read = directory_.read_checkpoint(found_.state.generation);
+  auto& active = found_.segments.active();
+  if (!read.ok() || !*read || (*read)->active_base != active.base()) return false;
+  auto& checkpoint = **read;
   PESSOA_TRY(auto file, active.file->file());
   PESSOA_TRY(auto size, file->size());
-  auto epochs = read_whole_file(env_, directory_ + "/epochs", small_file_bytes_max);
-  auto lineage = epochs.ok() ? epoch_lineage::decode(*epochs) : result<epoch_lineage>{epochs.error()};
-  bool empty_log = runs_.size() == 1 && size == 0;
-  if (size != checkpoint->active_size || checkpoint->log_end < state_.log_start
-      || (!lineage.ok() && !empty_log))
+  auto epochs = directory_.read_epochs();
+  bool empty_log = found_.segments.size() == 1 && size == 0;
+  if (size != checkpoint.active_size || checkpoint.log_end < found_.state.log_start
+      || (!epochs.ok() && !empty_log))
     return false;
-  if (lineage.ok()) epochs_ = std::move(*lineage);
-  epochs_.truncate(checkpoint->log_end);
-  active.facts = {size, checkpoint->log_end, checkpoint->max_time, checkpoint->first_append,
-                  checkpoint->last_append};
-  log_end_ = checkpoint->log_end;
-  if (checkpoint->has_last_crc) tail_.last_crc = checkpoint->last_crc;
+  if (epochs.ok()) found_.epochs = std::move(*epochs);
+  found_.epochs.truncate(checkpoint.log_end);
+  active.facts = {size, checkpoint.log_end, checkpoint.max_time, checkpoint.first_append,
+                  checkpoint.last_append};
+  found_.log_end = checkpoint.log_end;
+  if (checkpoint.has_last_crc) found_.tail.last_crc = checkpoint.last_crc;
   auto entries = active.file->index().entries();
-  tail_.last_indexed = entries.empty() ? 0 : entries.back().position;
+  found_.tail.last_indexed = entries.empty() ? 0 : entries.back().position;
   return true;
 }
 
-result<void> segmented_log::rebuild_epochs(recovery_report& report) {
-  epochs_ = {};
-  epochs_saved_ = false;
-  for (auto& r : runs_) {
+result<void> log_recovery::scan_active_segment(const journal_frames& journal) {
+  auto& active = found_.segments.active();
+  PESSOA_TRY(auto file, active.file->file());
+  PESSOA_TRY(auto file_size, file->size());
+  active_scan scanner{directory_.key(), settings_, found_.state, found_.segments, report_};
+  PESSOA_TRY(auto from, scanner.choose_start());
+  // This reads frames that the scan skips, and may find damage.
+  PESSOA_CHECK(load_producers(offset_max));
+  PESSOA_TRY(auto scan, scanner.run(from, file_size, journal, found_.producers));
+  found_.log_end = active.facts.end;
+  found_.tail = scan.tail;
+  if (!scan.tail.last_crc
+      && from.position > 0) { // nothing was scanned: the chain goes on from the frame before
+    PESSOA_TRY(found_.tail.last_crc, last_crc_of(active, directory_.key()));
+    PESSOA_TRY(file, active.file->file());
+  }
+  auto rest = journal_tail_from(found_.log_end, journal, found_.state);
+  PESSOA_CHECK(check_for_loss(scan, journal, rest));
+  PESSOA_CHECK(load_epochs(scan));
+  // A snapshot may cover frames that only the journal has. Beyond those it knows frames that are gone.
+  auto restorable_end = std::max(rest.end, found_.state.log_start);
+  if (found_.producers.from > restorable_end) PESSOA_CHECK(load_producers(restorable_end));
+  if (!epochs_ascend(rest.frames, found_.epochs.last()))
+    report_loss("the epochs of the journal's frames go back");
+  found_.unclean = unclean_tail{std::move(scan), file_size, std::move(rest.frames)};
+  return {};
+}
+
+result<void> log_recovery::check_for_loss(const scan_result& scan, const journal_frames& journal,
+                                          const journal_tail& rest) {
+  auto& path = found_.segments.active().file->path();
+  auto durable_end = std::max(scan.durable_end, rest.durable_end);
+  // The last clean stop recorded where the log ended. If records below that are gone, every start must report
+  // the loss, also if an earlier one reported it and was killed.
+  PESSOA_TRY(auto checkpoint, directory_.read_checkpoint(found_.state.generation));
+  if (checkpoint) durable_end = std::max(durable_end, checkpoint->log_end);
+  if (durable_end > rest.end && durable_end > found_.state.log_start)
+    report_loss(path + " ends at byte " + std::to_string(scan.end.position) + " (offset "
+                + std::to_string(found_.log_end.value()) + ": " + scan.stop_reason + "), but offset "
+                + std::to_string(durable_end.value()) + " was durable");
+  if (scan.contradiction)
+    report_loss(path + " at byte " + std::to_string(scan.end.position) + ": " + scan.contradiction);
+  if (knows_later_truncation(journal, found_.state))
+    report_loss("the journal knows of a truncation that the log does not");
+  if (journal.damage) report_loss(*journal.damage);
+  return {};
+}
+
+// -- derived state ---
+
+// Epochs below the scan come from the file, later ones from the frames.
+result<void> log_recovery::load_epochs(const scan_result& scan) {
+  auto saved = directory_.read_epochs();
+  if (!saved.ok() && saved.error().code == ec::unsupported_version)
+    return error{ec::unsupported_version,
+                 directory_.log_name() + ": file 'epochs': " + saved.error().message};
+  // Whether the scan covered the whole log: epochs below its start are never asked for.
+  bool all_scanned = scan.from <= std::max(found_.segments[0].base(), found_.state.log_start);
+  auto merged = saved.ok() ? *saved : epoch_lineage{};
+  merged.truncate(scan.from);
+  bool contradicts =
+      !scan.epochs.empty() && !merged.starts().empty() && scan.epochs.front().epoch < merged.last();
+  if ((!saved.ok() && !all_scanned) || contradicts || (merged.starts().empty() && !all_scanned))
+    return rebuild_epochs();
+  for (auto& start : scan.epochs)
+    merged.note(start.epoch, start.start);
+  found_.epochs_saved = saved.ok() ? *saved == merged : merged.starts().empty();
+  found_.epochs = std::move(merged);
+  return {};
+}
+
+result<void> log_recovery::rebuild_epochs() {
+  auto& epochs = found_.epochs;
+  epochs = {};
+  found_.epochs_saved = false;
+  for (auto& entry : found_.segments) {
     bool ascends = true;
-    PESSOA_TRY(auto file, r.file->file());
-    PESSOA_TRY(auto walked, walk_frames(*file, key_, {0, r.file->base(), std::nullopt}, r.facts.size,
-                                        walk_depth::heads, [&](const frame_view& view, uint64_t, byte_view) {
-                                          ascends = view.header.epoch >= epochs_.last();
-                                          if (ascends) epochs_.note(view.header.epoch, view.header.base);
-                                          return ascends;
-                                        }));
-    report.bytes_read += walked.bytes_read;
-    if (walked.position != r.facts.size)
-      lose(r.file->path() + " is damaged at byte " + std::to_string(walked.position) + ": "
-               + (ascends ? to_string(walked.defect) : "an epoch goes back"),
-           report);
+    auto note = [&](const frame_view& view, uint64_t, byte_view) {
+      ascends = view.header.epoch >= epochs.last();
+      if (ascends) epochs.note(view.header.epoch, view.header.base);
+      return ascends;
+    };
+    PESSOA_TRY(auto file, entry.file->file());
+    PESSOA_TRY(auto walked, walk_frames(*file, directory_.key(), {0, entry.base(), std::nullopt},
+                                        entry.facts.size, walk_depth::heads, note));
+    report_.bytes_read += walked.bytes_read;
+    if (walked.position != entry.facts.size)
+      report_loss(entry.file->path() + " is damaged at byte " + std::to_string(walked.position) + ": "
+                  + (ascends ? to_string(walked.defect) : "an epoch goes back"));
   }
   return {};
+}
+
+result<void> log_recovery::load_producers(offset end) {
+  PESSOA_TRY(found_.producers,
+             replay_producers(directory_, found_.segments, found_.state.log_start, end, report_));
+  return {};
+}
+
+} // namespace
+
+result<recovered_log> recover_log(const log_directory& directory, const log_settings& settings,
+                                  bool clean_stop, const journal_frames& journal, replica_marks& marks,
+                                  recovery_report& report) {
+  return log_recovery{directory, settings, report}.run(clean_stop, journal, marks);
 }
 
 } // namespace pessoa::persistence

@@ -27,14 +27,13 @@ result<std::vector<offset>> producer_snapshots::list() {
   return ends;
 }
 
-result<void> producer_snapshots::write(offset end, const producer_table& table, bool durable, offset kept) {
-  auto data = table.encode();
+result<void> producer_snapshots::write(offset end, byte_view encoded_table, bool durable, offset kept) {
   if (durable) { // one of that offset may be all there is of it
-    PESSOA_CHECK(replace_file(env_, path(end), byte_view{data}));
+    PESSOA_CHECK(replace_file(env_, path(end), encoded_table));
   } else {
     PESSOA_CHECK(env_.remove_file(path(end)));
     PESSOA_TRY(auto file, env_.open_file(path(end), open_mode::create_new));
-    PESSOA_CHECK(file->write_at(0, byte_view{data}));
+    PESSOA_CHECK(file->write_at(0, encoded_table));
   }
   PESSOA_TRY(auto ends, list());
   for (size_t i = 0; i + newest < ends.size(); ++i)

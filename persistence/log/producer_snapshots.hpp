@@ -16,7 +16,7 @@ public:
   producer_snapshots(storage_env& env, std::string directory) : env_(env), directory_(std::move(directory)) {}
 
   // Writes one, and removes all but the newest two and the one at `kept`. Durable when it returns if that is asked for.
-  result<void> write(offset end, const producer_table& table, bool durable, offset kept);
+  result<void> write(offset end, byte_view encoded_table, bool durable, offset kept);
   // The newest readable one at or below `end`: its offset and table. (0, empty) without one; `lost` is set
   // when one could not be read.
   std::pair<offset, producer_table> load(offset end, bool& lost);

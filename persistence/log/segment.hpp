@@ -1,5 +1,5 @@
 // One file of frames, and its index. It knows where its file is and opens it on demand, so that an idle log
-// holds no open file; what it contains is known to the log (segmented_log.hpp).
+// holds no open file; what it contains is known to the log (segment_list.hpp).
 //
 // Headerless: every frame says its version and whose it is, and the name says the first offset. That the file
 // exists means that everything below that offset was durable before: a log rolls only after a sync.

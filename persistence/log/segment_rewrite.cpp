@@ -2,9 +2,10 @@
 //
 // Removed records leave a gap (schema/batch/batch_filter.hpp), so frames still follow each other without a hole.
 // Wherever an old segment ended, a frame of the new one ends: after a crash that leaves the new segment and
-// some old ones behind it, load_sealed() cuts the new one there, as it does with a copied tail.
-#include "persistence/log/segmented_log.hpp"
+// some old ones behind it, recovery cuts the new one there, as it does with a copied tail.
+#include "persistence/log/segment_rewrite.hpp"
 
+#include "persistence/log/segment_tail.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -19,32 +20,26 @@ constexpr uint64_t sync_bytes = 8u << 20;
 // Each replaced segment costs a sync of the directory, for which appends wait.
 constexpr size_t replaced_max = 16;
 
-} // namespace
-
-compaction_backlog partition_log::backlog(offset, timestamp) const { return {}; }
-result<std::unique_ptr<log_rewrite>> partition_log::rewrite(offset) {
-  return error{ec::invalid_argument, "this log cannot be compacted"};
-}
-result<void> partition_log::note_compacted(offset) { return {}; }
-
-class segmented_log::rewriting final : public log_rewrite {
+class segment_rewrite final : public log_rewrite {
 public:
-  rewriting(segmented_log& log, std::vector<run> sources)
-      : log_(log), env_(log.env_), generation_(log.state_.generation), sources_(std::move(sources)),
-        folder_(log.directory_ + "/" + std::string{rewrite_folder}) {}
+  segment_rewrite(shared_log& log, log_reader& reader, std::vector<segment_entry> sources)
+      : log_(log), reader_(reader), env_(log.directory.env()), generation_(log.current_state().generation),
+        sources_(std::move(sources)), folder_(log.directory.path_of(rewrite_folder)) {}
   // Frees the space at once. If that fails, the next start or round removes the file.
-  ~rewriting() override {
+  ~segment_rewrite() override {
     if (file_ || closed_) (void)env_.remove_file(path_);
   }
 
   result<next> step(uint64_t bytes_max, const batch_filter& filter) override {
-    std::shared_lock shape{log_.shape_};
-    if (log_.generation() != generation_) return next::overtaken; // a segment may hold other records now
+    shared_lock files{log_.files_mutex};
+    if (was_truncated()) return next::overtaken; // a segment may hold other records now
+    settings_ = log_.current_settings();
     uint64_t read = 0;
     while (read < bytes_max) {
       if (source_ == sources_.size()) return first_ == source_ ? result<next>{next::done} : close();
       if (position_ == 0) {
-        const bool full = size_ + sources_[source_].facts.size > segment_bytes_max();
+        const bool full =
+            size_ + sources_[source_].facts.size > static_cast<uint64_t>(settings_.segment_bytes);
         if (file_ && (full || source_ - first_ == replaced_max)) return close();
         if (!file_) PESSOA_CHECK(begin());
       }
@@ -58,9 +53,9 @@ public:
 
   result<next> install() override {
     PESSOA_ASSERT(closed_);
-    if (log_.generation() != generation_) return next::overtaken;
-    std::span<const run> old{sources_.data() + first_, source_ - first_};
-    PESSOA_TRY(auto replaced, log_.replace_segments(old, path_, facts_, index_));
+    if (was_truncated()) return next::overtaken;
+    std::span<const segment_entry> old{sources_.data() + first_, source_ - first_};
+    PESSOA_TRY(auto replaced, replace_segments(old));
     closed_ = false;
     first_ = source_;
     if (!replaced) return next::overtaken;
@@ -76,10 +71,7 @@ private:
     bool was_there; // it is one that an earlier round left
   };
 
-  [[nodiscard]] uint64_t segment_bytes_max() const {
-    std::lock_guard lock{log_.facts_};
-    return static_cast<uint64_t>(log_.settings_.segment_bytes);
-  }
+  [[nodiscard]] bool was_truncated() const { return log_.current_state().generation != generation_; }
 
   // Begins a new file for the records that stay of the segments from source_ on.
   result<void> begin() {
@@ -89,7 +81,7 @@ private:
     PESSOA_CHECK(env_.remove_file(path_));
     PESSOA_TRY(file_, env_.open_file(path_, open_mode::create_new));
     first_ = source_;
-    facts_ = {0, base, no_timestamp, no_timestamp, no_timestamp};
+    facts_ = {.end = base};
     index_.clear();
     size_ = written_ = synced_ = last_indexed_ = 0;
     last_crc_.reset();
@@ -113,12 +105,11 @@ private:
     {
       PESSOA_TRY(auto file, from.file->file());
       walk_start at{position_, expected_ ? expected_ : from.file->base(), previous_crc_};
-      PESSOA_TRY(auto walked, walk_frames(*file, log_.key_, at, from.facts.size, walk_depth::whole, pass));
+      PESSOA_TRY(auto walked,
+                 walk_frames(*file, log_.directory.key(), at, from.facts.size, walk_depth::whole, pass));
       if (refused) return *refused;
       if (walked.defect != frame_defect::none)
-        return error{ec::corrupt_data, from.file->path() + " is damaged at byte "
-                                           + std::to_string(walked.position) + ": "
-                                           + to_string(walked.defect)};
+        return error{ec::corrupt_data, describe_damage(*from.file, walked.position, walked.defect)};
       position_ = walked.position;
       expected_ = walked.next;
       previous_crc_ = walked.last_crc;
@@ -185,7 +176,7 @@ private:
     buffer_.resize(at + h.frame_length);
     view.header = h;
     last_crc_ = h.header_crc;
-    if (size_ == 0 || size_ - last_indexed_ >= static_cast<uint64_t>(log_.settings_.index_interval_bytes)) {
+    if (size_ == 0 || size_ - last_indexed_ >= static_cast<uint64_t>(settings_.index_interval_bytes)) {
       index_.push_back({h.base, size_, facts_.max_time, facts_.last_append, index_kind::frame});
       last_indexed_ = size_;
     }
@@ -210,7 +201,7 @@ private:
     PESSOA_CHECK(write_out());
     if (changed_ || source_ - first_ > 1) {
       PESSOA_CHECK(file_->sync());
-      index_.push_back({facts_.end, facts_.size, facts_.max_time, facts_.last_append, index_kind::end});
+      index_.push_back(end_entry_of(facts_));
       file_.reset();
       closed_ = true;
       return next::install;
@@ -221,10 +212,51 @@ private:
     return source_ == sources_.size() ? next::done : next::step;
   }
 
-  segmented_log& log_; // not touched when this is dropped
+  // False if the old segments have changed meanwhile.
+  result<bool> replace_segments(std::span<const segment_entry> old) {
+    PESSOA_CHECK(log_.check_writable());
+    auto first = log_.current_segments().find_sealed(old);
+    if (!first) {
+      PESSOA_CHECK(env_.remove_file(path_));
+      return false;
+    }
+    if (auto replaced = replace_files(*first, old); !replaced.ok()) return log_.fail(replaced.error());
+    PESSOA_PROBE("segments_compacted");
+    return true;
+  }
+
+  result<void> replace_files(size_t first, std::span<const segment_entry> old) {
+    auto placed = log_.directory.segment_at(old.front().base());
+    {
+      exclusive_lock files{log_.files_mutex};
+      old.front().file->release();
+      // The old index must not outlive its segment. Without an index a start reads the frames.
+      PESSOA_CHECK(env_.remove_file(placed->index_path()));
+      PESSOA_CHECK(log_.directory.sync());
+      PESSOA_CHECK(env_.rename(path_, placed->path()));
+      reader_.forget_positions();
+      mutex_lock lock{log_.mutex};
+      log_.segments.replace(first, old.size(), {placed, facts_});
+    }
+    PESSOA_CHECK(log_.directory.sync());
+    for (auto& entry : index_)
+      placed->index().add(entry);
+    placed->index().sync();
+    placed->release();
+    // One by one: after a crash the remaining segments must join without a hole.
+    for (auto& gone : old.subspan(1)) {
+      PESSOA_CHECK(gone.file->remove());
+      PESSOA_CHECK(log_.directory.sync());
+    }
+    return {};
+  }
+
+  shared_log& log_; // the destructor touches neither this nor the reader
+  log_reader& reader_;
   storage_env& env_;
   const uint64_t generation_;
-  std::vector<run> sources_;
+  log_settings settings_; // as of this step
+  std::vector<segment_entry> sources_;
   const std::string folder_;
 
   // -- reading: a place in sources_[source_] ---
@@ -251,117 +283,18 @@ private:
   bool closed_ = false;
 };
 
-compaction_backlog segmented_log::backlog(offset limit, timestamp written_by) const {
-  std::lock_guard lock{facts_};
-  compaction_backlog out;
-  out.begin = out.end = std::max(state_.compacted_to, state_.log_start);
-  for (size_t i = 0; i + 1 < runs_.size(); ++i) {
-    auto& facts = runs_[i].facts;
-    if (facts.end <= out.begin) {
-      out.clean_bytes += facts.size;
-      continue;
-    }
-    if (facts.end > limit || facts.last_append > written_by) break;
-    if (out.dirty_bytes == 0)
-      out.oldest = facts.first_append == no_timestamp ? facts.last_append : facts.first_append;
-    out.dirty_bytes += facts.size;
-    out.end = facts.end;
-  }
-  return out;
-}
+} // namespace
 
-offset segmented_log::compacted_end() const {
-  std::lock_guard lock{facts_};
-  return std::max(state_.compacted_to, state_.log_start);
-}
-
-result<std::unique_ptr<log_rewrite>> segmented_log::rewrite(offset end) {
-  PESSOA_CHECK(usable());
-  std::vector<run> sources;
-  {
-    std::lock_guard lock{facts_};
-    for (size_t i = 0; i + 1 < runs_.size() && runs_[i].file->base() < end; ++i)
-      sources.push_back(runs_[i]);
-  }
-  PESSOA_CHECK(env_.remove_tree(directory_ + "/" + std::string{rewrite_folder}));
+result<std::unique_ptr<log_rewrite>> begin_rewrite(shared_log& log, log_reader& reader, offset end) {
+  PESSOA_CHECK(log.check_writable());
+  auto sources = log.current_segments().sealed_below(end);
+  PESSOA_CHECK(log.directory.env().remove_tree(log.directory.path_of(rewrite_folder)));
   // Recorded first: a start must expect that the first segment was replaced.
-  auto noted = state_;
-  noted.compacted = true;
-  if (!sources.empty()) noted.rewritten_to = std::max(noted.rewritten_to, sources.back().facts.end);
-  PESSOA_CHECK(note(noted));
-  return std::unique_ptr<log_rewrite>{std::make_unique<rewriting>(*this, std::move(sources))};
-}
-
-result<void> segmented_log::note_compacted(offset end) {
-  PESSOA_CHECK(usable());
-  auto noted = state_;
-  noted.compacted = true;
-  noted.compacted_to = std::max(noted.compacted_to, end);
-  return note(noted);
-}
-
-result<void> segmented_log::note(const log_state& state) {
-  if (state == state_) return {};
-  if (auto saved = save_state(state); !saved.ok())
-    return saved.error().code == ec::disk_full ? saved.error() : fail(saved.error());
-  std::lock_guard lock{facts_};
-  state_ = state;
-  return {};
-}
-
-// False if the old segments have changed meanwhile.
-result<bool> segmented_log::replace_segments(std::span<const run> old, const std::string& by,
-                                             segment_facts facts, const std::vector<index_entry>& index) {
-  PESSOA_CHECK(usable());
-  auto same = [](const run& a, const run& b) { return a.file == b.file; };
-  auto first = std::search(runs_.begin(), runs_.end(), old.begin(), old.end(), same);
-  if (first == runs_.end() || first + static_cast<ptrdiff_t>(old.size()) == runs_.end()) {
-    PESSOA_CHECK(env_.remove_file(by));
-    return false;
-  }
-  auto placed = std::make_shared<segment>(env_, directory_, key_, old.front().file->base());
-  auto replace = [&]() -> result<void> {
-    {
-      std::unique_lock shape{shape_};
-      old.front().file->release();
-      // The old index must not outlive its segment. Without an index a start reads the frames.
-      PESSOA_CHECK(env_.remove_file(placed->index_path()));
-      PESSOA_CHECK(env_.sync_directory(directory_));
-      PESSOA_CHECK(env_.rename(by, placed->path()));
-      {
-        std::lock_guard lock{facts_};
-        *first = {placed, facts};
-        runs_.erase(first + 1, first + static_cast<ptrdiff_t>(old.size()));
-      }
-      std::lock_guard lock{hints_};
-      read_hints_ = {};
-    }
-    PESSOA_CHECK(env_.sync_directory(directory_));
-    for (auto& entry : index)
-      placed->index().add(entry);
-    placed->index().sync();
-    placed->release();
-    // One by one: after a crash the remaining segments must join without a hole.
-    for (auto& gone : old.subspan(1)) {
-      PESSOA_CHECK(gone.file->remove());
-      PESSOA_CHECK(env_.sync_directory(directory_));
-    }
-    return {};
-  };
-  if (auto replaced = replace(); !replaced.ok()) return fail(replaced.error());
-  PESSOA_PROBE("segments_compacted");
-  return true;
-}
-
-// A follower copies what its leader has compacted.
-result<void> segmented_log::note_missing_records(std::span<const batch_to_write> batches) {
-  if (state_.compacted || std::none_of(batches.begin(), batches.end(), [](const batch_to_write& b) {
-        return b.head.record_count <= b.head.last_offset_delta;
-      }))
-    return {};
-  auto noted = state_;
-  noted.compacted = true;
-  return note(noted);
+  auto state = log.current_state();
+  state.compacted = true;
+  if (!sources.empty()) state.rewritten_to = std::max(state.rewritten_to, sources.back().facts.end);
+  PESSOA_CHECK(log.commit_state(state));
+  return std::unique_ptr<log_rewrite>{std::make_unique<segment_rewrite>(log, reader, std::move(sources))};
 }
 
 } // namespace pessoa::persistence

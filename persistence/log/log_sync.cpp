@@ -1,0 +1,85 @@
+#include "persistence/log/log_sync.hpp"
+
+#include "schema/probes.hpp"
+
+#include <algorithm>
+
+namespace pessoa::persistence {
+
+namespace {
+
+error log_is_closed() { return {ec::not_found, "the log was closed while it leaned on the journal"}; }
+
+} // namespace
+
+result<offset> sync_segments(shared_log& log) {
+  mutex_lock one_sync{log.sync_mutex};
+  std::shared_ptr<segment> active;
+  offset target;
+  uint32_t generation;
+  {
+    mutex_lock lock{log.mutex};
+    if (log.failure) return *log.failure;
+    if (log.synced_end == log.log_end && log.epochs_saved) return log.synced_end;
+    active = log.segments.active().file;
+    target = log.log_end;
+    generation = log.state.generation;
+  }
+  PESSOA_CHECK(save_epochs_if_changed(log));
+  // Idle logs are synced before the journal is trimmed, and nothing else would close their files again.
+  const bool idle = !active->is_open();
+  PESSOA_TRY(auto file, active->file());
+  if (auto synced = file->sync(); !synced.ok()) {
+    PESSOA_PROBE("sync_failed");
+    // A sync that finds no space fails like any other: the kernel drops the pages, and the next sync succeeds
+    // without them. The code disk_full would let the log go on, as after a write that did not fit.
+    return error{ec::storage_failed, synced.error().message};
+  }
+  {
+    mutex_lock lock{log.mutex};
+    if (generation != log.state.generation) return log.synced_end; // truncated meanwhile: the rest was synced
+    log.synced_end = std::max(log.synced_end, target);
+    log.durable_end = std::max(log.durable_end, log.synced_end);
+  }
+  active->index().flush();
+  active->index().set_durable_mark(target);
+  file.reset(); // so that closing it sees whether it is in use
+  if (idle) active->release();
+  return target;
+}
+
+result<void> save_epochs_if_changed(shared_log& log) {
+  epoch_lineage saved;
+  {
+    mutex_lock lock{log.mutex};
+    if (log.epochs_saved) return {};
+    saved = log.epochs;
+  }
+  PESSOA_CHECK(log.directory.save_epochs(saved));
+  mutex_lock lock{log.mutex};
+  log.epochs_saved = log.epochs == saved;
+  return {};
+}
+
+result<offset> background_log_sync::sync() {
+  mutex_lock attached{mutex_};
+  if (!log_) return log_is_closed();
+  auto synced = sync_segments(*log_);
+  if (!synced.ok()) return log_->fail(synced.error());
+  return synced;
+}
+
+result<offset> background_log_sync::synced_end() {
+  mutex_lock attached{mutex_};
+  if (!log_) return log_is_closed();
+  mutex_lock lock{log_->mutex};
+  if (log_->failure) return *log_->failure;
+  return log_->synced_end;
+}
+
+void background_log_sync::detach() {
+  mutex_lock attached{mutex_};
+  log_ = nullptr;
+}
+
+} // namespace pessoa::persistence

@@ -1,0 +1,38 @@
+// Removes records from a log: truncation from the end, retention and DeleteRecords from the start. Called by
+// the log's writer; everything blocks. partition_log.hpp has the contracts.
+//
+// Each decision is one durable record in the file `state` before it is carried out. After a crash the next
+// start finishes it (failures R26).
+#pragma once
+
+#include "persistence/log/log_reader.hpp"
+#include "persistence/log/log_writer.hpp"
+
+namespace pessoa::persistence {
+
+class log_trimmer {
+public:
+  log_trimmer(shared_log& log, log_writer& writer, log_reader& reader)
+      : log_(log), writer_(writer), reader_(reader) {}
+
+  result<void> truncate(offset to);
+  result<uint64_t> remove_before(offset start);
+  result<void> begin_anew(offset at);
+
+private:
+  struct cut_point {
+    size_t segment;                   // the index of the segment that becomes the active one
+    segment_facts facts;              // of what stays of it
+    std::optional<uint32_t> last_crc; // of the last frame that stays in it
+  };
+
+  result<cut_point> find_cut(const segment_list& segments, offset to) const;
+  result<void> cut_files(offset to) PESSOA_REQUIRES(log_.sync_mutex, log_.files_mutex);
+  result<void> move_to_empty_segment(offset at);
+
+  shared_log& log_;
+  log_writer& writer_;
+  log_reader& reader_;
+};
+
+} // namespace pessoa::persistence

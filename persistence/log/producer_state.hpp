@@ -1,0 +1,50 @@
+// The producer table of a log as of its last written batch, and the decision when to write a snapshot of it:
+// when a start would have to read much, and before segments are removed.
+//
+// table() may be called by any thread. Everything else belongs to the log's writer.
+#pragma once
+
+#include "persistence/log/producer_replay.hpp"
+#include "persistence/log/producer_snapshots.hpp"
+#include "schema/base/mutex.hpp"
+
+namespace pessoa::persistence {
+
+class producer_state {
+public:
+  explicit producer_state(const log_directory& directory) : snapshots_(directory.env(), directory.path()) {}
+
+  [[nodiscard]] producer_table table() const;
+  [[nodiscard]] size_t size() const;
+  [[nodiscard]] const snapshot_lag& lag() const { return lag_; }
+
+  // -- the table ---
+  void restore(replayed_producers replayed);
+  void apply(std::span<const frame_view> written);
+  void expire(timestamp now, const log_settings& settings);
+  void clear();
+
+  // -- snapshots ---
+  // Recovery has synced the snapshot at `end`.
+  void set_durable_snapshot(offset end) { durable_snapshot_end_ = end; }
+  [[nodiscard]] bool snapshot_is_due(const log_settings& settings, partition_id partition) const;
+  // Whether a durable snapshot must be written before the segments below `first_base` are removed.
+  [[nodiscard]] bool needs_segments_below(offset first_base) const;
+  // Writes the snapshot of a log with the segments [first_base, log_end). Blocking. Requires: all that was
+  // written is durable.
+  result<void> save_snapshot(offset first_base, offset log_end, bool durable);
+  // Blocking. Durable after a sync of the directory.
+  result<void> drop_snapshots_above(offset end);
+
+private:
+  [[nodiscard]] std::vector<uint8_t> encode() const;
+
+  mutable checked_mutex mutex_; // never held over I/O
+  producer_table table_ PESSOA_GUARDED_BY(mutex_);
+
+  producer_snapshots snapshots_;
+  snapshot_lag lag_;
+  offset durable_snapshot_end_{0}; // of the newest snapshot that this process has synced
+};
+
+} // namespace pessoa::persistence
