@@ -3,13 +3,13 @@
 // recovers.
 //
 //   commit_crossover [DIRECTORY [ROUNDS [BATCH_BYTES]]]
+#include "bench/support/command.hpp"
 #include "persistence/commit/commit_service.hpp"
 #include "schema/seams/seams_posix.hpp"
 
 #include <algorithm>
 #include <condition_variable>
 #include <cstdio>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <mutex>
@@ -107,12 +107,7 @@ uint64_t written_bytes() {
   return written - std::min(written, cancelled);
 }
 
-} // namespace
-
-int main(int argc, char** argv) {
-  std::string root = argc > 1 ? argv[1] : std::filesystem::temp_directory_path().string();
-  size_t rounds = argc > 2 ? std::strtoul(argv[2], nullptr, 10) : 21;
-  size_t batch_bytes = argc > 3 ? std::strtoul(argv[3], nullptr, 10) : 1000;
+int measure(std::string root, size_t rounds, size_t batch_bytes) {
   root += "/commit_crossover." + std::to_string(std::filesystem::hash_value(root) % 10000) + "."
           + std::to_string(rounds);
   std::filesystem::remove_all(root);
@@ -174,4 +169,16 @@ int main(int argc, char** argv) {
     std::filesystem::remove_all(where);
   }
   std::filesystem::remove_all(root);
+  return 0;
+}
+
+} // namespace
+
+int main(int argc, char** argv) {
+  std::string directory = std::filesystem::temp_directory_path().string();
+  int rounds = 21, batch_bytes = 1000;
+  return bench::run(
+      argc, argv, {{"", "DIRECTORY", &directory}, {"", "ROUNDS", &rounds}, {"", "BATCH_BYTES", &batch_bytes}},
+      [&] { return rounds >= 1 && batch_bytes >= 0; },
+      [&] { return measure(directory, static_cast<size_t>(rounds), static_cast<size_t>(batch_bytes)); });
 }

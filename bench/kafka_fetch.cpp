@@ -9,6 +9,7 @@
 // how full the answers are. Then what the node's own metrics say of
 // batches that were changed on their way to a client: none should be. The last line is `ratio: X`, the median over the
 // rounds of (b)'s throughput over (a)'s.
+#include "bench/support/command.hpp"
 #include "bench/support/kafka_wire.hpp"
 #include "bench/support/processes.hpp"
 #include "kafka/codec/frame.hpp"
@@ -233,30 +234,15 @@ int compare(const arguments& o) {
 } // namespace
 
 int main(int argc, char** argv) {
+  if (argc == 6 && std::strcmp(argv[1], "--fetch") == 0)
+    return run_guarded("kafka_fetch",
+                       [&] { return fetch(argv[2], argv[3], std::atoi(argv[4]), std::atoll(argv[5])); });
   arguments o;
-  try {
-    if (argc == 6 && std::strcmp(argv[1], "--fetch") == 0)
-      return fetch(argv[2], argv[3], std::atoi(argv[4]), std::atoll(argv[5]));
-    for (int i = 1; i < argc; ++i) {
-      std::string word = argv[i];
-      bool has_value = i + 1 < argc;
-      if (word == "--rounds" && has_value)
-        o.rounds = std::atoi(argv[++i]);
-      else if (word == "--gib" && has_value)
-        o.gibibytes = std::atof(argv[++i]);
-      else if (word == "--codec" && has_value)
-        o.codec = argv[++i];
-      else if (word == "--output" && has_value)
-        o.json = std::string{argv[++i]} == "json";
-      else {
-        std::fprintf(stderr, "usage: kafka_fetch [--rounds N] [--gib G] [--codec C] [--output json]\n");
-        return word == "--help" ? 0 : 2;
-      }
-    }
-    if (o.rounds < 1 || o.gibibytes <= 0) return 2;
-    return compare(o);
-  } catch (const std::exception& e) {
-    std::fprintf(stderr, "kafka_fetch: %s\n", e.what());
-    return 1;
-  }
+  return run(
+      argc, argv,
+      {{"--rounds", "N", &o.rounds},
+       {"--gib", "G", &o.gibibytes},
+       {"--codec", "C", &o.codec},
+       {"--output", "json", &o.json}},
+      [&] { return o.rounds >= 1 && o.gibibytes > 0; }, [&] { return compare(o); });
 }

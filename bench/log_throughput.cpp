@@ -2,12 +2,12 @@
 // here.
 //
 //   log_throughput [DIRECTORY [MIB]]
+#include "bench/support/command.hpp"
 #include "persistence/log/partition_log.hpp"
 #include "schema/seams/random.hpp"
 #include "schema/seams/seams_posix.hpp"
 
 #include <cstdio>
-#include <cstdlib>
 #include <filesystem>
 #include <string>
 
@@ -27,12 +27,7 @@ std::vector<uint8_t> batch_of(size_t size, seeded_random& random) {
   return builder.finish();
 }
 
-} // namespace
-
-int main(int argc, char** argv) {
-  std::string root =
-      (argc > 1 ? std::string{argv[1]} : std::filesystem::temp_directory_path().string()) + "/log_throughput";
-  size_t mib = argc > 2 ? std::strtoul(argv[2], nullptr, 10) : 2048;
+int measure(const std::string& root, size_t mib) {
   std::filesystem::remove_all(root);
   auto env = make_posix_storage_env();
   auto time = make_system_clock();
@@ -95,4 +90,15 @@ int main(int argc, char** argv) {
                 per_write, plain.size() >> 10, gb / writing, syncing, gb / all, gb / reading);
   }
   std::filesystem::remove_all(root);
+  return 0;
+}
+
+} // namespace
+
+int main(int argc, char** argv) {
+  std::string directory = std::filesystem::temp_directory_path().string();
+  int mib = 2048;
+  return bench::run(
+      argc, argv, {{"", "DIRECTORY", &directory}, {"", "MIB", &mib}}, [&] { return mib >= 1; },
+      [&] { return measure(directory + "/log_throughput", static_cast<size_t>(mib)); });
 }

@@ -3,6 +3,7 @@
 //
 // Then the same once more with a probe in client and node (probe_posix.cpp), and a table of where the time of a median trip
 // goes: its parts add up to the trip. The last line has the figures of the rounds, which ran without the probe.
+#include "bench/support/command.hpp"
 #include "bench/support/hops.hpp"
 #include "bench/support/processes.hpp"
 
@@ -158,35 +159,11 @@ int compare(int rounds, int count, bool hops) {
 } // namespace
 
 int main(int argc, char** argv) {
+  if (argc == 4 && std::strcmp(argv[1], "--probed") == 0)
+    return run_guarded("round_trip", [&] { return probed_trips(argv[2], std::atoi(argv[3])); });
   int rounds = 5, count = 1000;
-  bool hops = true;
-  if (argc == 4 && std::strcmp(argv[1], "--probed") == 0) {
-    try {
-      return probed_trips(argv[2], std::atoi(argv[3]));
-    } catch (const std::exception& e) {
-      std::fprintf(stderr, "round_trip: %s\n", e.what());
-      return 1;
-    }
-  }
-  for (int i = 1; i < argc; ++i) {
-    std::string word = argv[i];
-    bool has_value = i + 1 < argc;
-    if (word == "--rounds" && has_value)
-      rounds = std::atoi(argv[++i]);
-    else if (word == "--records" && has_value)
-      count = std::atoi(argv[++i]);
-    else if (word == "--output" && has_value)
-      hops = std::string{argv[++i]} != "json";
-    else {
-      std::fprintf(stderr, "usage: round_trip [--rounds N] [--records N] [--output json]\n");
-      return word == "--help" ? 0 : 2;
-    }
-  }
-  if (rounds < 1 || count < 10) return 2;
-  try {
-    return compare(rounds, count, hops);
-  } catch (const std::exception& e) {
-    std::fprintf(stderr, "round_trip: %s\n", e.what());
-    return 1;
-  }
+  bool json = false;
+  return run(
+      argc, argv, {{"--rounds", "N", &rounds}, {"--records", "N", &count}, {"--output", "json", &json}},
+      [&] { return rounds >= 1 && count >= 10; }, [&] { return compare(rounds, count, !json); });
 }
