@@ -2,6 +2,7 @@
 pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
   SOURCES
     direct_delivery.cpp
+    events.cpp
     late_sync.cpp
     log_loan.cpp
     log_status.cpp

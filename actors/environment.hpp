@@ -28,6 +28,7 @@ class set_aside_store;
 
 namespace pessoa::actors {
 
+class event_log;
 class peer_sender;
 struct controller_command;
 class routing_table;
@@ -73,7 +74,8 @@ struct environment {
   routing_table* routes = nullptr;
   peer_sender* peers = nullptr; // the other nodes; null: there are none
   actor_counters* counters = nullptr;
-  direct_delivery direct; // to leaders and followers
+  std::shared_ptr<event_log> events; // actors/events.hpp; null in tests that read none
+  direct_delivery direct;            // to leaders and followers
 
   // The leader of the metadata log, as far as this node knows: the cluster's controller. -1: none. Written by the controller
   // actor, for metrics and health; the broker copies it into the routes.

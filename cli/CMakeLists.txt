@@ -25,6 +25,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     bench/bench_end_to_end.cpp
     bench/bench_produce.cpp
     cluster.cpp
+    cluster_events.cpp
     cluster_verify.cpp
     command/command.cpp
     command/completion.cpp
@@ -34,6 +35,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     command/options.cpp
     command/status.cpp
     connection.cpp
+    event_order.cpp
     dev/dev.cpp
     dev/dev_cluster.cpp
     dev/dev_ports.cpp

@@ -30,6 +30,11 @@ result<partition_verification> admin::verify(const topic_partition& at) const {
       [at](engine& core) { return client::verify_partition(core, at); });
 }
 
+result<event_page> admin::events(int32_t node, event_position after, std::chrono::milliseconds wait) const {
+  return cluster_.internals()->wait<event_page>(
+      [node, after, wait](engine& core) { return client::read_events(core, node, after, wait); });
+}
+
 result<topic_info> admin::alter_topic(const topic_change& change) const {
   return cluster_.internals()->wait<topic_info>(
       [change](engine& core) { return client::alter_topic(core, change); });

@@ -70,6 +70,7 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     rpc/consumer.cpp
     rpc/coordinator_route.cpp
     rpc/elsewhere.cpp
+    rpc/events.cpp
     rpc/group_watchers.cpp
     rpc/groups.cpp
     rpc/membership.cpp

@@ -3,6 +3,7 @@
 #include "actors/broker/broker.hpp"
 #include "actors/controller/controller.hpp"
 #include "actors/controller/metadata_repair.hpp"
+#include "actors/events.hpp"
 #include "actors/gateway/gateway.hpp"
 #include "actors/type_ids.hpp"
 #include "node/front.hpp"
@@ -213,6 +214,7 @@ result<void> running_node::open_stores() {
   env_.log = seams_.log;
   env_.routes = &routes_;
   env_.counters = &counters_;
+  env_.events = std::make_shared<actors::event_log>();
   env_.self = directory_->identity().node;
   env_.directory = directory_->identity().directory;
   env_.process = process_;

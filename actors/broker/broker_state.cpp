@@ -1,5 +1,6 @@
 #include "actors/broker/broker_state.hpp"
 
+#include "actors/events.hpp"
 #include "actors/group/group_coordinator.hpp"
 #include "actors/replica/replica.hpp"
 #include "actors/replica/setting_aside.hpp"
@@ -64,6 +65,7 @@ bool broker_state::begin_from(const protocol::metadata_image& state, protocol::m
 
 bool broker_state::apply(const metadata_record& record, metadata_index index,
                          protocol::metadata_changes& changes) {
+  record_metadata(*env_, image_, record, index);
   // A record that cannot be applied means that this node's image is wrong, and so would be its decisions
   // (failures C11).
   if (auto applied = image_.apply(record, index); !applied)
@@ -134,6 +136,7 @@ void broker_state::opened(log_opened& message) {
     if (!tried_before) {
       env_->counters->replicas_offline.fetch_add(1, std::memory_order_relaxed);
       env_->log->fail("broker", to_string(key) + " cannot be opened: " + to_string(*failure));
+      record_replica_failure(*env_, key, *failure);
     }
   } else {
     auto* topic = image_.find(key.topic);
@@ -217,6 +220,7 @@ void broker_state::end_coordinator(const partition_key& key) {
 }
 
 void broker_state::failed(const replica_failed& message) {
+  record_replica_failure(*env_, message.key, message.why);
   hosting_->failed(message.key, message.why, message.damaged);
   report_failure(message.key, message.why);
   book_.changed(message.key);

@@ -1,5 +1,6 @@
 #include "actors/controller/controller_state.hpp"
 
+#include "actors/events.hpp"
 #include "actors/type_ids.hpp"
 
 #include <caf/send.hpp>
@@ -98,6 +99,7 @@ void controller_state::react(consensus::news news) {
     return react(consensus_->recovered());
   }
   if (news.elected) {
+    record_event(*env_, {.kind = event_kind::controller_elected, .node = env_->self, .epoch = raft().term()});
     for (auto& [node, known] : links_)
       send_history(node);
     leading_since_ = now();

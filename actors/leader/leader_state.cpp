@@ -1,5 +1,6 @@
 #include "actors/leader/leader_state.hpp"
 
+#include "actors/events.hpp"
 #include "actors/leader/consumer_read.hpp"
 #include "actors/leader/failed_read.hpp"
 #include "actors/leader/newest_record.hpp"
@@ -52,6 +53,7 @@ void leader_state::start(leader_options options) {
                      [me = leader_actor{self}] { caf::anon_send(me, upkeep_atom::value); });
   tell_of_late_syncs();
   env_->counters->leaderships.fetch_add(1, std::memory_order_relaxed);
+  record_leadership(*env_, event_kind::elected, leader_->key(), leader_->epoch());
   schedule_tick(); // a follower that never sends anything must also be noticed
 }
 
@@ -249,6 +251,8 @@ void leader_state::perform(answer_produce& answer) {
     counters.produce_errors.fetch_add(1, std::memory_order_relaxed);
   else if (answer.outcome->duplicate)
     counters.duplicates.fetch_add(1, std::memory_order_relaxed);
+  if (answer.outcome && !std::exchange(acknowledged_any_, true))
+    record_leadership(*env_, event_kind::first_ack, leader_->key(), leader_->epoch());
   // With acks=0 the answer may come before the batch is handed on: then append_batch closes the request.
   bool still_needed = command->level == acks::none && answer.outcome && !answer.outcome->duplicate
                       && command->batch != nullptr;

@@ -136,6 +136,7 @@ private:
   size_t waiting_bytes_ = 0;
   tail_cache tail_;
   bool committing_ = false;
+  bool acknowledged_any_ = false;
   bool upkeep_running_ = false;
   std::deque<waiting_deletion> waiting_deletes_;
   std::optional<offset> retention_;        // removes what lies below, once the in-sync replicas have

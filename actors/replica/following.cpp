@@ -1,5 +1,6 @@
 #include "actors/replica/following.hpp"
 
+#include "actors/events.hpp"
 #include "actors/replica/setting_aside.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/base/joined.hpp"
@@ -190,6 +191,8 @@ void following::next_job() {
 }
 
 void following::cut() {
+  if (auto* e = std::get_if<protocol::truncate_log>(&*cut_))
+    record_truncation(*options_.env, log().key(), e->to, log().log_end(), e->committed_end);
   run(job::cut, [how = *cut_, env = options_.env](auto& log) -> result<void> {
     auto* truncated = std::get_if<protocol::truncate_log>(&how);
     if (truncated == nullptr) return log.begin_anew(std::get<protocol::begin_log_at>(how).at);

@@ -2,6 +2,7 @@
 
 #include "client/rpc/wire_words.hpp"
 
+#include <algorithm>
 #include <limits>
 
 namespace pessoa::client {
@@ -25,6 +26,16 @@ kj::Promise<result<T>> ask_admin(engine& core, std::string what, engine::repeat 
 void note(engine& core, int64_t index) {
   core.metadata().at_least(metadata_index{index});
   core.refresh(true);
+}
+
+event_page read_event_page(wire::EventPage::Reader in) {
+  auto copy = [](capnp::Text::Reader from) { return std::string{from.cStr(), from.size()}; };
+  event_page page{{}, {in.getProcess(), in.getLast()}, in.getMissed(), in.getMore(), std::nullopt};
+  for (auto e : in.getEvents())
+    page.events.push_back({in.getNode(), e.getTime(), e.getIndex(), copy(e.getKind()), e.getFromMetadata(),
+                           e.getNode(), copy(e.getTopic()), e.getPartition(), e.getEpoch(), e.getRecords(),
+                           copy(e.getText())});
+  return page;
 }
 
 } // namespace
@@ -89,6 +100,30 @@ kj::Promise<result<partition_verification>> verify_partition(engine& core, const
               for (auto problem : r.getReport().getProblems())
                 report.problems.emplace_back(problem.cStr(), problem.size());
               return report;
+            });
+      });
+}
+
+kj::Promise<result<event_page>> read_events(engine& core, int32_t node, event_position after,
+                                            std::chrono::milliseconds wait) {
+  // The answer must come before the request times out.
+  auto wait_max = std::chrono::duration_cast<std::chrono::milliseconds>(core.config().request_timeout / 2);
+  auto wait_ms = static_cast<uint32_t>(std::clamp(wait, {}, wait_max).count());
+  return ask_admin<event_page>(
+      core, "reading the events of node " + std::to_string(node), engine::repeat::always,
+      [node, after, wait_ms](engine&, wire::Admin::Client& to) {
+        auto out = to.eventsRequest();
+        out.setNode(node);
+        out.setProcess(after.process);
+        out.setAfter(after.sequence);
+        out.setWaitMs(wait_ms);
+        return out.send().then(
+            [after](capnp::Response<wire::Admin::EventsResults>&& r) -> result<event_page> {
+              if (!r.hasError()) return read_event_page(r.getPage());
+              auto why = error_of(r.getError());
+              // That a node is down is an answer: repeating the call would hide it.
+              if (why.code != ec::leader_not_available) return why;
+              return event_page{{}, after, 0, false, std::move(why)};
             });
       });
 }

@@ -10,6 +10,8 @@ kj::Promise<result<topic_info>> create_topic(engine& core, const new_topic& topi
 kj::Promise<result<int64_t>> delete_topic(engine& core, std::string_view name); // the index of the change
 kj::Promise<result<int64_t>> acknowledge_recovery(engine& core);                // likewise
 kj::Promise<result<partition_verification>> verify_partition(engine& core, const topic_partition& at);
+kj::Promise<result<event_page>> read_events(engine& core, int32_t node, event_position after,
+                                            std::chrono::milliseconds wait);
 kj::Promise<result<topic_info>> alter_topic(engine& core, const topic_change& change);
 kj::Promise<result<topic_description>> describe_topic(engine& core, std::string_view name);
 kj::Promise<result<int64_t>> delete_records(engine& core, const topic_partition& at,

@@ -1,5 +1,6 @@
 #include "node/peer/dispatch.hpp"
 
+#include "actors/events.hpp"
 #include "actors/routing.hpp"
 #include "actors/type_ids.hpp"
 
@@ -31,6 +32,7 @@ public:
   }
 
   void tell(const actors::peer_changed& change) const {
+    actors::record_link(*env_, change.peer.node, change.up, change.why);
     if (change.up) env_->routes->set_link_broken(change.peer.node, std::nullopt);
     caf::anon_send(controller_, std::make_shared<actors::peer_changed>(change));
     caf::anon_send(broker_, std::make_shared<actors::peer_changed>(change));

@@ -1,6 +1,7 @@
 #include "node/rpc/admin.hpp"
 
 #include "node/http/health.hpp"
+#include "node/rpc/events.hpp"
 #include "node/rpc/groups.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
@@ -146,6 +147,8 @@ public:
   kj::Promise<void> verifyReplica(VerifyReplicaContext context) override {
     return verify_replica(*caller_, context);
   }
+
+  kj::Promise<void> events(EventsContext context) override { return serve_events(caller_, context); }
 
   kj::Promise<void> listGroups(ListGroupsContext context) override { return list_groups(*caller_, context); }
   kj::Promise<void> describeGroup(DescribeGroupContext context) override {

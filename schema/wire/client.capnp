@@ -278,6 +278,9 @@ interface Admin {
   verifyPartition @12 (topic :Text, partition :Int32) -> (report :PartitionVerification, error :Error);
   # For verifyPartition: reads the answering node's replica, and hashes [from, end). With end = -1 nothing is read.
   verifyReplica @13 (topic :Uuid, partition :Int32, from :Int64, end :Int64) -> (report :ReplicaVerification, error :Error);
+  # The events of one node (-1: the one that is asked) with a sequence number above `after`. If there are none, the call waits for
+  # one, up to `waitMs` and at most 10 s. Pass `last` and `process` of the previous page: after a restart the node's events begin again.
+  events @14 (after :UInt64, waitMs :UInt32, node :Int32 = -1, process :UInt64) -> (page :EventPage, error :Error);
 }
 
 struct PartitionVerification {
@@ -290,6 +293,29 @@ struct ReplicaVerification {
   highWatermark @1 :Int64;
   bytes @2 :UInt64;
   digest @3 :UInt64;
+}
+
+struct EventPage {
+  node @0 :Int32;
+  process @1 :UInt64;            # another number after each start of the node
+  events @2 :List(Event);        # oldest first
+  last @3 :UInt64;               # `after` of the next call
+  missed @4 :UInt64;             # events before these that the node has discarded; it keeps 4,096
+  more @5 :Bool;                 # the next call will not wait
+}
+struct Event {
+  sequence @0 :UInt64;
+  time @1 :Int64;                # milliseconds since 1970, by the node's clock
+  index @2 :Int64;               # of the metadata log: the event's own record, or the newest that the node had applied
+  kind @3 :Text;                 # link_up, link_down, controller_elected, elected, first_ack, truncated, replica_failed,
+                                 # registered, fenced, unfenced, leaderless, out_of_sync, in_sync; later releases may add more
+  fromMetadata @4 :Bool;         # other nodes may report it too, with the same index, kind and node
+  node @5 :Int32;                # that it is about; of a link, its other end
+  topic @6 :Text;                # empty: not about a partition
+  partition @7 :Int32 = -1;
+  epoch @8 :Int32 = -1;          # the leader epoch; of controller_elected, the Raft term
+  records @9 :Int64;             # that were truncated
+  text @10 :Text;                # one sentence for people
 }
 
 struct GroupListing { id @0 :Text; state @1 :Text; protocolType @2 :Text; }

@@ -5,6 +5,7 @@ pessoa_test(actors CAF
     controller_cluster_test.cpp
     controller_test.cpp
     direct_delivery_test.cpp
+    events_test.cpp
     group_coordinator_test.cpp
     metadata_snapshots_test.cpp
     replica_test.cpp

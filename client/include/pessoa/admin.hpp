@@ -12,6 +12,7 @@
 #include "pessoa/cluster.hpp"
 #include "pessoa/record.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -79,6 +80,33 @@ struct partition_verification {
   std::vector<std::string> problems; // empty: all replicas are intact and equal
 };
 
+// One of the events that a node keeps; docs/cli.md lists the kinds.
+struct node_event {
+  int32_t recorded_by = -1;
+  int64_t time_ms = 0; // since 1970, by the clock of that node
+  int64_t index = -1;  // of the metadata log: the event's own record, or the newest that the node had applied
+  std::string kind;    // "link_down", "fenced", "elected", "first_ack", "in_sync", ...
+  bool from_metadata = false; // other nodes may report it too, with the same index, kind and node
+  int32_t node = -1;          // that it is about; of a link, its other end
+  std::string topic;          // empty: not about a partition
+  int32_t partition = -1;
+  int32_t epoch = -1;
+  int64_t records = 0; // that were truncated
+  std::string text;    // one sentence for people
+};
+struct event_position {
+  uint64_t process = 0; // another number after each start of the node
+  uint64_t sequence = 0;
+};
+struct event_page {
+  std::vector<node_event> events; // oldest first
+  event_position next;
+  uint64_t missed = 0; // events before these that the node has discarded
+  bool more = false;   // the next call will not wait
+  std::optional<client::error>
+      error; // the node could not be asked: there are no events, and `next` has not moved
+};
+
 class admin {
 public:
   explicit admin(cluster on) : cluster_(std::move(on)) {}
@@ -115,6 +143,10 @@ public:
   // Reads every replica of the partition and compares them; takes as long as that does. A damaged replica is repaired
   // afterwards. Errors: unknown_topic, unknown_partition.
   result<partition_verification> verify(const topic_partition& at) const;
+  // The events of a node after that position. If there are none, waits for one up to `wait`, and at most 10 s.
+  // Error: not_found (no such node).
+  result<event_page> events(int32_t node, event_position after = {},
+                            std::chrono::milliseconds wait = {}) const;
 
 private:
   cluster cluster_;
