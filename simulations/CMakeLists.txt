@@ -29,6 +29,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/copies.cpp
     check/cut_check.cpp
     check/durability.cpp
+    check/expectations.cpp
     check/group_checks.cpp
     check/table_checks.cpp
     check/loss_check.cpp
@@ -40,12 +41,15 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/snapshot_check.cpp
     check/survival.cpp
     run/clients.cpp
+    run/fault.cpp
     run/faults.cpp
     run/faults_of_disks.cpp
     run/faults_of_processes.cpp
+    run/injector.cpp
     run/knobs.cpp
     run/restores.cpp
     run/run.cpp
+    run/targets.cpp
     storage/storage_checkers.cpp
     storage/storage_run.cpp
     workload/administrator.cpp
@@ -75,6 +79,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     world/process_loop.cpp
     world/program.cpp
     world/scheduling.cpp
+    world/story.cpp
     world/world.cpp
   LINK
     $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted,pessoa_actors_planted,pessoa_client_planted>
@@ -109,6 +114,7 @@ pessoa_library(pessoa_sim_command
     command/probes.cpp
     command/report.cpp
     command/shrink.cpp
+    command/story_text.cpp
     run/scenario.cpp
   LINK pessoa_sim_world nlohmann_json::nlohmann_json fmt::fmt)
 add_executable(pessoa-sim command/main.cpp command/memory.cpp)

@@ -5,6 +5,7 @@
 #include "schema/base/assert.hpp"
 #include "simulations/command/lists.hpp"
 #include "simulations/command/report.hpp"
+#include "simulations/command/shrink.hpp"
 #include "simulations/plants/plants.hpp"
 #include "simulations/world/streams.hpp"
 
@@ -12,6 +13,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -19,6 +21,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <fstream>
 #include <memory>
 #include <new>
 #include <utility>
@@ -37,7 +40,7 @@ struct board {
   std::atomic<uint64_t> next{0}; // the next free seed
   std::atomic<uint64_t> ran{0}, failed{0}, idle{0}, diverged{0};
   std::atomic<uint64_t> virtual_ms{0}, load_ms{0}, steps{0}, batches{0};
-  std::atomic<bool> stop{false};
+  std::atomic<bool> stop{false}, broken{false};
   std::atomic<uint64_t> reached[probes_max] = {}; // seeds that did, by place in the list
 };
 
@@ -88,6 +91,15 @@ void on_crash(int number) {
   std::raise(number);
 }
 
+void write_timeline(const batch_options& options, const outcome& out, board& shared) {
+  std::ofstream file{options.timeline_file};
+  file << as_timeline(scenario_of(options, out.seed), out) << std::flush;
+  if (file) return;
+  write_whole(2, "pessoa simulate: " + options.timeline_file + " cannot be written: " + std::strerror(errno)
+                     + "\n");
+  shared.broken = true;
+}
+
 void run_one(const batch_options& options, uint64_t seed, board& shared) {
   auto replay = replay_command(options, seed);
   std::snprintf(crash_note, sizeof crash_note, "\nseed %llu ended its process; again: %s\n",
@@ -104,9 +116,13 @@ void run_one(const batch_options& options, uint64_t seed, board& shared) {
   ++shared.ran;
   if (out.verdict == verdict::idle) ++shared.idle;
   write_whole(1, json_line(out, rerun) + "\n");
+  // Of many seeds, only the first explains why it is idle.
+  if (out.verdict != verdict::idle || options.story.whole || seed == options.first)
+    write_whole(2, story(out, replay, options.story));
+  if (!options.timeline_file.empty()) write_timeline(options, out, shared);
   if (out.verdict == verdict::failed) {
     ++shared.failed;
-    write_whole(2, story(out, replay) + "\n");
+    write_whole(2, "\n");
     if (options.stop_at_first) shared.stop = true;
   }
 }
@@ -139,7 +155,7 @@ batch_result result_of(const board& shared, double began, bool broken) {
   out.steps = shared.steps;
   out.load_seconds = static_cast<double>(shared.load_ms) / 1000;
   out.batches = shared.batches;
-  out.broken = broken;
+  out.broken = broken || shared.broken;
   size_t place = 0;
   for (auto& [name, about] : probes())
     out.reached[name] = shared.reached[place++];
@@ -149,7 +165,7 @@ batch_result result_of(const board& shared, double began, bool broken) {
 std::vector<const scenario*> scenarios_where(bool (*fits)(const scenario&)) {
   std::vector<const scenario*> out;
   for (auto& known : known_scenarios())
-    if (fits(known)) out.push_back(&known);
+    if (!known.timeline && fits(known)) out.push_back(&known);
   return out;
 }
 

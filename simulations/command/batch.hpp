@@ -1,6 +1,7 @@
 // Many seeds, one after the other or in several processes side by side, each told as it ends.
 #pragma once
 
+#include "simulations/command/story_text.hpp"
 #include "simulations/run/run.hpp"
 
 #include <map>
@@ -16,6 +17,8 @@ struct batch_options {
   std::string plant;
   uint32_t jobs = 1;
   bool stop_at_first = false;
+  story_options story;
+  std::string timeline_file; // gets the faults of the one seed as a scenario; empty: none
 };
 
 struct batch_result {

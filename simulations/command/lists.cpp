@@ -2,6 +2,7 @@
 
 #include "simulations/check/cut_check.hpp"
 #include "simulations/check/durability.hpp"
+#include "simulations/check/expectations.hpp"
 #include "simulations/check/loss_check.hpp"
 #include "simulations/check/progress.hpp"
 #include "simulations/check/resources.hpp"
@@ -10,6 +11,7 @@
 #include "simulations/check/survival.hpp"
 #include "simulations/check/table_checks.hpp"
 #include "simulations/run/fault_kinds.hpp"
+#include "simulations/run/faults.hpp"
 #include "simulations/run/scenario.hpp"
 #include "simulations/storage/storage_run.hpp"
 #include "simulations/workload/administrator.hpp"
@@ -49,6 +51,7 @@ const named_list& checkers() {
          "a removal of records waits for the commit that runs, and for no other"},
         {"epoch_is_served_once",
          "an epoch of a partition has one leader, and later leaders have higher ones"},
+        {expectations_check, "the run meets the 'expect' table of its scenario"},
         {"high_watermark_stays",
          "a partition's high watermark never goes back: each epoch begins with all that was committed"},
         {"invariants", "the invariants of nodes and clients hold after every step"},
@@ -92,6 +95,7 @@ const named_list& checkers() {
         {"sequences_hold", "an idempotent producer is told that a batch is missing only when one is"},
         {"slow_leaders_hand_over",
          "a leader whose disk is stalled asks for a successor, if enough replicas are in sync"},
+        {faults::target_check, "every step of a timeline finds the node that it is aimed at"},
         {"stored_once", "a record of an idempotent producer is stored once"},
         {progress_check::name, progress_check::about},
         {"the_deposed_step_down", "a leader of the metadata log steps down when it cannot reach a majority"},

@@ -2,6 +2,7 @@
 //
 // Exit status: 0 no seed failed, 1 one did, 2 a wrong command, above 2 the simulator itself.
 #include "simulations/command/batch.hpp"
+#include "simulations/command/example.hpp"
 #include "simulations/command/find_plants.hpp"
 #include "simulations/command/lists.hpp"
 #include "simulations/command/report.hpp"
@@ -13,6 +14,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <unistd.h>
 
 namespace {
 
@@ -71,13 +73,17 @@ int show_shrunk(const batch_options& options, uint64_t seed) {
   return exit_failed;
 }
 
-int run(const batch_options& options) {
+int run(const batch_options& options, bool probes) {
   auto result = run_batch(options);
-  std::fprintf(stderr, "%llu seeds: %llu failed, %llu idle%s\n", static_cast<unsigned long long>(result.ran),
-               static_cast<unsigned long long>(result.failed), static_cast<unsigned long long>(result.idle),
+  // The story of one seed ends with its verdict.
+  if (options.first != options.last || !options.story.whole)
+    fmt::print(stderr, "{} seed{}: {} failed, {} idle{}\n", result.ran, result.ran == 1 ? "" : "s",
+               result.failed, result.idle,
                result.diverged > 0 ? ", and some did not go the same way twice" : "");
-  if (result.ran >= batch_min)
-    std::fprintf(stderr, "%s%s", speed_report(result).c_str(), probe_report(result).c_str());
+  if (result.ran >= batch_min) fmt::print(stderr, "{}", speed_report(result));
+  if (probes && options.first != options.last) fmt::print(stderr, "{}", probe_report(result));
+  if (result.ran > 1 && !options.story.whole && ::isatty(2) != 0)
+    fmt::print(stderr, "to read what happened in a seed: {}\n", replay_command(options, options.first));
   if (result.broken) return exit_broken;
   if (result.failed > 0) return exit_failed;
   // A batch of seeds that show nothing has shown nothing.
@@ -85,22 +91,38 @@ int run(const batch_options& options) {
     std::fprintf(stderr, "more than a tenth of the seeds were idle: the batch fails\n");
     return exit_failed;
   }
-  return exit_ok;
+  // The author of a file wants its faults to happen.
+  const bool own_file = options.what
+                        && std::none_of(known_scenarios().begin(), known_scenarios().end(),
+                                        [&](auto& known) { return known.name == options.scenario_argument; });
+  return own_file && result.idle == result.ran ? exit_failed : exit_ok;
 }
 
 } // namespace
 
 int main(int argc, char** argv) {
-  CLI::App app{"Runs whole nodes and real clients in virtual time, under faults drawn from a seed. A failing "
-               "seed is told\n"
-               "on stderr with the command that replays it; stdout has one JSON object per seed."};
+  CLI::App app{
+      "Runs whole nodes and real clients in virtual time, under faults that a scenario scripts or a seed\n"
+      "draws. stdout has one JSON object per seed. Stories go to stderr: that of a failing seed always, "
+      "with\n"
+      "the command that replays it."};
   app.name("pessoa simulate");
   std::string scenario_name, seed_text, seeds_text, plant, list, shrink_text, plants_text;
   batch_options options;
   app.add_option("--scenario", scenario_name,
                  "A built-in scenario, or a TOML file; without it each seed draws one");
   auto* seed = app.add_option("--seed", seed_text, "One seed");
-  app.add_option("--seeds", seeds_text, "A..B, both ends included (default 1..20)")->excludes(seed);
+  app.add_option("--seeds", seeds_text,
+                 "A..B, both ends included (default 1..20; seed 1 for a timeline or a story)")
+      ->excludes(seed);
+  bool example = false, probes = false;
+  auto* story = app.add_flag(
+      "--story,!--no-story", options.story.whole,
+      "Print faults, elections and pauses as they happened (default for one seed in a terminal)");
+  app.add_flag("--probes", probes, "Print which rare places of the code were reached");
+  app.add_flag("--example", example, "Print a commented scenario file");
+  app.add_option("--timeline", options.timeline_file,
+                 "Write the faults of one seed to this file, as a scenario to edit");
   app.add_option("--plant", plant, "Switch on a planted bug: --list bugs");
   app.add_option("--jobs", options.jobs, "Processes side by side")->check(CLI::Range(1, 256));
   app.add_flag("--stop-at-first", options.stop_at_first, "End with the first seed that fails");
@@ -113,10 +135,19 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& e) {
     return app.exit(e) == 0 ? exit_ok : exit_usage;
   }
+  if (example) {
+    fmt::print("{}", example_scenario);
+    return exit_ok;
+  }
   if (!list.empty()) return show_list(list);
   if (!scenario_name.empty()) {
     auto found = find_scenario(scenario_name);
     if (!found.ok()) return usage(found.error().message);
+    if (found->is_empty_file)
+      fmt::print(
+          stderr,
+          "{} sets nothing: one node runs under all kinds of faults. --example prints a file to start from\n",
+          scenario_name);
     options.what = std::move(*found);
     options.scenario_argument = scenario_name;
   }
@@ -137,9 +168,17 @@ int main(int argc, char** argv) {
       return usage("'" + plants_text + "' is no range of seeds: --find-plants 1..500");
     return show_found(options);
   }
-  auto text = !seed_text.empty() ? seed_text : seeds_text.empty() ? std::string{"1..20"} : seeds_text;
+  const bool one_is_enough =
+      options.story.whole || !options.timeline_file.empty() || (options.what && options.what->timeline);
+  if (seeds_text.empty()) seeds_text = one_is_enough ? "1" : "1..20";
+  auto text = !seed_text.empty() ? seed_text : seeds_text;
   if (!read_seeds(text, options.first, options.last) || (!seed_text.empty() && options.first != options.last))
     return usage("'" + text + "' is no "
                  + (seed_text.empty() ? "range of seeds: --seeds 1..500" : "seed: --seed 7"));
-  return run(options);
+  const bool one_seed = options.first == options.last;
+  if (!options.timeline_file.empty() && !one_seed)
+    return usage("--timeline takes the faults of one seed: --seed 7");
+  if (story->count() == 0) options.story.whole = one_seed && ::isatty(2) != 0;
+  options.story.probes = probes && one_seed;
+  return run(options, probes);
 }

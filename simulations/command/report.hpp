@@ -1,4 +1,4 @@
-// How an outcome is told: one line of JSON for programs, a story for people.
+// One line of JSON for each seed, and the reports on a batch.
 #pragma once
 
 #include "simulations/command/batch.hpp"
@@ -10,8 +10,6 @@ namespace pessoa::sim {
 
 // `rerun`: whether a second run of the seed gave the same trace; nullopt: there was none.
 std::string json_line(const outcome& of, std::optional<bool> rerun);
-// The failure, the last events, and the command that replays it.
-std::string story(const outcome& of, const std::string& replay);
 
 // How fast it went, and how busy the world was.
 std::string speed_report(const batch_result& of);

@@ -2,10 +2,12 @@
 
 #include "simulations/plants/plants.hpp"
 #include "simulations/run/fault_kinds.hpp"
+#include "simulations/run/faults.hpp"
 
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <set>
 #include <utility>
 
 namespace pessoa::sim {
@@ -14,7 +16,7 @@ namespace {
 
 // Every kind by name, so that one can be left out.
 scenario spelled_out(scenario what) {
-  if (what.faults.empty() && what.directories == 0)
+  if (what.directories == 0 && std::exchange(what.all_faults, false))
     for (auto& kind : fault_kinds())
       what.faults.push_back({kind.name, kind.percent});
   return what;
@@ -30,6 +32,8 @@ public:
     ++best_.tries;
     auto out = run_seed(smaller, seed_);
     bool same = out.verdict == verdict::failed && out.reason == best_.out.reason;
+    // A smaller cluster must not make another step miss its target.
+    if (out.reason == faults::target_check) same = same && out.why == best_.out.why;
     std::fprintf(stderr, "  %-40s %s\n", how.c_str(), same ? "still fails" : "needed");
     if (!same) return false;
     best_.what = smaller;
@@ -72,6 +76,11 @@ std::optional<shrunk> shrink(const batch_options& options, uint64_t seed) {
     if (smaller.faults.empty()) break;
     best.keep(smaller, "without " + choice.kind);
   }
+  for (auto i = whole.timeline ? whole.timeline->size() : 0; i-- > 0;) {
+    auto smaller = best.what();
+    smaller.timeline->erase(smaller.timeline->begin() + static_cast<ptrdiff_t>(i));
+    best.keep(smaller, "without " + to_toml((*whole.timeline)[i]));
+  }
   if (best.what().final_crash) {
     auto smaller = best.what();
     smaller.final_crash = false;
@@ -90,7 +99,8 @@ std::optional<shrunk> shrink(const batch_options& options, uint64_t seed) {
         least, name, [member](const scenario& s) { return static_cast<int64_t>(s.*member); },
         [member](scenario& s, int64_t x) { s.*member = static_cast<std::decay_t<decltype(s.*member)>>(x); });
   };
-  number(4, "seconds", &scenario::seconds);
+  auto steps_end = whole.timeline ? best.what().calm_begins() : 0;
+  number(std::max<int64_t>(4, (steps_end + second - 1) / second), "seconds", &scenario::seconds);
   for (auto& clients : client_counts())
     number(0, std::string{clients.name}, clients.count);
   number(1, "topics", &scenario::topics);
@@ -106,6 +116,16 @@ std::string table_of(const char* name, const std::map<std::string, std::string>&
   for (auto& [key, value] : settings)
     out += fmt::format("{}\"{}\" = \"{}\"", out.empty() ? "" : ", ", key, value);
   return fmt::format("{} = {{ {} }}\n", name, out);
+}
+
+std::string table_of(const expectations& expect) {
+  std::vector<std::string> keys;
+  if (expect.write_pause_max)
+    keys.push_back(fmt::format("write_pause_max = \"{}\"", format_span(*expect.write_pause_max)));
+  if (expect.acknowledged_min) keys.push_back(fmt::format("acknowledged_min = {}", *expect.acknowledged_min));
+  if (expect.failed_max) keys.push_back(fmt::format("failed_max = {}", *expect.failed_max));
+  if (expect.doubled_max) keys.push_back(fmt::format("doubled_max = {}", *expect.doubled_max));
+  return keys.empty() ? "" : fmt::format("expect = {{ {} }}\n", fmt::join(keys, ", "));
 }
 
 } // namespace
@@ -129,13 +149,43 @@ std::string to_toml(const scenario& what) {
                          what.title, of_nodes, what.seconds, what.topics, what.partitions, workload,
                          what.draw_node, what.draw_topics, what.draw_clients);
   out += table_of("node", what.node) + table_of("topic", what.topic) + table_of("client", what.client);
-  out += fmt::format("final_crash = {}\nfault = [\n", what.final_crash);
+  out += table_of(what.expect) + fmt::format("final_crash = {}\n", what.final_crash);
+  if (what.all_faults) return out;
+  out += what.timeline ? "timeline = [\n" : "fault = [\n";
+  if (what.timeline)
+    for (auto& step : *what.timeline)
+      out += "  " + to_toml(step) + ",\n";
   for (auto& choice : what.faults)
     out += fmt::format(
         "  {{ kind = \"{}\", percent = {}{}{} }},\n", choice.kind, choice.percent,
         choice.after ? fmt::format(", after = \"{}\"", moments[static_cast<size_t>(*choice.after)]) : "",
         choice.times ? fmt::format(", times = {}", *choice.times) : "");
   return out + "]\n";
+}
+
+std::string as_timeline(scenario what, const outcome& run) {
+  // The drawn kinds that consist of steps alone.
+  const std::set<std::string> expressible{"kill",      "power",      "restart",   "early_stop", "stop",
+                                          "pause",     "cut_off",    "cut_link",  "unheard",    "slow_link",
+                                          "slow_disk", "stuck_disk", "hung_disk", "full_disk",  "kill_all",
+                                          "power_all", "hostile"};
+  const auto calm = what.calm_begins();
+  what.all_faults = false;
+  what.faults.clear();
+  auto& steps = what.timeline.emplace();
+  for (auto step : run.applied) {
+    auto left = (calm - step.at) / millisecond * millisecond;
+    if (left <= 0 && step.what.span > 0) continue;
+    step.what.span = std::min(step.what.span, std::max<world_time>(left, 0));
+    steps.push_back(std::move(step));
+  }
+  auto text =
+      fmt::format("# The faults of seed {} of scenario {}. Run it with --seed {}; timings will differ.\n",
+                  run.seed, run.scenario, run.seed);
+  for (auto& [kind, count] : run.faults)
+    if (!expressible.contains(kind))
+      text += fmt::format("# Left out, because no step says it: {} ({})\n", kind, count);
+  return text + to_toml(what);
 }
 
 } // namespace pessoa::sim

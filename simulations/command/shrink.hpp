@@ -1,4 +1,4 @@
-// Makes a failing run smaller: fewer kinds of faults, less time, fewer clients, as long as the same checker fails.
+// Makes a failing run smaller: fewer steps or kinds of faults, less time, fewer clients, as long as the same checker fails.
 #pragma once
 
 #include "simulations/command/batch.hpp"
@@ -14,5 +14,7 @@ struct shrunk {
 std::optional<shrunk> shrink(const batch_options& options, uint64_t seed);
 // The scenario as a file's text.
 std::string to_toml(const scenario& what);
+// Likewise, with the faults that struck in this run as its timeline.
+std::string as_timeline(scenario what, const outcome& run);
 
 } // namespace pessoa::sim

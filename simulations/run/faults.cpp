@@ -1,6 +1,8 @@
 #include "simulations/run/faults.hpp"
 
 #include "schema/base/crc32c.hpp"
+#include "schema/base/joined.hpp"
+#include "simulations/run/targets.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -74,12 +76,16 @@ uint32_t default_percent(const std::string& kind) {
 faults::faults(world& of, const scenario& what, world_time begin, world_time end, damage_hook on_damage,
                cluster_checks& checks)
     : world_(of), begin_(begin), end_(end), on_damage_(std::move(on_damage)),
-      struck_max_(static_cast<size_t>(what.struck_max())),
-      restores_(of, checks, [this](const std::string& kind) { came(kind); }) {
+      struck_max_(static_cast<size_t>(what.struck_max())), injector_(of, what.timeline.has_value()),
+      restores_(of, injector_, checks, [this](const std::string& kind) { came(kind); }) {
+  if (what.timeline) {
+    play(*what.timeline);
+    return;
+  }
   for (auto& choice : what.faults)
     choices_[choice.kind] = choice;
   // One seed in twenty has none, to keep the baseline honest; faults that were asked for always happen.
-  if (world_.random().faults.below(20) == 0 && what.faults.empty()) return;
+  if (world_.random().faults.below(20) == 0 && what.all_faults) return;
   arrange_processes(what);
   arrange_disks(what);
   arrange_damage(what);
@@ -87,6 +93,39 @@ faults::faults(world& of, const scenario& what, world_time begin, world_time end
   arrange_clocks(what);
   if (world_.nodes().size() > 1) arrange_cluster(what);
   if (world_.nodes().size() > 2) arrange_restores(what);
+}
+
+void faults::play(const std::vector<timeline_step>& steps) {
+  for (auto& step : steps)
+    world_.time().at(begin_ + step.at, [this, step] {
+      if (auto done = injector_.apply(step.what); !done)
+        return world_.fail(target_check,
+                           "the step " + to_toml(step) + " has no target: " + done.error().message);
+      came(std::string{to_string(step.what.action)});
+    });
+}
+
+bool faults::report(bool took_effect, const std::string& line) {
+  if (took_effect) world_.say_fault(line);
+  return took_effect;
+}
+
+std::string faults::why_none_struck() const {
+  std::string lines;
+  for (auto& [kind, choice] : choices_) {
+    lines += "\n  " + kind;
+    if (!streams_.contains(kind))
+      lines += " needs more nodes: cluster = { nodes = 3 }";
+    else if (switched_off_.contains(kind))
+      lines += joined(" happens in ", choice.percent,
+                      " percent of the seeds, and not in this one: set percent = 100");
+    else if (choice.after)
+      lines += joined(" waits for the moment '", moments[static_cast<size_t>(*choice.after)],
+                      "', which did not come: add a fault that causes it, or write a timeline (--example)");
+    else
+      lines += " found nothing to strike";
+  }
+  return lines;
 }
 
 uint64_t faults::total() const {
@@ -101,10 +140,12 @@ random_source* faults::on(const scenario& what, const std::string& kind) {
   auto& random = streams_.try_emplace(kind, own).first->second;
   auto drawn = random.below(100);
   auto chosen = choices_.find(kind);
-  auto percent = what.faults.empty()        ? default_percent(kind)
+  auto percent = what.all_faults            ? default_percent(kind)
                  : chosen == choices_.end() ? 0
                                             : chosen->second.percent;
-  return drawn < percent ? &random : nullptr;
+  if (drawn < percent) return &random;
+  switched_off_.insert(kind);
+  return nullptr;
 }
 
 // `strike` says whether it took effect.
@@ -183,32 +224,25 @@ std::pair<node_place*, node_place*> faults::any_two(random_source& random) {
 
 // Faults that need a cluster.
 void faults::arrange_cluster(const scenario& what) {
-  auto& net = world_.net();
   if (auto* random = on(what, "cut_link"))
-    repeat(*random, "cut_link", 4, [this, &net, random] {
+    repeat(*random, "cut_link", 4, [this, random] {
       auto [one, other] = any_two(*random);
-      auto until = world_.now() + between(*random, 100, 8000) * millisecond;
-      net.block(one->on().address(), other->on().address(), until);
-      if (random->below(2) == 0) net.block(other->on().address(), one->on().address(), until);
+      auto span = between(*random, 100, 8000) * millisecond;
+      bool one_way = random->below(2) != 0;
+      apply({fault_action::cut_link, target_of(*one), span, target_of(*other), one_way});
       return true;
     });
   if (auto* random = on(what, "cut_off"))
-    repeat(*random, "cut_off", 3, [this, &net, random] {
+    repeat(*random, "cut_off", 3, [this, random] {
       auto& alone = any_node(*random);
-      auto until = world_.now() + between(*random, 100, 6000) * millisecond;
-      for (auto& other : world_.nodes()) {
-        if (&other == &alone) continue;
-        net.block(alone.on().address(), other.on().address(), until);
-        net.block(other.on().address(), alone.on().address(), until);
-      }
+      apply({fault_action::cut_off, target_of(alone), between(*random, 100, 6000) * millisecond});
       return true;
     });
   if (auto* random = on(what, "unheard"))
-    repeat(*random, "unheard", 4, [this, &net, random] {
+    repeat(*random, "unheard", 4, [this, random] {
       auto& alone = any_node(*random);
-      auto until = world_.now() + between(*random, 100, 3000) * millisecond;
-      for (auto& other : world_.nodes())
-        if (&other != &alone) net.block(alone.on().address(), other.on().address(), until);
+      auto span = between(*random, 100, 3000) * millisecond;
+      apply({fault_action::cut_link, target_of(alone), span, {target::kind::all}, true});
       return true;
     });
   if (auto* random = on(what, "stranger"))
@@ -219,22 +253,20 @@ void faults::arrange_cluster(const scenario& what) {
       return true;
     });
   if (auto* random = on(what, "slow_link"))
-    repeat(*random, "slow_link", 4, [this, &net, random] {
+    repeat(*random, "slow_link", 4, [this, random] {
       auto [one, other] = any_two(*random);
-      auto until = world_.now() + between(*random, 500, 10'000) * millisecond;
-      auto mean = between(*random, 1, 200) * millisecond;
-      net.slow(one->on().address(), other->on().address(), mean, until);
-      if (random->below(2) == 0) net.slow(other->on().address(), one->on().address(), mean, until);
+      auto span = between(*random, 500, 10'000) * millisecond;
+      auto delay = between(*random, 1, 200) * millisecond;
+      bool one_way = random->below(2) != 0;
+      apply({fault_action::slow_link, target_of(*one), span, target_of(*other), one_way, delay});
       return true;
     });
-  for (bool power : {false, true}) {
-    auto* kind = power ? "power_all" : "kill_all";
+  for (auto action : {fault_action::kill, fault_action::power}) {
+    auto* kind = action == fault_action::power ? "power_all" : "kill_all";
     if (auto* random = on(what, kind))
-      repeat(*random, kind, 2, [this, random, power] {
-        for (auto& node : world_.nodes()) {
-          node.kill(power);
-          world_.time().after(between(*random, 10, 3000) * millisecond, [&node] { node.power_on(); });
-        }
+      repeat(*random, kind, 2, [this, random, action] {
+        for (auto& node : world_.nodes())
+          apply({action, target_of(node), between(*random, 10, 3000) * millisecond});
         return true;
       });
   }
@@ -249,16 +281,22 @@ void faults::arrange_restores(const scenario& what) {
 void faults::arrange_network(const scenario& what) {
   auto& net = world_.net();
   if (auto* random = on(what, "reset"))
-    repeat(*random, "reset", 20, [&net, random] { return net.reset_one(*random); });
+    repeat(*random, "reset", 20,
+           [this, &net, random] { return report(net.reset_one(*random), "a connection is reset"); });
   if (auto* random = on(what, "silence"))
-    repeat(*random, "silence", 4, [&net, random] { return net.silence_one(*random); });
+    repeat(*random, "silence", 4, [this, &net, random] {
+      return report(net.silence_one(*random), "a connection goes silent in one direction");
+    });
   if (auto* random = on(what, "hold"))
     repeat(*random, "hold", 30, [this, &net, random] {
-      return net.hold_one(*random, world_.now() + between(*random, 200, 8000) * millisecond);
+      auto span = between(*random, 200, 8000) * millisecond;
+      return report(net.hold_one(*random, world_.now() + span),
+                    "a connection stalls for " + format_span(span));
     });
   if (auto* random = on(what, "cut"))
     repeat(*random, "cut", 5, [this, &net, random] {
-      auto& from = any_node(*random).on().address();
+      auto& node = any_node(*random);
+      auto& from = node.on().address();
       auto until = world_.now() + between(*random, 50, 3000) * millisecond;
       bool both = random->below(2) == 0, out = random->below(2) == 0;
       for (auto& to : world_.addresses()) {
@@ -266,24 +304,27 @@ void faults::arrange_network(const scenario& what) {
         if (both || out) net.block(from, to, until);
         if (both || !out) net.block(to, from, until);
       }
-      return true;
+      return report(true, joined(node.name(), " is cut off from nodes and clients for ",
+                                 format_span(until - world_.now()), both ? "" : " (one way)"));
     });
   if (auto* random = on(what, "latency"))
-    repeat(*random, "latency", 2, [&net, random] {
+    repeat(*random, "latency", 2, [this, &net, random] {
       net.options().latency_mean = between(*random, 100, 50'000) * microsecond;
       net.options().fragment_bytes_max = between(*random, 1, 3000);
-      return true;
+      return report(true, joined("the network has a latency of ", net.options().latency_mean / microsecond,
+                                 " microseconds"));
     });
   if (auto* random = on(what, "refuse"))
-    repeat(*random, "refuse", 1, [&net, random] {
+    repeat(*random, "refuse", 1, [this, &net, random] {
       net.options().connect_refused_per_mille = static_cast<uint32_t>(between(*random, 10, 500));
-      return true;
+      return report(true, "the network begins to refuse some connections");
     });
 }
 
 void faults::calm() {
   calm_ = true;
   restores_.calm();
+  injector_.calm();
   auto& net = world_.net();
   net.options() = net_options{};
   net.unblock_all();

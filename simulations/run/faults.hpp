@@ -1,9 +1,10 @@
-// The faults of a run: kinds that are on or off per seed, events at drawn moments, all of it undone by
-// calm().
+// The faults of a run: the steps of a timeline, or kinds that are on or off per seed and strike at drawn moments. This
+// class decides when and whom; injector.hpp carries out what a timeline can say. calm() undoes all of it.
 #pragma once
 
 #include "simulations/check/damage.hpp"
 #include "simulations/run/fault_kinds.hpp"
+#include "simulations/run/injector.hpp"
 #include "simulations/run/restores.hpp"
 #include "simulations/run/scenario.hpp"
 #include "simulations/world/world.hpp"
@@ -21,7 +22,9 @@ class faults {
 public:
   // Hears of every file whose bytes are not, from now on, what was written.
   using damage_hook = std::function<void(const std::string& path, damage how)>;
-  // Draws what will happen in [begin, end), and arranges for it.
+  static constexpr const char* target_check = "steps_find_targets";
+
+  // Schedules the timeline, or draws what will happen in [begin, end).
   faults(world& of, const scenario& what, world_time begin, world_time end, damage_hook on_damage,
          cluster_checks& checks);
 
@@ -35,6 +38,9 @@ public:
   void calm();
   [[nodiscard]] const std::map<std::string, uint64_t>& counts() const { return counts_; } // that took effect
   [[nodiscard]] uint64_t total() const;
+  [[nodiscard]] const std::vector<timeline_step>& applied() const { return injector_.applied(); }
+  // When none took effect: a line for each kind that the scenario names, with the reason.
+  [[nodiscard]] std::string why_none_struck() const;
   [[nodiscard]] bool majority_went_back() const { return restores_.majority_went_back(); }
 
 private:
@@ -48,6 +54,11 @@ private:
     bool drawn = false; // the next one is under way
   };
 
+  void play(const std::vector<timeline_step>& steps);
+  // A drawn fault always has its target.
+  void apply(const fault& drawn) { injector_.apply(drawn).value(); }
+  // For the kinds that a timeline cannot say. Returns `took_effect`.
+  bool report(bool took_effect, const std::string& line);
   // The kind's own randomness, or null when it is off: leaving out one kind changes nothing of the others.
   random_source* on(const scenario& what, const std::string& kind);
   void repeat(random_source& random, const std::string& kind, int64_t times_max,
@@ -57,7 +68,7 @@ private:
   void arrange_client_pauses(random_source& random);
   void arrange_disks(const scenario& what);
   void arrange_damage(const scenario& what);
-  void struck(disk_operation op, disk_fault fault, const std::string& path);
+  void struck(const node_place& node, disk_operation op, disk_fault fault, const std::string& path);
   bool rot(node_place& node, random_source& random);
   void arrange_network(const scenario& what);
   void arrange_cluster(const scenario& what);
@@ -83,6 +94,8 @@ private:
   std::list<aim> aims_;
   node_place* aimed_at_ = nullptr;             // while it is struck
   std::set<std::string> still_when_connected_; // addresses of clients
+  std::set<std::string> switched_off_;         // kinds, in this seed
+  injector injector_;
   restores restores_;
 };
 

@@ -1,41 +1,56 @@
 // Faults of disks: slow, stuck, full, failing, lying.
 #include "simulations/run/faults.hpp"
 
+#include "simulations/run/targets.hpp"
+
 namespace pessoa::sim {
 
+namespace {
+
+const char* kind_of(disk_operation op, disk_fault fault) {
+  switch (fault) {
+  case disk_fault::flip_bit:
+    return "rot_on_read";
+  case disk_fault::lost_write:
+    return "lost_write";
+  case disk_fault::misdirected_write:
+    return "misdirected_write";
+  case disk_fault::power_cut:
+    return "power_in_write";
+  default:
+    return op == disk_operation::read     ? "read_error"
+           : op == disk_operation::write  ? "write_error"
+           : op == disk_operation::remove ? "remove_error"
+                                          : "sync_error";
+  }
+}
+
+} // namespace
+
 // A rule of the disk's has its effect when an operation meets it, and counts then.
-void faults::struck(disk_operation op, disk_fault fault, const std::string& path) {
+void faults::struck(const node_place& node, disk_operation op, disk_fault fault, const std::string& path) {
   bool lies = fault == disk_fault::flip_bit || fault == disk_fault::lost_write
               || fault == disk_fault::misdirected_write;
   if (lies) on_damage_(path, fault == disk_fault::flip_bit ? damage::rot : damage::writing);
-  switch (fault) {
-  case disk_fault::flip_bit:
-    return came("rot_on_read");
-  case disk_fault::lost_write:
-    return came("lost_write");
-  case disk_fault::misdirected_write:
-    return came("misdirected_write");
-  case disk_fault::power_cut:
-    return came("power_in_write");
-  default:
-    came(op == disk_operation::read     ? "read_error"
-         : op == disk_operation::write  ? "write_error"
-         : op == disk_operation::remove ? "remove_error"
-                                        : "sync_error");
-  }
+  came(kind_of(op, fault));
+  // The node reports the loss of power itself.
+  report(fault != disk_fault::power_cut,
+         node.name() + " has a disk fault: " + kind_of(op, fault) + " in " + path);
 }
 
 void faults::arrange_disks(const scenario& what) {
   for (auto& node : world_.nodes())
-    node.disk().faults().struck = [this](disk_operation op, disk_fault fault, const std::string& path) {
-      struck(op, fault, path);
-    };
+    node.disk().faults().struck = [this, &node](disk_operation op, disk_fault fault,
+                                                const std::string& path) { struck(node, op, fault, path); };
   if (auto* random = on(what, "slow_disk"))
     repeat(*random, "slow_disk", 2, [this, random] {
       auto& node = any_node(*random);
-      io_speed slow;
-      slow.work_mean = between(*random, 1, 60) * millisecond;
-      node.set_speed(slow);
+      auto delay = between(*random, 1, 60) * millisecond;
+      node.set_speed({}); // it replaces a stall
+      apply({.action = fault_action::slow_disk,
+             .who = target_of(node),
+             .span = end_ - world_.now(),
+             .delay = delay});
       return true;
     });
   struct stall_kind {
@@ -46,9 +61,8 @@ void faults::arrange_disks(const scenario& what) {
     if (auto* random = on(what, kind.name))
       repeat(*random, kind.name, 2, [this, random, kind] {
         auto& node = any_node(*random);
-        auto stuck = node.speed();
-        stuck.stuck_until = world_.now() + between(*random, kind.ms_min, kind.ms_max) * millisecond;
-        node.set_speed(stuck);
+        apply({fault_action::hung_disk, target_of(node),
+               between(*random, kind.ms_min, kind.ms_max) * millisecond});
         return true;
       });
   struct error_kind {
@@ -73,22 +87,22 @@ void faults::arrange_disks(const scenario& what) {
       auto& node = any_node(*random);
       // Room for much, for a little, for nothing.
       auto room = random->below(3);
-      node.disk().set_capacity(node.disk().bytes_used()
-                               + random->below(room == 0   ? 20'000'000
-                                               : room == 1 ? 2000
-                                                           : 1));
+      auto free_bytes = random->below(room == 0 ? 20'000'000 : room == 1 ? 2000 : 1);
       // Now and then a start finds it so, with frames in doubt that it has no room to write again.
-      if (random->below(3) == 0 && node.life() != nullptr) {
-        node.disk().set_capacity(node.disk().bytes_used() + random->below(16'000));
-        node.kill(false);
+      const bool restarts = random->below(3) == 0 && node.life() != nullptr;
+      if (restarts) free_bytes = random->below(16'000);
+      // Now and then for so long that it shows whether anything is still written, more often where there would be room.
+      auto span_ms = random->below(room == 0 ? 2 : 4) == 0 ? between(*random, 9000, 15'000)
+                                                           : between(*random, 200, 4000);
+      apply({.action = fault_action::full_disk,
+             .who = target_of(node),
+             .span = span_ms * millisecond,
+             .free_bytes = free_bytes});
+      if (restarts) {
+        apply({fault_action::kill, target_of(node)});
         node.start();
       }
       if (provoke) provoke();
-      // Now and then for so long that it shows whether anything is still written, more often where there would be room.
-      auto span = random->below(room == 0 ? 2 : 4) == 0 ? between(*random, 9000, 15'000)
-                                                        : between(*random, 200, 4000);
-      world_.time().after(span * millisecond,
-                          [&node] { node.disk().set_capacity(sim_disk_options{}.capacity_bytes); });
       return true;
     });
 }
@@ -96,7 +110,7 @@ void faults::arrange_disks(const scenario& what) {
 // Damage to the files of partitions; restores.hpp has that of the metadata log.
 void faults::arrange_damage(const scenario& what) {
   // Beside all other faults it would often strike the last copy in sync, and the cluster could not heal.
-  if (world_.nodes().size() > 1 && what.faults.empty()) return;
+  if (world_.nodes().size() > 1 && what.all_faults) return;
   if (auto* random = on(what, "rot"))
     repeat(*random, "rot", 3, [this, random] { return rot(any_node(*random), *random); });
   struct lie {
@@ -130,7 +144,7 @@ bool faults::rot(node_place& node, random_source& random) {
   if (!bytes || bytes->empty()) return false;
   on_damage_(path, damage::rot);
   disk.flip_bit(path, random.below(bytes->size() * 8));
-  return true;
+  return report(true, "a bit flips in " + path + " of " + node.name());
 }
 
 } // namespace pessoa::sim

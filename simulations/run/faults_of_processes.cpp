@@ -1,6 +1,9 @@
 // Faults of the processes of nodes and clients, and of their machines' clocks.
 #include "simulations/run/faults.hpp"
 
+#include "schema/base/joined.hpp"
+#include "simulations/run/targets.hpp"
+
 namespace pessoa::sim {
 
 void faults::arrange_processes(const scenario& what) {
@@ -8,15 +11,14 @@ void faults::arrange_processes(const scenario& what) {
     repeat(*random, "kill", 6, [this, random] {
       auto& node = any_node(*random);
       if (node.life() == nullptr) return false;
-      node.kill(false);
+      apply({fault_action::kill, target_of(node)});
       return true;
     });
   if (auto* random = on(what, "power"))
     repeat(*random, "power", 4, [this, random] {
       auto& node = any_node(*random);
       if (!node.powered()) return false;
-      node.kill(true);
-      world_.time().after(between(*random, 10, 3000) * millisecond, [&node] { node.power_on(); });
+      apply({fault_action::power, target_of(node), between(*random, 10, 3000) * millisecond});
       return true;
     });
   if (auto* random = on(what, "power_in_write"))
@@ -31,32 +33,30 @@ void faults::arrange_processes(const scenario& what) {
     repeat(*random, "restart", 3, [this, random] {
       auto& node = any_node(*random);
       if (node.life() == nullptr || (!node.ready() && random->below(3) > 0)) return false;
-      if (!provoke || random->below(2) == 0) return node.stop(), true;
-      provoke();                   // what is asked may reach the node in the middle of its stop
-      if (random->below(2) == 0) { // which clients are not waited for as long as such a disk takes
-        auto stuck = node.speed();
-        stuck.stuck_until = world_.now() + between(*random, 200, 8000) * millisecond;
-        node.set_speed(stuck);
-      }
-      world_.time().after(between(*random, 0, 5000) * microsecond, [&node] { node.stop(); });
+      auto stop = [this, &node] { apply({fault_action::stop, target_of(node)}); };
+      if (!provoke || random->below(2) == 0) return stop(), true;
+      provoke();                 // what is asked may reach the node in the middle of its stop
+      if (random->below(2) == 0) // which clients are not waited for as long as such a disk takes
+        apply({fault_action::hung_disk, target_of(node), between(*random, 200, 8000) * millisecond});
+      world_.time().after(between(*random, 0, 5000) * microsecond, stop);
       return true;
     });
   if (auto* random = on(what, "early_stop"))
     repeat(*random, "early_stop", 3, [this, random] {
       auto& node = any_node(*random);
       if (!node.powered() || node.disk().is_cut()) return false;
-      node.kill(random->below(2) == 0);
-      node.power_on();
+      apply({random->below(2) == 0 ? fault_action::power : fault_action::kill, target_of(node)});
       node.start();
-      world_.time().after(between(*random, 0, 60'000) * microsecond, [&node] { node.stop(); });
+      world_.time().after(between(*random, 0, 60'000) * microsecond, [this, &node] {
+        apply({fault_action::stop, target_of(node)});
+      });
       return true;
     });
   if (auto* random = on(what, "failed_open"))
     repeat(*random, "failed_open", 2, [this, random] {
       auto& node = any_node(*random);
       if (node.life() == nullptr || node.disk().is_cut()) return false;
-      node.kill(true);
-      node.power_on();
+      apply({fault_action::power, target_of(node)});
       node.disk().faults().inject(
           {disk_operation::read, disk_fault::error, 1 + random->below(30), 1, "/topics/"});
       node.start();
@@ -66,6 +66,7 @@ void faults::arrange_processes(const scenario& what) {
     repeat(*random, "second_start", 2, [this, random] {
       auto& node = any_node(*random);
       if (node.life() == nullptr || node.disk().is_cut()) return false;
+      report(true, "a second process is started on the directory of " + node.name());
       auto changes = node.disk().faults().changes();
       auto why = node.start_twice();
       if (!why || why->code != ec::directory_in_use)
@@ -79,7 +80,7 @@ void faults::arrange_processes(const scenario& what) {
     repeat(*random, "pause", 4, [this, random] {
       auto& node = any_node(*random);
       if (node.life() == nullptr) return false;
-      node.life()->pause_until(world_.now() + between(*random, 50, 4000) * millisecond);
+      apply({fault_action::pause, target_of(node), between(*random, 50, 4000) * millisecond});
       return true;
     });
   if (auto* random = on(what, "client_pause")) arrange_client_pauses(*random);
@@ -88,14 +89,16 @@ void faults::arrange_processes(const scenario& what) {
       auto& node = any_node(*random);
       if (node.life() == nullptr) return false;
       node.life()->set_step_cost(between(*random, 20, 300) * microsecond);
-      return true;
+      return report(true, node.name() + " has a slow processor");
     });
 }
 
 // Anywhere, or just when it has connected: then a connection can be new, used and gone before its owner looks again.
 void faults::arrange_client_pauses(random_source& random) {
   auto stand_still = [this, &random](process& client) {
-    client.pause_until(world_.now() + between(random, 50, 4000) * millisecond);
+    auto span = between(random, 50, 4000) * millisecond;
+    client.pause_until(world_.now() + span);
+    report(true, client.name() + " is paused for " + format_span(span));
   };
   world_.net().connected = [this, &random, stand_still](const std::string& from) {
     if (calm_ || still_when_connected_.erase(from) == 0) return;
@@ -118,13 +121,17 @@ void faults::arrange_client_pauses(random_source& random) {
 void faults::arrange_clocks(const scenario& what) {
   if (auto* random = on(what, "drift"))
     repeat(*random, "drift", 3, [this, random] {
-      world_.any_machine(*random).set_drift(between(*random, -50'000, 50'000));
-      return true;
+      auto& on = world_.any_machine(*random);
+      auto drift = between(*random, -50'000, 50'000);
+      on.set_drift(drift);
+      return report(true, joined("the clock of ", on.address(), " drifts by ", drift, " ppm"));
     });
   if (auto* random = on(what, "wall_jump"))
     repeat(*random, "wall_jump", 3, [this, random] {
-      world_.any_machine(*random).jump_wall(between(*random, -86'400, 86'400) * second);
-      return true;
+      auto& on = world_.any_machine(*random);
+      auto jump = between(*random, -86'400, 86'400);
+      on.jump_wall(jump * second);
+      return report(true, joined("the wall clock of ", on.address(), " jumps by ", jump, " s"));
     });
 }
 

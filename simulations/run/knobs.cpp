@@ -65,7 +65,8 @@ std::map<std::string, std::string> knobs::of_client(const std::string& name, con
   }
   constexpr const char* codecs[] = {"none", "none", "gzip", "snappy", "lz4", "zstd"};
   seeded_random random{seed_ ^ uint64_t{crc32c(as_bytes(name))} << 32};
-  out.emplace("compression.type", codecs[random.below(std::size(codecs))]);
+  if (!what_.timeline || what_.draw_clients)
+    out.emplace("compression.type", codecs[random.below(std::size(codecs))]);
   for (auto& [setting, value] : what_.client)
     out[setting] = value;
   note(name, out);

@@ -1,6 +1,7 @@
 #include "simulations/run/restores.hpp"
 
 #include "persistence/log/log_files.hpp"
+#include "simulations/run/targets.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -68,7 +69,7 @@ void restores::majority_goes_back() {
   auto* intact = all_[2];
   for (auto* node : stale)
     back_up(*node, how != same_start);
-  if (how == same_start) intact->kill(false); // its partitions get epochs that the copies lack
+  if (how == same_start) end_process(*intact, false); // its partitions get epochs that the copies lack
   auto cluster_ends = [this, how, stale, intact] {
     end(all_, false, [this, how, stale, intact] {
       majority_went_back_ = true;
@@ -92,7 +93,7 @@ void restores::remove_folder() {
     auto topics = node.settings().data + "/topics";
     if (auto names = node.disk().names_in(topics); !names.empty()) {
       auto path = topics + "/" + names[random().below(names.size())];
-      world_.say("node " + node.on().address() + " loses the folder " + path);
+      world_.say_fault(node.name() + " loses the folder " + path);
       checks_.restores().before_restore(false);
       node.disk().remove(path);
       checks_.restores().after_restore({});
@@ -111,11 +112,11 @@ void restores::damage_metadata() {
              && !node.disk().content(folder + "/" + name)->empty();
     });
     if (segment == names.rend() || coin()) {
-      world_.say("node " + node.on().address() + " loses the folder " + folder);
+      world_.say_fault(node.name() + " loses the folder " + folder);
       node.disk().remove(folder);
     } else {
       auto path = folder + "/" + *segment;
-      world_.say("a bit flips in " + path + " of node " + node.on().address());
+      world_.say_fault("a bit flips in " + path + " of " + node.name());
       node.disk().flip_bit(path, random().below(node.disk().content(path)->size() * 8));
     }
     finish();
@@ -134,8 +135,8 @@ void restores::damage_tables() {
         if (!files.empty() && random().below(4) != 0) path += "/" + files[random().below(files.size())];
         auto size = disk.content(path).value_or(byte_view{}).size();
         const bool flips = size > 0 && random().below(4) != 0;
-        world_.say(flips ? "a bit flips in " + path + " of node " + node->on().address()
-                         : "node " + node->on().address() + " loses " + path);
+        world_.say_fault(flips ? "a bit flips in " + path + " of " + node->name()
+                               : node->name() + " loses " + path);
         flips ? disk.flip_bit(path, random().below(size * 8)) : disk.remove(path);
       }
     }
@@ -161,9 +162,13 @@ void restores::end(const nodes& which, bool in_order, const step& then) {
   }
   for (auto* node : which) {
     node->hold_until(std::numeric_limits<world_time>::max());
-    in_order ? node->stop() : node->kill(false);
+    end_process(*node, in_order);
   }
   await_end(which, then);
+}
+
+void restores::end_process(node_place& node, bool in_order) {
+  injector_.apply({in_order ? fault_action::stop : fault_action::kill, target_of(node)}).value();
 }
 
 void restores::await_end(const nodes& which, const step& then) {
@@ -173,15 +178,15 @@ void restores::await_end(const nodes& which, const step& then) {
 }
 
 void restores::back_up(node_place& node, bool restarted) {
-  if (restarted) node.kill(false);
-  world_.say("the directory of node " + node.on().address() + " is copied");
+  if (restarted) end_process(node, false);
+  world_.say_fault("the directory of " + node.name() + " is copied");
   backups_[&node] = node.disk().back_up(node.settings().data);
 }
 
 void restores::restore(const nodes& which, bool detectable) {
   checks_.restores().before_restore(detectable);
   for (auto* node : which) {
-    world_.say("the directory of node " + node->on().address() + " goes back to its copy");
+    world_.say_fault("the directory of " + node->name() + " goes back to its copy");
     node->disk().restore(node->settings().data, backups_.at(node));
   }
   backups_.clear();

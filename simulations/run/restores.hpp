@@ -4,6 +4,7 @@
 #pragma once
 
 #include "simulations/check/cluster_checks.hpp"
+#include "simulations/run/injector.hpp"
 
 #include <functional>
 #include <string>
@@ -17,8 +18,9 @@ public:
                                           "metadata_damage", "table_damage"};
 
   // `struck` hears of each fault that took effect.
-  restores(world& of, cluster_checks& checks, std::function<void(const std::string& kind)> struck)
-      : world_(of), checks_(checks), struck_(std::move(struck)) {}
+  restores(world& of, injector& applies, cluster_checks& checks,
+           std::function<void(const std::string& kind)> struck)
+      : world_(of), injector_(applies), checks_(checks), struck_(std::move(struck)) {}
 
   // Requires: at least three nodes.
   void add(const std::string& kind, random_source& random, int64_t times);
@@ -46,6 +48,7 @@ private:
   void when_whole(const step& then);
   // Kills or stops the nodes, and keeps them down. `then` runs when all have ended.
   void end(const nodes& which, bool in_order, const step& then);
+  void end_process(node_place& node, bool in_order);
   void await_end(const nodes& which, const step& then);
   // `restarted`: the node is killed for the copy, which is then of an earlier start.
   void back_up(node_place& node, bool restarted);
@@ -56,6 +59,7 @@ private:
   [[nodiscard]] bool coin() const { return random().below(2) == 0; }
 
   world& world_;
+  injector& injector_;
   cluster_checks& checks_;
   std::function<void(const std::string& kind)> struck_;
   std::vector<planned> planned_;

@@ -3,6 +3,7 @@
 #include "schema/probes.hpp"
 #include "simulations/check/client_checks.hpp"
 #include "simulations/check/cluster_checks.hpp"
+#include "simulations/check/expectations.hpp"
 #include "simulations/check/node_checks.hpp"
 #include "simulations/check/progress.hpp"
 #include "simulations/check/resources.hpp"
@@ -67,6 +68,7 @@ private:
   void read_everything();
   void settle_after_restore();
   void damaged(const std::string& path, damage how);
+  outcome summarize();
 
   const scenario& what_;
   knobs knobs_;
@@ -81,6 +83,7 @@ private:
   clients clients_; // after all that they may touch
   std::set<const node_place*> restarting_;
   double load_seconds_ = 0;
+  world_time load_began_ = 0;
 };
 
 // -- peace ---
@@ -159,7 +162,7 @@ void run::upgrade_later() {
   for (auto& node : world_.nodes()) {
     if (older-- <= 0) return;
     world_.time().at(when += apart, [this, &node] {
-      world_.say("node " + node.on().address() + " is upgraded");
+      world_.say(node.name() + " is stopped for its upgrade");
       node.install(newest_feature_level);
       node.stop();
     });
@@ -167,10 +170,11 @@ void run::upgrade_later() {
 }
 
 void run::work() {
+  load_began_ = world_.now();
   clients_.work();
   upgrade_later();
   auto span = what_.seconds * second;
-  auto calm_begins = world_.now() + span * 3 / 4;
+  auto calm_begins = world_.now() + what_.calm_begins();
   auto first = what_.nodes - what_.joining;
   for (auto& node : world_.nodes())
     if (first-- <= 0)
@@ -184,8 +188,7 @@ void run::work() {
 }
 
 void run::damaged(const std::string& path, damage how) {
-  world_.say("the disk lies about " + path); // all nodes have the same paths
-  auto topics = world_.nodes().front().settings().data + "/topics/";
+  auto topics = world_.nodes().front().settings().data + "/topics/"; // all nodes have the same paths
   if (path.starts_with(topics))
     history_.damaged(path.substr(topics.size(), path.find('/', topics.size()) - topics.size()), how);
   else
@@ -195,19 +198,20 @@ void run::damaged(const std::string& path, damage how) {
 // -- calm ---
 
 void run::come_to_rest() {
-  world_.say("calm");
+  if (what_.wants_faults()) world_.say_fault("calm: all faults are over");
   faults_->calm();
   load_seconds_ = static_cast<double>(what_.seconds);
   history_.calm([this] {
     return std::all_of(checks_.begin(), checks_.end(), [](auto& c) { return c->all_online(); });
   });
   if (what_.nodes > 1) restart_what_failed();
-  world_.run_until(world_.now() + what_.seconds * second / 4);
+  world_.run_until(load_began_ + what_.seconds * second);
   clients_.stop();
   if (!world_.run_while_not([this] { return !clients_.open(); }, world_.now() + calm_max) && !world_.failed())
     return world_.fail("calm_ends_all", clients_.open().value_or(""));
   if (history_.pending() != 0 && !world_.failed())
     world_.fail("calm_ends_all", std::to_string(history_.pending()) + " records were never answered");
+  history_.writers_finished();
 }
 
 // A node does not use a failed log before its next start. An operator would see it in the cluster's health, and restart the node.
@@ -215,7 +219,9 @@ void run::restart_what_failed() {
   for (auto& node : world_.nodes()) {
     auto* services = node.life() != nullptr ? node.life()->service() : nullptr;
     if (services == nullptr || services->env == nullptr) continue;
-    if (services->env->counters->replicas_offline.load() > 0) node.stop();
+    if (services->env->counters->replicas_offline.load() == 0) continue;
+    world_.say(node.name() + " is told to stop, because a replica is offline");
+    node.stop();
   }
   world_.time().after(second, [this] {
     if (!world_.failed()) restart_what_failed();
@@ -238,6 +244,7 @@ void run::crash_at_the_end() {
   auto one = random.below(world_.nodes().size());
   for (auto& node : world_.nodes()) {
     if (one-- != 0 && !all) continue;
+    world_.say_fault(node.name() + (power ? " loses power" : " is killed") + " before the last read");
     node.kill(power);
     node.power_on();
   }
@@ -287,36 +294,52 @@ outcome run::go() {
     if (!world_.failed()) read_everything();
   }
   if (!world_.failed()) together_->restores().judge();
+  if (!world_.failed()) check_expectations(world_, what_.expect, history_, load_began_);
+  return summarize();
+}
+
+outcome run::summarize() {
   outcome out;
   out.scenario = what_.name;
   out.seed = world_.seed();
   out.trace = world_.tracing().value();
   out.virtual_seconds = static_cast<double>(world_.now()) / second;
   out.load_seconds = load_seconds_;
-  for (auto& node : world_.nodes())
+  for (auto& node : world_.nodes()) {
     out.batches += node.batches();
+    out.addresses[node.name()] = node.on().address();
+  }
   out.steps = world_.steps();
   out.steps_of = world_.steps_of();
   out.acknowledged = history_.acknowledged_count();
   out.unknown = history_.unknown_count();
   out.refused = history_.failed_count();
   out.read = history_.read_count();
-  if (faults_) out.faults = faults_->counts();
+  out.doubled = history_.doubled_count();
+  out.errors = history_.error_count();
+  out.longest_pause = history_.longest_pause();
+  out.load_began = load_began_;
+  if (faults_) {
+    out.faults = faults_->counts();
+    out.applied = faults_->applied();
+    out.all_read_back = !history_.any_damaged() && !faults_->majority_went_back();
+  }
   if (what_.hostile > 0) out.faults["hostile"] = static_cast<uint64_t>(what_.hostile);
   if (auto& failed = world_.failed()) {
     out.verdict = verdict::failed;
     out.reason = failed->check;
     out.why = failed->why;
-  } else if (out.acknowledged < acknowledged_min) {
+  } else if (out.acknowledged < what_.expect.acknowledged_min.value_or(acknowledged_min)) {
     out.verdict = verdict::idle;
     out.reason = "only " + std::to_string(out.acknowledged) + " records were acknowledged";
-  } else if (out.faults.empty()) {
+  } else if (out.faults.empty() && what_.wants_faults()) {
     out.verdict = verdict::idle;
     out.reason = "no fault took effect";
+    out.why = faults_->why_none_struck();
   }
   for (auto& [name, count] : passed_probes())
     out.probes[std::string{name}] = count;
-  out.story = world_.tracing().words();
+  out.story = world_.story().lines();
   out.settings = knobs_.drawn();
   return out;
 }

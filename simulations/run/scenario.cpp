@@ -8,6 +8,7 @@
 #include "simulations/run/built_in_scenarios.hpp"
 #include "simulations/run/fault_kinds.hpp"
 
+#include <fmt/format.h>
 #include <toml++/toml.h>
 
 #include <algorithm>
@@ -25,7 +26,7 @@ error wrong(std::string_view file, const toml::source_region& at, const std::str
           "scenario " + std::string{file} + ", line " + std::to_string(at.begin.line) + ": " + what};
 }
 
-constexpr int64_t nodes_max = 7;
+constexpr int64_t nodes_max = 7, seconds_max = 3600;
 
 struct number {
   std::string_view key;
@@ -46,10 +47,7 @@ result<void> read_numbers(std::string_view file, const toml::node& value, const 
       std::vector<std::string_view> names(others);
       for (auto& n : known)
         names.push_back(n.key);
-      auto guess = nearest(name, names);
-      return wrong(file, entry.source(),
-                   "unknown key " + pessoa::quoted(name)
-                       + (guess.empty() ? "" : "; did you mean " + guess + "?"));
+      return wrong(file, entry.source(), unknown_name("key", name, names));
     }
     auto* integer = entry.as_integer();
     if (integer == nullptr || integer->get() < found->min || integer->get() > found->max)
@@ -74,18 +72,32 @@ result<void> read_switches(std::string_view file, const toml::node& value,
   return {};
 }
 
-// Settings as text, each looked at by `check`.
+// A text, number or switch as text.
+std::optional<std::string> text_of(const toml::node& value) {
+  if (auto* text = value.as_string()) return text->get();
+  if (auto* integer = value.as_integer()) return std::to_string(integer->get());
+  if (auto* real = value.as_floating_point()) return fmt::format("{}", real->get());
+  if (auto* flag = value.as_boolean()) return flag->get() ? "true" : "false";
+  return std::nullopt;
+}
+
+// Settings as text, each looked at by `check`. TOML reads `retention.ms` as a table within a table: `prefix` has the
+// outer keys.
 result<void> read_settings(std::string_view file, const toml::node& value,
                            const std::function<result<void>(const std::string&, const std::string&)>& check,
-                           std::map<std::string, std::string>& into) {
+                           std::map<std::string, std::string>& into, const std::string& prefix = {}) {
   auto* table = value.as_table();
   if (table == nullptr) return wrong(file, value.source(), "a table of settings is expected");
   for (auto&& [key, entry] : *table) {
-    auto name = std::string{key.str()};
-    auto text = entry.value<std::string>();
-    if (!text) return wrong(file, entry.source(), name + ": its value is a text in quotes");
+    auto name = prefix + std::string{key.str()};
+    if (entry.is_table()) {
+      PESSOA_CHECK(read_settings(file, entry, check, into, name + "."));
+      continue;
+    }
+    auto text = text_of(entry);
+    if (!text) return wrong(file, entry.source(), name + " is a text, a number, true or false");
     if (auto fine = check(name, *text); !fine) return wrong(file, entry.source(), fine.error().message);
-    into[name] = *text;
+    if (!into.emplace(name, *text).second) return wrong(file, entry.source(), name + " is set twice");
   }
   return {};
 }
@@ -109,6 +121,13 @@ result<void> read_faults(std::string_view file, const toml::node& value, std::ve
   for (auto& entry : *list) {
     auto* table = entry.as_table();
     auto kind = table != nullptr ? (*table)["kind"].value<std::string>() : std::nullopt;
+    for (auto* key : {"at", "do", "who", "for", "until"})
+      if (table != nullptr && table->contains(key))
+        return wrong(
+            file, entry.source(),
+            fmt::format("'{}' belongs to a step of 'timeline' (see --example). A drawn fault has the keys "
+                        "kind, percent, times, after",
+                        key));
     if (!kind)
       return wrong(file, entry.source(), "a fault needs a kind: 'pessoa simulate --list faults' shows them");
     auto& kinds = fault_kinds();
@@ -116,10 +135,7 @@ result<void> read_faults(std::string_view file, const toml::node& value, std::ve
       std::vector<std::string_view> names;
       for (auto& k : kinds)
         names.push_back(k.name);
-      auto guess = nearest(*kind, names);
-      return wrong(file, entry.source(),
-                   "unknown fault " + pessoa::quoted(*kind)
-                       + (guess.empty() ? "" : "; did you mean " + guess + "?"));
+      return wrong(file, entry.source(), unknown_name("fault", *kind, names));
     }
     fault_choice choice{*kind};
     PESSOA_CHECK(
@@ -140,7 +156,84 @@ result<void> read_faults(std::string_view file, const toml::node& value, std::ve
   return {};
 }
 
+result<timeline_step> read_step(std::string_view file, const toml::node& value, const scenario& of) {
+  auto* table = value.as_table();
+  if (table == nullptr) return wrong(file, value.source(), "a step is a table { at, do, who, for }");
+  std::map<std::string, std::string> keys;
+  for (auto&& [key, entry] : *table) {
+    auto text = text_of(entry);
+    if (!text) return wrong(file, entry.source(), pessoa::quoted(key.str()) + " takes one value, in quotes");
+    keys.emplace(key.str(), *text);
+  }
+  auto step = parse_step(keys);
+  if (!step) return wrong(file, value.source(), step.error().message);
+  if (is_between_nodes(step->what.action) && of.nodes == 1)
+    return wrong(file, value.source(), keys.at("do") + " needs other nodes: cluster = { nodes = 3 }");
+  return step;
+}
+
+// After all other keys: it depends on the cluster, and changes defaults.
+result<void> read_timeline(std::string_view file, const toml::table& all, scenario& into) {
+  constexpr int64_t calm_seconds = 15; // unless the file says how long the load lasts
+  auto& value = *all.get("timeline");
+  if (all.contains("fault"))
+    return wrong(file, value.source(),
+                 "beside a timeline nothing else strikes: remove 'fault' or 'timeline'");
+  auto* list = value.as_array();
+  if (list == nullptr)
+    return wrong(file, value.source(), "timeline is a list of tables { at, do, who, for }");
+  const bool has_seconds = all["cluster"]["seconds"].is_value();
+  auto& steps = into.timeline.emplace();
+  for (auto& entry : *list) {
+    PESSOA_TRY(auto step, read_step(file, entry, into));
+    if (!has_seconds)
+      into.seconds = std::clamp(step.end() / second + calm_seconds, into.seconds, seconds_max);
+    if (step.end() > into.seconds * second)
+      return wrong(
+          file, entry.source(),
+          fmt::format(
+              "the step ends at {}, and the load at {}s: move the step, or raise 'seconds' of 'cluster'",
+              format_span(step.end()), into.seconds));
+    steps.push_back(std::move(step));
+  }
+  return {};
+}
+
+result<void> read_expectations(std::string_view file, const toml::node& value, expectations& into) {
+  auto count = [](std::string_view key, std::optional<uint64_t>& field) {
+    return number{key, 0, INT32_MAX, [&field](int64_t x) { field = static_cast<uint64_t>(x); }};
+  };
+  PESSOA_CHECK(read_numbers(file, value,
+                            {count("acknowledged_min", into.acknowledged_min),
+                             count("failed_max", into.failed_max), count("doubled_max", into.doubled_max)},
+                            {"write_pause_max"}));
+  auto* pause = value.as_table()->get("write_pause_max");
+  if (pause == nullptr) return {};
+  auto span = parse_span("write_pause_max", text_of(*pause).value_or(""));
+  if (!span) return wrong(file, pause->source(), span.error().message);
+  into.write_pause_max = *span;
+  return {};
+}
+
+// The defaults that depend on which keys a file has.
+void set_defaults(const toml::table& all, scenario& into) {
+  auto* drawn = all["fault"].as_array();
+  const bool scripted = all.contains("timeline");
+  into.is_empty_file = all.empty();
+  into.all_faults = !scripted && drawn == nullptr;
+  into.final_crash = !scripted && (drawn == nullptr || !drawn->empty());
+  into.draw_node = into.draw_topics = into.draw_clients = !scripted;
+}
+
 } // namespace
+
+world_time scenario::calm_begins() const {
+  if (!timeline) return seconds * second * 3 / 4;
+  world_time last = 0;
+  for (auto& step : *timeline)
+    last = std::max(last, step.end());
+  return last;
+}
 
 const std::vector<client_count>& client_counts() {
   static const std::vector<client_count> all{
@@ -173,6 +266,7 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
   }
   scenario out;
   out.name = name;
+  set_defaults(parsed.table(), out);
   auto into = [](auto& field) {
     return [&field](int64_t x) { field = static_cast<std::decay_t<decltype(field)>>(x); };
   };
@@ -185,7 +279,7 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
                                  {"joining", 1, nodes_max - 1, into(out.joining)},
                                  {"older", 1, nodes_max, into(out.older)},
                                  {"struck", 1, nodes_max, into(out.struck)},
-                                 {"seconds", 4, 3600, into(out.seconds)},
+                                 {"seconds", 4, seconds_max, into(out.seconds)},
                                  {"topics", 1, 1000, into(out.topics)},
                                  {"partitions", 1, 1000, into(out.partitions)}}));
     } else if (key == "workload") {
@@ -216,13 +310,16 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
     } else if (key == "final_crash") {
       if (!value.is_boolean()) return wrong(name, value.source(), "final_crash is true or false");
       out.final_crash = value.value_or(true);
-    } else {
-      return wrong(
-          name, value.source(),
-          "unknown key " + pessoa::quoted(key.str())
-              + "; there are title, cluster, workload, draw, node, topic, client, fault, final_crash");
+    } else if (key == "expect") {
+      PESSOA_CHECK(read_expectations(name, value, out.expect));
+    } else if (key != "timeline") {
+      return wrong(name, value.source(),
+                   unknown_name("key", key.str(),
+                                {"title", "cluster", "workload", "timeline", "expect", "fault", "draw",
+                                 "node", "topic", "client", "final_crash"}));
     }
   }
+  if (parsed.table().contains("timeline")) PESSOA_CHECK(read_timeline(name, parsed.table(), out));
   if (out.joining >= out.nodes)
     return wrong(name, parsed.table().source(),
                  "the first node of a cluster joins nobody: joining is less than nodes");

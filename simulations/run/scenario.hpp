@@ -3,6 +3,7 @@
 #pragma once
 
 #include "schema/base/result.hpp"
+#include "simulations/run/fault.hpp"
 #include "simulations/run/fault_kinds.hpp"
 
 #include <algorithm>
@@ -23,13 +24,19 @@ struct fault_choice {
   std::optional<int64_t> times = {}; // at most, in one seed; nullopt: as its kind has it
 };
 
+// What a run must show beyond the checkers.
+struct expectations {
+  std::optional<world_time> write_pause_max;                         // workload/write_pauses.hpp
+  std::optional<uint64_t> acknowledged_min, failed_max, doubled_max; // records
+};
+
 // Of one seed.
 inline constexpr int64_t directories_max = 1000;
 
 struct scenario {
   std::string name;
   std::string title;
-  int64_t seconds = 30; // virtual; the last quarter is calm
+  int64_t seconds = 30; // virtual, of the load
   int32_t nodes = 1;    // of the cluster
   int32_t joining = 0;  // of them, those that come when topics are there and clients at work
   int32_t older = 0;    // of them, those of an earlier release, which are upgraded one after the other
@@ -52,8 +59,17 @@ struct scenario {
   bool draw_node = true, draw_topics = true, draw_clients = true; // settings; else all at their default
   // Fixed settings of nodes, topics and clients, by name; the others are drawn.
   std::map<std::string, std::string> node, topic, client;
-  std::vector<fault_choice> faults; // empty: every kind there is, in half of the seeds
+  bool all_faults = true; // the file names none: every kind there is, in half of the seeds
+  std::vector<fault_choice> faults;
+  std::optional<std::vector<timeline_step>> timeline; // nothing is drawn then
+  expectations expect;
+  bool is_empty_file = false;
 
+  // From the start of the load: when faults end.
+  [[nodiscard]] world_time calm_begins() const;
+  [[nodiscard]] bool wants_faults() const {
+    return all_faults || !faults.empty() || (timeline && !timeline->empty());
+  }
   [[nodiscard]] int32_t struck_max() const { return struck > 0 ? struck : std::max(1, (nodes - 1) / 2); }
 };
 

@@ -6,8 +6,6 @@
 
 namespace pessoa::sim {
 
-using client::result;
-
 administrator::administrator(client_process& in, history& past, administrator_options options)
     : world_(in.of()), process_(in), history_(past), options_(std::move(options)) {
   for (auto& name : options_.kept)
@@ -81,21 +79,21 @@ void administrator::create(const std::string& name) {
   wanted.name = name;
   wanted.partitions = static_cast<int32_t>(between(random(), 1, options_.partitions));
   ++open_;
-  process_.run(
-      client::create_topic(*process_.core(), wanted).then([this, wanted](result<client::topic_info> made) {
-        --open_;
-        bool there = made.ok() || made.error().code == ec::topic_exists;
-        auto known = there                     ? presence::present
-                     : made.error().in_doubt() ? presence::unknown
-                                               : presence::absent;
-        settle(wanted.name, known, made.ok() ? *wanted.partitions : 1);
-      }));
+  process_.run(client::create_topic(*process_.core(), wanted)
+                   .then([this, wanted](client::result<client::topic_info> made) {
+                     --open_;
+                     bool there = made.ok() || made.error().code == ec::topic_exists;
+                     auto known = there                     ? presence::present
+                                  : made.error().in_doubt() ? presence::unknown
+                                                            : presence::absent;
+                     settle(wanted.name, known, made.ok() ? *wanted.partitions : 1);
+                   }));
 }
 
 void administrator::drop(const std::string& name) {
   history_.falls(name);
   ++open_;
-  process_.run(client::delete_topic(*process_.core(), name).then([this, name](result<int64_t> done) {
+  process_.run(client::delete_topic(*process_.core(), name).then([this, name](client::result<int64_t> done) {
     --open_;
     bool gone = done.ok() || done.error().code == ec::unknown_topic;
     auto known = gone ? presence::absent : done.error().in_doubt() ? presence::unknown : topics_[name].is;
@@ -110,15 +108,15 @@ void administrator::grow(const std::string& name) {
   change.name = name;
   change.partitions = topic.partitions + 1;
   ++open_;
-  process_.run(
-      client::alter_topic(*process_.core(), change).then([this, change](result<client::topic_info> done) {
-        --open_;
-        auto& partitions = topics_[change.name].partitions;
-        if (done.ok()) partitions = std::max(partitions, *change.partitions);
-        // It may have been done, and then the next change is refused for being none.
-        else if (done.error().code == ec::invalid_partitions)
-          partitions = std::max(partitions, *change.partitions);
-      }));
+  process_.run(client::alter_topic(*process_.core(), change)
+                   .then([this, change](client::result<client::topic_info> done) {
+                     --open_;
+                     auto& partitions = topics_[change.name].partitions;
+                     if (done.ok()) partitions = std::max(partitions, *change.partitions);
+                     // It may have been done, and then the next change is refused for being none.
+                     else if (done.error().code == ec::invalid_partitions)
+                       partitions = std::max(partitions, *change.partitions);
+                   }));
 }
 
 void administrator::reconfigure(const std::string& name) {
@@ -159,7 +157,7 @@ void administrator::set(const std::string& name, const std::string& key, const s
   ++wish.open;
   ++open_;
   process_.run(client::alter_topic(*process_.core(), change)
-                   .then([this, name, key, value, number](result<client::topic_info> done) {
+                   .then([this, name, key, value, number](client::result<client::topic_info> done) {
                      --open_;
                      auto& wish = topics_[name].config[key];
                      wish.in_doubt = wish.in_doubt || (!done.ok() && done.error().in_doubt());
@@ -179,7 +177,7 @@ void administrator::remove_records(const std::string& name) {
   auto begun = history_.start_of(at);
   ++open_;
   process_.run(client::delete_records(*process_.core(), {name, partition}, before)
-                   .then([this, at, before, end, begun](result<int64_t> start) {
+                   .then([this, at, before, end, begun](client::result<int64_t> start) {
                      --open_;
                      if (!start.ok()) return;
                      if (before > end) return fail(at.topic + ": records above the end were removed");
@@ -210,7 +208,7 @@ void administrator::describe(const std::string& name) {
   }
   ++open_;
   process_.run(client::describe_topic(*process_.core(), name)
-                   .then([this, name, ends, starts](result<client::topic_description> found) {
+                   .then([this, name, ends, starts](client::result<client::topic_description> found) {
                      --open_;
                      // A change may have been answered since, by another node.
                      compare(name, found, stopped_ && world_.nodes().size() == 1);
@@ -250,14 +248,14 @@ void administrator::look_at(client_process& in, std::vector<std::string> names, 
   if (names.empty()) return done();
   auto name = names.back();
   in.run(client::describe_topic(*in.core(), name)
-             .then([this, &in, names, done](result<client::topic_description> found) mutable {
+             .then([this, &in, names, done](client::result<client::topic_description> found) mutable {
                compare(names.back(), found, stopped_);
                names.pop_back();
                look_at(in, std::move(names), std::move(done));
              }));
 }
 
-void administrator::compare(const std::string& name, const result<client::topic_description>& found,
+void administrator::compare(const std::string& name, const client::result<client::topic_description>& found,
                             bool settled) {
   auto& topic = topics_[name];
   if (!found.ok()) {

@@ -22,8 +22,8 @@ std::string_view writer_of(std::string_view name) { return name.substr(0, name.f
 } // namespace
 
 void history::sent(const std::string& name, const place& to, bool idempotent, bool patient) {
-  auto [at, fresh] = records_.try_emplace(
-      name, record{to, idempotent, online_ != nullptr && patient, ++sent_, state::pending, std::nullopt});
+  auto [at, fresh] = records_.try_emplace(name, record{to, idempotent, online_ != nullptr && patient, ++sent_,
+                                                       state::pending, std::nullopt, world_.now()});
   PESSOA_ASSERT(fresh, name);
   ++pending_;
 }
@@ -38,6 +38,10 @@ void history::acknowledged(const std::string& name, const place& at, int64_t off
   if (offset < 0) return world_.fail("acknowledged_is_there", name + " was acknowledged without an offset");
   auto& end = partitions_[at].acknowledged_end;
   end = std::max(end, offset + 1);
+  if (!is_loose(at.topic)) {
+    auto pause = pauses_.acknowledged(at.topic, at.partition, what.sent_at, world_.now());
+    world_.story().acknowledged(world_.now(), pause.partition, pause.length);
+  }
   lies(name, what, at, offset, "was acknowledged at");
 }
 
@@ -56,6 +60,9 @@ void history::failed(const std::string& name, const client::error& why) {
   bool owed = what.owed && what.idempotent && !any_damaged() && !refused_rightly;
   if (owed && dropped_.count(what.to.topic) == 0 && online_())
     return world_.fail("calm_is_served", name + " was sent in calm and failed: " + client::to_string(why));
+  ++errors_;
+  if (why.code != ec::message_too_large && why.code != ec::invalid_timestamp)
+    pauses_.failed(what.to.topic, what.sent_at);
   ended(what, why.in_doubt(), why);
   if (what.is == state::refused && what.at)
     world_.fail("refused_is_absent", name + " was refused (" + client::to_string(why) + ") and lies at "
@@ -113,6 +120,7 @@ void history::lies(const std::string& name, record& what, const place& at, int64
   if (what.at && (*what.at != offset || what.to.partition != at.partition) && what.idempotent && !forgetful_)
     return world_.fail("stored_once", name + " lies at offset " + std::to_string(*what.at) + ", and " + who
                                           + " " + text(at, offset));
+  if (fresh && what.at) ++doubled_;
   if (!what.at) {
     what.at = offset;
     what.to.partition = at.partition;

@@ -9,6 +9,7 @@
 
 #include "pessoa/error.hpp"
 #include "simulations/check/damage.hpp"
+#include "simulations/workload/write_pauses.hpp"
 #include "simulations/world/world.hpp"
 
 #include <algorithm>
@@ -45,6 +46,8 @@ public:
   // Nothing goes wrong any more: what an idempotent producer sends from now on must be stored, as long as `online` says
   // that every partition is served. A log that failed is not, until its node starts again.
   void calm(std::function<bool()> online) { online_ = std::move(online); }
+  // Every record has its answer, and no more are sent.
+  void writers_finished() { pauses_.finish(world_.now()); }
   // A producer was given this id.
   void id_given(int64_t id);
 
@@ -96,6 +99,11 @@ public:
   [[nodiscard]] uint64_t unknown_count() const { return unknown_; }
   [[nodiscard]] uint64_t failed_count() const { return failed_; }
   [[nodiscard]] uint64_t read_count() const { return reads_; }
+  // Records that a producer took and answered with an error; without those that it turned away.
+  [[nodiscard]] uint64_t error_count() const { return errors_; }
+  // Copies of records beyond the first, which writers without idempotence may leave.
+  [[nodiscard]] uint64_t doubled_count() const { return doubled_; }
+  [[nodiscard]] const write_pause& longest_pause() const { return pauses_.longest(); }
   [[nodiscard]] size_t pending() const { return pending_; }
   // May offsets below it be missing?
   [[nodiscard]] bool may_begin_at(const place& at, int64_t offset) const;
@@ -125,6 +133,7 @@ private:
     uint64_t number = 0; // in the order of sending
     state is = state::pending;
     std::optional<int64_t> at; // where it was seen or acknowledged
+    world_time sent_at = 0;
   };
   struct partition {
     std::map<int64_t, std::string> known; // offset -> name, from acknowledgements and reads
@@ -156,7 +165,8 @@ private:
   std::function<offset(const partition_key&)> shown_;
   std::function<bool()> online_; // empty before the calm
   uint64_t sent_ = 0;
-  uint64_t acknowledged_ = 0, unknown_ = 0, failed_ = 0, reads_ = 0;
+  uint64_t acknowledged_ = 0, unknown_ = 0, failed_ = 0, reads_ = 0, doubled_ = 0, errors_ = 0;
+  write_pauses pauses_;
   size_t pending_ = 0;
 };
 

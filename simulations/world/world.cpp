@@ -16,11 +16,21 @@ node_place::~node_place() {
   if (life_) end_life(false);
 }
 
+std::string node_place::name() const {
+  return "node " + (id_ == node_id{-1} ? on_.address() : std::to_string(id_.value()));
+}
+
+const actors::environment* node_place::environment() const {
+  auto* services = life_ ? life_->service() : nullptr;
+  return services != nullptr ? services->env : nullptr;
+}
+
 void node_place::start() {
   if (life_ || stranger_ || !powered_ || world_.now() < held_until_) return;
   ++lives_;
   troubles_before_ = disk_.troubles();
-  world_.say("node " + on_.address() + " starts, life " + std::to_string(lives_));
+  events_read_ = 0;
+  world_.say(name() + " starts");
   node_process::options options;
   options.settings = settings_;
   options.speed = speed_;
@@ -45,7 +55,7 @@ std::optional<error> node_place::start_twice() {
 void node_place::lend(world_time until) {
   if (stranger_) return;
   kill(false);
-  world_.say("a node of another cluster comes to " + on_.address());
+  world_.say_fault(name() + " is killed, and a node of another cluster takes its address");
   strange_disk_ = std::make_unique<sim_disk>(world_.random().disk);
   node_process::options options;
   options.settings = settings_;
@@ -60,7 +70,7 @@ void node_place::lend(world_time until) {
 
 void node_place::take_back() {
   if (!stranger_) return;
-  world_.say("the node of another cluster leaves " + on_.address());
+  world_.say_fault("the node of another cluster gives up the address of " + name());
   stranger_->die(false);
   world_.remove(*stranger_);
   stranger_.reset();
@@ -68,16 +78,13 @@ void node_place::take_back() {
 }
 
 void node_place::stop() {
-  if (!life_) return;
-  world_.say("node " + on_.address() + " is told to stop");
-  life_->stop();
+  if (life_) life_->stop();
 }
 
 void node_place::kill(bool power) {
   if (power) ++power_losses_;
   if (power) on_.lose_power();
   if (life_) {
-    world_.say("node " + on_.address() + (power ? " loses its power" : " is killed"));
     end_life(power);
   } else if (power && powered_) {
     disk_.crash(crash_kind::power);
@@ -96,10 +103,23 @@ void node_place::end_life(bool power) {
   life_.reset();
 }
 
+void node_place::collect_events() {
+  auto* env = environment();
+  if (env == nullptr) return;
+  id_ = env->self;
+  if (env->events->last() == events_read_) return;
+  for (auto& event : env->events->read(events_read_)) {
+    events_read_ = event.sequence;
+    world_.story().add(world_.now(), std::move(event), id_);
+  }
+}
+
 void node_place::look_after() {
   if (!life_) return;
+  collect_events();
   if (disk_.is_cut()) {
     PESSOA_PROBE("power_cut_in_write");
+    world_.say_fault(name() + " loses power in the middle of a write");
     return kill(true);
   }
   if (auto& why = life_->fatal()) return end_by_itself(" ends its process: ", *why);
@@ -108,8 +128,7 @@ void node_place::look_after() {
     return end_by_itself(" could not start: ", to_string(*why));
   }
   if (auto& stopped = life_->stopped()) {
-    world_.say("node " + on_.address()
-               + (stopped->ok() ? " has stopped" : " has stopped: " + to_string(stopped->error())));
+    world_.say(name() + (stopped->ok() ? " has stopped" : " has stopped: " + to_string(stopped->error())));
     return end_life(false);
   }
 }
@@ -118,7 +137,7 @@ void node_place::end_by_itself(const char* how, std::string why) {
   ++own_ends_;
   last_end_troubles_ = disk_.troubles() - troubles_before_;
   last_end_ = std::move(why);
-  world_.say("node " + on_.address() + how + *last_end_);
+  world_.say(name() + how + *last_end_);
   end_life(false);
 }
 
@@ -158,7 +177,6 @@ void world::remove(process& client) { std::erase(others_, &client); }
 
 void world::fail(std::string check, std::string why) {
   if (failure_ || (!only_.empty() && !only_.contains(check))) return;
-  say("FAILED " + check + ": " + why);
   failure_ = failure{std::move(check), std::move(why), now()};
 }
 

@@ -13,6 +13,7 @@
 #include "simulations/world/net.hpp"
 #include "simulations/world/node_process.hpp"
 #include "simulations/world/scheduling.hpp"
+#include "simulations/world/story.hpp"
 
 #include <list>
 #include <map>
@@ -50,6 +51,14 @@ public:
   void power_on();
   // No process starts before then.
   void hold_until(world_time when) { held_until_ = when; }
+  [[nodiscard]] world_time held_until() const { return held_until_; }
+
+  // -1 until it has joined. Nodes join in any order, so the id need not match the address.
+  [[nodiscard]] node_id id() const { return id_; }
+  // "node 3"; by its address while it has no id.
+  [[nodiscard]] std::string name() const;
+  // Of the running process; null when there is none, or it has no actors yet.
+  [[nodiscard]] const actors::environment* environment() const;
 
   [[nodiscard]] node_process* life() { return life_.get(); }
   [[nodiscard]] const node_process* life() const { return life_.get(); }
@@ -82,6 +91,7 @@ private:
   friend class world;
   // Buries what has ended by itself; called between steps.
   void look_after();
+  void collect_events();
   void end_life(bool power);
   void end_by_itself(const char* how, std::string why);
 
@@ -95,6 +105,8 @@ private:
   std::unique_ptr<sim_disk> strange_disk_;
   std::unique_ptr<node_process> stranger_;
   bool powered_ = true;
+  node_id id_{-1};
+  uint64_t events_read_ = 0; // of this process
   world_time held_until_ = 0;
   uint64_t lives_ = 0, power_losses_ = 0, own_ends_ = 0, batches_ = 0;
   uint64_t troubles_before_ = 0, last_end_troubles_ = 0; // of the disk: when the life began; in the last
@@ -124,7 +136,9 @@ public:
   // After a fault that breaks the other promises by itself: from now on only these checkers count.
   void check_only(std::set<std::string> checks) { only_ = std::move(checks); }
   [[nodiscard]] const std::optional<failure>& failed() const { return failure_; }
-  void say(std::string line) { trace_.say(time_.now(), std::move(line)); }
+  // Lines of the story.
+  void say(std::string line) { story_.add(time_.now(), std::move(line), false); }
+  void say_fault(std::string line) { story_.add(time_.now(), std::move(line), true); }
 
   // Called after each step; `ran` says whose it was.
   std::vector<std::function<void(process& ran)>> after_step;
@@ -134,6 +148,7 @@ public:
   [[nodiscard]] world_time now() const { return time_.now(); }
   [[nodiscard]] random_streams& random() { return random_; }
   [[nodiscard]] trace& tracing() { return trace_; }
+  [[nodiscard]] story_log& story() { return story_; }
   [[nodiscard]] sim_net& net() { return net_; }
   [[nodiscard]] std::list<node_place>& nodes() { return nodes_; }
   [[nodiscard]] std::list<machine>& machines() { return machines_; }
@@ -154,6 +169,7 @@ private:
   timeline time_;
   random_streams random_;
   trace trace_;
+  story_log story_;
   scheduling scheduling_;
   std::list<machine> machines_;
   sim_net net_;

@@ -9,6 +9,7 @@ pessoa_test(simulations
     scenario_test.cpp
     seams_test.cpp
     survival_test.cpp
+    timeline_test.cpp
     world_test.cpp
   LINK pessoa_sim_command)
 
@@ -17,6 +18,10 @@ add_test(NAME simulations.seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_
 set_tests_properties(simulations.seeds PROPERTIES
   ENVIRONMENT "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>;PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONDONTWRITEBYTECODE=1"
   TIMEOUT 1800 PROCESSORS 2)
+
+add_test(NAME simulations.story COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/story_test.py)
+set_tests_properties(simulations.story PROPERTIES
+  ENVIRONMENT "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>;PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONDONTWRITEBYTECODE=1" TIMEOUT 1800)
 
 add_test(NAME simulations.sites COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/sites_test.py)
 set_tests_properties(simulations.sites PROPERTIES

@@ -15,7 +15,8 @@ PATIENCE = int(os.environ.get("PESSOA_PATIENCE", "280"))  # seconds for a whole 
 # Planted bugs that one of the first seeds finds, some in a scenario of theirs; --find-plants tells what finds the others.
 PLANTS = {"answer_before_sync": None, "skip_directory_sync": None, "no_epoch_bump": None, "no_dedup": None,
           "retry_as_new": None, "tick_still_awaited": None, "wall_clock_for_timeout": None,
-          "batch_from_its_start": "default", "clean_though_failed": "failing_disk", "failure_means_no": "failing_disk"}
+          "batch_from_its_start": "default", "clean_though_failed": "failing_disk", "failure_means_no": "failing_disk",
+          "open_while_stopping": "stop_during_create"}
 # Likewise of a cluster, in seconds; their texts name the scenario.
 CLUSTER_PLANTS = ["admit_who_lags", "fenced_stays_in_sync", "move_before_it_has_caught_up", "remember_the_eligible", "trust_a_start",
                   "ignore_the_start_count", "elect_the_first_witness", "truncate_without_setting_aside", "first_election_by_majority",
@@ -41,7 +42,7 @@ class Seeds(unittest.TestCase):
     def test_fresh_seeds_hold(self):
         first = first_fresh_seed()
         print(f"fresh seeds {first}..{first + FRESH - 1}", file=sys.stderr)
-        run = sim("--seeds", f"{first}..{first + FRESH - 1}", "--jobs", str(os.cpu_count()))
+        run = sim("--seeds", f"{first}..{first + FRESH - 1}", "--jobs", str(os.cpu_count()), "--probes")
         self.assertEqual(run.returncode, 0, run.stderr[-6000:])
         told = lines(run)
         self.assertEqual(len(told), FRESH)
