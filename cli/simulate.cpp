@@ -12,15 +12,19 @@ namespace pessoa::cli {
 void add_simulate(command root, invocation& inv) {
   auto own = own_path();
   auto path = own.substr(0, own.rfind('/') + 1) + "pessoa-sim";
-  // Installed packages do not have it, so the command is hidden there.
+  // Without the package pessoa-testkit the command is hidden.
   bool there = ::access(path.c_str(), X_OK) == 0;
   auto app = root.add_subcommand(
       "simulate", there ? "Run nodes and clients in virtual time, under faults drawn from a seed" : "");
   app.no_help_flag(); // pessoa-sim has its own
   app.prefix_command();
-  app.callback([&inv, app, path] {
+  app.callback([&inv, app, path, there] {
     auto words = app.remaining();
-    inv.run = [&term = inv.term, words, path] {
+    inv.run = [&term = inv.term, words, path, there] {
+      if (!there)
+        return term.refuse(exit_failed, "the simulator is not installed: there is no " + path,
+                           "apt install ./pessoa-testkit_*.deb, which scripts/package makes; in a source "
+                           "tree, scripts/build pessoa-sim");
       std::vector<char*> arguments{const_cast<char*>("pessoa simulate")};
       for (auto& word : words)
         arguments.push_back(const_cast<char*>(word.c_str()));

@@ -96,7 +96,7 @@ class Installed(unittest.TestCase):
         page = self.at.ok("zcat", "/usr/share/man/man1/pessoa.1.gz")
         for words in ("pessoa topic create", "\\-\\-kafka\\-listen", "127.0.0.1:9092"):
             self.assertIn(words, page)
-        self.assertNotIn("simulate", page + self.at.ok("pessoa", "--help"))  # its program is for the tree alone
+        self.assertNotIn("simulate", page + self.at.ok("pessoa", "--help"))  # without pessoa-testkit
         if shutil.which("man"):
             formatted = subprocess.run(["man", "--warnings", "-l", self.at.at("usr/share/man/man1/pessoa.1.gz")],
                                        capture_output=True, text=True,
@@ -108,6 +108,14 @@ class Installed(unittest.TestCase):
             settings = file.read()
         self.assertIn('\ndata = "/var/lib/pessoa"\n', settings)
         self.assertIn('\n#kafka-listen = "127.0.0.1:9092"\n', settings)
+
+    def test_the_testkit_brings_the_simulator(self) -> None:
+        self.assertIn(b"pessoa-testkit", self.at.run("pessoa", "simulate").stderr)
+        [testkit] = glob.glob(os.path.join(PACKAGES, "pessoa-testkit_*.deb"))
+        shutil.copy(testkit, self.at.at("/tmp/testkit.deb"))
+        self.at.ok("dpkg", "-i", "/tmp/testkit.deb")
+        self.assertIn("simulate", self.at.ok("pessoa", "--help"))
+        self.assertIn('"verdict":"ok"', self.at.ok("pessoa", "simulate", "--scenario", "/usr/share/pessoa/scenarios/example.toml"))
 
     def test_systemd_takes_the_unit(self) -> None:
         if shutil.which("systemd-analyze") is None:
