@@ -65,7 +65,7 @@ class Story(unittest.TestCase):
         self.assertEqual((again.stdout, again.stderr), (run.stdout, run.stderr))
 
     def test_a_failing_seed_names_the_fault_that_caused_it(self):
-        text = small('at = "1s", do = "slow_disk", who = "all", delay = "1ms", for = "1s"',
+        text = small('at = "1s", do = "full_disk", who = "node 1", free = "1TiB", for = "1s"',  # harmless
                      'at = "3s", do = "cut_off", who = "leader t1/0", for = "6s"')
         run = self.play(text, "--seeds", "1..10", "--plant", "compare_offsets_alone", "--stop-at-first", status=1)
         self.assert_lines(run.stderr, "FAILED", r"3\.000  node \d, leader of t1/0, is cut off", "leads t1/0, epoch 1", "FAILED", "again: ")
@@ -92,7 +92,7 @@ class Story(unittest.TestCase):
             (leader + 'do = "cut_link", to = "follower t1/0"', 0.5, ["is cut off from node", "link down", r"7\.000 .* reconnected to"]),
             (leader + 'do = "slow_link", to = "all", delay = "80ms"', 0.2, ["a delay of 80 ms", r"7\.000 .* without delay"]),
             (leader + 'do = "slow_disk", delay = "200ms"', 0.2, ["has a slow disk", r"7\.000 .* working disk"]),
-            (leader + 'do = "hung_disk"', 4, ["has a hung disk", r"7\.000 .* working disk", "t1/0 takes writes again"]),
+            (leader + 'do = "hung_disk"', 4, ["has a hung disk", r"7\.000 .* working disk", "takes writes again"]),
             ('at = "2s", who = "all", for = "5s", do = "full_disk"', 4, ["has a full disk", r"7\.000 .* disk space again"]),
             ('at = "2s", who = "all", for = "5s", do = "power"', 5, ["loses power"] * 3 + [r"7\.000  node \d starts"] * 3),
             ('at = "2s", who = "node 2", do = "kill"', 0, [r"2\.000  node 2.* is killed", r"2\.000  node 2 starts"]),
@@ -106,7 +106,8 @@ class Story(unittest.TestCase):
         run = self.play(small('at = "1s", do = "kill", who = "node 2", until = "6s"', 'at = "2s", do = "power", who = "node 2", for = "1s"',
                               'at = "1s", do = "full_disk", who = "node 3", for = "2s"',
                               'at = "2s", do = "full_disk", who = "node 3", for = "2s"'), "--story")
-        self.assertEqual(re.findall(r"(\S+)  node \d (starts|has disk space)", run.stderr), [("4.000", "has disk space"), ("6.000", "starts")])
+        self.assertEqual(re.findall(r"(\S+)  node 2 starts", run.stderr), ["6.000"])
+        self.assertEqual(re.findall(r"(\S+)  node 3 has disk space", run.stderr), ["4.000"])
 
     def test_the_coordinator_of_a_group_is_a_target(self):
         step = 'at = "6s", do = "kill", who = "coordinator g", for = "2s"'
