@@ -33,10 +33,16 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     leader/leader_state_invariants.cpp
     leader/newest_record.cpp
     leader/tail_cache.cpp
+    member/member.cpp
+    member/member_monitor.cpp
+    peer/peer.cpp
+    peer/peer_monitor.cpp
+    peer/peer_spawner.cpp
     replica/following.cpp
     replica/log_verification.cpp
     replica/replica.cpp
     replica/replica_state.cpp
     replica/replica_table.cpp
     replica/setting_aside.cpp
+    supervisor/supervisor.cpp
   LINK pessoa_protocol pessoa_persistence pessoa_wire pessoa_caf)

@@ -27,6 +27,33 @@ using log_used_atom = caf::atom_constant<caf::atom("log_used")>; // files of the
 using scrub_atom = caf::atom_constant<caf::atom("scrub")>; // INTERNAL: the next log is due for the scrub
 using disk_atom = caf::atom_constant<caf::atom("disk")>;   // free space may have changed
 using poll_atom = caf::atom_constant<caf::atom("poll")>;   // INTERNAL: look at the free space again
+using rebalance_atom = caf::atom_constant<caf::atom("rebalance")>; // the group of a member rebalances
+
+/// The PEER: stands for one process of another node while that is reachable. Controller and broker monitor it.
+/// It exits with the link's reason.
+using peer_actor = caf::typed_actor<caf::reacts_to<ptr<link_lost>>>;
+
+/// Introduces a peer actor to those that monitor it, and repeats for each new link to the same process.
+struct peer_linked {
+  peer_actor actor;
+  peer_identity peer; // generation 0: the node could not be reached, and the actor exits at once
+  directory_id directory;
+  uint16_t version = peer::version_max; // that both nodes speak
+};
+
+/// The MEMBER: stands for the connection of a member of a consumer group, and lives as long as that. The group's
+/// coordinator monitors it, and tells it of rebalances.
+using member_actor = caf::typed_actor<caf::reacts_to<rebalance_atom>>;
+
+/// A request to the coordinator of a group.
+struct group_command {
+  protocol::group_request what;
+  uint64_t connection = 0; // that it came on; later ones of this node have higher numbers
+  responder_ptr<protocol::group_answer> reply;
+  member_actor member = {};    // of that connection; null for requests that are no member's
+  bool native = false;         // the member's session lasts as long as its actor, which passes rebalances on
+  protocol::request_id id = 0; // the coordinator's own
+};
 
 // One message a line:
 // clang-format off
@@ -77,7 +104,7 @@ using replica_actor = caf::typed_actor<
   // Messages of the leader to this follower.
   caf::reacts_to<ptr<peer_word>>,
   // A new link to the leader's node: requests over the old one are lost.
-  caf::reacts_to<ptr<peer_changed>>,
+  caf::reacts_to<ptr<peer_linked>>,
   // Answered when the whole log has been read.
   caf::reacts_to<ptr<verify_command>>,
   // Reads the table of a coordinator's log.
@@ -108,8 +135,8 @@ using broker_actor = caf::typed_actor<
   caf::reacts_to<ptr<replica_failed>>,
   caf::reacts_to<ptr<replica_released>>,
   caf::reacts_to<disk_atom>,
-  // The link to another node is there, or the node is down.
-  caf::reacts_to<ptr<peer_changed>>,
+  // A link to another node stands. A lost node is the `down` of its peer actor.
+  caf::reacts_to<ptr<peer_linked>>,
   // Moves leadership of this node's partitions to other nodes.
   caf::reacts_to<ptr<broker_leave>>,
   // Stops all replicas, then ends. Ignores records committed from now on. Sent once.
@@ -140,17 +167,12 @@ struct partition_leading {
 using controller_actor = caf::typed_actor<
   // Any request, of this node.
   caf::reacts_to<ptr<controller_command>>,
-  // The same with types of their own.
-  caf::reacts_to<ptr<create_topic_command>>,
-  caf::reacts_to<ptr<alter_topic_command>>,
-  caf::reacts_to<ptr<delete_topic_command>>,
-  caf::reacts_to<ptr<register_node_command>>,
-  caf::reacts_to<ptr<allocate_producer_ids_command>>,
   // Subscribes the broker to the committed metadata: its state, and every record behind that.
   caf::reacts_to<broker_actor>,
   // Raft, and requests of other nodes and their answers.
   caf::reacts_to<ptr<peer_word>>,
-  caf::reacts_to<ptr<peer_changed>>,
+  // As for the broker.
+  caf::reacts_to<ptr<peer_linked>>,
   // Decides waiting requests, transfers leadership, closes the log, ends.
   caf::reacts_to<ptr<controller_stop>>,
   // INTERNAL
@@ -164,7 +186,6 @@ using controller_actor = caf::typed_actor<
 using group_coordinator_actor = caf::typed_actor<
   // Any request about a group; answered when the decision is in the log.
   caf::reacts_to<ptr<group_command>>,
-  caf::reacts_to<ptr<group_command_abandoned>>,
   // The epoch is over: waiting requests are answered, and it ends.
   caf::reacts_to<retire_atom>,
   caf::reacts_to<upkeep_atom>,
@@ -177,6 +198,11 @@ using gateway_actor = caf::typed_actor<
   caf::reacts_to<ptr<producer_id_request>>,
   // INTERNAL: the next block of ids arrived.
   caf::reacts_to<ptr<producer_ids_arrived>>>;
+
+/// The SUPERVISOR: the root of a node's actors. It monitors broker, controller and gateway, and stops them in order.
+using supervisor_actor = caf::typed_actor<
+  // Answered when all logs are closed. Sent once.
+  caf::reacts_to<ptr<node_stop>>>;
 
 // clang-format on
 

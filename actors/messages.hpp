@@ -14,6 +14,7 @@
 #include "protocol/metadata/metadata_image.hpp"
 #include "protocol/partition/epoch_rules.hpp"
 #include "protocol/partition/partition_leader.hpp"
+#include "protocol/partition/replica_roles.hpp"
 #include "schema/records/metadata_records.hpp"
 #include "schema/records/table_view.hpp"
 
@@ -141,11 +142,7 @@ struct proposal_answered { // INTERNAL, the controller has answered, or the requ
 // -- to a replica ---
 
 // The newest committed state of the partition: this copy leads, follows, or waits for a leader.
-struct role_command {
-  protocol::partition_state state;
-  std::map<node_id, incarnation> lives; // of its replicas that are registered and not fenced
-  bool has_table = false;               // a coordinator's log: every replica folds it into a table
-};
+using role_command = protocol::role_assignment;
 // The loan came back: no epoch uses the log any more and no I/O is outstanding.
 struct log_returned {
   std::unique_ptr<persistence::partition_log> log;
@@ -267,26 +264,6 @@ struct committed_change {
   metadata_index index{0};
   std::optional<topic_id> topic;
 };
-struct create_topic_command {
-  protocol::create_topic_request request;
-  responder_ptr<committed_change> reply;
-};
-struct alter_topic_command {
-  protocol::alter_topic_request request;
-  responder_ptr<committed_change> reply;
-};
-struct delete_topic_command {
-  std::string name;
-  std::optional<topic_id> id; // if set, it identifies the topic and `name` is ignored
-  responder_ptr<committed_change> reply;
-};
-struct register_node_command {
-  node_registered registration;
-  responder_ptr<committed_change> reply;
-};
-struct allocate_producer_ids_command {
-  responder_ptr<protocol::producer_id_block> reply;
-};
 struct controller_stop {
   responder_ptr<bool> reply;
 };
@@ -305,26 +282,28 @@ struct metadata_snapshot_written { // INTERNAL: a snapshot of the metadata is on
 
 // -- to the coordinator of consumer groups ---
 
-struct group_command {
-  protocol::group_request what;
-  uint64_t connection = 0; // that it came on; later ones of this node have higher numbers
-  responder_ptr<protocol::group_answer> reply;
-  protocol::request_id id = 0; // the coordinator's own
-};
-// The caller of a parked request has gone.
-struct group_command_abandoned {
-  std::shared_ptr<group_command> command;
-};
 // INTERNAL: an answer to the coordinator's log, and the attempt that has asked for it.
 struct coordinator_log_event {
   uint64_t attempt = 0;
   std::function<void()> handle;
 };
 
+// -- to a peer ---
+
+struct link_lost {
+  std::string why;
+};
+
+// -- to the supervisor ---
+
+struct node_stop {
+  responder_ptr<bool> reply; // true: every log was closed in order, so the stop is clean
+};
+
 // -- to the gateway ---
 
 struct producer_ids_arrived { // INTERNAL
-  result<protocol::producer_id_block> block;
+  result<controller_outcome> block;
 };
 struct producer_id_request {
   responder_ptr<producer_id> reply;

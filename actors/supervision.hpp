@@ -6,11 +6,17 @@
 
 #include <caf/error.hpp>
 #include <caf/scheduled_actor.hpp>
+#include <caf/system_messages.hpp>
 
 #include <exception>
 #include <string>
 
 namespace pessoa::actors {
+
+// Reports a child that has ended unexpectedly, which ends the process.
+inline void report_lost_child(const environment& env, const std::string& child, const caf::down_msg& down) {
+  env.fatal(child + " ended unexpectedly: " + (down.reason ? caf::to_string(down.reason) : "no error"));
+}
 
 // To be called first in every behaviour.
 template <class Self>

@@ -25,6 +25,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     bench/bench_end_to_end.cpp
     bench/bench_produce.cpp
     cluster.cpp
+    cluster_actors.cpp
     cluster_events.cpp
     cluster_verify.cpp
     command/command.cpp

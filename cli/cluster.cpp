@@ -174,6 +174,7 @@ void add_cluster(command root, invocation& inv) {
   add_connection(check, o->connection);
   check.callback([&inv, o] { inv.run = [&term = inv.term, o] { return health(term, *o); }; });
 
+  add_cluster_actors(app, inv);
   add_cluster_events(app, inv);
   add_cluster_verify(app, inv);
 

@@ -35,6 +35,18 @@ result<event_page> admin::events(int32_t node, event_position after, std::chrono
       [node, after, wait](engine& core) { return client::read_events(core, node, after, wait); });
 }
 
+result<std::vector<actor_info>> admin::actors(int32_t node) const {
+  std::vector<actor_info> all;
+  for (std::optional<topic_partition> from{std::in_place}; from;) {
+    auto page = cluster_.internals()->wait<actor_page>(
+        [node, at = *from](engine& core) { return client::list_actors(core, node, at); });
+    if (!page) return page.error();
+    all.insert(all.end(), page->actors.begin(), page->actors.end());
+    from = page->next;
+  }
+  return all;
+}
+
 result<topic_info> admin::alter_topic(const topic_change& change) const {
   return cluster_.internals()->wait<topic_info>(
       [change](engine& core) { return client::alter_topic(core, change); });

@@ -57,21 +57,23 @@ pessoa_library(pessoa_node_peer
 find_package(spdlog REQUIRED)
 pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
   SOURCES
+    actor_tree.cpp
     front.cpp
     http/health.cpp
     log_stderr.cpp
+    member_registry.cpp
     metrics/group_lag.cpp
     metrics/storage_metrics.cpp
     node.cpp
     outbox.cpp
     peer/dispatch.cpp
     recover.cpp
+    rpc/actors.cpp
     rpc/admin.cpp
     rpc/consumer.cpp
     rpc/coordinator_route.cpp
     rpc/elsewhere.cpp
     rpc/events.cpp
-    rpc/group_watchers.cpp
     rpc/groups.cpp
     rpc/membership.cpp
     rpc/produce_queue.cpp

@@ -2,6 +2,7 @@
 
 #include "actors/type_ids.hpp"
 #include "node/bridge.hpp"
+#include "node/member_registry.hpp"
 #include "schema/base/murmur2.hpp"
 #include "schema/records/group_records.hpp"
 
@@ -267,38 +268,13 @@ std::optional<group_place> place_of(const actors::routing_snapshot& routes, cons
 
 } // namespace
 
-class front::heard_members {
-public:
-  heard_members(const services& node, uint64_t connection) : node_(node), connection_(connection) {}
-  heard_members(const heard_members&) = delete;
-  heard_members& operator=(const heard_members&) = delete;
-  ~heard_members() {
-    if (node_.env == nullptr) return; // the node has ended, and its coordinators with it
-    auto routes = node_.env->routes->load();
-    for (auto& [group, member] : members_) {
-      auto place = place_of(*routes, group);
-      if (!place) continue;
-      auto last = std::make_shared<actors::group_command>();
-      protocol::consumer_group_heartbeat of;
-      of.group = group;
-      of.who.member = member;
-      last->what = std::move(of);
-      last->connection = connection_;
-      caf::anon_send(place->coordinator, std::make_shared<actors::group_command_abandoned>(
-                                             actors::group_command_abandoned{std::move(last)}));
-    }
-  }
+void front::host_native_member(std::function<void()> on_rebalance) {
+  members_ = std::make_shared<connection_members>(node_.members, std::move(on_rebalance));
+}
 
-  void add(const std::string& group, const std::string& member) {
-    constexpr size_t members_max = 100; // the end of further ones is noticed when their session ends
-    if (members_.size() < members_max) members_.emplace(group, member);
-  }
-
-private:
-  const services& node_;
-  uint64_t connection_;
-  std::set<std::pair<std::string, std::string>> members_;
-};
+void front::end_members() {
+  if (members_ != nullptr) members_->end_all();
+}
 
 kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& group,
                                                              protocol::group_request request) {
@@ -316,31 +292,19 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
       return outcome{
           error{ec::disconnected, "the groups of this client have had another coordinator meanwhile"}};
   }
-  if (auto* beat = std::get_if<protocol::consumer_group_heartbeat>(&request);
-      beat != nullptr && !beat->who.member.empty()) {
-    if (heard_ == nullptr) heard_ = std::make_shared<heard_members>(node_, connection_);
-    heard_->add(group, beat->who.member);
-  }
   auto made = bridge<protocol::group_answer>(loop_, not_coordinator);
   auto command = std::make_shared<actors::group_command>();
+  // Commits may come on a connection of their own, whose end does not matter.
+  if (speaks_as_member(request) && !std::holds_alternative<protocol::commit_offsets>(request)) {
+    if (members_ == nullptr) members_ = std::make_shared<connection_members>(node_.members);
+    command->member = members_->actor_for(group);
+    command->native = members_->are_native();
+  }
   command->what = std::move(request);
   command->connection = connection_;
   command->reply = made.reply;
-  // As with a fetch: the request ends when the member's connection does.
-  auto answered = std::make_shared<bool>(false);
-  auto watch =
-      kj::defer([to = place->coordinator, sent = std::weak_ptr<actors::group_command>{command}, answered] {
-        if (auto open = sent.lock(); open && !*answered)
-          caf::anon_send(to, std::make_shared<actors::group_command_abandoned>(
-                                 actors::group_command_abandoned{std::move(open)}));
-      });
   caf::anon_send(place->coordinator, std::move(command));
-  return kj::mv(made.promise)
-      .then([answered](outcome done) {
-        *answered = true;
-        return done;
-      })
-      .attach(kj::mv(watch));
+  return kj::mv(made.promise);
 }
 
 kj::Promise<result<protocol::groups_listed>> front::groups_of(partition_id partition) {
@@ -385,17 +349,17 @@ kj::Promise<result<protocol::groups_listed>> front::list_groups() {
 
 // -- changes of the metadata ---
 
-template <class Command>
-kj::Promise<result<committed_change>> front::change(std::shared_ptr<Command> command) {
+kj::Promise<result<committed_change>> front::change(controller_request what) {
   auto made =
-      bridge<committed_change>(loop_, {ec::unknown_result, "the controller ended before it answered"});
-  command->reply = made.reply;
-  caf::anon_send(node_.controller, std::move(command));
+      bridge<controller_outcome>(loop_, {ec::unknown_result, "the controller ended before it answered"});
+  caf::anon_send(node_.controller, std::make_shared<actors::controller_command>(
+                                       actors::controller_command{std::move(what), made.reply}));
   return kj::mv(made.promise)
-      .then([self = *this](result<committed_change> done) mutable -> kj::Promise<result<committed_change>> {
-        if (!done) return kj::mv(done);
+      .then([self = *this](result<controller_outcome> done) mutable -> kj::Promise<result<committed_change>> {
+        if (!done) return result<committed_change>{done.error()};
         return self.applied(done->index, wait_ms_max)
-            .then([done = *done](result<metadata_index> index) -> result<committed_change> {
+            .then([done = committed_change{done->index, done->topic}](
+                      result<metadata_index> index) -> result<committed_change> {
               if (!index)
                 return error{ec::unknown_result,
                              "it was decided, but not yet applied: " + index.error().message};
@@ -421,28 +385,20 @@ kj::Promise<result<metadata_index>> front::applied(metadata_index index, uint32_
 }
 
 kj::Promise<result<committed_change>> front::create_topic(protocol::create_topic_request request) {
-  auto command = std::make_shared<actors::create_topic_command>();
   if (request.partitions == -1) request.partitions = node_.default_partitions;
-  command->request = std::move(request);
-  return change(std::move(command));
+  return change(std::move(request));
 }
 
 kj::Promise<result<committed_change>> front::alter_topic(protocol::alter_topic_request request) {
-  auto command = std::make_shared<actors::alter_topic_command>();
-  command->request = std::move(request);
-  return change(std::move(command));
+  return change(std::move(request));
 }
 
 kj::Promise<result<committed_change>> front::delete_topic(std::string name) {
-  auto command = std::make_shared<actors::delete_topic_command>();
-  command->name = std::move(name);
-  return change(std::move(command));
+  return change(delete_topic_request{std::move(name), std::nullopt});
 }
 
 kj::Promise<result<committed_change>> front::delete_topic(topic_id id) {
-  auto command = std::make_shared<actors::delete_topic_command>();
-  command->id = id;
-  return change(std::move(command));
+  return change(delete_topic_request{{}, id});
 }
 
 kj::Promise<result<metadata_index>> front::acknowledge_recovery() {

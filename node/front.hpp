@@ -94,6 +94,10 @@ public:
   kj::Promise<result<protocol::group_answer>> ask_group(const std::string& group,
                                                         protocol::group_request request) override;
   kj::Promise<result<protocol::groups_listed>> list_groups() override;
+  // From now on the member that speaks here is a native one. `on_rebalance` is called on any thread.
+  void host_native_member(std::function<void()> on_rebalance);
+  // Ends the member actors before the connection ends.
+  void end_members();
   // The groups whose records lie in this partition of the offsets topic. Errors: unknown_partition,
   // not_leader, overloaded.
   kj::Promise<result<protocol::groups_listed>> groups_of(partition_id partition);
@@ -116,8 +120,7 @@ private:
                                                           const topic_id& topic, partition_id index) const;
   // Whether this node is cut off as the leader of the partition (actors/routing.hpp).
   [[nodiscard]] bool cut_off(const topic_id& topic, partition_id index) const;
-  template <class Command>
-  kj::Promise<result<actors::committed_change>> change(std::shared_ptr<Command> command);
+  kj::Promise<result<actors::committed_change>> change(controller_request what);
 
   const services& node_;
   io_loop& loop_;
@@ -129,9 +132,7 @@ private:
   // In which epochs of the offsets topic's partitions members have spoken on this connection.
   std::shared_ptr<std::map<partition_id, leader_epoch>> coordinated_ =
       std::make_shared<std::map<partition_id, leader_epoch>>();
-  // Members that live by heartbeats alone, by group; each coordinator is told when the connection ends.
-  class heard_members;
-  std::shared_ptr<heard_members> heard_;
+  std::shared_ptr<class connection_members> members_; // made with the first request of a member
 };
 
 } // namespace pessoa::node

@@ -15,7 +15,7 @@
 namespace pessoa::node {
 
 class elsewhere_by_loop;
-class group_watchers;
+class member_registry;
 class outbox_by_loop;
 
 struct services {
@@ -23,10 +23,11 @@ struct services {
   actors::broker_actor broker;
   actors::controller_actor controller;
   actors::gateway_actor gateway;
+  actors::supervisor_actor supervisor;
   std::shared_ptr<byte_budget> replies; // batches that were read and are not on their way to the client yet
   std::shared_ptr<elsewhere_by_loop> elsewhere; // the other nodes' sessions
   std::shared_ptr<outbox_by_loop> outboxes;     // batches on their way to partitions
-  std::shared_ptr<group_watchers> watchers;     // native members of the groups here
+  std::shared_ptr<member_registry> members;     // the actors of connected members of consumer groups
   cluster_id cluster;
   bool auto_create = false;
   int32_t default_partitions = 1;

@@ -5,17 +5,18 @@
 #include "actors/controller/metadata_repair.hpp"
 #include "actors/events.hpp"
 #include "actors/gateway/gateway.hpp"
+#include "actors/supervisor/supervisor.hpp"
 #include "actors/type_ids.hpp"
 #include "node/front.hpp"
 #include "node/http/health.hpp"
 #include "node/http/http_server.hpp"
 #include "node/kafka/kafka_listener.hpp"
+#include "node/member_registry.hpp"
 #include "node/metrics/group_lag.hpp"
 #include "node/outbox.hpp"
 #include "node/peer/dispatch.hpp"
 #include "node/peer/join_cluster.hpp"
 #include "node/peer/peer_metrics.hpp"
-#include "node/rpc/group_watchers.hpp"
 #include "node/rpc/rpc_listener.hpp"
 #include "node/rpc/session.hpp"
 #include "protocol/metadata/node_rules.hpp"
@@ -408,9 +409,14 @@ result<void> running_node::start_actors() {
   env_.disk_refused = [broker = services_.broker] { caf::anon_send(broker, actors::disk_atom::value); };
   services_.controller = system_->spawn(actors::controller, &env_, box, first);
   services_.gateway = system_->spawn(actors::gateway, &env_, services_.controller);
+  services_.supervisor =
+      system_->spawn(actors::supervisor, &env_,
+                     actors::supervised_actors{services_.broker, services_.controller, services_.gateway});
+  // Before it first runs, so that a simulated crash does not leave it alive to see its children end.
+  if (env_.born) env_.born(services_.supervisor.address());
   services_.elsewhere = std::make_shared<elsewhere_by_loop>();
   services_.outboxes = std::make_shared<outbox_by_loop>(env_.direct);
-  services_.watchers = std::make_shared<group_watchers>();
+  services_.members = std::make_shared<member_registry>(*system_, &env_);
   services_.cluster = directory_->identity().cluster;
   services_.auto_create = settings_.auto_create;
   services_.default_partitions = static_cast<int32_t>(settings_.default_partitions);
@@ -471,10 +477,10 @@ void running_node::register_self(std::function<void(result<void>)> on_ready) {
     seams_.log->info("node", "the machine was restarted while this node ran, or the directory is a copy: "
                              "replicas on other nodes lead "
                              "where they can, until those here have caught up");
-  auto command = std::make_shared<actors::register_node_command>();
-  command->registration = std::move(registration);
-  command->reply = actors::make_responder<actors::committed_change>(
-      [this, on_ready](result<actors::committed_change> registered) {
+  auto command = std::make_shared<actors::controller_command>();
+  command->what = register_node_request{std::move(registration)};
+  command->reply = actors::make_responder<controller_outcome>(
+      [this, on_ready](const result<controller_outcome>& registered) {
         if (!registered) return on_ready(registered.error());
         when_registered(on_ready);
       },
@@ -670,26 +676,17 @@ void running_node::stop_clients(std::function<void()> done) {
 
 void running_node::stop_actors(std::function<void(result<void>)> on_stopped) {
   auto reply = actors::make_responder<bool>(
-      [this, on_stopped](result<bool> clean) {
-        bool all_closed = clean.ok() && *clean;
-        auto then = actors::make_responder<bool>(
-            [this, all_closed, on_stopped](result<bool> closed) {
-              stop_peers(
-                  [this, clean = all_closed && closed.ok(), on_stopped] { finish_stop(clean, on_stopped); });
-            },
-            {ec::shutting_down, "the controller had ended already"});
-        caf::anon_send(services_.controller,
-                       std::make_shared<actors::controller_stop>(actors::controller_stop{std::move(then)}));
+      [this, on_stopped](const result<bool>& closed) {
+        stop_peers([this, clean = closed.ok() && *closed, on_stopped] { finish_stop(clean, on_stopped); });
       },
-      {ec::shutting_down, "the broker had ended already"});
-  caf::anon_send(services_.broker,
-                 std::make_shared<actors::broker_stop>(actors::broker_stop{std::move(reply)}));
+      {ec::shutting_down, "the supervisor had ended already"});
+  caf::anon_send(services_.supervisor,
+                 std::make_shared<actors::node_stop>(actors::node_stop{std::move(reply)}));
 }
 
 void running_node::stop_peers(std::function<void()> done) { peers_->stop(std::move(done)); }
 
 void running_node::finish_stop(bool clean, std::function<void(result<void>)> on_stopped) {
-  caf::anon_send_exit(services_.gateway, caf::exit_reason::user_shutdown);
   read_pool_->post([this, clean, on_stopped] {
     stopped_ = true;
     auto flushed = commits_->flush();

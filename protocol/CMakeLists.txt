@@ -16,6 +16,7 @@ pessoa_library(pessoa_protocol PLANTED
     group/topic_pattern.cpp
     hosting/hosted_replicas.cpp
     hosting/disk_watch.cpp
+    liveness/node_leases.cpp
     liveness/node_liveness.cpp
     liveness/reachability.cpp
     metadata/candidates.cpp
@@ -44,6 +45,7 @@ pessoa_library(pessoa_protocol PLANTED
     partition/partition_leader_followers.cpp
     partition/partition_leader_invariants.cpp
     partition/producer_rules.cpp
+    partition/replica_roles.cpp
     partition/waiting_produces.cpp
     raft/raft.cpp
     raft/raft_election.cpp

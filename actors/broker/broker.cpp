@@ -7,6 +7,7 @@ namespace pessoa::actors {
 
 broker_actor::behavior_type broker(broker_actor::stateful_pointer<broker_state> self, environment* env) {
   supervise(self, env, "broker");
+  self->set_down_handler([self](const caf::down_msg& down) { self->state.on_down(down); });
   self->state.start(env);
   return {
       [self](const ptr<metadata_committed>& m) { self->state.committed(*m); },
@@ -19,7 +20,7 @@ broker_actor::behavior_type broker(broker_actor::stateful_pointer<broker_state> 
       [self](disk_atom) { self->state.check_disk(); },
       [self](poll_atom) { self->state.poll_disk(); },
       [self](scrub_atom) { self->state.scrub(); },
-      [self](const ptr<peer_changed>& m) { self->state.link_changed(m); },
+      [self](const ptr<peer_linked>& m) { self->state.on_peer_linked(m); },
       [self](const ptr<broker_leave>& m) { self->state.leave(m); },
       [self](const ptr<broker_stop>& m) { self->state.stop(m); },
       [self](const ptr<log_opened>& m) { self->state.opened(*m); },

@@ -4,6 +4,7 @@
 #include "actors/group/group_coordinator.hpp"
 #include "actors/replica/replica.hpp"
 #include "actors/replica/setting_aside.hpp"
+#include "actors/supervision.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
@@ -141,8 +142,8 @@ void broker_state::opened(log_opened& message) {
   } else {
     auto* topic = image_.find(key.topic);
     auto box = std::make_shared<std::unique_ptr<persistence::partition_log>>(std::move(*message.log));
-    local_[key].replica = self->spawn(replica, env_, broker_actor{self}, std::move(box),
-                                      topic != nullptr ? topic->settings : topic_config{});
+    local_[key].replica = self->spawn<caf::monitored>(replica, env_, broker_actor{self}, std::move(box),
+                                                      topic != nullptr ? topic->settings : topic_config{});
   }
   auto effects = hosting_->opened(image_, key, failure);
   if (tried_before && !failure) opened_late(key, message.report.loss.has_value());
@@ -206,9 +207,9 @@ void broker_state::leading(const partition_leading& message) {
 void broker_state::coordinate(const partition_leading& message) {
   end_coordinator(message.key);
   auto& local = local_.at(message.key);
-  local.coordinator =
-      self->spawn(group_coordinator, group_coordinator_options{env_, message.key, message.epoch,
-                                                               message.partition, local.replica});
+  local.coordinator = self->spawn<caf::monitored>(
+      group_coordinator,
+      group_coordinator_options{env_, message.key, message.epoch, message.partition, local.replica});
   local.coordinates = message.epoch;
 }
 
@@ -273,13 +274,28 @@ void broker_state::gone(const replica_gone& message) {
   check_stopped();
 }
 
+// Replicas and coordinators end without an error, and only when they are asked to.
+void broker_state::on_down(const caf::down_msg& down) {
+  if (!peers_.watches(down.source)) {
+    if (down.reason) report_lost_child(*env_, "a replica or group coordinator", down);
+  } else if (auto lost = peers_.on_down(down)) {
+    link_changed(*lost);
+  }
+}
+
+void broker_state::link_changed(const peer_changed& link) {
+  book_.linked(link.peer.node, link.up);
+  links_.link_changed(link.peer.node, link.up, env_->time->now());
+  changed();
+}
+
 // Requests over the old link are lost, and a node that has returned answers again: tells all replicas, which
 // do not watch links themselves.
-void broker_state::link_changed(const ptr<peer_changed>& message) {
-  book_.linked(message->peer.node, message->up);
-  links_.link_changed(message->peer.node, message->up, env_->time->now());
-  changed();
-  if (!message->up || stopping_) return;
+void broker_state::on_peer_linked(const ptr<peer_linked>& message) {
+  auto up = peers_.watch(self, *message);
+  if (!up) return;
+  link_changed(*up);
+  if (stopping_) return;
   for (auto& [key, local] : local_) {
     auto* partition = image_.find(key);
     if (partition == nullptr || hosting_->find(key)->stage != replica_stage::open) continue;

@@ -9,6 +9,7 @@
 #include "actors/broker/route_book.hpp"
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
+#include "actors/peer/peer_monitor.hpp"
 #include "protocol/hosting/disk_watch.hpp"
 #include "protocol/hosting/hosted_replicas.hpp"
 
@@ -38,7 +39,10 @@ struct broker_state {
   void released(const replica_released& message);
   void gone(const replica_gone& message);
   void leftovers(const leftovers_found& message);
-  void link_changed(const ptr<peer_changed>& message);
+
+  // -- supervision of peers, replicas and coordinators ---
+  void on_peer_linked(const ptr<peer_linked>& message);
+  void on_down(const caf::down_msg& down);
 
   // -- the disk as a whole (broker_storage.cpp) ---
   void check_disk();
@@ -71,6 +75,7 @@ private:
   // Another replica may lead instead of the failed one.
   void report_failure(const partition_key& key, const error& why);
   void changed();
+  void link_changed(const peer_changed& link);
   // Returns true if the leaders have to be told.
   bool update_links();
   void send_links(const partition_key& key);
@@ -86,6 +91,7 @@ private:
 
   route_book book_;
   bool publish_pending_ = false;
+  peer_monitor peers_;
   protocol::reachability_tracker links_;
   bool links_tick_pending_ = false;
   std::vector<ptr<index_wait>> index_waits_;

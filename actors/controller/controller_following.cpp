@@ -28,12 +28,15 @@ duration patience_for(const controller_request& what) {
 
 } // namespace
 
-void controller_state::ask(controller_request what, answer_function answer) {
+void controller_state::ask(const controller_command& command) {
   if (closed_) return; // the caller's responder answers
   if (waiting_.size() + sent_.size() >= waiting_max)
-    return answer({ec::overloaded, "too many metadata changes are pending"}, {});
-  auto deadline = now() + patience_for(what);
-  waiting_.push_back({std::move(what), std::move(answer), std::nullopt, deadline});
+    return command.reply->answer(error{ec::overloaded, "too many changes of metadata wait"});
+  auto answer = [reply = command.reply](const error& refused, const controller_outcome& outcome) {
+    if (refused.code != ec::none) return reply->answer(refused);
+    reply->answer(outcome);
+  };
+  waiting_.push_back({command.what, std::move(answer), std::nullopt, now() + patience_for(command.what)});
   go_on();
 }
 
@@ -52,8 +55,7 @@ void controller_state::hand_on() {
 
   auto leader = raft().leader();
   if (!leader || env_->peers == nullptr || now() < hand_on_from_) return;
-  auto link = links_.find(*leader);
-  if (link == links_.end() || !link->second.up) return;
+  if (!leases_->is_linked(*leader)) return;
   for (auto& one : std::exchange(waiting_, {})) {
     env_->peers->send(*leader, peer::message{peer::ask_controller{++last_id_, one.what}});
     sent_.emplace(last_id_, sent_request{*leader, std::move(one)});

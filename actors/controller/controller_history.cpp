@@ -78,7 +78,7 @@ protocol::term_history controller_state::history_of_log() const {
 
 void controller_state::send_history(node_id to) {
   auto& known = links_.at(to);
-  if (!raft().leads() || !known.up || known.version < peer::version_with_history) return;
+  if (!raft().leads() || !leases_->is_linked(to) || known.version < peer::version_with_history) return;
   auto committed = std::max(metadata_index{raft().committed_end().value() - 1}, saved_.index);
   env_->peers->send(to, peer::leader_history{raft().term(), history_of_log().terms(),
                                              metadata_index{raft().log_end().value() - 1}, committed});
@@ -113,7 +113,7 @@ void controller_state::check_foreign_leader() {
   if (!foreign_ || now() < foreign_->deadline) return;
   auto leader = std::exchange(foreign_, std::nullopt)->node;
   if (raft().leader() && !(raft().leads() && raft().voters().voters.size() == 1)) return;
-  if (links_[leader].up)
+  if (leases_->is_linked(leader))
     end_diverged(leader, joined("this node has applied metadata record ", acted_on().index,
                                 ", and the log of node ", leader, " lacks it"));
 }

@@ -9,11 +9,6 @@ namespace pessoa::actors {
 
 namespace {
 
-// How long a new leader waits before it declares silent nodes lost. A node that has just been restarted will
-// register within that time, and its partitions then change leaders once, not twice.
-constexpr duration lease = std::chrono::seconds{1};
-// Added to replica-lag-max, so that the busy leaders of a stalled node hand over, and know it, before the fence.
-constexpr duration stall_margin = std::chrono::seconds{5};
 constexpr duration look_interval = std::chrono::seconds{1};
 constexpr duration candidates_wait = std::chrono::milliseconds{20};
 constexpr size_t together_max = 1000; // changes of in-sync sets in one proposal
@@ -28,7 +23,7 @@ bool only_validates(const controller_request& what) {
 } // namespace
 
 void controller_state::begin_term() {
-  stalled_ = {};
+  leases_->forget_progress();
   candidates_ = {};
   // The record with the cluster's id comes first.
   if (raft().log_end() == offset{0}) return propose({first_}, {});
@@ -68,7 +63,7 @@ std::optional<error> controller_state::refused_for_room(const controller_request
 
 void controller_state::decide(request next) {
   if (auto why = refused_for_room(next.what)) return next.answer(*why, {});
-  auto linked = heard();
+  auto linked = leases_->alive(image_);
   auto made = protocol::decide(next.what, image_, *env_->random, env_->peers != nullptr ? &linked : nullptr);
   if (made.refused.code == ec::none) take_word(next.what);
   if (!made.records.empty() && !only_validates(next.what)) {
@@ -176,77 +171,30 @@ controller_state::records controller_state::own_work() {
   if (!due && !look_after_) return {};
   if (due) next_look_ = now() + look_interval;
   look_after_ = false;
-  std::set<node_id> connected{env_->self};
-  for (auto& [node, known] : links_)
-    if (known.up) connected.insert(node);
-  candidates_.look(image_, now(), std::move(connected));
-  if (auto out = protocol::look_after(image_, heard(), *env_->random, candidates_, lost()); !out.empty()) {
+  candidates_.look(image_, now(), leases_->linked());
+  if (auto out = protocol::look_after(image_, leases_->alive(image_), *env_->random, candidates_,
+                                      leases_->lost(image_, now()));
+      !out.empty()) {
     look_after_ = true; // in portions
     return out;
   }
   return env_->peers != nullptr ? change_voters() : records{};
 }
 
-// Whether the registered process of the node is alive.
-bool controller_state::lives(const protocol::node_state& node) const {
-  if (node.registration.node == env_->self) return true;
-  auto found = links_.find(node.registration.node);
-  return found != links_.end() && found->second.up
-         && (node.registration.process == 0 || node.registration.process == found->second.peer.process);
-}
-
-// This process may lead before it has registered; metadata then speaks of an earlier one.
-std::set<node_id> controller_state::heard() const {
-  std::set<node_id> out;
-  for (auto& [id, node] : image_.nodes()) {
-    auto process = node.registration.process;
-    if (lives(node) && (id != env_->self || process == 0 || process == env_->process)) out.insert(id);
-  }
-  return out;
-}
-
-// It was silent for so long that others should take its place.
-bool controller_state::is_lost(node_id node) const {
-  if (node == env_->self) return false;
-  auto found = links_.find(node);
-  if (found != links_.end() && found->second.up) return false;
-  return now() - (found == links_.end() ? leading_since_ : found->second.since) >= env_->node_lost_after;
-}
-
-std::set<node_id> controller_state::lost() const {
-  std::set<node_id> out;
-  for (auto& [id, node] : image_.nodes())
-    if (node.fenced && is_lost(id)) out.insert(id);
-  return out;
-}
-
 controller_state::records controller_state::fence_and_unfence() {
-  for (auto& [id, node] : image_.nodes()) {
-    stalled_.look(id, raft().known_end(id), raft().committed_end(), now());
-    const bool stalled = stalled_.stalled(id, now() - env_->replica_lag_max - stall_margin);
-    bool alive = lives(node) && !stalled;
-    if (!alive && !node.fenced) {
-      auto link = links_.find(id);
-      bool may_come = link == links_.end() || link->second.up;
-      auto since = link == links_.end() ? leading_since_ : std::max(leading_since_, link->second.since);
-      if (may_come && now() - since < lease) continue;
-      auto out = protocol::fence(id, image_);
-      if (!out.empty()) {
-        env_->log->warn("controller", "node " + std::to_string(id.value())
-                                          + (stalled ? " stores no metadata" : " is down")
-                                          + ": its partitions get new leaders, "
-                                          + std::to_string(out.size() - 1) + " partitions change");
-        return out;
-      }
-    } else if (alive && node.fenced) {
-      auto out = protocol::unfence(id, image_);
-      if (!out.empty()) {
-        env_->log->info("controller", "node " + std::to_string(id.value()) + " is back");
-        return out;
-      }
-    }
-  }
-  return {};
+  using cause = protocol::fencing_decision::cause;
+  for (auto& [id, node] : image_.nodes())
+    leases_->note_progress(id, raft().known_end(id), raft().committed_end(), now());
+  auto decided = leases_->decide(image_, now());
+  if (!decided) return {};
+  auto name = "node " + std::to_string(decided->node.value());
+  if (decided->why == cause::returned)
+    env_->log->info("controller", name + " is back");
+  else
+    env_->log->warn("controller", name + (decided->why == cause::stalled ? " stores no metadata" : " is down")
+                                      + ": its partitions get new leaders, "
+                                      + std::to_string(decided->records.size() - 1) + " partitions change");
+  return std::move(decided->records);
 }
 
 controller_state::records controller_state::change_voters() {
@@ -254,11 +202,11 @@ controller_state::records controller_state::change_voters() {
   protocol::voter_candidates candidates;
   for (auto& [id, node] : image_.nodes()) {
     auto end = raft().known_end(id);
-    if (!node.fenced && lives(node) && end && *end >= raft().committed_end())
+    if (!node.fenced && leases_->is_alive(node) && end && *end >= raft().committed_end())
       candidates.ready.push_back({id, node.registration.directory});
   }
   for (auto& who : raft().voters().voters)
-    if (is_lost(who.node)) candidates.gone.push_back(who);
+    if (leases_->is_lost(who.node, now())) candidates.gone.push_back(who);
   auto better = protocol::better_voters(raft().voters().voters, candidates);
   if (!better) return {};
   std::string names;

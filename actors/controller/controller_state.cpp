@@ -12,6 +12,8 @@ namespace pessoa::actors {
 void controller_state::start(environment* env, metadata_log opened, cluster_created first) {
   env_ = env;
   first_ = std::move(first);
+  leases_.emplace(
+      protocol::lease_settings{env->self, env->process, env->replica_lag_max, env->node_lost_after});
   recovered_ = std::move(opened.records);
   recovered_end_ = opened.log->log_end();
   recovered_begin_ = recovered_end_ - static_cast<int64_t>(recovered_.size());
@@ -50,16 +52,29 @@ void controller_state::hear(const peer_word& word) {
   if (auto* m = std::get_if<peer::controller_answered>(&word.what)) return hear_answer(word.from, *m);
 }
 
-void controller_state::hear(const peer_changed& changed) {
+void controller_state::on_peer_linked(const peer_linked& linked) {
+  if (auto up = peers_.watch(self, linked)) link_changed(*up);
+}
+
+// The controller monitors only peers.
+void controller_state::on_down(const caf::down_msg& down) {
+  if (auto lost = peers_.on_down(down)) link_changed(*lost);
+}
+
+void controller_state::link_changed(const peer_changed& changed) {
   if (closed_ || ending_) return;
   auto& known = links_[changed.peer.node];
   lose_sent(changed.peer.node); // a new link of the same life has lost them too
-  if (known.up && changed.up && known.peer.process != changed.peer.process) {
-    auto ended = changed; // the end of the earlier process was not reported
+  if (leases_->is_linked(changed.peer.node) && changed.up && known.peer.process != changed.peer.process) {
+    auto ended = changed; // the `down` of the earlier process is still on its way
     ended.up = false;
     react(consensus_->hear(ended));
   }
-  known = {changed.peer, changed.up, now(), changed.version, std::nullopt};
+  known = {changed.peer, changed.version, std::nullopt};
+  if (changed.up)
+    leases_->link_up(changed.peer.node, changed.peer.process, now());
+  else
+    leases_->link_down(changed.peer.node, now());
   send_history(changed.peer.node);
   look_after_ = true;
   react(consensus_->hear(changed));
@@ -70,7 +85,7 @@ void controller_state::commit_finished(const metadata_commit_done& done) {
 }
 
 void controller_state::tick() {
-  if (!ticks_.empty()) ticks_.erase(ticks_.begin()); // they arrive in the order of their times
+  timer_.fired();
   if (closed_) return;
   check_foreign_leader();
   if (ending_) {
@@ -102,7 +117,7 @@ void controller_state::react(consensus::news news) {
     record_event(*env_, {.kind = event_kind::controller_elected, .node = env_->self, .epoch = raft().term()});
     for (auto& [node, known] : links_)
       send_history(node);
-    leading_since_ = now();
+    leases_->elected(now());
     next_look_ = now();
     begin_term();
   }
@@ -258,9 +273,7 @@ std::optional<instant> controller_state::next_deadline() const {
 
 void controller_state::schedule_tick() {
   auto due = next_deadline();
-  if (!due || (!ticks_.empty() && *ticks_.begin() <= *due)) return;
-  ticks_.insert(*due);
-  self->delayed_send(self, *due > now() ? *due - now() : duration{0}, tick_atom::value);
+  timer_.schedule(self, due, *env_->time);
 }
 
 // -- the end ---

@@ -7,10 +7,12 @@
 #pragma once
 
 #include "actors/controller/consensus.hpp"
+#include "actors/deadline_timer.hpp"
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
+#include "actors/peer/peer_monitor.hpp"
+#include "protocol/liveness/node_leases.hpp"
 #include "protocol/metadata/candidates.hpp"
-#include "protocol/metadata/stalled_nodes.hpp"
 
 #include <deque>
 #include <functional>
@@ -35,9 +37,10 @@ struct controller_state {
   void start(environment* env, metadata_log opened, cluster_created first);
   void subscribe(const broker_actor& broker);
   // A request of this node; answered in order.
-  void ask(controller_request what, answer_function answer);
+  void ask(const controller_command& command);
   void hear(const peer_word& word);
-  void hear(const peer_changed& changed);
+  void on_peer_linked(const peer_linked& linked);
+  void on_down(const caf::down_msg& down);
   void stop(const ptr<controller_stop>& command);
   void commit_finished(const metadata_commit_done& done);
   void snapshot_written(const metadata_snapshot_written& done);
@@ -76,14 +79,13 @@ private:
   };
   struct link {
     peer_identity peer;
-    bool up = false;
-    instant since;
     uint16_t version = 0;
     std::optional<leader_epoch>
         checked_term; // its history has this node's position, so it may be followed in this term
   };
 
   // -- on every node (controller_state.cpp) ---
+  void link_changed(const peer_changed& changed);
   void react(consensus::news news);
   void take_installed(const protocol::raft_snapshot& snapshot);
   void take_committed(const std::vector<protocol::raft_entry>& entries);
@@ -130,10 +132,6 @@ private:
   records own_work();
   records fence_and_unfence();
   records change_voters();
-  [[nodiscard]] bool lives(const protocol::node_state& node) const;
-  [[nodiscard]] std::set<node_id> heard() const; // nodes whose registered process is alive
-  [[nodiscard]] bool is_lost(node_id node) const;
-  [[nodiscard]] std::set<node_id> lost() const;
   void take_word(const controller_request& of_candidate);
 
   // -- while another one does (controller_following.cpp) ---
@@ -158,10 +156,11 @@ private:
   uint64_t log_bytes_ = 0;                   // committed since the last one
   cluster_created first_;                    // the record that begins the log
   std::vector<broker_actor> brokers_;
+  peer_monitor peers_;
   std::map<node_id, link> links_; // to other nodes, as last heard
   ptr<controller_stop> stopping_;
   bool handed_over_ = false, closed_ = false;
-  std::set<instant> ticks_;          // requested and not yet received
+  deadline_timer timer_;
   std::optional<bool> other_voters_; // as noted in the data directory
 
   struct untold {
@@ -187,8 +186,7 @@ private:
   std::deque<reading> readings_;
   protocol::candidates candidates_; // for partitions without a leader
   std::set<node_id> removed_;       // by a recovery, committed or not
-  protocol::stalled_nodes stalled_;
-  instant leading_since_{};
+  std::optional<protocol::node_leases> leases_;
   instant next_look_{};
   bool look_after_ = false; // nodes have changed since the last look
 

@@ -33,13 +33,13 @@ void gateway_state::hand_out() {
 
 void gateway_state::ask_for_block() {
   if (std::exchange(asked_, true)) return;
-  auto arrived = [me = gateway_actor{self}](result<protocol::producer_id_block> block) {
+  auto arrived = [me = gateway_actor{self}](result<controller_outcome> block) {
     caf::anon_send(me, std::make_shared<producer_ids_arrived>(producer_ids_arrived{std::move(block)}));
   };
-  auto reply = make_responder<protocol::producer_id_block>(
-      arrived, {ec::leader_not_available, "there is no controller"});
-  self->send(controller_, std::make_shared<allocate_producer_ids_command>(
-                              allocate_producer_ids_command{std::move(reply)}));
+  auto reply =
+      make_responder<controller_outcome>(arrived, {ec::leader_not_available, "there is no controller"});
+  self->send(controller_, std::make_shared<controller_command>(controller_command{
+                              allocate_producer_ids_request{env_->self}, std::move(reply)}));
 }
 
 void gateway_state::ids_arrived(const producer_ids_arrived& message) {
@@ -49,8 +49,8 @@ void gateway_state::ids_arrived(const producer_ids_arrived& message) {
       request->reply->answer(message.block.error());
     return;
   }
-  next_ = message.block->first;
-  left_ = message.block->count;
+  next_ = message.block->first_producer;
+  left_ = message.block->producers;
   hand_out();
 }
 

@@ -94,23 +94,14 @@ void group_coordinator_state::handle(const ptr<group_command>& command) {
   open_.emplace(command->id, command);
   topics_.look(*env_->routes);
   groups_->handle(command->id, command->what, command->connection, env_->time->now(), env_->time->wall());
+  members_.watch(self, *command, *groups_);
   carry_out();
 }
 
-void group_coordinator_state::abandon(const group_command& command) {
-  if (auto* last = std::get_if<protocol::consumer_group_heartbeat>(&command.what)) {
-    open_.erase(command.id);
-    if (serves())
-      groups_->lose_connection(last->group, last->who.member, command.connection, env_->time->now());
-    return schedule_tick();
-  }
-  if (open_.erase(command.id) == 0) return;
-  auto* join = std::get_if<protocol::join_group>(&command.what);
-  auto* sync = std::get_if<protocol::sync_group>(&command.what);
-  if (join == nullptr && sync == nullptr) return; // parked for the log alone
-  groups_->abandon(command.id, join != nullptr ? join->group : sync->group, env_->time->now(),
-                   env_->time->wall());
-  carry_out();
+void group_coordinator_state::on_member_down(const caf::down_msg& down) {
+  for (auto id : members_.on_down(down, serves() ? &*groups_ : nullptr, *env_->time))
+    open_.erase(id);
+  if (serves()) carry_out();
 }
 
 void group_coordinator_state::carry_out() {
@@ -120,8 +111,10 @@ void group_coordinator_state::carry_out() {
     if (found == open_.end()) continue; // abandoned
     auto command = std::move(found->second);
     open_.erase(found);
+    members_.answered(*command);
     command->reply->answer(std::move(answer));
   }
+  members_.push_rebalances(self, *groups_);
   if (auto query = groups_->next_query()) read_groups(std::move(*query));
   log_->flush();
   schedule_tick();
@@ -146,7 +139,7 @@ void group_coordinator_state::upkeep() {
 }
 
 void group_coordinator_state::tick() {
-  if (!ticks_.empty()) ticks_.erase(ticks_.begin());
+  timer_.fired();
   log_->tick();
   if (serves()) {
     topics_.look(*env_->routes);
@@ -159,10 +152,7 @@ void group_coordinator_state::schedule_tick() {
   auto due = log_->next_deadline();
   if (auto groups = serves() ? groups_->next_deadline() : std::nullopt; groups && (!due || *groups < *due))
     due = groups;
-  if (!due || (!ticks_.empty() && *ticks_.begin() <= *due)) return;
-  ticks_.insert(*due);
-  auto now = env_->time->now();
-  self->delayed_send(self, *due > now ? *due - now : duration{0}, tick_atom::value);
+  timer_.schedule(self, due, *env_->time);
 }
 
 void group_coordinator_state::retire() {

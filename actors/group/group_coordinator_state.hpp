@@ -5,8 +5,10 @@
 #pragma once
 
 #include "actors/coordinator/coordinator_log.hpp"
+#include "actors/deadline_timer.hpp"
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
+#include "actors/member/member_monitor.hpp"
 #include "actors/routing.hpp"
 #include "protocol/group/group_coordinator.hpp"
 
@@ -41,7 +43,7 @@ struct group_coordinator_state : private coordinator_log::owner {
 
   void start(group_coordinator_options options);
   void handle(const ptr<group_command>& command);
-  void abandon(const group_command& command);
+  void on_member_down(const caf::down_msg& down);
   void retire();
   void upkeep();
   void tick();
@@ -71,7 +73,8 @@ private:
 
   protocol::request_id next_id_ = 1;
   std::map<protocol::request_id, ptr<group_command>> open_;
-  std::set<instant> ticks_; // on their way
+  member_monitor members_;
+  deadline_timer timer_;
 };
 
 } // namespace pessoa::actors

@@ -503,9 +503,7 @@ void leader_state::upkeep_finished(const upkeep_done& done) {
 // -- time and end ---
 
 void leader_state::tick() {
-  // Ticks arrive in the order of their times. No new one is requested while a later one is on its way:
-  // otherwise every early deadline would add one more tick.
-  if (!ticks_.empty()) ticks_.erase(ticks_.begin());
+  timer_.fired();
   if (auto due = late_sync_->due(); due && *due <= env_->time->now()) late_sync_->look(env_->time->now());
   carry_out(leader_->tick(env_->time->now(), env_->time->wall()));
 }
@@ -516,10 +514,7 @@ void leader_state::schedule_tick() {
   // While a job runs, its end looks at them.
   if (!waiting_deletes_.empty() && !upkeep_running_ && !committing_ && !log_->failed())
     due = due ? std::min(*due, waiting_deletes_.front().deadline) : waiting_deletes_.front().deadline;
-  if (!due || (!ticks_.empty() && *ticks_.begin() <= *due)) return;
-  ticks_.insert(*due);
-  auto now = env_->time->now();
-  self->delayed_send(self, *due > now ? *due - now : duration{0}, tick_atom::value);
+  timer_.schedule(self, due, *env_->time);
 }
 
 void leader_state::retire() {

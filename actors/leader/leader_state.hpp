@@ -8,6 +8,7 @@
 #pragma once
 
 #include "actors/compaction/compactor.hpp"
+#include "actors/deadline_timer.hpp"
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/late_sync.hpp"
@@ -146,8 +147,8 @@ private:
   std::optional<compactor> compactor_;
   std::optional<late_sync> late_sync_;
   bool used_since_upkeep_ = false;
-  bool files_open_ = true;  // as far as we know, from an earlier role, too: then an idle upkeep closes them
-  std::set<instant> ticks_; // on their way
+  bool files_open_ = true; // as far as we know, from an earlier role, too: then an idle upkeep closes them
+  deadline_timer timer_;
 };
 
 } // namespace pessoa::actors

@@ -8,6 +8,7 @@ namespace pessoa::actors {
 replica_actor::behavior_type replica(replica_actor::stateful_pointer<replica_state> self, environment* env,
                                      broker_actor broker, log_box log, topic_config config) {
   supervise(self, env, "replica");
+  self->set_down_handler([self](const caf::down_msg& down) { self->state.on_down(down); });
   self->state.start(env, std::move(broker), std::move(*log), std::move(config));
   return {
       [self](const ptr<role_command>& m) { self->state.take_role(m); },
@@ -15,7 +16,7 @@ replica_actor::behavior_type replica(replica_actor::stateful_pointer<replica_sta
       [self](const ptr<settings_change>& m) { self->state.apply(m->config); },
       [self](upkeep_atom) { self->state.upkeep(); },
       [self](const ptr<peer_word>& m) { self->state.hear(m); },
-      [self](const ptr<peer_changed>& m) { self->state.link_changed(*m); },
+      [self](const ptr<peer_linked>& m) { self->state.link_changed(*m); },
       [self](const ptr<replica_stop>& m) { self->state.stop(m); },
       [self](const ptr<log_returned>& m) { self->state.log_back(m); },
       [self](const ptr<epoch_failed>& m) { self->state.failed(m->why, m->damaged); },

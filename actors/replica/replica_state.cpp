@@ -5,6 +5,7 @@
 #include "actors/log_status.hpp"
 #include "actors/replica/log_verification.hpp"
 #include "actors/replica/setting_aside.hpp"
+#include "actors/supervision.hpp"
 #include "actors/type_ids.hpp"
 
 #include <caf/send.hpp>
@@ -15,6 +16,7 @@ void replica_state::start(environment* env, broker_actor broker,
                           std::unique_ptr<persistence::partition_log> log, topic_config config) {
   PESSOA_ASSERT(log != nullptr);
   env_ = env;
+  roles_.emplace(env->self);
   broker_ = std::move(broker);
   key_ = log->key();
   config_ = std::move(config);
@@ -32,44 +34,18 @@ void replica_state::take_role(const ptr<role_command>& role) {
     table_.emplace(replica_table_options{env_, key_, replica_actor{self}, [this](duration delay) {
                                            self->delayed_send(self, delay, fold_atom::value);
                                          }});
-  bool registered_again = false;
-  if (auto known = role->lives.find(env_->self); known != role->lives.end())
-    registered_again = std::exchange(own_life_, known->second) != known->second;
-  auto epoch = role->state.epoch;
-  if (epoch >= epoch_) {
-    auto& state = role->state;
-    const bool member =
-        protocol::contains(state.replicas, env_->self) || protocol::contains(state.adding, env_->self);
-    // A removed replica may be added again within an epoch.
-    if (std::exchange(member_, member) != member) registered_again = true;
-    in_sync_ = protocol::contains(state.isr, env_->self);
-    replicated_ = state.replicas.size() > 1;
-    save_marks(false);
-  }
-  if (wanted_ != nullptr) {
-    // Still waiting for the log: the newest command counts.
-    if (epoch >= wanted_->state.epoch) wanted_ = role;
-    return next_step();
-  }
-  // An epoch is served once: an old or repeated command changes nothing, a newer one only its members.
-  if (epoch < epoch_) return;
-  if (epoch > epoch_) {
-    wanted_ = role;
-    return next_step();
-  }
+  using step = protocol::replica_roles::step;
+  auto* follows = std::get_if<following>(&life_);
+  auto next = roles_->assign(*role, follows != nullptr, env_->time->now());
+  if (next == step::none) return;
+  save_marks(false);
+  if (next == step::change_role) return next_step();
+  if (next == step::stand_again) return stand_for_election();
   if (auto* leads = std::get_if<leading>(&life_)) {
     self->send(leads->partition, role);
-  } else if (auto* follows = std::get_if<following>(&life_)) {
-    // A registration whose answer was lost is made twice, and the leader admits only the newer incarnation.
-    if (registered_again) {
-      wanted_ = role;
-      return next_step();
-    }
-    follows->learn(protocol::contains(role->state.isr, env_->self));
+  } else if (follows != nullptr) {
+    follows->learn(roles_->is_in_sync());
     look_after_follower();
-  } else if (registered_again && stands_) {
-    stands_ = env_->time->now();
-    stand_for_election();
   }
 }
 
@@ -78,10 +54,10 @@ void replica_state::next_step() {
   if (auto* waits = std::get_if<idle>(&life_)) {
     if (waits->log == nullptr) return; // log_back() goes on here
     if (stopping_) return close(std::move(waits->log));
-    if (wanted_ != nullptr && !failure_) begin_role();
+    if (!failure_) begin_role();
     return;
   }
-  if (wanted_ == nullptr && !stopping_) return;
+  if (!roles_->has_pending() && !stopping_) return;
   // Lent: end the role and wait for the loan.
   if (auto* leads = std::get_if<leading>(&life_))
     self->send(leads->partition, retire_atom::value);
@@ -91,34 +67,26 @@ void replica_state::next_step() {
 }
 
 void replica_state::begin_role() {
-  auto leader = wanted_->state.leader;
-  // A follower names its incarnation, which is not known before this node's registration is applied.
-  if (leader != env_->self && leader != node_id{-1} && own_life_ == incarnation{}) return;
-  auto role = std::exchange(wanted_, nullptr);
-  epoch_ = role->state.epoch;
-  ++roles_;
-  stands_.reset();
-  if (leader == env_->self) return lead(*role);
-  if (leader != node_id{-1}) return follow(*role);
-  if (!member_) return;
-  stands_ = env_->time->now();
-  stands_every_ = std::chrono::seconds{1};
+  auto role = roles_->begin_pending(env_->time->now());
+  if (!role) return;
+  if (role->state.leader == env_->self) return lead(*role);
+  if (role->state.leader != node_id{-1}) return follow(*role);
   stand_for_election();
 }
 
 void replica_state::stand_for_election() {
-  constexpr duration pause_max = std::chrono::seconds{4};
   auto* waits = std::get_if<idle>(&life_);
-  auto now = env_->time->now();
-  if (!stands_ || waits == nullptr || waits->log == nullptr || failure_ || !env_->ask_controller) return;
-  if (*stands_ > now) return tick_at(*stands_); // this tick was an earlier role's, and stood in for ours
+  auto due = roles_->candidacy_due();
+  if (!due || waits == nullptr || waits->log == nullptr || failure_ || !env_->ask_controller) return;
+  // This tick was an earlier role's, and stood in for ours.
+  if (*due > env_->time->now()) return timer_.schedule(self, due, *env_->time);
   log_tip tip{no_epoch, waits->log->log_end()};
   for (auto& begun : waits->log->lineage())
     if (begun.start < tip.end) tip.last_epoch = begun.epoch;
   auto command = std::make_shared<controller_command>();
   command->what = change_in_sync_request{key_,
-                                         {env_->self, own_life_},
-                                         epoch_,
+                                         {env_->self, roles_->own_incarnation()},
+                                         roles_->epoch(),
                                          0,
                                          {},
                                          false,
@@ -127,9 +95,8 @@ void replica_state::stand_for_election() {
                                          waits->log->marks().is_recreated()};
   command->reply = make_responder<controller_outcome>([](const result<controller_outcome>&) {});
   env_->ask_controller(std::move(command));
-  stands_ = now + stands_every_;
-  stands_every_ = std::min(2 * stands_every_, pause_max);
-  tick_at(*stands_);
+  roles_->candidacy_sent(env_->time->now());
+  timer_.schedule(self, roles_->candidacy_due(), *env_->time);
 }
 
 log_loan replica_state::lend_log() {
@@ -143,9 +110,9 @@ log_loan replica_state::lend_log() {
 void replica_state::save_marks(bool with_high_watermark) {
   auto log = lent_.lock();
   if (log == nullptr || failure_) return;
-  const bool save =
-      with_high_watermark && replicated_ && !config_.syncs_later() && !log->marks().high_watermark_is_saved();
-  const bool clear = in_sync_ && log->marks().is_recreated();
+  const bool save = with_high_watermark && roles_->is_replicated() && !config_.syncs_later()
+                    && !log->marks().high_watermark_is_saved();
+  const bool clear = roles_->is_in_sync() && log->marks().is_recreated();
   if (!save && !clear) return;
   env_->reads->post([log = std::move(log), save, clear] {
     if (clear) (void)log->marks().clear_recreated(); // the next upkeep tries again
@@ -154,20 +121,26 @@ void replica_state::save_marks(bool with_high_watermark) {
 }
 
 void replica_state::lead(const role_command& role) {
-  leader_options options{env_,    replica_actor{self},      lend_log(),      epoch_,
-                         config_, {role.state, role.lives}, high_watermark_, roles_ > 1};
-  auto partition = self->spawn(leader, std::move(options));
+  leader_options options{env_,    replica_actor{self},      lend_log(),      roles_->epoch(),
+                         config_, {role.state, role.lives}, high_watermark_, roles_->roles_begun() > 1};
+  auto partition = self->spawn<caf::monitored>(leader, std::move(options));
   life_ = leading{partition};
-  self->send(broker_, std::make_shared<partition_leading>(partition_leading{key_, epoch_, partition}));
+  self->send(broker_,
+             std::make_shared<partition_leading>(partition_leading{key_, roles_->epoch(), partition}));
+}
+
+// The log does not come back with the leader's `down`, but with the loan, when no I/O is outstanding.
+void replica_state::on_down(const caf::down_msg& down) {
+  if (down.reason) report_lost_child(*env_, "the leader of " + to_string(key_), down);
 }
 
 void replica_state::follow(const role_command& role) {
   PESSOA_ASSERT(env_->peers != nullptr, to_string(key_), role.state.leader);
-  life_.emplace<following>(
-      following_options{env_, replica_actor{self}, roles_, lend_log(), role.state.leader, epoch_,
-                        protocol::contains(role.state.isr, env_->self), own_life_, high_watermark_, config_,
-                        [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); },
-                        roles_ > 1, !member_});
+  life_.emplace<following>(following_options{
+      env_, replica_actor{self}, roles_->roles_begun(), lend_log(), role.state.leader, roles_->epoch(),
+      protocol::contains(role.state.isr, env_->self), roles_->own_incarnation(), high_watermark_, config_,
+      [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); },
+      roles_->roles_begun() > 1, !roles_->is_member()});
   std::get<following>(life_).begin();
   look_after_follower();
 }
@@ -216,16 +189,17 @@ void replica_state::hear(const ptr<peer_word>& word) {
   look_after_follower();
 }
 
-void replica_state::link_changed(const peer_changed& link) {
+void replica_state::link_changed(const peer_linked& link) {
   auto* follows = std::get_if<following>(&life_);
-  if (follows == nullptr || !link.up || link.peer.node != follows->rules().leader()) return;
+  if (follows == nullptr || link.peer.node != follows->rules().leader()) return;
   follows->ask_again();
   look_after_follower();
 }
 
 void replica_state::job_done(const log_job_done& done) {
   auto* follows = std::get_if<following>(&life_);
-  if (follows == nullptr || done.role != roles_) return; // of a role that has ended: the log itself knows
+  if (follows == nullptr || done.role != roles_->roles_begun())
+    return; // of a role that has ended: the log itself knows
   follows->job_done(done);
   look_after_follower();
 }
@@ -245,7 +219,7 @@ void replica_state::compact() {
 }
 
 void replica_state::tick() {
-  if (!ticks_.empty()) ticks_.erase(ticks_.begin());
+  timer_.fired();
   auto* follows = std::get_if<following>(&life_);
   if (follows == nullptr) return stand_for_election();
   follows->tick();
@@ -260,21 +234,15 @@ void replica_state::look_after_follower() {
   }
   if (table_ && follows.rules().matched()) table_->advance(lent_, follows.rules().high_watermark());
   if (follows.rules().removed() && follows.rules().matched())
-    self->send(broker_, std::make_shared<replica_released>(replica_released{key_, epoch_}));
-  if (auto due = follows.next_deadline()) tick_at(*due);
-}
-
-void replica_state::tick_at(instant due) {
-  if (!ticks_.empty() && *ticks_.begin() <= due) return;
-  ticks_.insert(due);
-  auto now = env_->time->now();
-  self->delayed_send(self, due > now ? due - now : duration{0}, tick_atom::value);
+    self->send(broker_, std::make_shared<replica_released>(replica_released{key_, roles_->epoch()}));
+  timer_.schedule(self, follows.next_deadline(), *env_->time);
 }
 
 // -- the table ---
 
 void replica_state::query_table(const ptr<table_query>& query) {
-  if (!table_ || query->epoch != epoch_ || !std::holds_alternative<leading>(life_)) return; // not_leader
+  if (!table_ || query->epoch != roles_->epoch() || !std::holds_alternative<leading>(life_))
+    return; // not_leader
   query->read ? table_->read(lent_, query) : table_->advance(lent_, query->end);
 }
 
@@ -303,7 +271,7 @@ void replica_state::status(const ptr<status_query>& query) {
     return static_cast<void>(self->send(leads->partition, query));
   partition_status status;
   status.key = key_;
-  status.epoch = epoch_;
+  status.epoch = roles_->epoch();
   auto* follows = std::get_if<following>(&life_);
   auto* waits = std::get_if<idle>(&life_);
   status.high_watermark = follows != nullptr ? follows->rules().high_watermark() : high_watermark_;
@@ -386,7 +354,7 @@ void replica_state::stop(const ptr<replica_stop>& command) {
 void replica_state::close(std::unique_ptr<persistence::partition_log> owned) {
   auto remove = stopping_->remove;
   auto set_aside = stopping_->set_aside;
-  const bool save = replicated_ && !config_.syncs_later();
+  const bool save = roles_->is_replicated() && !config_.syncs_later();
   auto reply = stopping_->reply;
   // The job owns the log: closing and unlinking are file work.
   std::shared_ptr<persistence::partition_log> log = std::move(owned);

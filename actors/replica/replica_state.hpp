@@ -4,14 +4,16 @@
 // log. A new epoch, a stop or a removal that arrives meanwhile ends the role first and waits for the loan.
 #pragma once
 
+#include "actors/deadline_timer.hpp"
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/log_loan.hpp"
 #include "actors/replica/following.hpp"
 #include "actors/replica/replica_table.hpp"
 
+#include <caf/system_messages.hpp>
+
 #include <optional>
-#include <set>
 #include <variant>
 
 namespace pessoa::actors {
@@ -29,7 +31,8 @@ struct replica_state {
   void apply(const topic_config& config);
   void upkeep();
   void hear(const ptr<peer_word>& word);
-  void link_changed(const peer_changed& link);
+  void link_changed(const peer_linked& link);
+  void on_down(const caf::down_msg& down);
   void stop(const ptr<replica_stop>& command);
   void log_back(const ptr<log_returned>& message);
   void failed(const error& why, bool damaged = false);
@@ -67,7 +70,6 @@ private:
   // Without a leader: tells the controller what this log has, again and again, since the one that
   // has heard it may be replaced.
   void stand_for_election();
-  void tick_at(instant due);
   log_loan lend_log();
   // Writes the marks that have changed, beside the role that has the log.
   void save_marks(bool with_high_watermark);
@@ -80,19 +82,13 @@ private:
   partition_key key_;
   topic_config config_;
   std::variant<idle, leading, following, closing> life_;
-  ptr<role_command> wanted_;      // the next role, when the log is here
-  leader_epoch epoch_ = no_epoch; // of the newest role that began
-  uint64_t roles_ = 0;            // so many have begun
-  incarnation own_life_;          // of this node, once it is known
-  offset high_watermark_{0};      // as a follower has heard it
-  std::set<instant> ticks_;       // on their way
-  std::optional<instant> stands_; // for election, and says so then
-  duration stands_every_{};       // doubles
+  std::optional<protocol::replica_roles> roles_;
+  offset high_watermark_{0}; // as a follower has heard it
+  deadline_timer timer_;
   ptr<replica_stop> stopping_;
   std::optional<error> failure_;
-  std::optional<replica_table> table_;                        // of a coordinator's log
-  std::weak_ptr<persistence::partition_log> lent_;            // to the present role
-  bool member_ = true, in_sync_ = false, replicated_ = false; // as the newest role_command says
+  std::optional<replica_table> table_;             // of a coordinator's log
+  std::weak_ptr<persistence::partition_log> lent_; // to the present role
 };
 
 } // namespace pessoa::actors

@@ -24,6 +24,7 @@ struct invocation {
 void add_bench(command root, invocation& inv);
 void add_recover(command root, invocation& inv);
 void add_cluster(command root, invocation& inv);
+void add_cluster_actors(command parent, invocation& inv);
 void add_cluster_events(command parent, invocation& inv);
 void add_cluster_verify(command parent, invocation& inv);
 void add_completion(command root, invocation& inv);

@@ -38,7 +38,38 @@ event_page read_event_page(wire::EventPage::Reader in) {
   return page;
 }
 
+actor_info read_actor(wire::ActorInfo::Reader in) {
+  actor_info out;
+  out.role = in.getRole();
+  out.depth = in.getDepth();
+  if (in.getPartition() >= 0) out.partition = topic_partition{in.getTopic(), in.getPartition()};
+  if (in.getEpoch() >= 0) out.epoch = in.getEpoch();
+  if (in.getOtherNode() >= 0) out.other_node = in.getOtherNode();
+  out.group.assign(in.getGroup().begin(), in.getGroup().end());
+  out.count = in.getCount();
+  return out;
+}
+
 } // namespace
+
+kj::Promise<result<actor_page>> list_actors(engine& core, int32_t node, const topic_partition& from) {
+  return ask_admin<actor_page>(
+      core, "listing the actors of node " + std::to_string(node), engine::repeat::always,
+      [node, from](engine&, wire::Admin::Client& to) {
+        auto out = to.actorsRequest();
+        out.setNode(node);
+        out.initFrom().setTopic(text(from.topic));
+        out.getFrom().setPartition(from.partition);
+        return out.send().then([](capnp::Response<wire::Admin::ActorsResults>&& r) -> result<actor_page> {
+          if (r.hasError()) return error_of(r.getError());
+          actor_page page;
+          for (auto actor : r.getActors())
+            page.actors.push_back(read_actor(actor));
+          if (r.hasNext()) page.next = topic_partition{r.getNext().getTopic(), r.getNext().getPartition()};
+          return page;
+        });
+      });
+}
 
 kj::Promise<result<topic_info>> create_topic(engine& core, const new_topic& topic) {
   if (topic.replicas && (*topic.replicas < 1 || *topic.replicas > std::numeric_limits<int16_t>::max()))

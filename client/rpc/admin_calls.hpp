@@ -6,6 +6,12 @@
 
 namespace pessoa::client {
 
+struct actor_page {
+  std::vector<actor_info> actors;
+  std::optional<topic_partition> next;
+};
+
+kj::Promise<result<actor_page>> list_actors(engine& core, int32_t node, const topic_partition& from);
 kj::Promise<result<topic_info>> create_topic(engine& core, const new_topic& topic);
 kj::Promise<result<int64_t>> delete_topic(engine& core, std::string_view name); // the index of the change
 kj::Promise<result<int64_t>> acknowledge_recovery(engine& core);                // likewise

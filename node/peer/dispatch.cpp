@@ -1,6 +1,7 @@
 #include "node/peer/dispatch.hpp"
 
 #include "actors/events.hpp"
+#include "actors/peer/peer_spawner.hpp"
 #include "actors/routing.hpp"
 #include "actors/type_ids.hpp"
 
@@ -21,8 +22,9 @@ const actors::partition_route* route_of(const actors::routing_snapshot& routes, 
 
 class dispatcher {
 public:
-  dispatcher(const actors::environment* env, actors::controller_actor controller, actors::broker_actor broker)
-      : env_(env), controller_(std::move(controller)), broker_(std::move(broker)) {}
+  dispatcher(actors::environment* env, const actors::controller_actor& controller,
+             actors::broker_actor broker)
+      : env_(env), controller_(controller), peers_(env, controller, std::move(broker)) {}
 
   void take(const word_ptr& word) const {
     auto* replication = std::get_if<peer::replica_message>(&word->what);
@@ -31,11 +33,10 @@ public:
     std::visit([&](auto& message) { route(*routes, message, word); }, *replication);
   }
 
-  void tell(const actors::peer_changed& change) const {
+  void tell(const actors::peer_changed& change) {
     actors::record_link(*env_, change.peer.node, change.up, change.why);
     if (change.up) env_->routes->set_link_broken(change.peer.node, std::nullopt);
-    caf::anon_send(controller_, std::make_shared<actors::peer_changed>(change));
-    caf::anon_send(broker_, std::make_shared<actors::peer_changed>(change));
+    peers_.link_changed(change);
   }
 
 private:
@@ -64,14 +65,14 @@ private:
 
   const actors::environment* env_;
   const actors::controller_actor controller_;
-  const actors::broker_actor broker_;
+  actors::peer_spawner peers_;
 };
 
 } // namespace
 
-peer_links_hooks dispatch_to(const actors::environment* env, actors::controller_actor controller,
+peer_links_hooks dispatch_to(actors::environment* env, actors::controller_actor controller,
                              actors::broker_actor broker) {
-  auto to = std::make_shared<const dispatcher>(env, std::move(controller), std::move(broker));
+  auto to = std::make_shared<dispatcher>(env, std::move(controller), std::move(broker));
   peer_links_hooks hooks;
   hooks.word = [to](word_ptr word) { to->take(word); };
   hooks.changed = [to](const actors::peer_changed& change) { to->tell(change); };

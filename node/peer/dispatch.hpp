@@ -1,4 +1,4 @@
-// Passes messages of other nodes, and changes of links, to the right actor.
+// Passes messages of other nodes to the right actor, and changes of links to the peer actors.
 //
 // Raft messages and requests to the controller go to the controller. A follower's fetch and progress go to
 // the leader that the newest routes name; when there is none here, the follower is told so at once, with the
@@ -13,7 +13,7 @@
 namespace pessoa::node {
 
 // Everything but reserve_node_id, which the caller adds. `env` outlives the links; so do its routes and peers.
-peer_links_hooks dispatch_to(const actors::environment* env, actors::controller_actor controller,
+peer_links_hooks dispatch_to(actors::environment* env, actors::controller_actor controller,
                              actors::broker_actor broker);
 
 } // namespace pessoa::node

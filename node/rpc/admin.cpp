@@ -1,6 +1,7 @@
 #include "node/rpc/admin.hpp"
 
 #include "node/http/health.hpp"
+#include "node/rpc/actors.hpp"
 #include "node/rpc/events.hpp"
 #include "node/rpc/groups.hpp"
 #include "node/rpc/requests.hpp"
@@ -147,6 +148,7 @@ public:
   kj::Promise<void> verifyReplica(VerifyReplicaContext context) override {
     return verify_replica(*caller_, context);
   }
+  kj::Promise<void> actors(ActorsContext context) override { return answer_actors(*caller_, context); }
 
   kj::Promise<void> events(EventsContext context) override { return serve_events(caller_, context); }
 

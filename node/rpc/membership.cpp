@@ -1,7 +1,6 @@
 #include "node/rpc/membership.hpp"
 
 #include "node/rpc/coordinator_route.hpp"
-#include "node/rpc/group_watchers.hpp"
 #include "node/rpc/groups.hpp"
 #include "node/rpc/relayed_membership.hpp"
 #include "node/rpc/requests.hpp"
@@ -48,6 +47,11 @@ public:
             static_cast<uint64_t>(now().time_since_epoch().count())),
         member_(options(asked), std::move(asked.topics), std::move(asked.held), asked.epoch, now()),
         told_(kj::READY_NOW), committed_(kj::Promise<void>{kj::READY_NOW}.fork()), tasks_(*this) {
+    to_.host_native_member([&loop = to_.loop(), weak = std::weak_ptr{this_}] {
+      loop.post([weak] {
+        if (auto alive = weak.lock()) (*alive)->on_rebalance();
+      });
+    });
     wake();
   }
 
@@ -119,6 +123,11 @@ private:
             }).eagerlyEvaluate(nullptr);
   }
 
+  void on_rebalance() {
+    member_.group_changes();
+    wake();
+  }
+
   void go_on() {
     auto routes = to_.routes();
     auto sizes = [&](const std::string& topic) {
@@ -141,29 +150,17 @@ private:
   }
 
   void ask(protocol::group_request request) {
-    const bool rebalances = std::holds_alternative<protocol::join_group>(request)
-                            || std::holds_alternative<protocol::leave_group>(request);
-    auto& watchers = *caller_->node.watchers;
-    if (rebalances)
-      watch_ = nullptr;
-    else if (!watch_)
-      watch_ = watchers.watch(group_, to_.loop(), [this] {
-        watch_ = nullptr;
-        member_.group_changes();
-        wake();
-      });
     question_ = to_.ask_group(group_, std::move(request))
                     .then([this](outcome answer) {
                       member_.answered(answer, now());
                       wake();
                     })
                     .eagerlyEvaluate(nullptr);
-    // The request is in the coordinator's mailbox by now, ahead of the heartbeats that follow from this.
-    if (rebalances) watchers.notify(group_);
   }
 
   void finish(std::optional<error> why) {
     alarm_ = nullptr;
+    to_.end_members();
     for (auto& each : leaving_)
       each->fulfill();
     leaving_.clear();
@@ -336,7 +333,7 @@ private:
   front to_;
   protocol::group_member member_;
   std::optional<error> over_;
-  std::shared_ptr<void> watch_; // for a rebalance that another member begins
+  std::shared_ptr<membership*> this_ = std::make_shared<membership*>(this); // for tasks that may outlive it
   bool awake_ = false;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> leaving_;
   kj::Promise<void> told_;

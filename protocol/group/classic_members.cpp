@@ -216,6 +216,7 @@ void classic_members::park(request_id id, member& who, const join_group& asked, 
   who.changed = who.changed || !(who.known == before);
   who.protocols = asked.protocols;
   who.joining = id;
+  if (who.attached_on != at.connection) who.attached_on.reset();
   who.joined_on = at.connection;
   who.owes_sync = false;
   who.epoch = 0;
@@ -233,7 +234,21 @@ void classic_members::abandon(request_id id, const context& at) {
   }
 }
 
+void classic_members::attach(const std::string& member, uint64_t connection) {
+  auto found = members_.find(member);
+  if (found != members_.end() && connection >= found->second.joined_on)
+    found->second.attached_on = connection;
+}
+
+void classic_members::lose_connection(const std::string& member, uint64_t connection, instant now) {
+  auto found = members_.find(member);
+  if (found == members_.end() || found->second.attached_on != connection) return;
+  found->second.attached_on.reset();
+  renew(found->second, now);
+}
+
 void classic_members::begin_joining(const context& at) {
+  at.out.announce_rebalance(header_.group);
   for (auto& [name, who] : members_) {
     if (who.syncing == 0) continue;
     renew(who, at.now); // it could not be heard while it waited
@@ -677,7 +692,7 @@ void classic_members::tick(const context& at) {
   farewell gone;
   for (auto it = members_.begin(); it != members_.end();) {
     auto& who = it->second;
-    bool waits = who.joining != 0 || who.syncing != 0;
+    bool waits = who.joining != 0 || who.syncing != 0 || who.attached_on;
     // The leader may be alive and never assign, or a member never ask for its part (failures G8).
     bool silent =
         who.owes_sync && (phase_ == phase::assigning || phase_ == phase::stable) && sync_until_ <= at.now;
@@ -696,7 +711,7 @@ std::optional<instant> classic_members::next_deadline() const {
   for (auto& promised : promised_)
     due(promised.expires);
   for (auto& [id, who] : members_) {
-    if (who.joining == 0 && who.syncing == 0) due(who.expires);
+    if (who.joining == 0 && who.syncing == 0 && !who.attached_on) due(who.expires);
     if (who.owes_sync && (phase_ == phase::assigning || phase_ == phase::stable)) due(sync_until_);
   }
   if (phase_ != phase::joining) return out;

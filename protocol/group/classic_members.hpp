@@ -45,6 +45,9 @@ public:
   void leave(request_id id, const leave_group& asked, const context& at);
   // The connection of a parked request has gone.
   void abandon(request_id id, const context& at);
+  // The member's session does not expire until this connection is lost; then it runs once more in full.
+  void attach(const std::string& member, uint64_t connection);
+  void lose_connection(const std::string& member, uint64_t connection, instant now);
   // A client that wants it is given an id, and comes again with it. nullopt: it has one, or needs none.
   std::optional<group_joined> promise_id(const join_group& asked, const context& at);
   // True, once, for an id that promise_id() gave out.
@@ -85,6 +88,7 @@ private:
     bool owes_sync = false;              // was told the generation and has not asked for its part
     instant expires{};
     uint64_t joined_on = 0, committed_on = 0; // connections
+    std::optional<uint64_t> attached_on;      // the connection that keeps its session alive
     int32_t epoch = 0; // that it knows instead of the generation, as long as it has not joined again
   };
   struct owner {

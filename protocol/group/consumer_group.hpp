@@ -46,8 +46,11 @@ public:
   void heartbeat(request_id id, const consumer_group_heartbeat& asked, const context& at);
   // The connection of a parked request has gone.
   void abandon(request_id id, const context& at) { classic_.abandon(id, at); }
-  // A connection has ended on which this member sent heartbeats.
+  // The member's session does not expire until this connection is lost.
+  void attach(const std::string& member, uint64_t connection) { classic_.attach(member, connection); }
+  // A connection has ended on which this member sent heartbeats: its grace period starts.
   void lose_connection(const std::string& member, uint64_t connection, instant now) {
+    classic_.lose_connection(member, connection, now);
     reconciled_.lose_connection(member, connection, now);
   }
 

@@ -13,6 +13,8 @@
 
 #include <deque>
 #include <map>
+#include <set>
+#include <utility>
 
 namespace pessoa::protocol {
 
@@ -33,6 +35,10 @@ public:
   // The answers that may be sent now, in the order of the decisions.
   std::vector<std::pair<request_id, group_answer>> take_answers();
 
+  // A hint for members that can be pushed to. It waits for no commit, because they learn the facts from answers.
+  void announce_rebalance(const std::string& group) { rebalances_.insert(group); }
+  std::set<std::string> take_rebalances() { return std::exchange(rebalances_, {}); }
+
   // How many decisions there were, and how many of them, from the first on, are committed.
   [[nodiscard]] uint64_t decided() const { return decided_; }
   [[nodiscard]] uint64_t committed_so_far() const { return committed_; }
@@ -45,6 +51,7 @@ private:
 
   std::deque<decision> open_;
   size_t under_way_ = 0; // decisions in the batch that is not committed yet
+  std::set<std::string> rebalances_;
   uint64_t decided_ = 0, committed_ = 0;
   std::multimap<uint64_t, std::pair<request_id, group_answer>> waiting_; // by the last decision before them
 };

@@ -264,6 +264,10 @@ void group_coordinator::abandon(request_id id, const std::string& group, instant
   look_again(found, now);
 }
 
+void group_coordinator::attach(const std::string& group, const std::string& member, uint64_t connection) {
+  if (auto found = groups_.find(group); found != groups_.end()) found->second.attach(member, connection);
+}
+
 void group_coordinator::lose_connection(const std::string& group, const std::string& member,
                                         uint64_t connection, instant now) {
   if (auto waiting = waiting_.find(group); waiting != waiting_.end())

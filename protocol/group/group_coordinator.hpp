@@ -36,6 +36,8 @@ public:
   void handle(request_id id, const group_request& asked, uint64_t connection, instant now, timestamp wall);
   // The client no longer waits for the answer.
   void abandon(request_id id, const std::string& group, instant now, timestamp wall);
+  // The member's session lasts until lose_connection() names this connection.
+  void attach(const std::string& group, const std::string& member, uint64_t connection);
   // A connection has ended on which this member sent heartbeats.
   void lose_connection(const std::string& group, const std::string& member, uint64_t connection, instant now);
   void tick(instant now, timestamp wall);

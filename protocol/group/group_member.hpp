@@ -55,7 +55,7 @@ public:
   void answered(const result<group_answer>& answer, instant now);
   void given_up(const topic_parts& parts);
   void heard(instant now) { heard_ = now; } // the client lives
-  // Another member has asked to join or to leave: a settled one sends its next heartbeat at once.
+  // The coordinator has begun a rebalance: a settled member sends its next heartbeat at once.
   void group_changes() { changes_ = true; }
   void subscribe(std::vector<std::string> topics);
   void leave();

@@ -410,7 +410,9 @@ void reconciled_members::assign(call& c, bool is_new) {
     c.changed.insert(member);
     is_new = true;
   }
-  if (is_new) ++c.epoch;
+  if (!is_new) return;
+  ++c.epoch;
+  c.at.out.announce_rebalance(group_);
 }
 
 // The one that most members name.

@@ -281,6 +281,20 @@ interface Admin {
   # The events of one node (-1: the one that is asked) with a sequence number above `after`. If there are none, the call waits for
   # one, up to `waitMs` and at most 10 s. Pass `last` and `process` of the previous page: after a restart the node's events begin again.
   events @14 (after :UInt64, waitMs :UInt32, node :Int32 = -1, process :UInt64) -> (page :EventPage, error :Error);
+  # The live actors of a node (-1: the answering one), each before its children. Leave `from` out for the first page;
+  # `next` is the `from` of the following page, and is missing on the last.
+  actors @15 (node :Int32 = -1, from :TopicPartition) -> (actors :List(ActorInfo), next :TopicPartition, error :Error);
+}
+
+struct ActorInfo {
+  role @0 :Text;                 # supervisor, gateway, controller, peer, broker, replica, leader, coordinator, member
+  depth @1 :UInt8;               # in the supervision tree; the supervisor has 0
+  topic @2 :Text;                # of a replica, leader or coordinator; else empty
+  partition @3 :Int32 = -1;
+  epoch @4 :Int32 = -1;          # the partition's leader epoch
+  otherNode @5 :Int32 = -1;      # a peer: the node that it stands for; a replica or controller: the node that it follows
+  group @6 :Text;                # of members
+  count @7 :UInt32 = 1;          # the members of a group have one entry
 }
 
 struct PartitionVerification {

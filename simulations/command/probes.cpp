@@ -10,6 +10,7 @@ const named_list& probes() {
       {"deletion_finished_by_a_start", "a start removed what an interrupted deletion had left"},
       {"fetch_abandoned", "the caller of a parked fetch went away"},
       {"history_diverged", "a node ended because the leader's metadata log lacks its history"},
+      {"late_peer_down", "the down of a peer actor arrived after the next one was announced"},
       {"log_compacted", "a round of compaction completed"},
       {"log_opened_late", "a log that could not be opened at first was opened later"},
       {"metadata_log_begins_anew", "a node took a snapshot of the metadata in place of its log"},

@@ -8,6 +8,7 @@ pessoa_test(actors CAF
     events_test.cpp
     group_coordinator_test.cpp
     metadata_snapshots_test.cpp
+    peer_supervision_test.cpp
     replica_test.cpp
     replication_test.cpp
     tail_cache_test.cpp

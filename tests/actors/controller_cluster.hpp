@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/controller/controller.hpp"
+#include "actors/peer/peer_spawner.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/seams/random.hpp"
@@ -37,7 +38,9 @@ struct cluster_fixture : test::deterministic_system {
     std::unique_ptr<persistence::commit_service> commits;
     controller_actor controller;
     broker_actor broker;
-    protocol::metadata_image told; // by the controller, to the broker
+    std::optional<peer_spawner> links;
+    std::map<int, uint64_t> linked_to; // the process of each other node; 0: none
+    protocol::metadata_image told;     // by the controller, to the broker
   };
   struct place {
     explicit place(uint64_t seed) : random{seed} {}
@@ -109,7 +112,7 @@ struct cluster_fixture : test::deterministic_system {
               [](const ptr<replica_failed>&) { FAIL("unexpected"); },
               [](const ptr<replica_released>&) { FAIL("unexpected"); },
               [](disk_atom) {},
-              [](const ptr<peer_changed>&) { FAIL("unexpected"); },
+              [](const ptr<peer_linked>&) {},
               [](const ptr<broker_leave>&) { FAIL("unexpected"); },
               [](const ptr<broker_stop>&) { FAIL("unexpected"); },
               [](const ptr<log_opened>&) { FAIL("unexpected"); },
@@ -129,6 +132,7 @@ struct cluster_fixture : test::deterministic_system {
     here.now->controller = sys.spawn(controller, &env, std::make_shared<metadata_log>(std::move(*opened)),
                                      std::make_shared<cluster_created>(cluster_created{cluster, ""}));
     caf::anon_send(here.now->controller, here.now->broker);
+    here.now->links.emplace(&env, here.now->controller, here.now->broker);
     for (auto& [other, place] : places)
       if (other != id && place->now) tell_link(id, other, true);
     settle();
@@ -136,11 +140,17 @@ struct cluster_fixture : test::deterministic_system {
   // Both ends hear of it.
   void tell_link(int a, int b, bool up) {
     ++generation;
-    for (auto [self, other] : {std::pair{a, b}, std::pair{b, a}})
-      if (alive(self))
-        caf::anon_send(at(self).controller, std::make_shared<peer_changed>(
-                                                peer_changed{identity(other), directory_of(other), up,
-                                                             up ? "" : "the test said so", peer_version}));
+    for (auto [self, other] : {std::pair{a, b}, std::pair{b, a}}) {
+      if (!alive(self)) continue;
+      auto& links = *at(self).links;
+      // As real links do, when the end of a process has not been reported before its successor connects.
+      auto before = std::exchange(at(self).linked_to[other], up ? places.at(other)->process : 0);
+      if (up && before != 0 && before != places.at(other)->process)
+        links.link_changed(
+            {{node_id{other}, before, generation}, directory_of(other), false, "it was replaced"});
+      links.link_changed(
+          {identity(other), directory_of(other), up, up ? "" : "the test said so", peer_version});
+    }
   }
   void set_cut(int a, int b, bool now_cut) {
     if (now_cut)
@@ -155,6 +165,8 @@ struct cluster_fixture : test::deterministic_system {
     auto ended = std::move(places.at(id)->now);
     caf::anon_send_exit(ended->controller, caf::exit_reason::kill);
     caf::anon_send_exit(ended->broker, caf::exit_reason::kill);
+    run();
+    ended->links.reset();
     ended->controller = nullptr;
     ended->broker = nullptr;
     std::erase_if(letters, [&](auto& one) { return one.to == id; });

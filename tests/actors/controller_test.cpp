@@ -49,7 +49,7 @@ struct controller_fixture : test::deterministic_system {
           [](const ptr<replica_failed>&) { FAIL("unexpected"); },
           [](const ptr<replica_released>&) { FAIL("unexpected"); },
           [](disk_atom) {},
-          [](const ptr<peer_changed>&) { FAIL("unexpected"); },
+          [](const ptr<peer_linked>&) { FAIL("unexpected"); },
           [](const ptr<broker_leave>&) { FAIL("unexpected"); },
           [](const ptr<broker_stop>&) { FAIL("unexpected"); },
           [](const ptr<log_opened>&) { FAIL("unexpected"); },
@@ -94,9 +94,10 @@ struct controller_fixture : test::deterministic_system {
   void settle_in() {
     commits.finish();
     run();
-    auto [answer, reply] = listen<committed_change>();
+    auto [answer, reply] = listen<controller_outcome>();
     node_registered self{node_id{1}, directory_id{draw_uuid(random)}, "127.0.0.1:1", "", "", "", "", "0"};
-    caf::anon_send(subject, std::make_shared<register_node_command>(register_node_command{self, reply}));
+    caf::anon_send(subject, std::make_shared<controller_command>(
+                                controller_command{register_node_request{self}, reply}));
     run();
     commits.finish();
     run();
@@ -104,13 +105,13 @@ struct controller_fixture : test::deterministic_system {
     REQUIRE(answer->front().ok());
   }
 
-  answers<committed_change> create(const std::string& name, int32_t partitions = 1) {
-    auto [answer, reply] = listen<committed_change>();
-    auto command = std::make_shared<create_topic_command>();
-    command->request.name = name;
-    command->request.partitions = partitions;
-    command->reply = std::move(reply);
-    caf::anon_send(subject, std::move(command));
+  answers<controller_outcome> create(const std::string& name, int32_t partitions = 1) {
+    auto [answer, reply] = listen<controller_outcome>();
+    create_topic_request request;
+    request.name = name;
+    request.partitions = partitions;
+    caf::anon_send(subject,
+                   std::make_shared<controller_command>(controller_command{request, std::move(reply)}));
     run();
     return answer;
   }
@@ -190,9 +191,9 @@ TEST_CASE_METHOD(controller_fixture, "controller: on a full disk topics are dele
   auto refused = create("more");
   REQUIRE(refused->size() == 1);
   CHECK(refused->front().error().code == ec::disk_full);
-  auto [deleted, reply] = listen<committed_change>();
-  caf::anon_send(subject,
-                 std::make_shared<delete_topic_command>(delete_topic_command{"orders", std::nullopt, reply}));
+  auto [deleted, reply] = listen<controller_outcome>();
+  caf::anon_send(subject, std::make_shared<controller_command>(
+                              controller_command{delete_topic_request{"orders", std::nullopt}, reply}));
   run();
   commits.finish();
   run();

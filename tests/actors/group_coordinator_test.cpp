@@ -1,5 +1,6 @@
 // A coordinator of consumer groups beside a real leader, on a log in memory and a table on a simulated disk.
 #include "actors/group/group_coordinator.hpp"
+#include "actors/member/member.hpp"
 #include "actors/replica/replica.hpp"
 #include "actors/routing.hpp"
 #include "actors/type_ids.hpp"
@@ -57,7 +58,7 @@ struct coordinator_fixture : test::deterministic_system {
           [](const ptr<replica_failed>&) {},
           [](const ptr<replica_released>&) {},
           [](disk_atom) {},
-          [](const ptr<peer_changed>&) {},
+          [](const ptr<peer_linked>&) {},
           [](const ptr<broker_leave>&) {},
           [](const ptr<broker_stop>&) {},
           [](const ptr<log_opened>&) {},
@@ -108,11 +109,14 @@ struct coordinator_fixture : test::deterministic_system {
       commits.finish_all();
   }
 
-  answer ask(protocol::group_request what) {
+  answer ask(protocol::group_request what, const member_actor& native_member = {}) {
     auto [heard, reply] = listen<protocol::group_answer>();
     auto command = std::make_shared<group_command>();
     command->what = std::move(what);
     command->reply = reply;
+    command->member = native_member;
+    command->native = native_member != nullptr;
+    command->connection = command->native ? native_member.id() : 0;
     caf::anon_send(subject, std::move(command));
     settle();
     return heard;
@@ -227,4 +231,59 @@ TEST_CASE_METHOD(coordinator_fixture,
   pass(1s);
   finish();
   CHECK(committed() == 5);
+}
+
+TEST_CASE_METHOD(coordinator_fixture,
+                 "supervision: the end of a member actor starts its grace period, then a rebalance",
+                 "[groups][supervision]") {
+  env.groups.first_join_delay = 100ms;
+  int pushes = 0;
+  auto stays = sys.spawn(connected_member, member_options{&env, [&] { ++pushes; }});
+  auto goes = sys.spawn(connected_member, member_options{&env, [] {}});
+  auto join = [&](const member_actor& actor, const std::string& id) {
+    protocol::join_group request;
+    request.group = "g";
+    request.who.member = id;
+    request.session_timeout = 6s;
+    request.rebalance_timeout = 60s;
+    request.protocol_type = "consumer";
+    request.protocols = {{"range", ""}};
+    return ask(request, actor);
+  };
+  auto joined = [&](const answer& heard) {
+    finish();
+    REQUIRE(heard->size() == 1);
+    return std::get<protocol::group_joined>(heard->front().value());
+  };
+  auto sync = [&](const member_actor& actor, const protocol::group_joined& as) {
+    protocol::sync_group request;
+    request.group = "g";
+    request.generation = as.generation;
+    request.who.member = as.member;
+    ask(request, actor);
+    finish();
+  };
+  auto first = join(stays, ""), second = join(goes, "");
+  pass(1s);
+  auto stayer = joined(first);
+  REQUIRE(stayer.members.size() == 2);
+  sync(stays, stayer);
+  sync(goes, joined(second));
+  pushes = 0;
+
+  pass(20s); // without a heartbeat: their actors keep the sessions alive
+  finish();
+  CHECK(pushes == 0);
+
+  caf::anon_send_exit(goes, caf::exit_reason::kill);
+  settle();
+  pass(5s);
+  CHECK(pushes == 0);
+  pass(2s);
+  CHECK(pushes == 1);
+  auto alone = joined(join(stays, stayer.member));
+  CHECK(alone.generation == stayer.generation + 1);
+  CHECK(alone.members.size() == 1);
+  caf::anon_send_exit(stays, caf::exit_reason::kill);
+  settle();
 }

@@ -50,7 +50,7 @@ struct replica_fixture : test::deterministic_system {
           [this](const ptr<replica_failed>& m) { failures.push_back(m); },
           [](const ptr<replica_released>&) { FAIL("unexpected"); },
           [](disk_atom) {},
-          [](const ptr<peer_changed>&) { FAIL("unexpected"); },
+          [](const ptr<peer_linked>&) { FAIL("unexpected"); },
           [](const ptr<broker_leave>&) { FAIL("unexpected"); },
           [](const ptr<broker_stop>&) { FAIL("unexpected"); },
           [](const ptr<log_opened>&) { FAIL("unexpected"); },

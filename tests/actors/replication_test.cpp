@@ -103,7 +103,7 @@ struct cluster_fixture : test::deterministic_system {
           [this](const ptr<replica_failed>& m) { failures.push_back(*m); },
           [](const ptr<replica_released>&) { FAIL("unexpected"); },
           [](disk_atom) {},
-          [](const ptr<peer_changed>&) { FAIL("unexpected"); },
+          [](const ptr<peer_linked>&) { FAIL("unexpected"); },
           [](const ptr<broker_leave>&) { FAIL("unexpected"); },
           [](const ptr<broker_stop>&) { FAIL("unexpected"); },
           [](const ptr<log_opened>&) { FAIL("unexpected"); },
@@ -484,9 +484,8 @@ TEST_CASE_METHOD(cluster_fixture, "replication: removed records stay away, whoev
     }
     SECTION("and it learns what to remove when its link is back") {
       at(node_id{3}).cut_off = false;
-      auto link = std::make_shared<peer_changed>();
+      auto link = std::make_shared<peer_linked>();
       link->peer = {node_id{1}, 1, 2};
-      link->up = true;
       caf::anon_send(at(node_id{3}).replica, std::move(link));
       work();
       REQUIRE(heard->size() == 1);

@@ -25,6 +25,8 @@ foreach(kind stale_disks damage)
       ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 600 LABELS chaos)
   endforeach()
 endforeach()
+add_test(NAME "chaos: actors" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/actors_test.py)
+set_tests_properties("chaos: actors" PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 300 LABELS chaos)
 add_test(NAME "chaos: upgrade" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
 set_tests_properties("chaos: upgrade" PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)

@@ -88,6 +88,10 @@ TEST_CASE("peer dispatch: a changed link is told to controller and broker", "[pe
   l.hooks.changed({{node_id{2}, 5, 1}, {}, true, {}});
   l.run();
   CHECK(l.heard == counts{{"controller", 1}, {"broker", 1}});
+  // A lost node is no message: only those that monitor its peer actor learn of it.
+  l.hooks.changed({{node_id{2}, 5, 1}, {}, false, "connection refused"});
+  l.run();
+  CHECK(l.heard == counts{{"controller", 1}, {"broker", 1}});
 }
 
 TEST_CASE("peer dispatch: followers speak to the leader, and the leader to the replica", "[peer]") {

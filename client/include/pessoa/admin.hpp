@@ -107,6 +107,17 @@ struct event_page {
       error; // the node could not be asked: there are no events, and `next` has not moved
 };
 
+// An actor of a node's supervision tree.
+struct actor_info {
+  std::string role; // supervisor, gateway, controller, peer, broker, replica, leader, coordinator, member
+  int depth = 0;    // the supervisor has 0; an actor's parent is the last one before it with a lower depth
+  std::optional<topic_partition> partition;
+  std::optional<int32_t> epoch;      // the partition's leader epoch
+  std::optional<int32_t> other_node; // that a peer stands for, or that a replica or controller follows
+  std::string group;                 // of members
+  uint32_t count = 1;                // the members of a group have one entry
+};
+
 class admin {
 public:
   explicit admin(cluster on) : cluster_(std::move(on)) {}
@@ -147,6 +158,8 @@ public:
   // Error: not_found (no such node).
   result<event_page> events(int32_t node, event_position after = {},
                             std::chrono::milliseconds wait = {}) const;
+  // The live actors of a node. Error: not_found (it is unknown or down).
+  result<std::vector<actor_info>> actors(int32_t node) const;
 
 private:
   cluster cluster_;

@@ -1,0 +1,55 @@
+#include "node/actor_tree.hpp"
+
+#include "schema/base/murmur2.hpp"
+
+namespace pessoa::node {
+
+namespace {
+
+node_id unless_self(node_id node, node_id self) { return node == self ? node_id{-1} : node; }
+
+std::vector<actor_entry> node_level_actors(const actors::routing_snapshot& routes, node_id self) {
+  std::vector<actor_entry> out{{"supervisor", 0}, {"gateway", 1}};
+  out.push_back({.role = "controller", .depth = 1, .other_node = unless_self(routes.controller, self)});
+  for (const auto& [id, node] : routes.nodes)
+    if (id != self && node.linked) out.push_back({.role = "peer", .depth = 2, .other_node = id});
+  out.push_back({"broker", 1});
+  return out;
+}
+
+void add_partition_actors(std::vector<actor_entry>& out, const actors::topic_route& topic, size_t index,
+                          node_id self, const std::map<std::string, size_t>& members) {
+  const auto& route = topic.partitions[index];
+  const partition_id partition{static_cast<int32_t>(index)};
+  out.push_back({"replica", 2, topic.name, partition, route.epoch, unless_self(route.leader, self)});
+  if (route.local != nullptr) out.push_back({"leader", 3, topic.name, partition, route.epoch});
+  if (route.coordinator == nullptr) return;
+  out.push_back({"coordinator", 2, topic.name, partition, route.epoch});
+  for (const auto& [group, count] : members)
+    if (partition_of_key(as_bytes(group), static_cast<int32_t>(topic.partitions.size())) == partition)
+      out.push_back({.role = "member", .depth = 3, .group = group, .count = count});
+}
+
+} // namespace
+
+actor_page list_actors(const actors::routing_snapshot& routes, node_id self,
+                       const std::map<std::string, size_t>& members, const actor_cursor& from,
+                       size_t entries_max) {
+  actor_page page;
+  if (from.topic.empty()) page.actors = node_level_actors(routes, self);
+  for (const auto& [name, id] : routes.by_name) {
+    if (name < from.topic) continue;
+    const auto& topic = *routes.find(id);
+    for (size_t i = name == from.topic ? from.partition : 0; i < topic.partitions.size(); ++i) {
+      if (topic.partitions[i].hosted == nullptr) continue;
+      if (page.actors.size() >= entries_max) {
+        page.next = actor_cursor{name, i};
+        return page;
+      }
+      add_partition_actors(page.actors, topic, i, self, members);
+    }
+  }
+  return page;
+}
+
+} // namespace pessoa::node
