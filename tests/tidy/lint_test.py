@@ -1,0 +1,94 @@
+#!/usr/bin/env python3
+"""lint.py on small trees without git, with the real clang-tidy and the project's checks."""
+import json
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+
+
+def clean(name):
+    return f"inline double {name}(int a) {{ return 2.0 * a; }}\n"
+
+
+def faulty(name):
+    return f"inline double {name}(int a, int b) {{ return 2.0 * (a / b); }}\n"
+
+
+class LintTest(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.root = Path(folder.name)
+        shutil.copy(HERE.parents[1] / ".clang-tidy", self.root)
+        self.write("tests/tidy/unlinted.txt", "lib/old.hpp\nlib/old.cpp\n")
+        self.write("lib/old.hpp", "#pragma once\n" + faulty("old_header"))
+        self.write("lib/old.cpp", faulty("old_source"))
+        self.write("lib/new.cpp", '#include "lib/old.hpp"\n' + clean("new_source"))
+        # As in a unity build with g++'s precompiled headers: no source has a command of its own.
+        command = f"g++ -I{self.root} -DANSWER=42 -Winvalid-pch -include cmake_pch.hxx -c unity_0_cxx.cxx"
+        self.write("build/compile_commands.json", json.dumps([{"command": command, "file": "unity_0_cxx.cxx"}]))
+
+    def write(self, path, text):
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).write_text(text)
+
+    def lint(self, status, *arguments):
+        done = subprocess.run([sys.executable, HERE / "lint.py", "--root", self.root, "--build", self.root / "build", *arguments],
+                              capture_output=True, text=True, timeout=60)
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def test_findings_in_old_files_pass_even_when_a_new_file_includes_them(self):
+        self.assertIn("0 findings in 1 files", self.lint(0))
+
+    def test_an_old_file_is_linted_when_it_is_named(self):
+        self.assertIn("lib/old.cpp:1:", self.lint(1, self.root / "lib/old.cpp"))
+
+    def test_a_finding_in_a_new_header_fails_though_no_new_source_includes_it(self):
+        self.write("lib/new.hpp", "#pragma once\n" + faulty("new_header"))
+        output = self.lint(1)
+        self.assertRegex(output, r"lib/new.hpp:2:.*bugprone-integer-division")
+        self.assertNotIn("old.hpp", output)
+
+    def test_a_finding_in_a_new_test_fails(self):
+        self.write("tests/new_test.cpp", "static_assert(ANSWER == 42);\n" + faulty("new_test"))
+        self.assertRegex(self.lint(1), r"tests/new_test.cpp:2:.*bugprone-integer-division[\s\S]* 1 findings")
+
+    def test_files_with_the_same_local_names_are_all_linted(self):
+        for name in "abc":
+            self.write(f"lib/{name}.cpp", "namespace {\n" + clean("helper") + "}\n")
+        self.lint(0)
+        for name in "abc":
+            self.write(f"lib/{name}.cpp", "namespace {\n" + faulty("helper") + "}\n")
+        output = self.lint(1)
+        self.assertIn("3 findings", output)
+        self.assertNotIn("redefinition", output)
+
+    def test_a_file_that_does_not_compile_fails_and_hides_no_other(self):
+        self.write("lib/a.cpp", '#include "lib/missing.hpp"\n')
+        self.write("lib/b.cpp", faulty("b"))
+        output = self.lint(1)
+        self.assertIn("'lib/missing.hpp' file not found", output)
+        self.assertIn("lib/b.cpp:1:", output)
+
+    def test_a_clean_file_is_cached_until_a_header_of_it_changes(self):
+        self.write("lib/old.hpp", "#pragma once\nusing number = double;\n")
+        self.write("lib/new.cpp", '#include "lib/old.hpp"\ndouble ratio(number a, number b) { return 2.0 * (a / b); }\n')
+        self.assertIn("(0 unchanged", self.lint(0))
+        self.assertIn("(1 unchanged", self.lint(0))
+        self.write("lib/old.hpp", "#pragma once\nusing number = int;\n")
+        self.lint(1)
+        self.lint(1)
+
+    def test_a_broken_configuration_fails(self):
+        self.write(".clang-tidy", "Checks: '-*'\n")
+        self.assertIn("clang-tidy failed on lib/new.cpp", self.lint(1))
+
+
+if __name__ == "__main__":
+    unittest.main()
