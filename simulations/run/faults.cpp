@@ -22,6 +22,8 @@ const std::vector<fault_kind>& fault_kinds() {
       {"pause", "a node stands still, as after SIGSTOP"},
       {"client_pause", "a client stands still, as in a long garbage collection"},
       {"slow_cpu", "each step of a node takes long"},
+      {"late_down", "a node is killed and started again before the others' peer actors for it have exited",
+       0},
       {"slow_disk", "input and output take long"},
       {"stuck_disk", "nothing that the disk was asked for ends for a while"},
       {"hung_disk", "the same, for longer than a replica may lag", 0},
@@ -335,6 +337,7 @@ void faults::calm() {
     node.take_back();
     node.set_speed({});
     if (node.life() != nullptr) node.life()->set_step_cost(0);
+    if (node.life() != nullptr) node.life()->stall_peers_until(0);
     node.power_on();
   }
   for (auto& machine : world_.machines())

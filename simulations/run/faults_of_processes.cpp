@@ -84,6 +84,16 @@ void faults::arrange_processes(const scenario& what) {
       return true;
     });
   if (auto* random = on(what, "client_pause")) arrange_client_pauses(*random);
+  if (auto* random = on(what, "late_down"))
+    repeat(*random, "late_down", 2, [this, random] {
+      auto& victim = any_node(*random);
+      if (victim.life() == nullptr) return false;
+      const auto delay = between(*random, 1000, 3000) * millisecond;
+      for (auto& node : world_.nodes())
+        if (node.life() != nullptr) node.life()->stall_peers_until(node.life()->time().now() + delay);
+      apply({fault_action::kill, target_of(victim), between(*random, 20, 500) * millisecond});
+      return report(true, "the peer actors that stand for " + victim.name() + " exit late");
+    });
   if (auto* random = on(what, "slow_cpu"))
     repeat(*random, "slow_cpu", 2, [this, random] {
       auto& node = any_node(*random);

@@ -23,6 +23,11 @@ uint64_t actor_of(caf::resumable* job) {
   return actor != nullptr ? actor->id() : 0;
 }
 
+bool is_peer_actor(caf::resumable* job) {
+  auto* actor = dynamic_cast<caf::scheduled_actor*>(job);
+  return actor != nullptr && std::string_view{actor->name()} == "peer";
+}
+
 // FNV-1a: the same everywhere.
 uint64_t label_of(std::string_view name) {
   uint64_t hash = 0xcbf29ce484222325ull;
@@ -47,7 +52,8 @@ void process::collect(std::vector<item>& into) {
   if (std::max(paused_until_, busy_until_) > time_.now()) return;
   if (scheduler_ != nullptr)
     for (size_t i = 0; i < scheduler_->jobs.size(); ++i)
-      into.push_back({this, kind::actor, i, 16 + actor_of(scheduler_->jobs[i])});
+      if (peers_stalled_until_ <= time_.now() || !is_peer_actor(scheduler_->jobs[i]))
+        into.push_back({this, kind::actor, i, 16 + actor_of(scheduler_->jobs[i])});
   if (loop_->posted() > 0) into.push_back({this, kind::posted, 0, 1});
   for (size_t i = 0; i < loop_->woken(); ++i)
     into.push_back({this, kind::woken, i, 2});
@@ -110,6 +116,8 @@ std::optional<world_time> process::next_deadline() {
     auto due = scheduler_->clock().schedule().begin()->first.time_since_epoch();
     take(std::chrono::duration_cast<duration>(due).count());
   }
+  if (peers_stalled_until_ > time_.now())
+    next = std::min(next.value_or(peers_stalled_until_), peers_stalled_until_);
   auto free = std::max(paused_until_, busy_until_);
   if (free > time_.now()) {
     bool waits = (scheduler_ != nullptr && !scheduler_->jobs.empty()) || loop_->posted() > 0

@@ -54,6 +54,8 @@ public:
   [[nodiscard]] bool paused() const { return paused_until_ > time_.now(); }
   // Each step keeps it busy for so long: a slow processor.
   void set_step_cost(world_time cost) { step_cost_ = cost; }
+  // Its peer actors do not run until then, so their `down` arrives late.
+  void stall_peers_until(world_time until) { peers_stalled_until_ = until; }
 
   [[nodiscard]] const std::string& name() const { return name_; }
   // Stands for the name where it would be compared at every step; all lives of a program share it.
@@ -81,7 +83,7 @@ private:
   coordinator* scheduler_ = nullptr;
   std::vector<std::function<void()>> io_;
   caf::strong_actor_ptr ran_;
-  world_time paused_until_ = 0, busy_until_ = 0, step_cost_ = 0;
+  world_time paused_until_ = 0, busy_until_ = 0, step_cost_ = 0, peers_stalled_until_ = 0;
 };
 
 } // namespace pessoa::sim
