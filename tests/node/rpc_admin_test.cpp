@@ -142,8 +142,11 @@ TEST_CASE("rpc: a partition that is not open yet has no status", "[node][rpc]") 
   CHECK(*slot == nullptr);
   CHECK(name_of(describe(c, "slow").getDescription().getPartitions()[0].getError())
         == "leader_not_available");
-  CHECK(name_of(c.produce("slow", 1).getError()) == "leader_not_available");
-  n.pass(21s); // who created it is not kept for ever
+  auto write = c.producer.produceRequest();
+  c.fill(write.initRequest(), "slow", make_wire_batch(1));
+  auto held = c.begin(write);
+  n.pass(21s); // neither call waits for ever
+  CHECK(name_of(KJ_ASSERT_NONNULL(*held).getError()) == "leader_not_available");
   KJ_IF_MAYBE (answer, *slot)
     CHECK(answer->getTopic().getPartitions().size() == 1);
   else
