@@ -14,8 +14,6 @@ class Actors(unittest.TestCase):
         self.addCleanup(root.cleanup)
         self.cluster = Cluster(root.name, loopback_places(3))
         self.addCleanup(self.cluster.close)
-        for node in self.cluster.nodes:
-            node.start()
         self.cluster.create_topic("orders", 1)
         self.cluster.await_health("orders")
 

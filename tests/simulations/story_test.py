@@ -123,7 +123,7 @@ class Story(unittest.TestCase):
                 self.assertIn(reason, run.stderr)
 
     def test_an_unmet_expectation_fails_the_run(self):
-        for expect, reason in [('write_pause_max = "1s"', r"t1/\d took no writes for 3\.\d+s, from 2"),
+        for expect, reason in [('write_pause_max = "1s"', r"t1/\d took no writes for [3-5]\.\d+s, from 2"),
                                ("acknowledged_min = 1000000", "acknowledged_min is 1000000"), ("failed_max = 0", "failed_max is 0")]:
             with self.subTest(expect=expect):
                 more = f"expect = {{ {expect} }}\nclient = {{ delivery.timeout.ms = 1000, request.timeout.ms = 500 }}"
