@@ -40,7 +40,8 @@ inline bytes batch_of(const std::string& text, offset base, leader_epoch term) {
   return bytes::take(std::move(batch));
 }
 inline std::string text_of(byte_view batch) {
-  return std::string{as_text(*batch_reader::open(batch).value().next().value()->record.value)};
+  return std::string{
+      as_text(batch_reader::open(batch).value().next().value()->record.value.value_or(byte_view{}))};
 }
 inline std::string voters_text(const voters_changed& who) {
   std::ostringstream out;

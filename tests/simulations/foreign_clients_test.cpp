@@ -16,6 +16,7 @@ scenario nobody_in(int64_t seconds) {
   scenario out;
   out.name = "test";
   out.seconds = seconds;
+  out.all_faults = false;
   out.writers = out.plain_writers = out.readers = 0;
   return out;
 }
