@@ -110,7 +110,7 @@ class Installed(unittest.TestCase):
         self.assertIn('\n#kafka-listen = "127.0.0.1:9092"\n', settings)
 
     def test_the_testkit_brings_the_simulator(self) -> None:
-        self.assertIn(b"pessoa-testkit", self.at.run("pessoa", "simulate").stderr)
+        self.assertIn(b"pessoa-testkit", self.at.run("pessoa", "simulate").stdout)
         [testkit] = glob.glob(os.path.join(PACKAGES, "pessoa-testkit_*.deb"))
         shutil.copy(testkit, self.at.at("/tmp/testkit.deb"))
         self.at.ok("dpkg", "-i", "/tmp/testkit.deb")
