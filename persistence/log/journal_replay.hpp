@@ -1,4 +1,4 @@
-// What the journal's frames mean for one log: which of them it lacks, and how far they prove that it was
+// Compares the journal's frames with one log: which of them it lacks, and how far they prove that it was
 // durable. Pure.
 #pragma once
 

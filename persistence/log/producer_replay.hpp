@@ -7,7 +7,7 @@
 
 namespace pessoa::persistence {
 
-// What lies behind the newest producer snapshot.
+// The part of the log behind the newest producer snapshot.
 struct snapshot_lag {
   offset snapshot_end{0};
   uint64_t written_bytes = 0;

@@ -47,7 +47,7 @@ public:
   void clean_up(const std::function<bool(const topic_id&)>& is_deleted, instant now, timestamp wall);
 
   // -- the table ---
-  // What is to be read next, from a table that has all committed decisions. Call it after every other call.
+  // The next query, for a table that has all committed decisions. Call it after every other call.
   std::optional<groups_query> next_query();
   void on_read(const stored_groups& found, instant now, timestamp wall);
 

@@ -1,4 +1,4 @@
-// What a coordinator keeps in memory about the groups that are only in its table: enough to tell when some of them need a
+// A coordinator's in-memory summary of the groups that are only in its table: enough to tell when some of them need a
 // clean-up, so that the table is not searched at every upkeep. Nothing here grows with the number of groups, except the
 // names that wait for their clean-up.
 //

@@ -22,7 +22,7 @@ public:
   // All faults were healed at once: their ends are no longer reported.
   void calm() { calm_ = true; }
 
-  // What was applied, with roles resolved and times counted from the construction.
+  // The steps applied, with roles resolved and times counted from the construction.
   [[nodiscard]] const std::vector<timeline_step>& applied() const { return applied_; }
 
 private:

@@ -24,7 +24,7 @@ struct fault_choice {
   std::optional<int64_t> times = {}; // at most, in one seed; nullopt: as its kind has it
 };
 
-// What a run must show beyond the checkers.
+// Conditions that a run must meet beyond the checkers.
 struct expectations {
   std::optional<world_time> write_pause_max;                         // workload/write_pauses.hpp
   std::optional<uint64_t> acknowledged_min, failed_max, doubled_max; // records

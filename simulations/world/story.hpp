@@ -1,4 +1,4 @@
-// What happened in a run, for people: faults, starts and ends of processes, and the typed events of the nodes.
+// A readable account of a run: faults, starts and ends of processes, and the typed events of the nodes.
 // It is no part of the trace's hash, and nothing in the run reads it.
 #pragma once
 
