@@ -119,10 +119,12 @@ void leader_state::abandon(const ptr<fetch_command>& command) {
 void leader_state::query(const ptr<offset_query>& query) {
   if (auto checked = leader_->check_epoch(query->known_epoch); !checked)
     return query->reply->answer(checked.error());
-  if (leader_->hands_over())
+  const bool start = query->at == offset_query::place::start;
+  // A leader that reaches too few replicas can still read, and without a majority no successor will come.
+  if (leader_->hands_over() && !(start && leader_->hands_over_for_links()))
     return query->reply->answer(
         error{ec::leader_not_available, to_string(leader_->key()) + " is changing its leader"});
-  if (query->at == offset_query::place::start) return answer(query, {});
+  if (start) return answer(query, {});
   wait_for_offsets(query);
 }
 

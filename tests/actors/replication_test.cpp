@@ -376,6 +376,32 @@ TEST_CASE_METHOD(cluster_fixture,
 }
 
 TEST_CASE_METHOD(cluster_fixture,
+                 "replication: a leader whose hand-over stays unanswered reports its log start",
+                 "[actors][replication]") {
+  work();
+  auto& survivor = at(node_id{1});
+  std::vector<std::shared_ptr<controller_command>> unanswered;
+  survivor.env.ask_controller = [&](auto command) { unanswered.push_back(std::move(command)); };
+  kill(node_id{2});
+  kill(node_id{3});
+  auto change = std::make_shared<links_changed>();
+  change->links.unreachable = {node_id{2}, node_id{3}};
+  caf::anon_send(survivor.leader, std::move(change));
+  run();
+  REQUIRE(unanswered.size() == 1);
+
+  auto [heard, reply] = listen<offset_answer>();
+  auto query = std::make_shared<offset_query>();
+  query->at = offset_query::place::start;
+  query->reply = std::move(reply);
+  caf::anon_send(survivor.leader, std::move(query));
+  run();
+  REQUIRE(heard->size() == 1);
+  CHECK(heard->front().value().at == offset{0});
+  survivor.env.ask_controller = [](const auto&) {};
+}
+
+TEST_CASE_METHOD(cluster_fixture,
                  "replication: a node that was registered twice comes back with its newer incarnation",
                  "[actors][replication]") {
   work();
