@@ -6,7 +6,6 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     late_sync.cpp
     log_loan.cpp
     log_status.cpp
-    routing.cpp
     broker/broker.cpp
     broker/broker_state.cpp
     broker/broker_storage.cpp
@@ -45,4 +44,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     replica/replica_table.cpp
     replica/setting_aside.cpp
     supervisor/supervisor.cpp
-  LINK pessoa_protocol pessoa_persistence pessoa_wire pessoa_caf)
+  LINK pessoa_routing pessoa_protocol pessoa_persistence pessoa_wire pessoa_caf)
+
+# The routing snapshot, for readers that do without CAF.
+pessoa_library(pessoa_routing SOURCES routing.cpp LINK pessoa_protocol)

@@ -5,6 +5,7 @@
 // interfaces (actors/interfaces.hpp) read as a list of these names.
 #pragma once
 
+#include "actors/client_requests.hpp"
 #include "actors/peers.hpp"
 #include "actors/responder.hpp"
 #include "persistence/commit/commit_service.hpp"
@@ -25,89 +26,7 @@
 
 namespace pessoa::actors {
 
-// -- to a partition ---
-
-struct produce_command {
-  batch_facts facts; // of validate_batch, done where the bytes came in
-  // Exactly facts.header.size() bytes, ours to stamp until it is handed to the log.
-  std::shared_ptr<uint8_t[]> batch;
-  protocol::acks level = protocol::acks::all;
-  instant deadline;
-  std::optional<leader_epoch> known_epoch;
-  std::shared_ptr<void> charge; // the bytes' place in a budget; let go of with the batch
-  responder_ptr<protocol::produced> reply;
-  // Another batch of the same partition that came at the same moment: one message for all of them.
-  std::shared_ptr<produce_command> next;
-};
-
-struct fetched {
-  bytes batches;
-  offset next{0};
-  offset high_watermark{0};
-  offset log_start{0};
-  std::shared_ptr<void> charge;     // the batches' place in a budget; let go of with them
-  persistence::stored_extent there; // what lay there to be read
-};
-
-struct fetch_command {
-  offset from{0};
-  size_t bytes_min = 1;
-  size_t bytes_max = 1 << 20;
-  instant deadline;
-  std::optional<leader_epoch> known_epoch;
-  leader_epoch epoch_before = no_epoch; // of the record before `from`, as far as the client knows
-  // True: a first batch that is larger than bytes_max is returned all the same, so that consumers make
-  // progress (KIP-74). False: it is neither returned nor read.
-  bool whole_batch = true;
-  // Asked before batches are read into memory: their place in a budget, or null when it is full. Any thread; may be empty.
-  std::function<std::shared_ptr<void>(size_t bytes)> reserve;
-  responder_ptr<fetched> reply;
-  protocol::request_id id = 0; // the partition's own
-};
-// The caller of a parked fetch has gone.
-struct fetch_abandoned {
-  std::shared_ptr<fetch_command> command;
-};
-
-struct offset_query {
-  enum class place : uint8_t { start, end, time, newest } at = place::end; // newest: the largest time
-  timestamp time = no_timestamp;
-  std::optional<leader_epoch> known_epoch;
-  responder_ptr<struct offset_answer> reply;
-};
-struct offset_answer {
-  offset at = no_offset; // -1: no record is that young
-  timestamp time = no_timestamp;
-  leader_epoch epoch = no_epoch; // that wrote the record there; at the end, the one that will
-  offset log_end{0};
-};
-
-// Where an epoch ended, so that a replica or client can tell whether its log matches (KIP-101, KIP-320).
-struct epoch_query {
-  leader_epoch epoch = no_epoch;
-  std::optional<leader_epoch> known_epoch;
-  responder_ptr<protocol::epoch_end> reply;
-};
-
-struct partition_status {
-  partition_key key;
-  leader_epoch epoch = no_epoch;
-  offset log_start{0}, high_watermark{0}, log_end{0};
-  uint64_t bytes = 0;
-  size_t segments = 0;
-  std::optional<error> failed;
-  std::vector<timestamp> times = {}; // see status_query; empty while the log is in other hands
-};
-struct status_query {
-  responder_ptr<partition_status> reply;
-  std::vector<offset> unread = {}; // also answers when the batches with these offsets begin; -1: not known
-  bool confirmed = false;          // the high watermark is -1 unless the followers confirm the leader
-};
-
-struct delete_records_command {
-  offset before{-1}; // -1: the high watermark
-  responder_ptr<offset> reply;
-};
+// -- to a partition; the requests of clients are in actors/client_requests.hpp ---
 
 struct settings_change {
   topic_config config;
@@ -155,12 +74,6 @@ struct replica_stop {
   bool remove = false; // delete the data too: an explicit committed record said so
   responder_ptr<partition_key> reply;
   bool set_aside = false; // move the data out of the way instead
-};
-struct verified_log {
-  offset start{0};          // from here on, equal replicas have equal digests
-  offset high_watermark{0}; // as far as this replica knows
-  uint64_t bytes = 0;
-  uint64_t digest = 0; // 0: none was made
 };
 // Reads the whole log, and verifies every byte. A damaged replica fails, unless it is the last one in sync.
 struct verify_command {

@@ -4,6 +4,11 @@
 
 namespace pessoa::actors {
 
+const partition_route* topic_route::find(partition_id index) const {
+  auto at = static_cast<size_t>(index.value());
+  return at < partitions.size() ? &partitions[at] : nullptr;
+}
+
 const topic_route* routing_snapshot::find(const topic_id& id) const {
   auto found = topics.find(id);
   return found == topics.end() ? nullptr : found->second.get();
@@ -12,6 +17,16 @@ const topic_route* routing_snapshot::find(const topic_id& id) const {
 const topic_route* routing_snapshot::find(std::string_view name) const {
   auto found = by_name.find(name);
   return found == by_name.end() ? nullptr : find(found->second);
+}
+
+result<const topic_route*> routing_snapshot::topic_named(const std::string& name) const {
+  if (auto* found = find(name)) return found;
+  return error{ec::unknown_topic, "there is no topic " + pessoa::quoted(name)};
+}
+
+const partition_route* routing_snapshot::find_partition(const partition_key& key) const {
+  auto* topic = find(key.topic);
+  return topic != nullptr ? topic->find(key.index) : nullptr;
 }
 
 bool routing_snapshot::cut_off(const partition_route& partition) const {

@@ -5,7 +5,8 @@
 // they look at it. A snapshot may be a moment old: the partition's epoch check decides, not the snapshot.
 #pragma once
 
-#include "actors/interfaces.hpp"
+#include "protocol/liveness/reachability.hpp"
+#include "protocol/metadata/metadata_image.hpp"
 #include "schema/base/snapshot_map.hpp"
 #include "schema/base/snapshot_vector.hpp"
 #include "schema/records/metadata_records.hpp"
@@ -20,20 +21,26 @@
 
 namespace pessoa::actors {
 
+// Defined in actors/route_handles.hpp, so that this header needs no CAF.
+struct leader_handle;
+struct replica_handle;
+struct coordinator_handle;
+
 struct partition_route {
   node_id leader{-1};
   leader_epoch epoch = no_epoch;
   std::vector<node_id> replicas, isr;
   // When this node leads it and its log is open; else null.
-  leader_actor local;
+  std::shared_ptr<const leader_handle> local;
   // The copy that this node hosts, leading or not; null: none, or not open.
-  replica_actor hosted;
+  std::shared_ptr<const replica_handle> hosted;
   // The reason why it is not open, if it should be.
   std::optional<error> offline;
   std::vector<node_id> eligible,
       suspect; // out of the in-sync set, and may lead again (protocol/metadata/partition_draft.hpp)
   int16_t min_in_sync = 1;
-  group_coordinator_actor coordinator; // of the groups that it holds, when `local` leads the offsets topic's
+  // Of the groups that it holds, when `local` leads a partition of the offsets topic.
+  std::shared_ptr<const coordinator_handle> coordinator;
 };
 
 struct topic_route {
@@ -43,6 +50,9 @@ struct topic_route {
   topic_config config;
   std::map<std::string, std::string> chosen;   // of it, what was set and is no default
   snapshot_vector<partition_route> partitions; // by index
+
+  // Null for an index that it does not have, a negative one included.
+  [[nodiscard]] const partition_route* find(partition_id index) const;
 };
 
 struct node_route {
@@ -70,6 +80,9 @@ struct routing_snapshot {
 
   [[nodiscard]] const topic_route* find(const topic_id& id) const;
   [[nodiscard]] const topic_route* find(std::string_view name) const;
+  // Error: unknown_topic.
+  [[nodiscard]] result<const topic_route*> topic_named(const std::string& name) const;
+  [[nodiscard]] const partition_route* find_partition(const partition_key& key) const;
   // Whether this node leads the partition as far as it knows, but has no controller, and too few replicas to
   // commit or a reason to think that it is fenced: another node may lead it by now.
   [[nodiscard]] bool cut_off(const partition_route& partition) const;

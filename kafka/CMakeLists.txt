@@ -41,8 +41,8 @@ target_include_directories(pessoa_kafka_codec PUBLIC $<BUILD_INTERFACE:${CMAKE_B
 pessoa_library(pessoa_kafka_draw SOURCES ${draw_sources} LINK pessoa_kafka_codec)
 add_dependencies(pessoa_kafka_draw pessoa_kafka_codec)
 
-# What answers requests: handlers over the gateway.
-pessoa_library(pessoa_kafka PRECOMPILED pessoa_actor_headers
+# What answers requests: handlers over the front.
+pessoa_library(pessoa_kafka
   SOURCES
     errors.cpp
     handlers/alter_configs.cpp
@@ -76,10 +76,9 @@ pessoa_library(pessoa_kafka PRECOMPILED pessoa_actor_headers
     handlers/offset_delete.cpp
     handlers/offset_fetch.cpp
     handlers/offset_for_leader_epoch.cpp
-    handlers/offsets_topic.cpp
     handlers/produce.cpp
     handlers/sync_group.cpp
     handlers/topic_settings.cpp
     server.cpp
     service.cpp
-  LINK pessoa_kafka_codec pessoa_actors)
+  LINK pessoa_kafka_codec pessoa_api)

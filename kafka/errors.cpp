@@ -7,9 +7,9 @@ namespace pessoa::kafka {
 namespace {
 
 // Numbers of Kafka's that more than one row below needs.
-constexpr int16_t not_leader_or_follower = 6, request_timed_out = 7, not_enough_replicas = 19,
-                  invalid_replication_factor = 38, not_controller = 41, storage_error = 56,
-                  unknown_topic_id = 100;
+constexpr int16_t not_leader_or_follower = 6, request_timed_out = 7, invalid_topic = 17,
+                  not_enough_replicas = 19, invalid_replication_factor = 38, not_controller = 41,
+                  storage_error = 56, unknown_topic_id = 100;
 
 // The requests that go to one partition's leader.
 bool is_for_a_partition(api_key asked) {
@@ -197,6 +197,9 @@ int16_t kafka_number(ec code, api_key asked, int16_t version) {
   case ec::corrupt_data:
     // 2 ends a consumer with the offset in its message; a producer would send its batch again for ever.
     return asked == api_key::fetch ? describe(code).kafka_number : storage_error;
+  case ec::denied: // these two are denied only on internal topics, for which Kafka has this number
+    return asked == api_key::produce || asked == api_key::delete_records ? invalid_topic
+                                                                         : describe(code).kafka_number;
   case ec::disk_full:
   case ec::storage_failed:
     return disk_trouble(asked, version);

@@ -136,13 +136,13 @@ private:
     return frame.size >= sizeof key && load_be<int16_t>(frame.data.get()) == key;
   }
   static answer bug(const service_options& options, const caller& from, const kj::Exception& e) {
-    options.log->fail("kafka", "a request of " + from.peer + " ended with " + e.getDescription().cStr());
+    options.log->fail("kafka", "a request of " + to_string(from.to->who()) + " ended with "
+                                   + e.getDescription().cStr());
     return closing({ec::internal, "the request could not be served"});
   }
   static void note_client(caller& from, const request_head& head) {
-    if (!head.client_id || from.client_id_sent == head.client_id) return;
-    from.client_id_sent = head.client_id;
-    from.client_id = quoted(*head.client_id);
+    if (head.client_id && *head.client_id != from.to->who().client_id)
+      from.to->identify(api::client_protocol::kafka, *head.client_id);
   }
   [[nodiscard]] bool is_served(const request_head& head) const {
     auto allowed = options_->apis.find(head.key);

@@ -4,8 +4,8 @@
 // Commands to a partition are sent before serve() returns, so requests of one connection reach it in order.
 #pragma once
 
+#include "api/front.hpp"
 #include "kafka/codec/writer.hpp"
-#include "kafka/gateway.hpp"
 #include "schema/seams/io_loop.hpp"
 
 #include <memory>
@@ -27,12 +27,9 @@ struct request_frame {
 
 // One connection, as handlers see it. Only on its loop; lives as long as the connection or the last request on it.
 struct caller {
-  std::string peer;                          // "127.0.0.1:53122", for logs
-  host_port reached;                         // the address of ours that the client reached
-  std::string client_id = "?";               // of the last request, quoted
-  std::optional<std::string> client_id_sent; // the same as it came
-  std::string software = "?";                // name and version as ApiVersions told them, quoted
-  std::unique_ptr<gateway> to;               // the node
+  host_port reached;              // the address of ours that the client reached
+  std::string software = "?";     // name and version as ApiVersions told them, quoted
+  std::unique_ptr<api::front> to; // the node; it knows the client's address and id
 };
 
 struct answer {

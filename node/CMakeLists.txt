@@ -32,11 +32,30 @@ pessoa_library(pessoa_node_io
   LINK pessoa_wire pessoa_node_requests)
 
 # The same for Kafka's clients; their requests go to actors.
-pessoa_library(pessoa_node_kafka PRECOMPILED pessoa_actor_headers
+pessoa_library(pessoa_node_kafka
   SOURCES
     kafka/kafka_connection.cpp
     kafka/kafka_listener.cpp
   LINK pessoa_node_io pessoa_kafka)
+
+# The capabilities of the RPC protocol, over the front.
+pessoa_library(pessoa_node_rpc
+  SOURCES
+    rpc/actors.cpp
+    rpc/admin.cpp
+    rpc/consumer.cpp
+    rpc/coordinator_route.cpp
+    rpc/elsewhere.cpp
+    rpc/events.cpp
+    rpc/groups.cpp
+    rpc/membership.cpp
+    rpc/produce_queue.cpp
+    rpc/producer.cpp
+    rpc/relayed_membership.cpp
+    rpc/remote_nodes.cpp
+    rpc/session.cpp
+    rpc/translate.cpp
+  LINK pessoa_node_io pessoa_api pessoa_actors) # the latter for actors/events.cpp
 
 # The links to the other nodes.
 pessoa_library(pessoa_node_peer
@@ -57,9 +76,7 @@ pessoa_library(pessoa_node_peer
 find_package(spdlog REQUIRED)
 pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
   SOURCES
-    actor_tree.cpp
     front.cpp
-    http/health.cpp
     log_stderr.cpp
     member_registry.cpp
     metrics/group_lag.cpp
@@ -68,22 +85,8 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     outbox.cpp
     peer/dispatch.cpp
     recover.cpp
-    rpc/actors.cpp
-    rpc/admin.cpp
-    rpc/consumer.cpp
-    rpc/coordinator_route.cpp
-    rpc/elsewhere.cpp
-    rpc/events.cpp
-    rpc/groups.cpp
-    rpc/membership.cpp
-    rpc/produce_queue.cpp
-    rpc/producer.cpp
-    rpc/relayed_membership.cpp
-    rpc/session.cpp
-    rpc/translate.cpp
-    rpc/verify.cpp
     set_aside_reader.cpp
     wiring.cpp
-  LINK pessoa_node_settings pessoa_node_io pessoa_node_kafka pessoa_node_peer pessoa_actors
+  LINK pessoa_node_settings pessoa_node_io pessoa_node_kafka pessoa_node_rpc pessoa_node_peer pessoa_actors
   PRIVATE_LINK spdlog::spdlog)
 target_compile_definitions(pessoa_node PRIVATE PESSOA_VERSION="${PROJECT_VERSION}")

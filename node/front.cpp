@@ -1,29 +1,29 @@
 #include "node/front.hpp"
 
+#include "actors/route_handles.hpp"
 #include "actors/type_ids.hpp"
-#include "node/bridge.hpp"
+#include "api/bridge.hpp"
+#include "api/groups.hpp"
 #include "node/member_registry.hpp"
-#include "schema/base/murmur2.hpp"
-#include "schema/records/group_records.hpp"
+#include "node/node_view.hpp"
+#include "schema/internal_topics.hpp"
 
 #include <caf/send.hpp>
 
-#include <iterator>
 #include <optional>
 #include <set>
 
 namespace pessoa::node {
 
-using actors::committed_change;
 using actors::leader_actor;
 using actors::partition_status;
+using api::bridge;
+using api::fetched_records;
 
 namespace {
 
 const error leader_ended{ec::not_leader, "the partition's leader has ended"};
 const error node_stops{ec::shutting_down, "the node is stopping"};
-const error groups_only{ec::denied, "only the coordinators of consumer groups change the records of "
-                                        + std::string{offsets_topic}};
 
 const error node_isolated{ec::leader_not_available,
                           "this node is cut off from the controller, so its metadata may be outdated"};
@@ -34,11 +34,6 @@ const error leader_cut_off{ec::not_leader,
 // A client that has just connected may have found no other node, and has this long to read to the end.
 constexpr duration new_connection_grace = std::chrono::seconds{1};
 
-bool belongs_to_groups(const actors::routing_snapshot& routes, const topic_id& topic) {
-  auto* found = routes.find(topic); // null: it was deleted a moment ago
-  return found != nullptr && found->name == offsets_topic;
-}
-
 // Null when the budget is used up.
 std::shared_ptr<void> reserve(byte_budget& replies, size_t bytes) {
   auto ticket = replies.try_acquire(bytes);
@@ -47,6 +42,8 @@ std::shared_ptr<void> reserve(byte_budget& replies, size_t bytes) {
 
 } // namespace
 
+api::node_view front::view() const { return view_of(*node_.env); }
+
 std::shared_ptr<void> front::reserve_reply(size_t bytes) { return reserve(*replies_, bytes); }
 
 // -- while this node is cut off from the others ---
@@ -54,21 +51,20 @@ std::shared_ptr<void> front::reserve_reply(size_t bytes) { return reserve(*repli
 bool front::cut_off(const topic_id& topic, partition_id index) const {
   auto now = routes();
   if (!now->links.isolated) return false;
-  auto* route = now->find(topic);
-  auto at = static_cast<size_t>(index.value());
-  return route != nullptr && at < route->partitions.size() && now->cut_off(route->partitions[at]);
+  auto* route = now->find_partition({topic, index});
+  return route != nullptr && now->cut_off(*route);
 }
 
 bool front::note_cut_off_request() {
-  if (*redirect_ != kafka::redirect::none) return true;
-  *redirect_ = kafka::redirect::omit_self;
+  if (*redirect_ != api::redirect::none) return true;
+  *redirect_ = api::redirect::omit_self;
   return false;
 }
 
-kafka::redirect front::take_redirect() {
-  if (!routes()->links.isolated) *redirect_ = kafka::redirect::none;
-  if (*redirect_ == kafka::redirect::none) return kafka::redirect::none;
-  return std::exchange(*redirect_, kafka::redirect::disconnect);
+api::redirect front::take_redirect() {
+  if (!routes()->links.isolated) *redirect_ = api::redirect::none;
+  if (*redirect_ == api::redirect::none) return api::redirect::none;
+  return std::exchange(*redirect_, api::redirect::disconnect);
 }
 
 kj::Promise<error> front::when_isolated() {
@@ -84,46 +80,34 @@ kj::Promise<error> front::when_isolated() {
 
 result<leader_actor> front::local_leader(const topic_id& topic, partition_id index) const {
   auto routes = node_.env->routes->load();
-  return local_leader(routes->find(topic), topic, index);
+  auto* route = routes->find(topic);
+  if (route == nullptr) return api::no_topic_with_id(topic);
+  return local_leader(*route, index);
 }
 
-result<leader_actor> front::local_leader(const actors::topic_route* route, const topic_id& topic,
-                                         partition_id index) const {
-  if (route == nullptr)
-    return error{ec::unknown_topic_id, "there is no topic with the id " + to_string(topic)};
-  if (index.value() < 0 || static_cast<size_t>(index.value()) >= route->partitions.size())
+result<leader_actor> front::local_leader(const actors::topic_route& topic, partition_id index) const {
+  if (topic.find(index) == nullptr)
     return error{ec::unknown_partition,
-                 "topic '" + route->name + "' has " + std::to_string(route->partitions.size())
+                 "topic '" + topic.name + "' has " + std::to_string(topic.partitions.size())
                      + " partitions, not one with the index " + std::to_string(index.value())};
-  auto& partition = route->partitions[static_cast<size_t>(index.value())];
-  auto name = [&] { return route->name + "[" + std::to_string(index.value()) + "]"; };
+  auto& partition = *topic.find(index);
+  auto name = [&] { return topic.name + "[" + std::to_string(index.value()) + "]"; };
   // Checked before the state of the copy here: the leader's copy may be fine.
   if (partition.leader != node_id{-1} && partition.leader != node_.env->self)
     return error{ec::not_leader, name() + " is led by node " + std::to_string(partition.leader.value())};
   if (partition.offline)
     return error{partition.offline->code, name() + " is offline: " + partition.offline->message};
   if (partition.local == nullptr) return error{ec::leader_not_available, name() + " has no leader here yet"};
-  return partition.local;
+  return partition.local->actor;
 }
 
-void front::produce(const topic_id& topic, partition_id partition,
-                    std::shared_ptr<actors::produce_command> command) {
-  auto routes = node_.env->routes->load();
-  auto* route = routes->find(topic);
-  auto leader = local_leader(route, topic, partition);
-  if (routes->links.isolated)
+void front::send_batch(const actors::routing_snapshot& routes, const actors::topic_route& topic,
+                       partition_id partition, std::shared_ptr<actors::produce_command> command) {
+  auto leader = local_leader(topic, partition);
+  if (routes.links.isolated)
     note_cut_off_request(); // the leader decides; this counts if the client then asks
   if (!leader) return command->reply->answer(leader.error());
-  if (route->name == offsets_topic) return command->reply->answer(groups_only);
   outbox_->send(*leader, std::move(command));
-}
-
-kj::Promise<result<protocol::produced>> front::store(const topic_id& topic, partition_id partition,
-                                                     std::shared_ptr<actors::produce_command> command) {
-  auto made = bridge<protocol::produced>(loop_, leader_ended);
-  command->reply = kj::mv(made.reply);
-  produce(topic, partition, std::move(command));
-  return kj::mv(made.promise);
 }
 
 kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partition_id partition,
@@ -201,11 +185,10 @@ kj::Promise<result<protocol::epoch_end>> front::find_epoch_end(const topic_id& t
   return kj::mv(made.promise);
 }
 
-kj::Promise<result<offset>> front::delete_records(const topic_id& topic, partition_id partition,
-                                                  offset before) {
+kj::Promise<result<offset>> front::send_deletion(const topic_id& topic, partition_id partition,
+                                                 offset before) {
   auto leader = local_leader(topic, partition);
   if (!leader) return result<offset>{leader.error()};
-  if (belongs_to_groups(*routes(), topic)) return result<offset>{groups_only};
   auto made = bridge<offset>(loop_, leader_ended);
   caf::anon_send(*leader, std::make_shared<actors::delete_records_command>(
                               actors::delete_records_command{before, made.reply}));
@@ -218,20 +201,29 @@ kj::Promise<result<partition_status>> front::status(const actors::partition_rout
     return result<partition_status>{std::move(why)};
   }
   auto made = bridge<partition_status>(loop_, leader_ended);
-  caf::anon_send(route.local,
+  caf::anon_send(route.local->actor,
                  std::make_shared<actors::status_query>(actors::status_query{made.reply, {}, confirmed}));
   return kj::mv(made.promise);
-}
-
-kj::Promise<result<partition_status>> front::copy_status(const actors::partition_route& route) {
-  return copy_status(route, {});
 }
 
 kj::Promise<result<partition_status>> front::copy_status(const actors::partition_route& route,
                                                          std::vector<offset> unread) {
   auto made = bridge<partition_status>(loop_, {ec::not_found, "this node has no replica of it any more"});
-  caf::anon_send(route.hosted,
+  caf::anon_send(route.hosted->actor,
                  std::make_shared<actors::status_query>(actors::status_query{made.reply, std::move(unread)}));
+  return kj::mv(made.promise);
+}
+
+kj::Promise<result<actors::verified_log>> front::verify_replica(const partition_key& key, offset from,
+                                                                offset end) {
+  using outcome = result<actors::verified_log>;
+  auto snapshot = routes();
+  auto* route = snapshot->find_partition(key);
+  if (route != nullptr && route->offline) return outcome{*route->offline};
+  if (route == nullptr || route->hosted == nullptr) return outcome{ec::not_found, "it is not open"};
+  auto made = bridge<actors::verified_log>(loop_, {ec::not_found, "it was closed meanwhile"});
+  caf::anon_send(route->hosted->actor,
+                 std::make_shared<actors::verify_command>(actors::verify_command{from, end, 0, made.reply}));
   return kj::mv(made.promise);
 }
 
@@ -258,12 +250,11 @@ struct group_place {
   bool cut_off;
 };
 std::optional<group_place> place_of(const actors::routing_snapshot& routes, const std::string& group) {
-  auto* topic = routes.find(offsets_topic);
-  if (topic == nullptr) return std::nullopt;
-  auto index = partition_of_key(as_bytes(group), static_cast<int32_t>(topic->partitions.size()));
-  auto& partition = topic->partitions[static_cast<size_t>(index.value())];
-  if (partition.coordinator == nullptr) return std::nullopt;
-  return group_place{index, partition.epoch, partition.coordinator, routes.cut_off(partition)};
+  auto found = api::find_group_partition(routes, group);
+  if (!found || found->route->coordinator == nullptr) return std::nullopt;
+  auto& partition = *found->route;
+  return group_place{found->key.index, partition.epoch, partition.coordinator->actor,
+                     routes.cut_off(partition)};
 }
 
 } // namespace
@@ -276,8 +267,10 @@ void front::end_members() {
   if (members_ != nullptr) members_->end_all();
 }
 
-kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& group,
-                                                             protocol::group_request request) {
+std::map<std::string, size_t> front::members_by_group() const { return node_.members->count_by_group(); }
+
+kj::Promise<result<protocol::group_answer>> front::send_to_group(const std::string& group,
+                                                                 protocol::group_request request) {
   using outcome = result<protocol::group_answer>;
   auto place = place_of(*node_.env->routes->load(), group);
   if (!place) return outcome{not_coordinator};
@@ -307,6 +300,12 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
   return kj::mv(made.promise);
 }
 
+std::unique_ptr<api::front> front::for_member(api::caller member) const {
+  // Requests of an earlier membership must have a lower number, so the clock gives it.
+  return std::make_unique<front>(node_, loop_, std::move(member), nullptr,
+                                 static_cast<uint64_t>(time().now().time_since_epoch().count()));
+}
+
 kj::Promise<result<protocol::groups_listed>> front::groups_of(partition_id partition) {
   using listed = result<protocol::groups_listed>;
   auto routes = node_.env->routes->load();
@@ -321,51 +320,32 @@ kj::Promise<result<protocol::groups_listed>> front::groups_of(partition_id parti
   auto command = std::make_shared<actors::group_command>();
   command->what = protocol::list_groups{};
   command->reply = made.reply;
-  caf::anon_send(coordinator, std::move(command));
+  caf::anon_send(coordinator->actor, std::move(command));
   return made.promise.then([](result<protocol::group_answer> done) -> listed {
     if (!done) return done.error();
     return std::get<protocol::groups_listed>(std::move(*done));
   });
 }
 
-kj::Promise<result<protocol::groups_listed>> front::list_groups() {
-  using listed = result<protocol::groups_listed>;
-  auto routes = node_.env->routes->load();
-  auto* topic = routes->find(offsets_topic);
-  auto count = topic != nullptr ? topic->partitions.size() : 0;
-  auto all = kj::heapArrayBuilder<kj::Promise<listed>>(count);
-  for (size_t i = 0; i < count; ++i)
-    all.add(groups_of(partition_id{static_cast<int32_t>(i)}));
-  return kj::joinPromises(all.finish()).then([](kj::Array<listed> lists) -> listed {
-    protocol::groups_listed out;
-    for (auto& list : lists) {
-      if (!list && list.error().code == ec::not_leader) continue; // another node lists them
-      if (!list) return list.error();
-      std::move(list->groups.begin(), list->groups.end(), std::back_inserter(out.groups));
-    }
-    return out;
-  });
-}
-
 // -- changes of the metadata ---
 
-kj::Promise<result<committed_change>> front::change(controller_request what) {
+kj::Promise<result<controller_outcome>> front::send_to_controller(controller_request request) {
+  using outcome = result<controller_outcome>;
   auto made =
       bridge<controller_outcome>(loop_, {ec::unknown_result, "the controller ended before it answered"});
-  caf::anon_send(node_.controller, std::make_shared<actors::controller_command>(
-                                       actors::controller_command{std::move(what), made.reply}));
-  return kj::mv(made.promise)
-      .then([self = *this](result<controller_outcome> done) mutable -> kj::Promise<result<committed_change>> {
-        if (!done) return result<committed_change>{done.error()};
-        return self.applied(done->index, wait_ms_max)
-            .then([done = committed_change{done->index, done->topic}](
-                      result<metadata_index> index) -> result<committed_change> {
-              if (!index)
-                return error{ec::unknown_result,
-                             "it was decided, but not yet applied: " + index.error().message};
-              return done;
-            });
-      });
+  auto command = std::make_shared<actors::controller_command>();
+  command->what = std::move(request);
+  command->reply = made.reply;
+  caf::anon_send(node_.controller, std::move(command));
+  return kj::mv(made.promise).then([this](outcome done) -> kj::Promise<outcome> {
+    if (!done) return kj::mv(done);
+    return applied(done->index, api::wait_ms_max)
+        .then([done = *done](result<metadata_index> index) -> outcome {
+          if (!index)
+            return error{ec::unknown_result, "it was decided, but not yet applied: " + index.error().message};
+          return done;
+        });
+  });
 }
 
 kj::Promise<result<metadata_index>> front::applied(metadata_index index, uint32_t timeout_ms) {
@@ -376,47 +356,12 @@ kj::Promise<result<metadata_index>> front::applied(metadata_index index, uint32_
   wait->reply = made.reply;
   caf::anon_send(node_.broker, std::move(wait));
   auto late = loop_.timer()
-                  .afterDelay(std::min(timeout_ms, wait_ms_max) * kj::MILLISECONDS)
+                  .afterDelay(std::min(timeout_ms, api::wait_ms_max) * kj::MILLISECONDS)
                   .then([index]() -> result<metadata_index> {
                     return error{ec::timed_out,
                                  "this node has not reached metadata index " + std::to_string(index.value())};
                   });
   return kj::mv(made.promise).exclusiveJoin(kj::mv(late));
-}
-
-kj::Promise<result<committed_change>> front::create_topic(protocol::create_topic_request request) {
-  if (request.partitions == -1) request.partitions = node_.default_partitions;
-  return change(std::move(request));
-}
-
-kj::Promise<result<committed_change>> front::alter_topic(protocol::alter_topic_request request) {
-  return change(std::move(request));
-}
-
-kj::Promise<result<committed_change>> front::delete_topic(std::string name) {
-  return change(delete_topic_request{std::move(name), std::nullopt});
-}
-
-kj::Promise<result<committed_change>> front::delete_topic(topic_id id) {
-  return change(delete_topic_request{{}, id});
-}
-
-kj::Promise<result<metadata_index>> front::acknowledge_recovery() {
-  // A controller of an earlier release does not know the request, and its cluster has neither.
-  if (auto now = routes(); now->recovery.removed.empty() && now->losses.empty())
-    return result<metadata_index>{ec::not_found,
-                                  "this cluster was never recovered and reports no lost records, "
-                                  "so there is nothing to acknowledge"};
-  auto made = bridge<controller_outcome>(loop_, node_stops);
-  auto command = std::make_shared<actors::controller_command>();
-  command->what = acknowledge_recovery_request{};
-  command->reply = made.reply;
-  caf::anon_send(node_.controller, std::move(command));
-  return kj::mv(made.promise)
-      .then([this](result<controller_outcome> done) -> kj::Promise<result<metadata_index>> {
-        if (!done) return result<metadata_index>{done.error()};
-        return applied(done->index, wait_ms_max);
-      });
 }
 
 kj::Promise<void> front::all_ready() {
@@ -425,46 +370,6 @@ kj::Promise<void> front::all_ready() {
   auto made = bridge<actors::ready_replicas>(loop_, node_stops);
   caf::anon_send(node_.broker, std::make_shared<actors::all_ready_wait>(actors::all_ready_wait{made.reply}));
   return kj::mv(made.promise).ignoreResult().exclusiveJoin(loop_.timer().afterDelay(patience));
-}
-
-// -- topics that are created by their first write ---
-
-namespace {
-
-struct creation {
-  front to;
-  std::set<std::string> names;
-  instant deadline;
-  creation_errors failed;
-};
-
-// One at a time: a request with thousands of names must not fill the controller's queue.
-kj::Promise<void> create_next(std::shared_ptr<creation> state) {
-  if (state->names.empty()) return kj::READY_NOW;
-  if (state->to.time().now() >= state->deadline) {
-    for (auto& name : state->names)
-      state->failed.emplace(
-          name, error{ec::timed_out, "topic '" + name + "' was not created: its turn did not come in time"});
-    return kj::READY_NOW;
-  }
-  protocol::create_topic_request request;
-  request.name = *state->names.begin();
-  state->names.erase(state->names.begin());
-  auto name = request.name;
-  return state->to.create_topic(std::move(request))
-      .then([state, name](result<committed_change> done) -> kj::Promise<void> {
-        if (!done && done.error().code != ec::topic_exists) state->failed.emplace(name, done.error());
-        return create_next(state);
-      });
-}
-
-} // namespace
-
-kj::Promise<creation_errors> front::create_topics(std::set<std::string> names, instant deadline) {
-  auto state = std::make_shared<creation>(creation{*this, std::move(names), deadline, {}});
-  return create_next(state).then([state] { return state->to.all_ready(); }).then([state] {
-    return std::move(state->failed);
-  });
 }
 
 kj::Promise<result<producer_id>> front::new_producer_id() {

@@ -8,11 +8,11 @@
 #include "actors/supervisor/supervisor.hpp"
 #include "actors/type_ids.hpp"
 #include "node/front.hpp"
-#include "node/http/health.hpp"
 #include "node/http/http_server.hpp"
 #include "node/kafka/kafka_listener.hpp"
 #include "node/member_registry.hpp"
 #include "node/metrics/group_lag.hpp"
+#include "node/node_view.hpp"
 #include "node/outbox.hpp"
 #include "node/peer/dispatch.hpp"
 #include "node/peer/join_cluster.hpp"
@@ -550,7 +550,12 @@ void running_node::serve_rpc() {
     seams_.log->fail("rpc", to_string(why));
   };
   auto factory = [this](std::shared_ptr<connection_context> connection) -> capnp::Capability::Client {
-    return make_bootstrap(std::make_shared<rpc_caller>(services_, std::move(connection)));
+    auto to = std::make_unique<front>(services_, connection->loop(),
+                                      api::caller{api::client_protocol::rpc, connection->peer()},
+                                      byte_budget::make(connection_bytes_budget, services_.replies));
+    return make_bootstrap(
+        std::make_shared<rpc_caller>(rpc_node{services_.cluster, services_.version, services_.elsewhere},
+                                     std::move(connection), std::move(to)));
   };
   rpc_ = rpc_listener::start(std::move(rpc_socket_), loops_, budget_, std::move(factory), std::move(options),
                              std::move(hooks));
@@ -581,13 +586,14 @@ void running_node::serve_kafka() {
     listener_ended_ = true;
     seams_.log->fail("kafka", to_string(why));
   };
-  auto gateways = [this](io_loop& loop) -> std::unique_ptr<kafka::gateway> {
-    return std::make_unique<front>(
-        services_, loop, byte_budget::make(connection_bytes_budget, services_.replies), ++kafka_connections_);
+  auto make_front = [this](io_loop& loop, api::caller who) -> std::unique_ptr<api::front> {
+    return std::make_unique<front>(services_, loop, std::move(who),
+                                   byte_budget::make(connection_bytes_budget, services_.replies),
+                                   ++kafka_connections_);
   };
   kafka_ = node::serve_kafka(std::move(kafka_socket_), loops_, kafka_listener_budgets::of(budget_),
-                             kafka::make_service(std::move(service)), std::move(gateways), std::move(options),
-                             std::move(hooks));
+                             kafka::make_service(std::move(service)), std::move(make_front),
+                             std::move(options), std::move(hooks));
 }
 
 void running_node::serve_http() {
@@ -610,11 +616,12 @@ void running_node::serve_http() {
   if (!http_socket_) return;
   http_handlers handlers;
   handlers.why_not_ready = [this] {
-    auto reasons = why_not_ready(env_);
+    auto reasons = api::why_not_ready(view_of(env_));
     if (listener_ended_) reasons.push_back("a listener accepts no more connections: restart the node");
     return reasons;
   };
-  handlers.before_metrics = [lag = std::make_shared<group_lag>(services_, *http_loop_, metrics_)] {
+  auto internal = std::make_unique<front>(services_, *http_loop_, api::caller{}, nullptr);
+  handlers.before_metrics = [lag = std::make_shared<group_lag>(std::move(internal), metrics_)] {
     return lag->look();
   };
   handlers.metrics = [this] { return metrics_.exposition(); };

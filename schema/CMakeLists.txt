@@ -14,6 +14,7 @@ pessoa_library(pessoa_schema
     records/group_records.cpp
     host_port.cpp
     ids.cpp
+    internal_topics.cpp
     base/murmur2.cpp
     records/producer_table.cpp
     batch/record_batch_builder.cpp

@@ -1,5 +1,7 @@
 #include "actors/broker/route_book.hpp"
 
+#include "actors/route_handles.hpp"
+
 namespace pessoa::actors {
 
 namespace {
@@ -20,11 +22,11 @@ partition_route route_of(const protocol::partition_state& wanted, const partitio
   route.offline = hosted->failure;
   auto found = local.find(key);
   if (found == local.end() || hosted->stage != protocol::replica_stage::open) return route;
-  route.hosted = found->second.replica;
+  route.hosted = make_handle<replica_handle>(found->second.replica);
   // Only the epoch that the metadata names may be served.
   if (wanted.leader == self && hosted->leads == wanted.epoch) {
-    route.local = found->second.leader;
-    route.coordinator = found->second.coordinator;
+    route.local = make_handle<leader_handle>(found->second.leader);
+    route.coordinator = make_handle<coordinator_handle>(found->second.coordinator);
   }
   return route;
 }

@@ -1,6 +1,7 @@
 // The routes of a node. A new snapshot copies only what has changed, and shares the rest with the one before.
 #pragma once
 
+#include "actors/interfaces.hpp"
 #include "actors/routing.hpp"
 #include "protocol/hosting/hosted_replicas.hpp"
 

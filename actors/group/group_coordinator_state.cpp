@@ -28,7 +28,7 @@ std::string routed_topics::name_of(const topic_id& id) const {
 std::vector<std::string> routed_topics::names() const {
   std::vector<std::string> out;
   for (auto& [name, id] : routes_->by_name)
-    if (name != offsets_topic) out.push_back(name);
+    if (!is_internal_topic(name)) out.push_back(name);
   return out;
 }
 std::set<std::string> routed_topics::racks_of(const partition_key& partition) const {

@@ -1,8 +1,7 @@
 #include "client/rpc/group_calls.hpp"
 
 #include "client/rpc/wire_words.hpp"
-#include "schema/base/murmur2.hpp"
-#include "schema/records/group_records.hpp"
+#include "schema/internal_topics.hpp"
 
 #include <algorithm>
 
@@ -55,7 +54,7 @@ kj::Promise<result<T>> ask_coordinator(engine& core, std::string what, const std
                                       ask = std::move(ask)](result<int32_t> count) -> kj::Promise<result<T>> {
     if (!count.ok()) return result<T>{count.error()};
     if (*count == 0) return result<T>{no_group(id)};
-    auto partition = partition_of_key(as_bytes(id), *count);
+    auto partition = partition_of_group(id, static_cast<size_t>(*count));
     return core.ask_leader<T>(what, link_role::control, {offsets, partition.value()}, ask);
   });
 }
@@ -159,7 +158,7 @@ kj::Promise<result<bool>> seek_group(engine& core, const std::string& id, const 
         if (!count.ok()) return result<bool>{count.error()};
         auto what = "resetting the offsets of consumer group " + id;
         if (*count > 0) {
-          auto partition = partition_of_key(as_bytes(id), *count);
+          auto partition = partition_of_group(id, static_cast<size_t>(*count));
           return core.ask_leader<bool>(
               what, link_role::control, {std::string{offsets_topic}, partition.value()},
               [id, offsets](link& at, const known_topic&) { return seek_call(at, id, offsets); });

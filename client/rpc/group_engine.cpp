@@ -1,8 +1,7 @@
 #include "client/rpc/group_engine.hpp"
 
 #include "client/rpc/wire_words.hpp"
-#include "schema/base/murmur2.hpp"
-#include "schema/records/group_records.hpp"
+#include "schema/internal_topics.hpp"
 #include "schema/wire/convert.hpp"
 
 #include <algorithm>
@@ -164,7 +163,7 @@ void group_engine::look_for_topics() {
         if (!all.ok()) return;
         std::vector<std::string> names;
         for (auto& topic : *all)
-          if (topic.info.name != offsets_topic && std::regex_match(topic.info.name, *self->pattern_))
+          if (!is_internal_topic(topic.info.name) && std::regex_match(topic.info.name, *self->pattern_))
             names.push_back(topic.info.name);
         self->subscribe(std::move(names));
       }));
@@ -184,8 +183,7 @@ kj::Promise<group_engine::joining> group_engine::find_place(uint64_t life) {
       [self = shared_from_this(), life, offsets, what](result<known_topic> found) -> kj::Promise<joining> {
         auto ask = [self, life](link& at) { return self->ask_to_join(at.shared_from_this(), life); };
         if (found.ok()) {
-          auto partition = partition_of_key(as_bytes(self->config_.group),
-                                            static_cast<int32_t>(found->info.partitions.size()));
+          auto partition = partition_of_group(self->config_.group, found->info.partitions.size());
           return self->cluster_->ask_leader<std::shared_ptr<place>>(
               what, link_role::control, {offsets, partition.value()},
               [ask](link& at, const known_topic&) { return ask(at); });

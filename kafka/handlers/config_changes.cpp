@@ -8,7 +8,7 @@ namespace pessoa::kafka {
 
 namespace {
 
-using alteration = protocol::alter_topic_request;
+using alteration = alter_topic_request;
 
 struct open_changes {
   exchange x;
@@ -82,7 +82,7 @@ result<alteration> read(const open_changes& r, const resource_change& in) {
     return error{ec::invalid_argument,
                  "resources of type " + std::to_string(in.type) + " have no settings here: topics (2) have"};
   auto routes = r.x.to().routes();
-  PESSOA_TRY(auto* topic, topic_named(*routes, in.name));
+  PESSOA_TRY(auto* topic, routes->topic_named(in.name));
   alteration out;
   out.name = in.name;
   out.replaces_config = r.asked->replace;
@@ -100,7 +100,7 @@ kj::Promise<void> change_next(const std::shared_ptr<open_changes>& r) {
   while (r->outcomes.size() < r->asked->resources.size()) {
     auto wanted = read(*r, r->asked->resources[r->outcomes.size()]);
     if (wanted)
-      return r->x.to().alter_topic(std::move(*wanted)).then([r](result<actors::committed_change> done) {
+      return r->x.to().alter_topic(std::move(*wanted)).then([r](result<controller_outcome> done) {
         r->outcomes.push_back(done ? result<void>{} : done.error());
         return change_next(r);
       });

@@ -45,13 +45,10 @@ template <>
 kj::Promise<answer> consumer_group_heartbeat_handler::handle(exchange x,
                                                              consumer_group_heartbeat_request asked) {
   if (x.to().routes()->feature_level < feature_level_1) return refuse_until_upgraded(x);
-  auto head = read_request_head(x.frame.view());
   protocol::consumer_group_heartbeat request;
   request.group = asked.group_id;
   request.who = {std::move(asked.member_id), std::move(asked.instance_id)};
   request.epoch = asked.member_epoch;
-  if (head && head->client_id) request.client_id = *head->client_id;
-  request.client_host = host_of(*x.from);
   request.rack = std::move(asked.rack_id);
   if (asked.rebalance_timeout_ms >= 0)
     request.rebalance_timeout = std::chrono::milliseconds{asked.rebalance_timeout_ms};

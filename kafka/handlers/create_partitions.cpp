@@ -9,7 +9,7 @@ namespace pessoa::kafka {
 namespace {
 
 using topic_question = create_partitions_request::topic;
-using outcome = result<actors::committed_change>;
+using outcome = result<controller_outcome>;
 using open_request = topic_changes<create_partitions_request, create_partitions_response>;
 
 std::optional<refusal> refuse_assignment(const topic_question& in, size_t have,
@@ -38,7 +38,7 @@ std::optional<refusal> refuse(const open_request& r, const topic_question& in) {
   if (r.x.to().time().now() >= r.deadline)
     return because(ec::timed_out, quoted(in.name) + " was not changed: the request timed out in the queue");
   auto routes = r.x.to().routes();
-  auto topic = topic_named(*routes, in.name);
+  auto topic = routes->topic_named(in.name);
   if (!topic) return because(topic.error().code, topic.error().message);
   auto have = (*topic)->partitions.size();
   // Fewer and too many are the controller's to refuse; as many as there are would be no error to it.
@@ -64,7 +64,7 @@ kj::Promise<void> add_next(const std::shared_ptr<open_request>& r) {
       out.error_code = refused->code;
       continue;
     }
-    protocol::alter_topic_request request;
+    alter_topic_request request;
     request.name = in.name;
     request.partitions = in.count == -1 ? 0 : in.count; // -1 would mean as many as there are
     request.validate_only = r->asked.validate_only;

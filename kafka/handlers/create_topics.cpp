@@ -37,13 +37,13 @@ result<int32_t> partitions_of(const std::vector<topic_question::assignment>& by_
   return count;
 }
 
-std::variant<protocol::create_topic_request, refusal> read(const open_request& r, const topic_question& in) {
+std::variant<create_topic_request, refusal> read(const open_request& r, const topic_question& in) {
   auto refuse = [&](ec code, std::string what) {
     return refusal{r.x.number_of(code), {code, std::move(what)}};
   };
   if (r.twice.contains(in.name))
     return refuse(ec::invalid_argument, quoted(in.name) + " is in the request twice");
-  protocol::create_topic_request out;
+  create_topic_request out;
   out.name = in.name;
   out.validate_only = r.asked.validate_only;
   out.partitions = in.num_partitions;
@@ -73,7 +73,7 @@ void refuse(const open_request& r, topic_entry& out, int16_t code, const error& 
 }
 
 // The settings that it was created with (5), also for validate_only.
-void describe(const open_request& r, const protocol::create_topic_request& made, topic_entry& out) {
+void describe(const open_request& r, const create_topic_request& made, topic_entry& out) {
   auto routes = r.x.to().routes();
   topic_config config;
   std::map<std::string, std::string> chosen;
@@ -113,9 +113,9 @@ kj::Promise<void> create_next(const std::shared_ptr<open_request>& r) {
       error late{ec::timed_out, quoted(in.name) + " was not created: the request timed out in the queue"};
       refuse(*r, out, r->x.number_of(late.code), late);
     } else {
-      auto request = std::get<protocol::create_topic_request>(std::move(made));
+      auto request = std::get<create_topic_request>(std::move(made));
       auto sent = r->x.to().create_topic(request);
-      return sent.then([r, request = std::move(request)](result<actors::committed_change> done) {
+      return sent.then([r, request = std::move(request)](result<controller_outcome> done) {
         auto& out = r->out.topics.back();
         if (done)
           describe(*r, request, out);

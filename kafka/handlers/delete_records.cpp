@@ -1,6 +1,5 @@
 // DeleteRecords: partitions begin later from now on. Asked of each partition's leader, all at once.
 #include "kafka/handlers/handlers.hpp"
-#include "schema/records/group_records.hpp"
 
 namespace pessoa::kafka {
 
@@ -12,9 +11,6 @@ using outcome = result<offset>;
 kj::Promise<outcome> remove(const exchange& x, const result<const actors::topic_route*>& topic,
                             const partition_question& in, duration patience) {
   if (!topic) return outcome{topic.error()};
-  if ((*topic)->name == offsets_topic)
-    return outcome{
-        error{ec::invalid_topic_name, "only group coordinators may delete from " + (*topic)->name}};
   auto late = x.to().after(patience).then([] {
     return outcome{error{ec::timed_out, "the partition did not answer in time"}};
   });
@@ -33,7 +29,7 @@ kj::Promise<answer> delete_records_handler::handle(exchange x, delete_records_re
   auto routes = x.to().routes();
   auto all = kj::heapArrayBuilder<kj::Promise<outcome>>(*count);
   for (auto& topic : asked.topics) {
-    auto found = topic_named(*routes, topic.name);
+    auto found = routes->topic_named(topic.name);
     for (auto& partition : topic.partitions)
       all.add(remove(x, found, partition, patience));
   }

@@ -8,7 +8,7 @@ namespace pessoa::kafka {
 
 namespace {
 
-using outcome = result<actors::committed_change>;
+using outcome = result<controller_outcome>;
 
 // One topic: exactly one of name and id is given.
 struct wanted {

@@ -118,7 +118,7 @@ result<void> describe_resource(const exchange& x, const describe_configs_request
   switch (in.resource_type) {
   case topic_resource: {
     PESSOA_CHECK(check_topic_name(in.resource_name));
-    PESSOA_TRY(auto* topic, topic_named(routes, in.resource_name));
+    PESSOA_TRY(auto* topic, routes.topic_named(in.resource_name));
     describe(asked, in, *topic, out);
     return {};
   }

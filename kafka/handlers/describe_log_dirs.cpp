@@ -85,7 +85,7 @@ kj::Promise<answer> describe_log_dirs_handler::handle(exchange x, describe_log_d
   for (auto& copies : r->copies) {
     auto& partitions = routes->find(copies.name)->partitions;
     for (auto index : copies.partitions)
-      all.add(r->x.to().copy_status(partitions[static_cast<size_t>(index)]));
+      all.add(r->x.to().copy_status(partitions[static_cast<size_t>(index)], {}));
   }
   return kj::joinPromises(all.finish()).then([r](kj::Array<outcome> statuses) {
     auto kept = std::make_shared<kj::Array<outcome>>(kj::mv(statuses));

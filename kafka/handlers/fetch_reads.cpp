@@ -18,7 +18,7 @@ kj::Promise<void> all_of(std::vector<kj::Promise<void>> promises) {
 
 } // namespace
 
-fetch_reads::fetch_reads(gateway& to, std::vector<partition_read> all, fetch_bounds bounds)
+fetch_reads::fetch_reads(api::front& to, std::vector<partition_read> all, fetch_bounds bounds)
     : to_(to), all_(std::move(all)), bounds_(bounds) {}
 
 size_t fetch_reads::bytes() const {

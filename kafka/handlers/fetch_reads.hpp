@@ -10,7 +10,7 @@
 // Lives on one loop. Dropping the promise of gather() abandons all that waits.
 #pragma once
 
-#include "kafka/gateway.hpp"
+#include "api/front.hpp"
 
 #include <optional>
 #include <vector>
@@ -48,7 +48,7 @@ struct fetch_bounds {
 
 class fetch_reads {
 public:
-  fetch_reads(gateway& to, std::vector<partition_read> all, fetch_bounds bounds);
+  fetch_reads(api::front& to, std::vector<partition_read> all, fetch_bounds bounds);
 
   // Until bytes_min are there, a partition fails or diverges, or the deadline comes. Lives until it is done.
   kj::Promise<void> gather();
@@ -71,7 +71,7 @@ private:
   [[nodiscard]] size_t bytes() const;
   [[nodiscard]] size_t count_open() const;
 
-  gateway& to_;
+  api::front& to_;
   std::vector<partition_read> all_;
   fetch_bounds bounds_;
   bool held_back_ = false;

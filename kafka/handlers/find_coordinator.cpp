@@ -1,9 +1,7 @@
 // FindCoordinator: which node looks after a group. For transactions there is none yet: a transactional producer could only wait
 // for ever, and is told something that ends it.
+#include "api/groups.hpp"
 #include "kafka/handlers/handlers.hpp"
-#include "kafka/handlers/offsets_topic.hpp"
-#include "schema/base/murmur2.hpp"
-#include "schema/records/group_records.hpp"
 
 namespace pessoa::kafka {
 
@@ -31,10 +29,8 @@ entry why_none(int8_t type) {
 
 // Whether this node would name itself, although it is cut off from the others.
 bool is_cut_off_here(const std::string& group, const actors::routing_snapshot& routes) {
-  auto* offsets = routes.find(offsets_topic);
-  if (!routes.links.isolated || offsets == nullptr) return false;
-  auto index = partition_of_key(as_bytes(group), static_cast<int32_t>(offsets->partitions.size()));
-  return routes.cut_off(offsets->partitions[static_cast<size_t>(index.value())]);
+  auto partition = api::find_group_partition(routes, group);
+  return partition && routes.cut_off(*partition->route);
 }
 
 // The coordinator of one group. Clients wait and ask again while there is none.
@@ -43,8 +39,8 @@ entry find(const std::string& group, const actors::routing_snapshot& routes,
   if (is_cut_off_here(group, routes))
     return refused_entry(+number::coordinator_not_available,
                          "this node is cut off from the others: ask another broker");
-  auto* offsets = routes.find(offsets_topic);
-  auto leader = offsets != nullptr ? coordinator_of(group, *offsets) : node_id{-1};
+  auto partition = api::find_group_partition(routes, group);
+  auto leader = partition ? partition->route->leader : node_id{-1};
   for (auto& broker : brokers) {
     if (broker.node != leader) continue;
     entry out;
@@ -86,7 +82,7 @@ kj::Promise<answer> find_coordinator_handler::handle(exchange x, find_coordinato
                                     + " keys, at most " + std::to_string(keys_max) + " are answered"});
   auto type = x.version >= 1 ? asked.key_type : of_group;
   if (type != of_group) return finish(x, asked, [type](const std::string&) { return why_none(type); });
-  return make_offsets_topic(x.to()).then([x, asked = std::move(asked)](result<void> made) {
+  return x.to().ensure_offsets_topic().then([x, asked = std::move(asked)](result<void> made) {
     if (!made)
       return finish(x, asked, [&](const std::string&) {
         return refused_entry(x.number_of(made.error().code), client_text(made.error()));

@@ -7,9 +7,6 @@ namespace pessoa::kafka {
 
 constexpr int16_t operator+(protocol::group_error why) { return static_cast<int16_t>(why); }
 
-// "/127.0.0.1", as Kafka shows it.
-inline std::string host_of(const caller& from) { return "/" + from.peer.substr(0, from.peer.rfind(':')); }
-
 // The coordinator's answer, or Kafka's error number if there is none.
 template <class Answer>
 struct group_reply {

@@ -6,13 +6,10 @@
 namespace pessoa::kafka {
 
 instant exchange::deadline_in(int32_t ms) const {
-  constexpr int32_t ms_max = 600'000;
-  return to().time().now() + std::chrono::milliseconds{std::clamp(ms, 0, ms_max)};
+  return to().deadline_in(static_cast<uint32_t>(std::max(ms, 0)));
 }
 
 instant exchange::deadline_of_change(int32_t ms) const { return deadline_in(std::max(ms, 1000)); }
-
-std::string exchange::who() const { return from->peer + " (client " + from->client_id + ")"; }
 
 answer closing(error why) {
   answer out;
@@ -43,15 +40,8 @@ result<void> check_partition_count(size_t count) {
                                      + std::to_string(partitions_per_node_max)};
 }
 
-result<const actors::topic_route*> topic_named(const actors::routing_snapshot& routes,
-                                               const std::string& name) {
-  if (auto* found = routes.find(name)) return found;
-  return error{ec::unknown_topic, "there is no topic " + quoted(name)};
-}
-
 std::optional<partition_key> partition_of(const actors::topic_route* topic, int32_t index) {
-  if (topic == nullptr || index < 0 || static_cast<size_t>(index) >= topic->partitions.size())
-    return std::nullopt;
+  if (topic == nullptr || topic->find(partition_id{index}) == nullptr) return std::nullopt;
   return partition_key{topic->id, partition_id{index}};
 }
 

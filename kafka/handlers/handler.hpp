@@ -4,7 +4,7 @@
 //   using fetch_handler = handler<fetch_request, 4, 16>;                         // kafka/handlers/handlers.hpp
 //   template <> kj::Promise<answer> fetch_handler::handle(exchange x, fetch_request asked) { ... }   // fetch.cpp
 //
-// A handler speaks to the gateway and to nothing else. It answers every error in the request's version; it
+// A handler speaks to the front and to nothing else. It answers every error in the request's version; it
 // closes the connection only for errors that the answer cannot express. Commands to partitions are sent
 // before it returns.
 #pragma once
@@ -28,14 +28,12 @@ struct exchange {
   int16_t version = 0;
   int32_t correlation_id = 0;
 
-  [[nodiscard]] gateway& to() const { return *from->to; }
+  [[nodiscard]] api::front& to() const { return *from->to; }
   [[nodiscard]] int16_t number_of(ec code) const { return kafka_number(code, key, version); }
   // Now and `ms`, which a client chose: not negative, at most ten minutes.
   [[nodiscard]] instant deadline_in(int32_t ms) const;
   // The same, and at least a second: a change waits for disks, whatever the client thinks of it.
   [[nodiscard]] instant deadline_of_change(int32_t ms) const;
-  // "127.0.0.1:53122 (client 'x')", for logs.
-  [[nodiscard]] std::string who() const;
 };
 
 // The answer in the request's version. An answer that cannot be encoded is a bug or too large, and ends the
@@ -79,9 +77,6 @@ void answer_each(const Topics& topics, Entries& out, Tell tell) {
   }
 }
 
-// The topic that a request means by a name. Errors: unknown_topic.
-result<const actors::topic_route*> topic_named(const actors::routing_snapshot& routes,
-                                               const std::string& name);
 // nullopt: the topic has no such partition, or (null) there is no such topic.
 std::optional<partition_key> partition_of(const actors::topic_route* topic, int32_t index);
 

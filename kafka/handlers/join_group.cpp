@@ -33,12 +33,9 @@ answer finish(const exchange& x, group_reply<protocol::group_joined> done) {
 
 template <>
 kj::Promise<answer> join_group_handler::handle(exchange x, join_group_request asked) {
-  auto head = read_request_head(x.frame.view());
   protocol::join_group request;
   request.group = asked.group_id;
   request.who = {std::move(asked.member_id), std::move(asked.group_instance_id)};
-  if (head && head->client_id) request.client_id = *head->client_id;
-  request.client_host = host_of(*x.from);
   request.session_timeout = std::chrono::milliseconds{asked.session_timeout_ms};
   // Version 0 has no rebalance timeout: the session timeout is used.
   auto rebalance_ms =

@@ -103,7 +103,7 @@ kj::Promise<answer> list_offsets_handler::handle(exchange x, list_offsets_reques
   auto routes = r->x.to().routes();
   auto all = kj::heapArrayBuilder<pending>(count);
   for (auto& topic : r->asked.topics) {
-    auto found = topic_named(*routes, topic.name);
+    auto found = routes->topic_named(topic.name);
     for (auto& partition : topic.partitions)
       all.add(ask(*r, found, partition));
   }

@@ -1,7 +1,7 @@
 // Metadata: brokers, topics, leaders. By name, by id (12), or all; topics come into being when they are asked for, where the
 // node and the request allow it. How answers speed up a client's failover: docs/protocols/links.md.
 #include "kafka/handlers/handlers.hpp"
-#include "schema/records/group_records.hpp"
+#include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::kafka {
@@ -52,7 +52,7 @@ metadata_question read(const exchange& x, const metadata_request& asked) {
   return out;
 }
 
-std::set<node_id> links_broken_within(const gateway& to, duration span) {
+std::set<node_id> links_broken_within(const api::front& to, duration span) {
   std::set<node_id> out;
   for (auto& [node, at] : to.broken_links())
     if (to.time().now() - at < span) out.insert(node);
@@ -61,7 +61,7 @@ std::set<node_id> links_broken_within(const gateway& to, duration span) {
 
 // Whether a partition in question is about to get a usable leader. Told the dead one, or none, librdkafka asks
 // again only a second later.
-bool fails_over(const gateway& to, const metadata_question& q) {
+bool fails_over(const api::front& to, const metadata_question& q) {
   auto broken = links_broken_within(to, failover_wait_max);
   auto routes = to.routes();
   if (broken.empty() || routes->links.isolated) return false;
@@ -82,7 +82,7 @@ bool fails_over(const gateway& to, const metadata_question& q) {
 }
 
 // Nodes that were fenced a moment ago. Tools that go on to ask every broker name no topics, and are not told of them.
-std::vector<broker_address> departing_brokers(const gateway& to, const metadata_question& q,
+std::vector<broker_address> departing_brokers(const api::front& to, const metadata_question& q,
                                               const actors::routing_snapshot& routes) {
   std::vector<broker_address> out;
   if (q.topics.empty()) return out;
@@ -97,7 +97,7 @@ std::vector<broker_address> departing_brokers(const gateway& to, const metadata_
 
 class answer_builder {
 public:
-  answer_builder(const exchange& x, const metadata_question& q, const creation_errors& failed)
+  answer_builder(const exchange& x, const metadata_question& q, const api::creation_errors& failed)
       : exchange_(x), q_(q), failed_(failed), routes_(x.to().routes()),
         brokers_(broker_addresses(x, *routes_)) {
     if (q.omit_self) std::erase_if(brokers_, [&](auto& broker) { return broker.node == x.to().self(); });
@@ -154,7 +154,7 @@ private:
     topic_entry out;
     out.name = route.name;
     out.topic_id = route.id;
-    out.is_internal = route.name == offsets_topic;
+    out.is_internal = is_internal_topic(route.name);
     if (q_.topic_rights) out.topic_authorized_operations = topic_operations;
     for (size_t i = 0; i < route.partitions.size(); ++i)
       out.partitions.push_back(describe(static_cast<int32_t>(i), route.partitions[i]));
@@ -187,12 +187,12 @@ private:
 
   const exchange& exchange_;
   const metadata_question& q_;
-  const creation_errors& failed_;
+  const api::creation_errors& failed_;
   std::shared_ptr<const actors::routing_snapshot> routes_;
   std::vector<broker_address> brokers_;
 };
 
-kj::Promise<answer> answer_now(exchange x, metadata_question q, creation_errors failed) {
+kj::Promise<answer> answer_now(exchange x, metadata_question q, api::creation_errors failed) {
   return in_room(x, [x, q = std::move(q), failed = std::move(failed)] {
     return reply(x, answer_builder{x, q, failed}.build());
   });
@@ -212,8 +212,8 @@ kj::Promise<answer> metadata_handler::handle(exchange x, metadata_request asked)
   constexpr int32_t patience_ms = 10'000; // Metadata has no timeout of its own
   auto q = read(x, asked);
   if (auto how = x.to().take_redirect();
-      how != redirect::none && broker_addresses(x, *x.to().routes()).size() > 1) {
-    if (how == redirect::disconnect)
+      how != api::redirect::none && broker_addresses(x, *x.to().routes()).size() > 1) {
+    if (how == api::redirect::disconnect)
       return closing(
           {ec::not_leader, "this node is cut off from the others, so the client has to ask another"});
     q.omit_self = true;
@@ -228,7 +228,7 @@ kj::Promise<answer> metadata_handler::handle(exchange x, metadata_request asked)
   if (missing.empty()) return answer_after_failover(x, q, x.to().time().now() + failover_wait_max);
   return x.to()
       .create_topics(std::move(missing), x.deadline_in(patience_ms))
-      .then([x, q = std::move(q)](creation_errors failed) mutable {
+      .then([x, q = std::move(q)](api::creation_errors failed) mutable {
         return answer_now(x, std::move(q), std::move(failed));
       });
 }

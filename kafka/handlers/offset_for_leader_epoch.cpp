@@ -50,7 +50,7 @@ kj::Promise<answer> offset_for_leader_epoch_handler::handle(exchange x,
   auto routes = r->x.to().routes();
   auto all = kj::heapArrayBuilder<kj::Promise<outcome>>(*count);
   for (auto& topic : r->asked.topics) {
-    auto found = topic_named(*routes, topic.topic);
+    auto found = routes->topic_named(topic.topic);
     for (auto& partition : topic.partitions)
       all.add(ask(*r, found, partition));
   }

@@ -1,11 +1,7 @@
-// Produce: one batch to each partition, checked here, stored as it came. Record bytes are not copied: a batch goes to its
+// Produce: one batch to each partition, stored as it came. Record bytes are not copied: a batch goes to its
 // partition where it lies in the request, and the request's memory lives until the last of them is on disk.
-//
-// Checks stand in Kafka's order (docs/formats/record-batch.md): the topic, the batch's form, acks, then what the partition decides.
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/leader_hints.hpp"
-#include "schema/limits.hpp"
-#include "schema/records/group_records.hpp"
 
 #include <atomic>
 
@@ -13,7 +9,6 @@ namespace pessoa::kafka {
 
 namespace {
 
-using protocol::acks;
 using outcome = result<protocol::produced>;
 using partition_entry = produce_response::topic::partition;
 
@@ -23,37 +18,6 @@ constexpr int16_t first_with_batch_v2 = 3, first_with_zstd = 7, first_with_recor
 constexpr int32_t own_disk_ms = 30'000;
 // Each batch carries a copy. A text of up to 15 characters needs no memory of its own.
 const error leader_ended{ec::not_leader, "leader ended"};
-
-// Checks a batch as far as that needs no partition, and returns its facts. Errors: invalid_record,
-// unsupported_compression, and those of validate_batch.
-result<batch_facts> check(const exchange& x, const std::optional<payload>& records, int64_t message_bytes,
-                          int32_t& wrong_record) {
-  if (!records || records->empty()) return error{ec::invalid_record, "there is no record batch"};
-  auto data = records->view();
-  batch_limits limits;
-  limits.batch_bytes_max = std::min(message_bytes_max, static_cast<size_t>(message_bytes));
-  // Its form first, and the codec, which this version of the request may not know: then size, CRC and records.
-  auto header = parse_batch_header(data);
-  if (!header && header.error().code == ec::unsupported_version)
-    return error{ec::invalid_record, "a record batch of version 2 is needed: " + header.error().message};
-  if (header && header->size() < data.size())
-    return error{ec::invalid_record, "more than one record batch for a partition, or trailing bytes"};
-  if (header && header->codec() == compression::zstd && x.version < first_with_zstd)
-    return error{ec::unsupported_compression, "zstd needs Produce version 7"};
-  PESSOA_TRY(auto facts, validate_batch(data, limits, &wrong_record));
-  if (facts.header.base_offset != offset{0})
-    return error{ec::invalid_record, "a producer's batch begins at offset 0, this one at "
-                                         + std::to_string(facts.header.base_offset.value())};
-  if (facts.header.transactional())
-    return error{ec::invalid_record, "the batch is transactional, and transactions are not supported yet"};
-  return facts;
-}
-
-result<acks> read_acks(int16_t number) {
-  if (number >= -1 && number <= 1) return static_cast<acks>(number);
-  return error{ec::invalid_required_acks,
-               "acks " + std::to_string(number) + " is not one of -1 (all), 1 and 0"};
-}
 
 bool has_one_replica(const actors::topic_route& route, int32_t partition) {
   auto index = static_cast<size_t>(partition);
@@ -167,27 +131,26 @@ void open_produce::begin() {
 result<void> open_produce::send(const produce_request::topic& topic,
                                 const produce_request::topic::partition& in,
                                 const actors::routing_snapshot& routes, size_t place) {
-  PESSOA_TRY(auto* route, topic_named(routes, topic.name));
-  if (route->name == offsets_topic)
-    return error{ec::invalid_topic_name, "only group coordinators may write to " + route->name};
-  int32_t wrong_record = -1;
-  auto facts = check(exchange_, in.records, route->config.max_message_bytes, wrong_record);
-  if (wrong_record >= 0) wrong_records_.emplace(place, wrong_record);
-  if (!facts) return facts.error();
-  PESSOA_TRY(auto level, read_acks(asked_.acks));
-  auto command = std::make_shared<actors::produce_command>();
-  auto* at = exchange_.frame.data.get() + (in.records->view().data() - exchange_.frame.data.get());
-  command->facts = *facts;
-  command->batch = {exchange_.frame.data, at};
-  command->charge = exchange_.frame.charge;
-  command->level = level;
-  bool own_disk_only = level != acks::all || has_one_replica(*route, in.index);
-  command->deadline = own_disk_only ? own_disk_deadline_ : deadline_;
-  if (auto* counted = exchange_.options->counted)
-    counted->produced_bytes_in_place.fetch_add(in.records->size(), std::memory_order_relaxed);
+  PESSOA_TRY(auto* route, routes.topic_named(topic.name));
+  api::produce_request request;
+  request.to = {route->id, partition_id{in.index}};
+  if (in.records && !in.records->empty()) {
+    auto* frame = exchange_.frame.data.get();
+    request.batch = {exchange_.frame.data, frame + (in.records->view().data() - frame)};
+    request.size = in.records->size();
+  }
+  request.charge = exchange_.frame.charge;
+  request.acks = asked_.acks;
+  bool own_disk_only = asked_.acks != -1 || has_one_replica(*route, in.index);
+  request.deadline = own_disk_only ? own_disk_deadline_ : deadline_;
+  request.kafka_checks = true;
+  request.zstd_allowed = exchange_.version >= first_with_zstd;
+  auto size = request.size;
   auto held = std::make_shared<held_reply>(shared_from_this(), place);
-  command->reply = {held, &held->reply};
-  exchange_.to().produce(route->id, partition_id{in.index}, std::move(command));
+  auto admitted = exchange_.to().produce(std::move(request), {held, &held->reply});
+  if (admitted.wrong_record >= 0) wrong_records_.emplace(place, admitted.wrong_record);
+  if (auto* counted = exchange_.options->counted; counted != nullptr && admitted.accepted)
+    counted->produced_bytes_in_place.fetch_add(size, std::memory_order_relaxed);
   return {};
 }
 
@@ -226,7 +189,7 @@ answer open_produce::build() {
 
 void open_produce::add_leader_hints(produce_response& out) {
   exchange_.from = caller_.lock();
-  if (!exchange_.from) return; // the connection has ended, and its gateway with it
+  if (!exchange_.from) return; // the connection has ended, and its front with it
   KJ_DEFER(exchange_.from.reset());
   leader_hints hints{exchange_};
   for (auto& topic : out.topics)

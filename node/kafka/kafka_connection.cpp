@@ -33,7 +33,7 @@ kafka_listener_budgets kafka_listener_budgets::of(std::shared_ptr<byte_budget> n
 
 kafka_connection::kafka_connection(stream_arrival arrival, const kafka_connection_options& options,
                                    const kafka_listener_budgets& budgets, kafka::service& service,
-                                   std::unique_ptr<kafka::gateway> to)
+                                   std::unique_ptr<api::front> to)
     : loop_(arrival.loop), options_(options), service_(service), traffic_(arrival.traffic),
       on_refused_(std::move(arrival.on_refused)), slot_(std::move(arrival.slot)),
       caller_(std::make_shared<kafka::caller>()), stream_(kj::mv(arrival.accepted.stream)),
@@ -41,7 +41,6 @@ kafka_connection::kafka_connection(stream_arrival arrival, const kafka_connectio
       unsent_(budgets.unsent), muted_until_(loop_.timer().now()), write_began_(muted_until_),
       last_written_(muted_until_) {
   PESSOA_ASSERT(options_.open_requests_max > 0 && options_.write_bytes_max > 0);
-  caller_->peer = std::move(arrival.accepted.peer);
   if (auto reached = parse_host_port(arrival.accepted.local)) caller_->reached = std::move(*reached);
   caller_->to = std::move(to);
 }
@@ -260,7 +259,7 @@ void kafka_connection::check_deadlines() {
 
 void kafka_connection::refuse(error reason) {
   if (ended_) return;
-  on_refused_(caller_->peer, reason);
+  on_refused_(caller_->to->who().address, reason);
   end();
 }
 

@@ -64,7 +64,7 @@ public:
   // `options` and `service` must outlive it.
   kafka_connection(stream_arrival arrival, const kafka_connection_options& options,
                    const kafka_listener_budgets& budgets, kafka::service& service,
-                   std::unique_ptr<kafka::gateway> to);
+                   std::unique_ptr<api::front> to);
   ~kafka_connection() noexcept(false) override;
 
   kj::Promise<void> run() override;

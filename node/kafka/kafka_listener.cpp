@@ -13,13 +13,13 @@ constexpr duration sweep_interval_max = std::chrono::seconds{2};
 class kafka_protocol final : public stream_protocol {
 public:
   kafka_protocol(const kafka_connection_options& options, kafka_listener_budgets budgets,
-                 std::shared_ptr<kafka::service> service, gateway_factory gateways)
+                 std::shared_ptr<kafka::service> service, front_factory make_front)
       : options_(options), budgets_(std::move(budgets)), service_(std::move(service)),
-        gateways_(std::move(gateways)) {}
+        make_front_(std::move(make_front)) {}
   ~kafka_protocol() noexcept(false) override {}
 
   kj::Own<stream_connection> connect(stream_arrival arrival) override {
-    auto to = gateways_(arrival.loop);
+    auto to = make_front_(arrival.loop, {api::client_protocol::kafka, arrival.accepted.peer});
     return kj::heap<kafka_connection>(std::move(arrival), options_, budgets_, *service_, std::move(to));
   }
   kj::Promise<void> turn_away(kj::Own<kj::AsyncIoStream>, io_loop&, const error&) override {
@@ -30,7 +30,7 @@ private:
   const kafka_connection_options options_;
   const kafka_listener_budgets budgets_;
   const std::shared_ptr<kafka::service> service_;
-  const gateway_factory gateways_;
+  const front_factory make_front_;
 };
 
 // Deadlines are kept to a quarter of the shortest.
@@ -44,15 +44,15 @@ duration sweep_interval(const kafka_connection_options& o) {
 
 std::unique_ptr<stream_listener>
 serve_kafka(std::shared_ptr<listening_socket> socket, std::vector<std::shared_ptr<io_loop>> loops,
-            kafka_listener_budgets budgets, std::shared_ptr<kafka::service> service, gateway_factory gateways,
+            kafka_listener_budgets budgets, std::shared_ptr<kafka::service> service, front_factory make_front,
             kafka_listener_options options, stream_listener_hooks hooks) {
-  PESSOA_ASSERT(service && gateways);
+  PESSOA_ASSERT(service && make_front);
   stream_listener_options streams;
   streams.connections = options.connections;
   streams.sweep_interval = sweep_interval(options.connection);
   streams.farewell = options.connection.farewell;
   auto protocol = std::make_shared<kafka_protocol>(options.connection, std::move(budgets), std::move(service),
-                                                   std::move(gateways));
+                                                   std::move(make_front));
   return stream_listener::start(std::move(socket), std::move(loops), std::move(protocol), streams,
                                 std::move(hooks));
 }

@@ -12,12 +12,12 @@ struct kafka_listener_options {
 };
 
 // The node as one connection sees it. Called on the connection's loop; an exception ends that connection.
-using gateway_factory = std::function<std::unique_ptr<kafka::gateway>(io_loop& loop)>;
+using front_factory = std::function<std::unique_ptr<api::front>(io_loop& loop, api::caller who)>;
 
 // `service` is called on all the loops, side by side.
 std::unique_ptr<stream_listener>
 serve_kafka(std::shared_ptr<listening_socket> socket, std::vector<std::shared_ptr<io_loop>> loops,
-            kafka_listener_budgets budgets, std::shared_ptr<kafka::service> service, gateway_factory gateways,
+            kafka_listener_budgets budgets, std::shared_ptr<kafka::service> service, front_factory make_front,
             kafka_listener_options options, stream_listener_hooks hooks = {});
 
 } // namespace pessoa::node

@@ -1,7 +1,5 @@
 #include "node/metrics/group_lag.hpp"
 
-#include "node/http/health.hpp"
-
 #include <kj/vector.h>
 
 #include <algorithm>
@@ -15,27 +13,21 @@ constexpr size_t reads_max = 1000; // of a scrape
 
 using answered = result<protocol::group_answer>;
 
-const actors::partition_route* route_of(const actors::routing_snapshot& routes, const partition_key& key) {
-  auto* topic = routes.find(key.topic);
-  if (topic == nullptr || static_cast<size_t>(key.index.value()) >= topic->partitions.size()) return nullptr;
-  return &topic->partitions[static_cast<size_t>(key.index.value())];
-}
-
 } // namespace
 
 kj::Promise<void> group_lag::look() {
   // Another node may coordinate the groups by now, and the partitions may have grown elsewhere.
-  if (live_controller(env_, *to_.routes()) == node_id{-1}) {
+  if (api::live_controller(to_->view()) == node_id{-1}) {
     shown_.clear();
     return kj::READY_NOW;
   }
-  return to_.list_groups()
+  return to_->list_groups()
       .then([this](result<protocol::groups_listed> listed) -> kj::Promise<void> {
         if (listed) return look_at(*listed);
         shown_.clear(); // a coordinator still loads its groups
         return kj::READY_NOW;
       })
-      .exclusiveJoin(to_.after(patience).then([this] { shown_.clear(); }));
+      .exclusiveJoin(to_->after(patience).then([this] { shown_.clear(); }));
 }
 
 kj::Promise<void> group_lag::look_at(const protocol::groups_listed& groups) {
@@ -43,7 +35,7 @@ kj::Promise<void> group_lag::look_at(const protocol::groups_listed& groups) {
   auto asked = kj::heapArrayBuilder<kj::Promise<answered>>(groups.groups.size());
   for (auto& group : groups.groups) {
     names.push_back(group.id);
-    asked.add(to_.ask_group(group.id, protocol::fetch_offsets{group.id, std::nullopt}));
+    asked.add(to_->ask_group(group.id, protocol::fetch_offsets{group.id, std::nullopt}));
   }
   return kj::joinPromises(asked.finish())
       .then([this, names = std::move(names)](kj::Array<answered> answers) -> kj::Promise<void> {
@@ -59,7 +51,7 @@ kj::Promise<void> group_lag::look_at(const protocol::groups_listed& groups) {
             .then([this, committed = std::move(committed)](std::map<partition_key, extent> logs) {
               auto now = std::make_shared<lags>();
               std::set<group_topic> partly_known;
-              auto routes = to_.routes();
+              auto routes = to_->routes();
               for (auto& [group, offsets] : committed)
                 for (auto& each : offsets.offsets) {
                   auto* topic = routes->find(each.partition.topic);
@@ -85,15 +77,15 @@ kj::Promise<void> group_lag::look_at(const protocol::groups_listed& groups) {
 
 kj::Promise<std::map<partition_key, group_lag::extent>>
 group_lag::find_extents(const std::set<partition_key>& partitions) {
-  auto routes = to_.routes();
+  auto routes = to_->routes();
   kj::Vector<kj::Promise<result<actors::partition_status>>> asked;
   for (auto& key : partitions) {
-    auto* route = route_of(*routes, key);
+    auto* route = routes->find_partition(key);
     if (route == nullptr) continue;
     if (route->local != nullptr)
-      asked.add(to_.status(*route));
-    else if (route->hosted != nullptr && protocol::contains(route->isr, env_.self))
-      asked.add(to_.copy_status(*route));
+      asked.add(to_->status(*route, /*confirmed=*/false));
+    else if (route->hosted != nullptr && protocol::contains(route->isr, to_->self()))
+      asked.add(to_->copy_status(*route, {}));
   }
   return kj::joinPromises(asked.releaseAsArray())
       .then([](kj::Array<result<actors::partition_status>> answers) {
@@ -119,12 +111,12 @@ kj::Promise<void> group_lag::find_times(const lags& now) {
     wanted[next->first].push_back(next->second);
     last_read_ = *next;
   }
-  auto routes = to_.routes();
+  auto routes = to_->routes();
   kj::Vector<kj::Promise<void>> asked;
   for (auto& [key, offsets] : wanted) {
-    auto* route = route_of(*routes, key);
+    auto* route = routes->find_partition(key);
     if (route == nullptr || route->hosted == nullptr) continue;
-    asked.add(to_.copy_status(*route, offsets)
+    asked.add(to_->copy_status(*route, offsets)
                   .then([this, key = key, offsets = offsets](result<actors::partition_status> answer) {
                     if (!answer || answer->times.size() != offsets.size()) return;
                     for (size_t i = 0; i < offsets.size(); ++i)
@@ -163,7 +155,7 @@ void group_lag::show(const lags& now) {
       series.seconds = {}; // not known yet, or the records have no time
       continue;
     }
-    auto age = lag.unread.empty() ? 0 : to_.time().wall().value() - series.oldest.value();
+    auto age = lag.unread.empty() ? 0 : to_->time().wall().value() - series.oldest.value();
     set(series.seconds, "pessoa_group_lag_seconds",
         "Age of the oldest record of a topic that a consumer group has not read.", key,
         static_cast<double>(std::max<int64_t>(0, age)) * ms);

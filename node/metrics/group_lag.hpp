@@ -7,7 +7,7 @@
 // the others: with thousands of busy groups an age may be that of a few scrapes ago, and is then too high.
 #pragma once
 
-#include "node/front.hpp"
+#include "api/front.hpp"
 #include "node/metrics/metrics.hpp"
 
 #include <atomic>
@@ -19,9 +19,9 @@ namespace pessoa::node {
 
 class group_lag {
 public:
-  // For `loop` alone, but the constructor.
-  group_lag(const services& node, io_loop& loop, metrics_registry& registry)
-      : env_(*node.env), to_(node, loop, nullptr), registry_(registry) {}
+  // Except for the constructor, only on the loop of `node`.
+  group_lag(std::unique_ptr<api::front> node, metrics_registry& registry)
+      : to_(std::move(node)), registry_(registry) {}
 
   // Updates the series. All are dropped without a controller, and after a timeout.
   kj::Promise<void> look();
@@ -53,8 +53,7 @@ private:
   void show(const lags& now);
   void set(gauge& which, const char* name, const char* help, const group_topic& of, double value);
 
-  const actors::environment& env_;
-  front to_;
+  std::unique_ptr<api::front> to_;
   metrics_registry& registry_;
   std::map<group_topic, series> shown_;
   std::map<place, timestamp> times_;

@@ -1,6 +1,6 @@
 #include "node/metrics/storage_metrics.hpp"
 
-#include "node/http/health.hpp"
+#include "node/node_view.hpp"
 
 namespace pessoa::node {
 
@@ -74,22 +74,24 @@ metric_handles recovery_metrics(metrics_registry& registry, const recovery_figur
 }
 
 metric_handles health_metrics(metrics_registry& registry, const actors::environment& env) {
-  auto of = [&](const char* name, const char* help, uint32_t health_verdict::*field) {
-    return registry.gauge(name, help, {},
-                          [&env, field] { return static_cast<double>(judge_health(env).*field); });
+  auto of = [&](const char* name, const char* help, uint32_t api::health_verdict::*field) {
+    return registry.gauge(name, help, {}, [&env, field] {
+      return static_cast<double>(api::judge_health(view_of(env)).*field);
+    });
   };
   return {
       registry.gauge("pessoa_cluster_healthy",
                      "1 if `pessoa cluster health` at this node finds nothing wrong.", {},
-                     [&env] { return judge_health(env).reasons.empty() ? 1.0 : 0.0; }),
+                     [&env] { return api::judge_health(view_of(env)).reasons.empty() ? 1.0 : 0.0; }),
       registry.gauge("pessoa_cluster_has_controller",
                      "1 if this node knows the controller and reaches a majority of the voters.", {},
-                     [&env] { return live_controller(env, *env.routes->load()) != node_id{-1} ? 1.0 : 0.0; }),
+                     [&env] { return api::live_controller(view_of(env)) != node_id{-1} ? 1.0 : 0.0; }),
       of("pessoa_cluster_nodes_down", "Nodes that are down and still have replicas or a vote.",
-         &health_verdict::needed_nodes_down),
-      of("pessoa_cluster_partitions_leaderless", "Partitions without a leader.", &health_verdict::leaderless),
+         &api::health_verdict::needed_nodes_down),
+      of("pessoa_cluster_partitions_leaderless", "Partitions without a leader.",
+         &api::health_verdict::leaderless),
       of("pessoa_cluster_partitions_under_replicated",
-         "Partitions with fewer in-sync replicas than replicas.", &health_verdict::under_replicated),
+         "Partitions with fewer in-sync replicas than replicas.", &api::health_verdict::under_replicated),
   };
 }
 

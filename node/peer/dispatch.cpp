@@ -2,7 +2,7 @@
 
 #include "actors/events.hpp"
 #include "actors/peer/peer_spawner.hpp"
-#include "actors/routing.hpp"
+#include "actors/route_handles.hpp"
 #include "actors/type_ids.hpp"
 
 #include <caf/send.hpp>
@@ -44,7 +44,7 @@ private:
   void route(const actors::routing_snapshot& routes, const peer::replica_fetch& message,
              const word_ptr& word) const {
     if (auto* route = route_of(routes, message.key); route != nullptr && route->local)
-      return env_->direct.send(route->local, word);
+      return env_->direct.send(route->local->actor, word);
     // The follower waits until its metadata is as new as ours, or asks again.
     env_->peers->send(word->from.node,
                       peer::replica_message{peer::replica_refused{message.key, message.epoch, message.life,
@@ -54,13 +54,13 @@ private:
              const word_ptr& word) const {
     // Without a leader here it is dropped, and the follower's next fetch is refused.
     if (auto* route = route_of(routes, message.key); route != nullptr && route->local)
-      env_->direct.send(route->local, word);
+      env_->direct.send(route->local->actor, word);
   }
   // To the follower. A copy that is not open yet asks again once it is.
   template <class Message>
   void route(const actors::routing_snapshot& routes, const Message& message, const word_ptr& word) const {
     if (auto* route = route_of(routes, message.key); route != nullptr && route->hosted)
-      env_->direct.send(route->hosted, word);
+      env_->direct.send(route->hosted->actor, word);
   }
 
   const actors::environment* env_;

@@ -1,7 +1,6 @@
 #include "node/rpc/actors.hpp"
 
-#include "node/actor_tree.hpp"
-#include "node/member_registry.hpp"
+#include "api/actor_tree.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 #include "schema/base/joined.hpp"
@@ -12,7 +11,7 @@ namespace pessoa::node {
 
 namespace {
 
-void write_actor(const actor_entry& actor, wire::ActorInfo::Builder out) {
+void write_actor(const api::actor_entry& actor, wire::ActorInfo::Builder out) {
   out.setRole(text(actor.role));
   out.setDepth(actor.depth);
   out.setTopic(text(actor.topic));
@@ -28,15 +27,16 @@ kj::Promise<void> forward_actors(rpc_caller& caller, node_id node, actors_contex
   if (!routes->nodes.contains(node))
     return fail(context,
                 {ec::not_found, joined("there is no node ", node, ": 'pessoa cluster info' lists them")});
-  auto there = caller.relayed ? nullptr : caller.link_to(node, *routes);
+  auto there = caller.others.link_to(node, *routes);
   if (!there) return fail(context, {ec::not_found, joined("node ", node, " is down")});
-  return caller.others->ask(there, context, relay_margin, ec::leader_not_available,
-                            [context, node](wire::Session::Client session) mutable {
-                              auto request = session.adminRequest().send().getAdmin().actorsRequest();
-                              request.setNode(node.value());
-                              request.setFrom(context.getParams().getFrom());
-                              return request.send();
-                            });
+  return caller.others.sessions().ask(there, context, relay_margin, ec::leader_not_available,
+                                      [context, node](wire::Session::Client session) mutable {
+                                        auto request =
+                                            session.adminRequest().send().getAdmin().actorsRequest();
+                                        request.setNode(node.value());
+                                        request.setFrom(context.getParams().getFrom());
+                                        return request.send();
+                                      });
 }
 
 } // namespace
@@ -45,10 +45,10 @@ kj::Promise<void> answer_actors(rpc_caller& caller, actors_context context) {
   auto in = context.getParams();
   const node_id node{in.getNode()};
   if (node != node_id{-1} && node != caller.to.self()) return forward_actors(caller, node, context);
-  const actor_cursor from{text_of(in.getFrom().getTopic()),
-                          static_cast<size_t>(std::max(in.getFrom().getPartition(), 0))};
+  const api::actor_cursor from{text_of(in.getFrom().getTopic()),
+                               static_cast<size_t>(std::max(in.getFrom().getPartition(), 0))};
   const auto page =
-      list_actors(*caller.to.routes(), caller.to.self(), caller.node.members->count_by_group(), from);
+      api::list_actors(*caller.to.routes(), caller.to.self(), caller.to.members_by_group(), from);
   auto out = context.getResults();
   auto list = out.initActors(static_cast<unsigned>(page.actors.size()));
   for (unsigned i = 0; i < list.size(); ++i)

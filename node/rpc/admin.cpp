@@ -1,22 +1,18 @@
 #include "node/rpc/admin.hpp"
 
-#include "node/http/health.hpp"
+#include "api/reports.hpp"
+#include "api/verification.hpp"
 #include "node/rpc/actors.hpp"
 #include "node/rpc/events.hpp"
 #include "node/rpc/groups.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
-#include "node/rpc/verify.hpp"
 
 namespace pessoa::node {
 
 namespace {
 
-using actors::committed_change;
 using actors::partition_status;
-
-// For a node that is asked about its failed copies.
-constexpr duration copies_wait_max = std::chrono::seconds{2};
 
 class admin final : public wire::Admin::Server {
 public:
@@ -26,7 +22,7 @@ public:
     auto asked = read_create_topic_request(context.getParams().getRequest());
     if (!asked) return fail(context, asked.error());
     return caller_->to.create_topic(std::move(*asked))
-        .then([this, context](result<committed_change> done) mutable {
+        .then([this, context](result<controller_outcome> done) mutable {
           if (!done) return fail(context, done.error());
           // The caller may produce at once, so wait until this node's partitions are led.
           return caller_->to.all_ready().then(
@@ -36,7 +32,7 @@ public:
 
   kj::Promise<void> deleteTopic(DeleteTopicContext context) override {
     return caller_->to.delete_topic(text_of(context.getParams().getName()))
-        .then([context](result<committed_change> done) mutable -> kj::Promise<void> {
+        .then([context](result<controller_outcome> done) mutable -> kj::Promise<void> {
           if (!done) return fail(context, done.error());
           context.getResults().setIndex(done->index.value());
           return kj::READY_NOW;
@@ -48,7 +44,7 @@ public:
     if (!asked) return fail(context, asked.error());
     auto name = asked->name;
     return caller_->to.alter_topic(std::move(*asked))
-        .then([this, context, name](result<committed_change> done) mutable {
+        .then([this, context, name](result<controller_outcome> done) mutable {
           if (!done) return fail(context, done.error());
           return caller_->to.all_ready().then([this, context, name, done = *done]() mutable {
             auto routes = caller_->to.routes();
@@ -62,41 +58,35 @@ public:
   }
 
   kj::Promise<void> describeTopic(DescribeTopicContext context) override {
-    auto name = text_of(context.getParams().getName());
-    auto routes = caller_->to.routes();
-    auto* topic = routes->find(name);
-    if (topic == nullptr) return fail(context, no_topic(name));
-    auto asked = kj::heapArrayBuilder<kj::Promise<result<partition_status>>>(topic->partitions.size());
-    descriptions others;
-    for (size_t i = 0; i < topic->partitions.size(); ++i)
-      asked.add(with_failed_copies(status_of(name, i, topic->partitions[i], *routes, others), name, i,
-                                   topic->partitions[i], *routes, others));
-    return kj::joinPromises(asked.finish()).then([context, routes, topic](auto statuses) mutable {
-      auto out = context.getResults().initDescription();
-      write_topic(*topic, out.initTopic());
-      auto partitions = out.initPartitions(static_cast<unsigned>(statuses.size()));
-      for (unsigned i = 0; i < partitions.size(); ++i)
-        describe(static_cast<int32_t>(i), topic->partitions[i], statuses[i], partitions[i]);
-    });
+    return api::describe_topic(caller_->to, caller_->others, text_of(context.getParams().getName()))
+        .then([context](result<api::topic_description> found) mutable {
+          if (!found) return refuse(context, found.error());
+          auto out = context.getResults().initDescription();
+          write_topic(*found->topic, out.initTopic());
+          auto partitions = out.initPartitions(static_cast<unsigned>(found->partitions.size()));
+          for (unsigned i = 0; i < partitions.size(); ++i)
+            describe(static_cast<int32_t>(i), found->topic->partitions[i], found->partitions[i],
+                     partitions[i]);
+        });
   }
 
   kj::Promise<void> deleteRecords(DeleteRecordsContext context) override {
     auto in = context.getParams();
-    auto name = text_of(in.getTopic());
     auto routes = caller_->to.routes();
-    auto* topic = routes->find(name);
-    if (topic == nullptr) return fail(context, no_topic(name));
+    auto found = routes->topic_named(text_of(in.getTopic()));
+    if (!found) return fail(context, found.error());
+    auto* topic = *found;
     auto index = partition_id{in.getPartition()};
     if (auto leader = caller_->leader_elsewhere(topic->id, index, true))
-      return caller_->others->ask(
-          leader, context, relay_margin, ec::unknown_result, [context](wire::Session::Client there) mutable {
-            auto asked = context.getParams();
-            auto request = there.adminRequest().send().getAdmin().deleteRecordsRequest();
-            request.setTopic(asked.getTopic());
-            request.setPartition(asked.getPartition());
-            request.setBefore(asked.getBefore());
-            return request.send();
-          });
+      return caller_->others.sessions().ask(leader, context, relay_margin, ec::unknown_result,
+                                            [context](wire::Session::Client there) mutable {
+                                              auto asked = context.getParams();
+                                              auto request = admin_of(there).deleteRecordsRequest();
+                                              request.setTopic(asked.getTopic());
+                                              request.setPartition(asked.getPartition());
+                                              request.setBefore(asked.getBefore());
+                                              return request.send();
+                                            });
     return caller_->to.delete_records(topic->id, index, offset{in.getBefore()})
         .then([context](result<offset> outcome) mutable {
           if (!outcome) return refuse(context, outcome.error());
@@ -105,10 +95,11 @@ public:
   }
 
   kj::Promise<void> cluster(ClusterContext context) override {
-    auto routes = caller_->to.routes();
+    auto view = caller_->to.view();
+    auto& routes = view.routes;
     auto out = context.getResults().initInfo();
     wire::write(routes->cluster, out.initClusterId());
-    auto controller = live_controller(*caller_->node.env, *routes);
+    auto controller = api::live_controller(view);
     out.setController(controller.value());
     auto nodes = out.initNodes(static_cast<unsigned>(routes->nodes.size()));
     write_nodes(*routes, nodes);
@@ -120,33 +111,44 @@ public:
   }
 
   kj::Promise<void> health(HealthContext context) override {
-    auto verdict = std::make_shared<health_verdict>(judge_health(*caller_->node.env));
-    if (verdict->under_replicated == 0 || caller_->relayed) {
-      write_health(*verdict, context.getResults().initHealth());
-      return kj::READY_NOW;
-    }
-    // A copy that has failed is out of the in-sync set, and only its own node knows why.
-    auto routes = caller_->to.routes();
-    auto asked = kj::heapArrayBuilder<kj::Promise<void>>(routes->nodes.size());
-    for (auto& [id, node] : routes->nodes)
-      asked.add(add_failed_copies(verdict, node.fenced ? nullptr : caller_->link_to(id, *routes)));
-    return kj::joinPromises(asked.finish()).then([context, verdict]() mutable {
-      write_health(*verdict, context.getResults().initHealth());
-    });
+    return api::gather_health(caller_->to, caller_->others)
+        .then([context](api::health_verdict verdict) mutable {
+          write_health(verdict, context.getResults().initHealth());
+        });
   }
 
   kj::Promise<void> acknowledgeRecovery(AcknowledgeRecoveryContext context) override {
-    return caller_->to.acknowledge_recovery().then([context](result<metadata_index> done) mutable {
+    return caller_->to.acknowledge_recovery().then([context](result<controller_outcome> done) mutable {
       if (!done) return refuse(context, done.error());
-      context.getResults().setIndex(done->value());
+      context.getResults().setIndex(done->index.value());
     });
   }
 
   kj::Promise<void> verifyPartition(VerifyPartitionContext context) override {
-    return verify_partition(caller_, context);
+    auto in = context.getParams();
+    return api::verify_partition(caller_->to, caller_->others, text_of(in.getTopic()),
+                                 partition_id{in.getPartition()})
+        .then([context](result<api::partition_verification> report) mutable {
+          if (!report) return refuse(context, report.error());
+          auto out = context.getResults().initReport();
+          out.setReplicas(report->replicas);
+          out.setBytes(report->bytes);
+          write_lines(report->problems, out.initProblems(static_cast<unsigned>(report->problems.size())));
+        });
   }
+
   kj::Promise<void> verifyReplica(VerifyReplicaContext context) override {
-    return verify_replica(*caller_, context);
+    auto in = context.getParams();
+    partition_key key{wire::read<topic_id>(in.getTopic()), partition_id{in.getPartition()}};
+    return caller_->to.verify_replica(key, offset{in.getFrom()}, offset{in.getEnd()})
+        .then([context](result<actors::verified_log> report) mutable {
+          if (!report) return refuse(context, report.error());
+          auto out = context.getResults().initReport();
+          out.setLogStart(report->start.value());
+          out.setHighWatermark(report->high_watermark.value());
+          out.setBytes(report->bytes);
+          out.setDigest(report->digest);
+        });
   }
   kj::Promise<void> actors(ActorsContext context) override { return answer_actors(*caller_, context); }
 
@@ -162,129 +164,22 @@ public:
   kj::Promise<void> seekGroup(SeekGroupContext context) override { return seek_group(*caller_, context); }
 
 private:
-  static error no_topic(const std::string& name) {
-    return {ec::unknown_topic, "there is no topic " + pessoa::quoted(name)};
+  static void write_lines(const std::vector<std::string>& lines, capnp::List<capnp::Text>::Builder out) {
+    for (unsigned i = 0; i < out.size(); ++i)
+      out.set(i, text(lines[i]));
   }
 
-  kj::Promise<void> add_failed_copies(std::shared_ptr<health_verdict> verdict,
-                                      std::shared_ptr<other_node> there) {
-    if (!there) return kj::READY_NOW;
-    return caller_->others
-        ->call(there, copies_wait_max,
-               [](wire::Session::Client session) {
-                 return session.adminRequest().send().getAdmin().healthRequest().send();
-               })
-        .then(
-            [verdict](capnp::Response<wire::Admin::HealthResults>&& answer) {
-              for (auto copy : answer.getHealth().getFailedCopies())
-                verdict->reasons.push_back(text_of(copy));
-            },
-            [](kj::Exception&&) {}); // it counts as under-replicated all the same
-  }
-
-  static void write_health(const health_verdict& verdict, wire::Health::Builder out) {
-    auto write = [](const std::vector<std::string>& lines, capnp::List<capnp::Text>::Builder list) {
-      for (unsigned i = 0; i < list.size(); ++i)
-        list.set(i, text(lines[i]));
-    };
+  static void write_health(const api::health_verdict& verdict, wire::Health::Builder out) {
     out.setHealthy(verdict.reasons.empty());
-    write(verdict.reasons, out.initReasons(static_cast<unsigned>(verdict.reasons.size())));
-    write(verdict.failed_copies, out.initFailedCopies(static_cast<unsigned>(verdict.failed_copies.size())));
+    write_lines(verdict.reasons, out.initReasons(static_cast<unsigned>(verdict.reasons.size())));
+    write_lines(verdict.failed_copies,
+                out.initFailedCopies(static_cast<unsigned>(verdict.failed_copies.size())));
     auto down = out.initNodesDown(static_cast<unsigned>(verdict.nodes_down.size()));
     for (unsigned i = 0; i < down.size(); ++i)
       down.set(i, verdict.nodes_down[i].value());
     out.setLeaderless(verdict.leaderless);
     out.setUnderReplicated(verdict.under_replicated);
     out.setBelowWanted(verdict.below_wanted);
-  }
-
-  using description = std::shared_ptr<capnp::Response<wire::Admin::DescribeTopicResults>>; // null: none came
-  using descriptions = std::map<node_id, kj::ForkedPromise<description>>;
-
-  // Only the leader knows a partition's end. Each other leader is asked once for all of its partitions.
-  kj::Promise<result<partition_status>> status_of(const std::string& name, size_t index,
-                                                  const actors::partition_route& partition,
-                                                  const actors::routing_snapshot& routes,
-                                                  descriptions& others) {
-    auto self = caller_->node.env->self;
-    if (partition.leader != self && partition.leader != node_id{-1}) {
-      auto found = others.find(partition.leader);
-      if (found == others.end())
-        found = others.emplace(partition.leader, describe_at(partition.leader, name, routes).fork()).first;
-      return found->second.addBranch().then(
-          [index](const description& said) { return status_in(said, index); });
-    }
-    if (partition.local == nullptr && !partition.offline)
-      return result<partition_status>{ec::leader_not_available, why_not_served(partition, routes, self)};
-    return caller_->to.status(partition, /*confirmed=*/true);
-  }
-
-  // Adds why replicas have failed: each node knows that of its own copy, and is asked if that is out of sync.
-  kj::Promise<result<partition_status>> with_failed_copies(kj::Promise<result<partition_status>> leader,
-                                                           const std::string& name, size_t index,
-                                                           const actors::partition_route& partition,
-                                                           const actors::routing_snapshot& routes,
-                                                           descriptions& others) {
-    auto self = caller_->node.env->self;
-    auto here = why_copy_failed(partition, self);
-    kj::Vector<kj::Promise<std::string>> copies;
-    if (!here.empty()) copies.add(here);
-    for (auto node : partition.replicas) {
-      auto known = routes.nodes.find(node);
-      bool in_sync = protocol::contains(partition.isr, node);
-      if (node == self || in_sync || caller_->relayed || known == routes.nodes.end() || known->second.fenced)
-        continue;
-      auto found = others.find(node);
-      if (found == others.end()) found = others.emplace(node, describe_at(node, name, routes).fork()).first;
-      copies.add(found->second.addBranch().then([index](const description& said) {
-        auto status = status_in(said, index);
-        return status && status->failed ? status->failed->message : std::string{};
-      }));
-    }
-    if (copies.empty()) return leader;
-    auto code = partition.offline ? partition.offline->code : ec::storage_failed;
-    return leader.then(
-        [code, copies = kj::joinPromises(copies.releaseAsArray())](result<partition_status> status) mutable {
-          return copies.then([code, status = std::move(status)](kj::Array<std::string> reasons) mutable {
-            for (auto& why : reasons)
-              if (!why.empty() && status && !status->failed) status->failed = error{code, why};
-            return std::move(status);
-          });
-        });
-  }
-
-  kj::Promise<description> describe_at(node_id node, const std::string& name,
-                                       const actors::routing_snapshot& routes) {
-    auto there = caller_->relayed ? nullptr : caller_->link_to(node, routes);
-    if (!there) return description{};
-    return caller_->others
-        ->call(there, relay_margin,
-               [name](wire::Session::Client session) {
-                 auto request = session.adminRequest().send().getAdmin().describeTopicRequest();
-                 request.setName(text(name));
-                 return request.send();
-               })
-        .then(
-            [](capnp::Response<wire::Admin::DescribeTopicResults>&& answer) {
-              return std::make_shared<capnp::Response<wire::Admin::DescribeTopicResults>>(kj::mv(answer));
-            },
-            [](kj::Exception&&) { return description{}; });
-  }
-
-  // Offsets and size stay unknown if the leader did not answer.
-  static result<partition_status> status_in(const description& said, size_t index) {
-    partition_status out;
-    out.log_start = out.high_watermark = out.log_end = no_offset;
-    if (!said || said->hasError()) return out;
-    auto partitions = said->getDescription().getPartitions();
-    if (index >= partitions.size()) return out;
-    auto in = partitions[static_cast<unsigned>(index)];
-    out.log_start = offset{in.getLogStart()};
-    out.high_watermark = offset{in.getHighWatermark()};
-    out.log_end = offset{in.getLogEnd()};
-    out.bytes = in.getBytes();
-    if (in.hasError()) out.failed = wire::read_error(in.getError());
-    return out;
   }
 
   static void describe(int32_t index, const actors::partition_route& route,
@@ -301,7 +196,7 @@ private:
   }
 
   template <class Context>
-  void answer_topic(Context& context, const committed_change& done, const topic_id& id) {
+  void answer_topic(Context& context, const controller_outcome& done, const topic_id& id) {
     auto routes = caller_->to.routes();
     auto results = context.getResults();
     results.setIndex(done.index.value());

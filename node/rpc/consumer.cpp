@@ -24,7 +24,7 @@ void write_record(const decoded_record& record, wire::FetchedRecord::Builder out
   }
 }
 
-void write_records(const fetched_records& fetched, const fetch_request& request,
+void write_records(const api::fetched_records& fetched, const fetch_request& request,
                    wire::FetchedRecords::Builder out) {
   auto& page = fetched.page;
   auto records = out.initRecords(static_cast<unsigned>(page.records.size()));
@@ -49,13 +49,13 @@ public:
     if (reads_too_slowly()) return fail(context, slow_reader());
     if (auto leader = caller_->leader_elsewhere(asked->topic, asked->partition)) {
       context.allowCancellation();
-      return caller_->others->ask(leader, context, relay_timeout(*asked), ec::leader_not_available,
-                                  [context](wire::Session::Client there) mutable {
-                                    auto request =
-                                        there.consumerRequest().send().getConsumer().fetchRequest();
-                                    request.setRequest(context.getParams().getRequest());
-                                    return request.send();
-                                  });
+      return caller_->others.sessions().ask(leader, context, relay_timeout(*asked), ec::leader_not_available,
+                                            [context](wire::Session::Client there) mutable {
+                                              auto request =
+                                                  there.consumerRequest().send().getConsumer().fetchRequest();
+                                              request.setRequest(context.getParams().getRequest());
+                                              return request.send();
+                                            });
     }
     auto place = caller_->park();
     if (!place) return fail(context, place.error());
@@ -89,18 +89,18 @@ public:
     context.allowCancellation();
     auto range = asked->batches;
     if (auto leader = caller_->leader_elsewhere(range.topic, range.partition))
-      return caller_->others->ask(leader, context, relay_timeout(range), ec::leader_not_available,
-                                  [context](wire::Session::Client there) mutable {
-                                    auto request =
-                                        there.consumerRequest().send().getConsumer().fetchRecordsRequest();
-                                    request.setRequest(context.getParams().getRequest());
-                                    return request.send();
-                                  });
+      return caller_->others.sessions().ask(
+          leader, context, relay_timeout(range), ec::leader_not_available,
+          [context](wire::Session::Client there) mutable {
+            auto request = there.consumerRequest().send().getConsumer().fetchRecordsRequest();
+            request.setRequest(context.getParams().getRequest());
+            return request.send();
+          });
     auto parked = caller_->park();
     if (!parked) return fail(context, parked.error());
     context.releaseParams();
     return caller_->to.fetch_records(range.topic, range.partition, command_for(range), asked->page)
-        .then([this, context, range](result<fetched_records> fetched) mutable {
+        .then([this, context, range](result<api::fetched_records> fetched) mutable {
           if (fetched && reads_too_slowly()) fetched = slow_reader();
           if (!fetched) return refuse(context, fetched.error());
           capnp::MessageSize size{fetched->page.bytes / sizeof(capnp::word) + 64, 0};
@@ -113,13 +113,13 @@ public:
     auto asked = read_offset_request(context.getParams().getRequest());
     if (!asked) return fail(context, asked.error());
     if (auto leader = caller_->leader_elsewhere(asked->topic, asked->partition))
-      return caller_->others->ask(leader, context, relay_margin, ec::leader_not_available,
-                                  [context](wire::Session::Client there) mutable {
-                                    auto request =
-                                        there.consumerRequest().send().getConsumer().offsetRequest();
-                                    request.setRequest(context.getParams().getRequest());
-                                    return request.send();
-                                  });
+      return caller_->others.sessions().ask(
+          leader, context, relay_margin, ec::leader_not_available,
+          [context](wire::Session::Client there) mutable {
+            auto request = there.consumerRequest().send().getConsumer().offsetRequest();
+            request.setRequest(context.getParams().getRequest());
+            return request.send();
+          });
     auto query = std::make_shared<actors::offset_query>();
     query->at = place_of(asked->at);
     query->time = asked->time;
@@ -145,7 +145,7 @@ private:
     return command;
   }
   static duration relay_timeout(const fetch_request& request) {
-    return std::chrono::milliseconds{std::min(request.wait_ms, wait_ms_max)} + relay_margin;
+    return std::chrono::milliseconds{std::min(request.wait_ms, api::wait_ms_max)} + relay_margin;
   }
 
   // The bytes for one answer: everything that was read, or the requested part of a batch that is larger than

@@ -78,8 +78,8 @@ elsewhere::~elsewhere() = default;
 
 error elsewhere::no_answer(const std::string& address, bool reached, ec if_lost, const kj::Exception& cause) {
   return {reached ? if_lost : ec::leader_not_available,
-          "the node at " + address + " leads it, and "
-              + (reached ? "did not answer: " : "cannot be reached: ") + cause.getDescription().cStr()};
+          "the node at " + address + " " + (reached ? "did not answer: " : "cannot be reached: ")
+              + cause.getDescription().cStr()};
 }
 
 std::shared_ptr<other_node> elsewhere::link_to(node_id node, const std::string& address) {

@@ -1,7 +1,6 @@
 #include "node/rpc/events.hpp"
 
-#include "actors/events.hpp"
-#include "node/bridge.hpp"
+#include "api/bridge.hpp"
 #include "node/rpc/translate.hpp"
 #include "schema/base/joined.hpp"
 
@@ -26,32 +25,33 @@ void write_event(const actors::node_event& event, node_id self, wire::Event::Bui
   out.setText(text(describe(event, self)));
 }
 
-void write_page(const actors::environment& env, uint64_t after, wire::EventPage::Builder out) {
-  auto events = env.events->read(after, page_events_max);
-  out.setNode(env.self.value());
-  out.setProcess(env.process);
+void write_page(const api::front& local, uint64_t after, wire::EventPage::Builder out) {
+  auto events = local.events().read(after, page_events_max);
+  out.setNode(local.self().value());
+  out.setProcess(local.process());
   out.setMissed(events.empty() ? 0 : events.front().sequence - after - 1);
   out.setLast(events.empty() ? after : events.back().sequence);
-  out.setMore(out.getLast() < env.events->last());
+  out.setMore(out.getLast() < local.events().last());
   auto list = out.initEvents(static_cast<unsigned>(events.size()));
   for (unsigned i = 0; i < list.size(); ++i)
-    write_event(events[i], env.self, list[i]);
+    write_event(events[i], local.self(), list[i]);
 }
 
 kj::Promise<void> serve_own(rpc_caller& caller, events_context context, uint32_t wait_ms) {
-  auto& env = *caller.node.env;
+  auto& local = caller.to;
   auto in = context.getParams();
   // A position in another process's events says nothing about this one's.
   const bool restarted =
-      (in.getProcess() != 0 && in.getProcess() != env.process) || in.getAfter() > env.events->last();
+      (in.getProcess() != 0 && in.getProcess() != local.process()) || in.getAfter() > local.events().last();
   const auto after = restarted ? 0 : in.getAfter();
   auto& loop = caller.connection->loop();
-  auto made = bridge<uint64_t>(loop, {ec::shutting_down, "the wait has ended"});
-  env.events->notify(after, made.reply);
+  auto made = api::bridge<uint64_t>(loop, {ec::shutting_down, "the wait has ended"});
+  local.events().notify(after, made.reply);
   return made.promise.ignoreResult()
       .exclusiveJoin(loop.timer().afterDelay(wait_ms * kj::MILLISECONDS))
       .attach(std::move(made.reply))
-      .then([&env, context, after]() mutable { write_page(env, after, context.getResults().initPage()); });
+      .then(
+          [&local, context, after]() mutable { write_page(local, after, context.getResults().initPage()); });
 }
 
 kj::Promise<void> forward(rpc_caller& caller, events_context context, node_id node, uint32_t wait_ms) {
@@ -59,7 +59,7 @@ kj::Promise<void> forward(rpc_caller& caller, events_context context, node_id no
   if (!routes->nodes.contains(node))
     return fail(context,
                 {ec::not_found, joined("there is no node ", node, ": 'pessoa cluster info' lists them")});
-  auto there = caller.link_to(node, *routes);
+  auto there = caller.others.link_to(node, *routes);
   if (!there)
     return fail(context, {ec::leader_not_available, joined("node ", caller.to.self(), " has no link to it")});
   auto in = context.getParams();
@@ -70,7 +70,8 @@ kj::Promise<void> forward(rpc_caller& caller, events_context context, node_id no
     request.setWaitMs(wait_ms);
     return request.send();
   };
-  return caller.others->call(there, std::chrono::milliseconds{wait_ms} + relay_margin, call)
+  return caller.others.sessions()
+      .call(there, std::chrono::milliseconds{wait_ms} + relay_margin, call)
       .then([context](
                 capnp::Response<wire::Admin::EventsResults>&& answer) mutable { context.setResults(answer); },
             [context](kj::Exception&& e) mutable {

@@ -1,21 +1,16 @@
 #include "node/rpc/groups.hpp"
 
+#include "api/groups.hpp"
 #include "node/rpc/coordinator_route.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
+#include "schema/internal_topics.hpp"
 #include "schema/records/consumer_assignment.hpp"
-#include "schema/records/group_records.hpp"
 #include "schema/wire/convert.hpp"
 
 namespace pessoa::node {
 
 namespace {
-
-using outcome = result<protocol::group_answer>;
-
-error no_group(const std::string& id) {
-  return {ec::not_found, "there is no consumer group " + pessoa::quoted(id)};
-}
 
 void write(const std::string& topic, int32_t partition, wire::TopicPartition::Builder out) {
   out.setTopic(text(topic));
@@ -37,22 +32,6 @@ void write(const protocol::group_description::member& member, wire::GroupMember:
     write(parts[i].first, parts[i].second, list[i]);
 }
 
-void write(const actors::routing_snapshot& routes, const protocol::offsets_fetched& committed,
-           wire::GroupDescription::Builder out) {
-  std::map<std::pair<std::string, int32_t>, const protocol::fetched_offset*> named;
-  for (auto& offset : committed.offsets)
-    if (auto* topic = routes.find(offset.partition.topic))
-      named[{topic->name, offset.partition.index.value()}] = &offset;
-  auto list = out.initOffsets(static_cast<unsigned>(named.size()));
-  unsigned i = 0;
-  for (auto& [at, offset] : named) {
-    write(at.first, at.second, list[i].initAt());
-    list[i].setCommitted(offset->next.value());
-    list[i].setMetadata(text(offset->metadata));
-    ++i;
-  }
-}
-
 void write(const std::string& id, const std::string& state, const std::string& protocol_type,
            wire::GroupListing::Builder out) {
   out.setId(text(id));
@@ -60,8 +39,22 @@ void write(const std::string& id, const std::string& state, const std::string& p
   out.setProtocolType(text(protocol_type));
 }
 
-wire::Admin::Client admin_of(wire::Session::Client& session) {
-  return session.adminRequest().send().getAdmin();
+void write(const std::string& id, const api::group_report& report, wire::GroupDescription::Builder out) {
+  auto& group = report.group;
+  write(id, group.state, group.protocol_type, out.initGroup());
+  out.setEpoch(group.generation);
+  out.setProtocol(text(group.protocol));
+  auto members = out.initMembers(static_cast<unsigned>(group.members.size()));
+  for (unsigned i = 0; i < members.size(); ++i)
+    write(group.members[i], members[i]);
+  auto offsets = out.initOffsets(static_cast<unsigned>(report.offsets.size()));
+  unsigned i = 0;
+  for (auto& [at, offset] : report.offsets) {
+    auto entry = offsets[i++];
+    write(at.first, at.second, entry.initAt());
+    entry.setCommitted(offset.next.value());
+    entry.setMetadata(text(offset.metadata));
+  }
 }
 
 using listing = result<protocol::groups_listed>;
@@ -75,18 +68,18 @@ kj::Promise<listing> list_partition(rpc_caller& caller, partition_id partition) 
     request.setPartition(partition.value());
     return request.send();
   };
-  return caller.others->request<protocol::groups_listed>(*route, relay_margin, ec::leader_not_available, call,
-                                                         [](wire::Admin::ListGroupsResults::Reader answer) {
-                                                           protocol::groups_listed out;
-                                                           for (auto group : answer.getGroups()) {
-                                                             auto& entry = out.groups.emplace_back();
-                                                             entry.id = text_of(group.getId());
-                                                             entry.state = text_of(group.getState());
-                                                             entry.protocol_type =
-                                                                 text_of(group.getProtocolType());
-                                                           }
-                                                           return out;
-                                                         });
+  return caller.others.sessions().request<protocol::groups_listed>(
+      *route, relay_margin, ec::leader_not_available, call,
+      [](wire::Admin::ListGroupsResults::Reader answer) {
+        protocol::groups_listed out;
+        for (auto group : answer.getGroups()) {
+          auto& entry = out.groups.emplace_back();
+          entry.id = text_of(group.getId());
+          entry.state = text_of(group.getState());
+          entry.protocol_type = text_of(group.getProtocolType());
+        }
+        return out;
+      });
 }
 
 kj::Promise<listing> list_all(rpc_caller& caller) {
@@ -109,24 +102,6 @@ kj::Promise<listing> list_all(rpc_caller& caller) {
 
 } // namespace
 
-result<void> complete(std::vector<protocol::offset_to_commit>& offsets,
-                      const actors::routing_snapshot& routes) {
-  for (auto& offset : offsets) {
-    auto& at = offset.partition;
-    auto* topic = at.topic.is_nil() ? routes.find(offset.topic) : routes.find(at.topic);
-    if (topic == nullptr || at.index.value() < 0
-        || static_cast<size_t>(at.index.value()) >= topic->partitions.size())
-      return error{ec::unknown_partition,
-                   "there is no partition " + offset.topic + "-" + std::to_string(at.index.value())};
-    at.topic = topic->id;
-    offset.topic = topic->name;
-    // An epoch that does not exist yet would keep every later reader away.
-    offset.epoch = std::min(offset.epoch, topic->partitions[static_cast<size_t>(at.index.value())].epoch);
-    offset.metadata = native_mark;
-  }
-  return {};
-}
-
 kj::Promise<void> list_groups(rpc_caller& caller, list_groups_context context) {
   partition_id partition{context.getParams().getPartition()};
   return (partition == partition_id{-1} ? list_all(caller) : list_partition(caller, partition))
@@ -145,29 +120,15 @@ kj::Promise<void> describe_group(rpc_caller& caller, describe_group_context cont
   auto route = route_to_coordinator(caller, id);
   if (!route) return fail(context, route.error());
   if (*route)
-    return caller.others->ask(*route, context, relay_margin, ec::leader_not_available,
-                              [id](wire::Session::Client session) {
-                                auto request = admin_of(session).describeGroupRequest();
-                                request.setGroup(text(id));
-                                return request.send();
-                              });
-  auto& to = caller.to;
-  auto asked = kj::heapArrayBuilder<kj::Promise<outcome>>(2);
-  asked.add(to.ask_group(id, protocol::describe_group{id}));
-  asked.add(to.ask_group(id, protocol::fetch_offsets{id, std::nullopt}));
-  return kj::joinPromises(asked.finish()).then([context, id, &to](kj::Array<outcome> answers) mutable {
-    for (auto& answer : answers)
-      if (!answer) return refuse(context, answer.error());
-    auto& group = std::get<protocol::group_description>(*answers[0]);
-    if (group.state == "Dead") return refuse(context, no_group(id));
-    auto out = context.getResults().initDescription();
-    write(id, group.state, group.protocol_type, out.initGroup());
-    out.setEpoch(group.generation);
-    out.setProtocol(text(group.protocol));
-    auto members = out.initMembers(static_cast<unsigned>(group.members.size()));
-    for (unsigned i = 0; i < members.size(); ++i)
-      write(group.members[i], members[i]);
-    write(*to.routes(), std::get<protocol::offsets_fetched>(*answers[1]), out);
+    return caller.others.sessions().ask(*route, context, relay_margin, ec::leader_not_available,
+                                        [id](wire::Session::Client session) {
+                                          auto request = admin_of(session).describeGroupRequest();
+                                          request.setGroup(text(id));
+                                          return request.send();
+                                        });
+  return api::describe_group(caller.to, id).then([context, id](result<api::group_report> report) mutable {
+    if (!report) return refuse(context, report.error());
+    write(id, *report, context.getResults().initDescription());
   });
 }
 
@@ -176,19 +137,14 @@ kj::Promise<void> delete_group(rpc_caller& caller, delete_group_context context)
   auto route = route_to_coordinator(caller, id);
   if (!route) return fail(context, route.error());
   if (*route)
-    return caller.others->ask(*route, context, relay_margin, ec::unknown_result,
-                              [id](wire::Session::Client session) {
-                                auto request = admin_of(session).deleteGroupRequest();
-                                request.setGroup(text(id));
-                                return request.send();
-                              });
-  return caller.to.ask_group(id, protocol::delete_group{id}).then([context, id](outcome done) mutable {
-    if (!done) return refuse(context, done.error());
-    auto why = std::get<protocol::group_acknowledged>(*done).error;
-    if (why == protocol::group_error::group_id_not_found) return refuse(context, no_group(id));
-    if (why != protocol::group_error::none)
-      refuse(context, {ec::invalid_argument, "consumer group " + pessoa::quoted(id)
-                                                 + " has members: stop them before it is deleted"});
+    return caller.others.sessions().ask(*route, context, relay_margin, ec::unknown_result,
+                                        [id](wire::Session::Client session) {
+                                          auto request = admin_of(session).deleteGroupRequest();
+                                          request.setGroup(text(id));
+                                          return request.send();
+                                        });
+  return api::delete_group(caller.to, id).then([context](result<void> done) mutable {
+    if (!done) refuse(context, done.error());
   });
 }
 
@@ -199,27 +155,17 @@ kj::Promise<void> seek_group(rpc_caller& caller, seek_group_context context) {
       .then([&caller, id, context](coordinator_route route) mutable -> kj::Promise<void> {
         if (!route) return fail(context, route.error());
         if (*route)
-          return caller.others->ask(*route, context, relay_margin, ec::unknown_result,
-                                    [context](wire::Session::Client session) mutable {
-                                      auto request = admin_of(session).seekGroupRequest();
-                                      request.setGroup(context.getParams().getGroup());
-                                      request.setOffsets(context.getParams().getOffsets());
-                                      return request.send();
-                                    });
-        auto& to = caller.to;
+          return caller.others.sessions().ask(*route, context, relay_margin, ec::unknown_result,
+                                              [context](wire::Session::Client session) mutable {
+                                                auto request = admin_of(session).seekGroupRequest();
+                                                request.setGroup(context.getParams().getGroup());
+                                                request.setOffsets(context.getParams().getOffsets());
+                                                return request.send();
+                                              });
         auto offsets = read_group_positions(context.getParams().getOffsets());
-        auto known = offsets ? complete(*offsets, *to.routes()) : result<void>{offsets.error()};
-        if (!known) return fail(context, known.error());
-        protocol::commit_offsets asked;
-        asked.group = id;
-        asked.offsets = std::move(*offsets);
-        return to.ask_group(id, std::move(asked)).then([context, id](outcome done) mutable {
-          if (!done) return refuse(context, done.error());
-          for (auto why : std::get<protocol::offsets_committed>(*done).offsets)
-            if (why != protocol::group_error::none)
-              return refuse(context, {ec::invalid_argument,
-                                      "consumer group " + pessoa::quoted(id)
-                                          + " has members: stop them before its offsets are reset"});
+        if (!offsets) return fail(context, offsets.error());
+        return api::seek_group(caller.to, id, std::move(*offsets)).then([context](result<void> done) mutable {
+          if (!done) refuse(context, done.error());
         });
       });
 }

@@ -1,7 +1,7 @@
 #include "node/rpc/membership.hpp"
 
+#include "api/groups.hpp"
 #include "node/rpc/coordinator_route.hpp"
-#include "node/rpc/groups.hpp"
 #include "node/rpc/relayed_membership.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
@@ -36,18 +36,23 @@ leader_epoch epoch_to_read_in(const protocol::fetched_offset& committed, const a
   return topic.partitions[index].epoch;
 }
 
+// A relay speaks for its client.
+api::caller member_caller(api::caller sender, const join_group_request& request) {
+  if (sender.protocol != api::client_protocol::relay || request.client_address.empty()) return sender;
+  sender.client_id = request.client_id;
+  sender.address = request.client_address;
+  return sender;
+}
+
 class membership final : public wire::GroupMembership::Server, private kj::TaskSet::ErrorHandler {
 public:
   membership(std::shared_ptr<rpc_caller> caller, join_group_request asked,
              wire::GroupListener::Client listener, rpc_caller::place place)
       : caller_(std::move(caller)), place_(std::move(place)), group_(asked.group),
-        listener_(kj::mv(listener)),
-        // Requests of an earlier membership must have a lower number, so the clock gives it.
-        to_(caller_->node, caller_->connection->loop(), nullptr,
-            static_cast<uint64_t>(now().time_since_epoch().count())),
+        listener_(kj::mv(listener)), to_(caller_->to.for_member(member_caller(caller_->to.who(), asked))),
         member_(options(asked), std::move(asked.topics), std::move(asked.held), asked.epoch, now()),
         told_(kj::READY_NOW), committed_(kj::Promise<void>{kj::READY_NOW}.fork()), tasks_(*this) {
-    to_.host_native_member([&loop = to_.loop(), weak = std::weak_ptr{this_}] {
+    to_->host_native_member([&loop = to_->loop(), weak = std::weak_ptr{this_}] {
       loop.post([weak] {
         if (auto alive = weak.lock()) (*alive)->on_rebalance();
       });
@@ -77,7 +82,8 @@ public:
   kj::Promise<void> commit(CommitContext context) override {
     auto offsets = read_group_positions(context.getParams().getOffsets());
     if (!offsets) return fail(context, offsets.error());
-    if (auto known = complete(*offsets, *to_.routes()); !known) return fail(context, known.error());
+    if (auto known = api::resolve_offsets(*offsets, *to_->routes()); !known)
+      return fail(context, known.error());
     context.releaseParams();
     context.allowCancellation();
     member_.heard(now());
@@ -96,17 +102,13 @@ public:
   }
 
 private:
-  [[nodiscard]] instant now() const { return caller_->node.env->time->now(); }
+  [[nodiscard]] instant now() const { return caller_->to.time().now(); }
 
   protocol::member_options options(const join_group_request& asked) const {
     protocol::member_options out;
     out.group = asked.group;
     out.who.member = asked.member;
     if (!asked.instance.empty()) out.who.instance = asked.instance;
-    const bool relayed = caller_->relayed && !asked.client_address.empty();
-    out.client_id = relayed ? asked.client_id : caller_->client_id;
-    auto& peer = relayed ? asked.client_address : caller_->connection->peer();
-    out.client_host = "/" + peer.substr(0, peer.rfind(':')); // as Kafka shows it
     out.rack = asked.rack;
     out.session = asked.session;
     out.release = asked.release;
@@ -129,7 +131,7 @@ private:
   }
 
   void go_on() {
-    auto routes = to_.routes();
+    auto routes = to_->routes();
     auto sizes = [&](const std::string& topic) {
       auto* found = routes->find(topic);
       return found != nullptr ? static_cast<int32_t>(found->partitions.size()) : 0;
@@ -146,11 +148,11 @@ private:
     if (orders.ask) ask(std::move(*orders.ask));
     if (member_.over()) return finish(std::move(orders.end));
     auto rest = std::max<duration>(member_.next_deadline() - now(), std::chrono::milliseconds{1});
-    alarm_ = to_.after(rest).then([this] { wake(); }).eagerlyEvaluate(nullptr);
+    alarm_ = to_->after(rest).then([this] { wake(); }).eagerlyEvaluate(nullptr);
   }
 
   void ask(protocol::group_request request) {
-    question_ = to_.ask_group(group_, std::move(request))
+    question_ = to_->ask_group(group_, std::move(request))
                     .then([this](outcome answer) {
                       member_.answered(answer, now());
                       wake();
@@ -160,7 +162,7 @@ private:
 
   void finish(std::optional<error> why) {
     alarm_ = nullptr;
-    to_.end_members();
+    to_->end_members();
     for (auto& each : leaving_)
       each->fulfill();
     leaving_.clear();
@@ -190,20 +192,20 @@ private:
 
   // With the offset where each begins, which its last owner has committed by now.
   kj::Promise<void> assign(const topic_parts& parts, instant until) {
-    auto routes = to_.routes();
+    auto routes = to_->routes();
     for (auto& [topic, partition] : parts)
       if (routes->find(topic) == nullptr && now() < until)
-        return to_.after(pause).then([this, parts, until] { return assign(parts, until); });
+        return to_->after(pause).then([this, parts, until] { return assign(parts, until); });
     if (parts.empty()) {
       send_assignment(parts, {}, *routes);
       return kj::READY_NOW;
     }
-    return to_.ask_group(group_, protocol::fetch_offsets{group_, std::nullopt})
+    return to_->ask_group(group_, protocol::fetch_offsets{group_, std::nullopt})
         .then([this, parts, until](outcome answer) -> kj::Promise<void> {
           if (answer) {
-            send_assignment(parts, std::get<protocol::offsets_fetched>(*answer), *to_.routes());
+            send_assignment(parts, std::get<protocol::offsets_fetched>(*answer), *to_->routes());
           } else if (answer.error().code == ec::overloaded) {
-            return to_.after(pause).then([this, parts, until] { return assign(parts, until); });
+            return to_->after(pause).then([this, parts, until] { return assign(parts, until); });
           } // else this membership ends with its next question, and the client has never heard of them
           return kj::READY_NOW;
         });
@@ -215,7 +217,7 @@ private:
     std::set<topic_id> read; // by native members
     for (auto& each : committed.offsets) {
       known[each.partition] = &each;
-      if (each.metadata == native_mark) read.insert(each.partition.topic);
+      if (each.metadata == api::native_mark) read.insert(each.partition.topic);
     }
     auto call = listener_.assignRequest();
     call.setMemberId(text(member_.id()));
@@ -265,7 +267,8 @@ private:
   };
 
   kj::Promise<result<void>> again(commit_in_doubt rest) {
-    return to_.after(pause).then([this, rest = std::move(rest)]() mutable { return store(std::move(rest)); });
+    return to_->after(pause).then(
+        [this, rest = std::move(rest)]() mutable { return store(std::move(rest)); });
   }
 
   kj::Promise<result<void>> store(commit_in_doubt open) {
@@ -283,7 +286,7 @@ private:
           error{ec::timed_out,
                 "consumer group " + group_ + " was rebalancing for too long, and the commit was not stored"}};
     auto generation = asked->generation;
-    return to_.ask_group(group_, std::move(*asked))
+    return to_->ask_group(group_, std::move(*asked))
         .then([this, open = std::move(open), generation](outcome answer) mutable {
           return judge(std::move(open), answer, generation);
         });
@@ -330,7 +333,7 @@ private:
   rpc_caller::place place_;
   std::string group_;
   wire::GroupListener::Client listener_;
-  front to_;
+  std::unique_ptr<api::front> to_;
   protocol::group_member member_;
   std::optional<error> over_;
   std::shared_ptr<membership*> this_ = std::make_shared<membership*>(this); // for tasks that may outlive it

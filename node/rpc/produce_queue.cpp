@@ -4,18 +4,15 @@ namespace pessoa::node {
 
 namespace {
 
-constexpr duration poll_interval = std::chrono::milliseconds{10};
+constexpr duration check_interval = std::chrono::milliseconds{10};
 
 } // namespace
 
 bool produce_queue::is_opening(const condition& until, const actors::routing_snapshot& routes) const {
   if (routes.links.isolated) return false; // the client should try another node
-  auto* topic = routes.find(until.partition.topic);
-  auto index = static_cast<size_t>(until.partition.index.value());
-  if (topic != nullptr && index < topic->partitions.size()) {
-    auto& partition = topic->partitions[index];
-    if (partition.local != nullptr) return false;
-    if (partition.leader == node_.self() && !partition.offline) return true;
+  if (auto* partition = routes.find_partition(until.partition)) {
+    if (partition->local != nullptr) return false;
+    if (partition->leader == node_.self() && !partition->offline) return true;
   }
   return routes.index < until.at_least;
 }
@@ -32,7 +29,7 @@ produce_queue::outcome produce_queue::hold(const condition& until, kj::Function<
 }
 
 kj::Promise<void> produce_queue::poll() {
-  return node_.after(poll_interval).then([this]() -> kj::Promise<void> {
+  return node_.after(check_interval).then([this]() -> kj::Promise<void> {
     auto routes = node_.routes();
     auto now = node_.time().now();
     for (auto& [partition, queue] : held_) {

@@ -5,7 +5,7 @@
 // connection's loop.
 #pragma once
 
-#include "node/front.hpp"
+#include "api/front.hpp"
 
 #include <kj/function.h>
 
@@ -24,7 +24,7 @@ public:
     instant deadline;            // from then on the batch is sent regardless, and gets the partition's error
   };
 
-  explicit produce_queue(front& node) : node_(node) {}
+  explicit produce_queue(api::front& node) : node_(node) {}
 
   [[nodiscard]] bool must_wait(const condition& until) const;
   // Calls `send` when the wait is over, unless the returned promise was dropped.
@@ -40,7 +40,7 @@ private:
   [[nodiscard]] bool is_opening(const condition& until, const actors::routing_snapshot& routes) const;
   kj::Promise<void> poll();
 
-  front& node_;
+  api::front& node_;
   std::map<partition_key, std::deque<entry>> held_;
   kj::Promise<void> polling_ = nullptr; // runs while `held_` is not empty
 };

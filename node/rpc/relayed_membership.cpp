@@ -82,15 +82,15 @@ kj::Promise<void> relay_join(const std::shared_ptr<rpc_caller>& caller,
   auto join = [caller, context](wire::Session::Client session) mutable {
     auto request = session.joinGroupRequest();
     request.setRequest(context.getParams().getRequest());
-    request.getRequest().setClientId(text(caller->client_id));
-    request.getRequest().setClientAddress(text(caller->connection->peer()));
+    request.getRequest().setClientId(text(caller->to.who().client_id));
+    request.getRequest().setClientAddress(text(caller->to.who().address));
     request.setListener(context.getParams().getListener());
     return request.send();
   };
   using remote = wire::GroupMembership::Client;
-  return caller->others
-      ->request<remote>(coordinator, relay_margin, ec::leader_not_available, std::move(join),
-                        [](wire::Session::JoinGroupResults::Reader answer) { return answer.getMembership(); })
+  return caller->others.sessions()
+      .request<remote>(coordinator, relay_margin, ec::leader_not_available, std::move(join),
+                       [](wire::Session::JoinGroupResults::Reader answer) { return answer.getMembership(); })
       .then([caller, coordinator, context](result<remote> joined) mutable {
         if (!joined) return refuse(context, joined.error());
         context.getResults().setMembership(kj::heap<relayed_membership>(caller, coordinator, kj::mv(*joined),

@@ -17,16 +17,13 @@ constexpr size_t client_id_bytes_max = 249;
 constexpr unsigned settings_max = 100; // of one topic; there are far fewer keys
 
 template <class Request>
-result<produce_target> read_target(Request in) {
+produce_target read_target(Request in) {
   produce_target to;
   to.topic = wire::read<topic_id>(in.getTopic());
   to.partition = partition_id{in.getPartition()};
   to.acks = in.getAcks();
   to.timeout_ms = in.getTimeoutMs();
   to.at_least = metadata_index{in.getAtLeast()};
-  if (to.acks < -1 || to.acks > 1)
-    return error{ec::invalid_required_acks,
-                 "acks " + std::to_string(to.acks) + " is not one of -1 (all), 1 and 0"};
   return to;
 }
 
@@ -172,15 +169,15 @@ result<metadata_request> read_metadata_request(wire::MetadataRequest::Reader in)
   return out;
 }
 
-result<produce_request> read_produce_request(wire::ProduceRequest::Reader in) {
-  PESSOA_TRY(auto to, read_target(in));
+produce_request read_produce_request(wire::ProduceRequest::Reader in) {
+  auto to = read_target(in);
   if (in.getEpoch() >= 0) to.epoch = leader_epoch{in.getEpoch()};
   return produce_request{to, view_of(in.getBatch())};
 }
 
 result<produce_records_request> read_produce_records_request(wire::ProduceRecordsRequest::Reader in,
                                                              timestamp now, producer_id own_id) {
-  PESSOA_TRY(auto to, read_target(in));
+  auto to = read_target(in);
   PESSOA_TRY(auto producer, read_identity(in, own_id));
   PESSOA_TRY(auto batch, build_batch(in, now, producer));
   return produce_records_request{to, std::move(batch)};

@@ -53,17 +53,16 @@ result<metadata_request> read_metadata_request(wire::MetadataRequest::Reader in)
 struct produce_target {
   topic_id topic;
   partition_id partition{0};
-  int8_t acks = -1; // -1, 0 or 1
+  int8_t acks = -1; // unchecked
   uint32_t timeout_ms = 0;
   std::optional<leader_epoch> epoch;
   metadata_index at_least{-1};
 };
 struct produce_request {
   produce_target to;
-  byte_view batch; // in the message; unchecked (validate_batch)
+  byte_view batch; // in the message; unchecked, like acks (api/produce_request.hpp)
 };
-// Errors: invalid_required_acks.
-result<produce_request> read_produce_request(wire::ProduceRequest::Reader in);
+produce_request read_produce_request(wire::ProduceRequest::Reader in);
 // The batch is built here; records without a time get `now`. A request with a sequence number belongs to the producer
 // that it names, or else to `own_id`. Errors: invalid_required_acks, invalid_argument (no record, a sequence number
 // that cannot work), malformed_message (a list claims entries that are not there), message_too_large.

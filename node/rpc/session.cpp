@@ -83,13 +83,13 @@ private:
       return kj::READY_NOW;
     }
     return caller_->to.create_topics(std::move(missing), caller_->to.deadline_in(asked->timeout_ms))
-        .then([this, context, asked](creation_errors failed) mutable {
+        .then([this, context, asked](api::creation_errors failed) mutable {
           answer_metadata(context, *asked, failed);
         });
   }
 
   void answer_metadata(MetadataContext& context, const metadata_request& asked,
-                       const creation_errors& not_created) {
+                       const api::creation_errors& not_created) {
     auto routes = caller_->to.routes();
     auto found = look_up(asked, *routes);
     if (!found) return refuse(context, found.error());
@@ -112,7 +112,7 @@ private:
     }
   }
 
-  static error why_missing(const std::string& name, const creation_errors& not_created) {
+  static error why_missing(const std::string& name, const api::creation_errors& not_created) {
     if (auto valid = check_topic_name(name); !valid) return valid.error();
     if (auto found = not_created.find(name); found != not_created.end()) return found->second;
     return {ec::unknown_topic, "there is no topic " + pessoa::quoted(name)};
@@ -172,21 +172,20 @@ public:
     auto out = context.getResults();
     auto hello = check(context.getParams().getHello());
     if (!hello) {
-      caller_->node.env->log->info("rpc",
-                                   caller_->connection->peer() + " was refused: " + to_string(hello.error()));
+      caller_->to.log().info("rpc",
+                             caller_->connection->peer() + " was refused: " + to_string(hello.error()));
       wire::write_error(hello.error(), out.initError());
       return kj::READY_NOW;
     }
-    caller_->client_id = hello->client_id;
-    caller_->client = pessoa::quoted(hello->client_id);
+    caller_->to.identify(hello->relayed ? api::client_protocol::relay : api::client_protocol::rpc,
+                         hello->client_id);
     caller_->follows_leaders = hello->follows_leaders;
-    caller_->relayed = hello->relayed;
     caller_->connection->set_logged_in();
     auto routes = caller_->to.routes();
     auto welcome = out.initWelcome();
     welcome.setProtocol(protocol_version);
     wire::write(caller_->node.cluster, welcome.initClusterId());
-    welcome.setNodeId(caller_->node.env->self.value());
+    welcome.setNodeId(caller_->to.self().value());
     welcome.setVersion(text(caller_->node.version));
     welcome.setMessageBytesMax(static_cast<uint32_t>(rpc_request_bytes_max));
     welcome.setMetadataIndex(routes->index.value());

@@ -1,6 +1,6 @@
 #include "node/rpc/translate.hpp"
 
-#include "node/http/health.hpp"
+#include "api/health.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::node {
@@ -60,7 +60,7 @@ void write_nodes(const actors::routing_snapshot& routes, capnp::List<wire::Node>
     entry.setHttp(text(known.http));
     entry.setPeer(text(known.peer));
     entry.setRack(text(known.rack));
-    entry.setState(state_of(node));
+    entry.setState(api::state_of(node));
     entry.setVoter(protocol::contains(routes.voters, id));
     entry.setLeaders(static_cast<uint32_t>(node.load.leaders));
     entry.setReplicas(static_cast<uint32_t>(node.load.replicas));

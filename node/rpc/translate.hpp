@@ -1,7 +1,7 @@
 // Writes errors, routes and ids into the answers of all capabilities.
 #pragma once
 
-#include "node/services.hpp"
+#include "api/front.hpp"
 #include "schema/wire/client.capnp.h"
 #include "schema/wire/convert.hpp"
 

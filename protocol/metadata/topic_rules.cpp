@@ -3,8 +3,8 @@
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/placement.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
-#include "schema/records/group_records.hpp"
 
 #include <algorithm>
 
@@ -128,8 +128,8 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
       return refusal(ec::invalid_partitions, "topic ", quoted(topic->name), " has ", have,
                      " partitions, more than the ", want, " asked for");
     }
-    if (want > have && topic->name == offsets_topic) // a group's place follows from their number
-      return refusal(ec::invalid_partitions, "the partitions of ", offsets_topic,
+    if (want > have && is_internal_topic(topic->name)) // a group's place follows from their number
+      return refusal(ec::invalid_partitions, "the partitions of ", topic->name,
                      " cannot be added to: consumer groups would lose their offsets");
     if (want > have) {
       auto replicas = std::min(static_cast<size_t>(topic->wanted_replicas), image.nodes().size());

@@ -7,6 +7,7 @@
 #include "schema/base/bytes.hpp"
 #include "schema/base/result.hpp"
 #include "schema/ids.hpp"
+#include "schema/internal_topics.hpp"
 #include "schema/records/table_view.hpp"
 
 #include <optional>
@@ -17,9 +18,6 @@
 #include <vector>
 
 namespace pessoa {
-
-// Where they lie. Kafka's name, which its tools know.
-inline constexpr std::string_view offsets_topic = "__consumer_offsets";
 
 // Carries no data. Once it is committed, its writer is known to have led the partition until then.
 struct group_barrier {

@@ -1,7 +1,7 @@
 #include "simulations/check/cluster_checks.hpp"
 
 #include "actors/routing.hpp"
-#include "node/http/health.hpp"
+#include "node/node_view.hpp"
 #include "persistence/log/log_files.hpp"
 #include "simulations/check/copies.hpp"
 
@@ -218,7 +218,7 @@ std::optional<std::string> cluster_checks::trouble(const node_place& node) const
     return "it knows feature level " + std::to_string(routes->feature_level) + " of the cluster";
   if (env.metadata_leader.load() != world_.nodes().front().life()->service()->env->metadata_leader.load())
     return "it takes another node for the controller than others do";
-  auto health = node::judge_health(env);
+  auto health = api::judge_health(node::view_of(env));
   if (!health.reasons.empty()) return health.reasons.front();
   for (auto& [id, topic] : routes->topics)
     for (auto& partition : topic->partitions)

@@ -4,7 +4,7 @@
 #include "actors/controller/controller_state.hpp"
 #include "actors/leader/leader_state.hpp"
 #include "actors/type_ids.hpp"
-#include "node/http/health.hpp"
+#include "node/node_view.hpp"
 #include "simulations/world/quick_cast.hpp"
 
 #include <caf/actor_cast.hpp>
@@ -41,7 +41,7 @@ node_checks::node_checks(world& of, node_place& node, cluster_checks& together,
 bool node_checks::all_online() const {
   auto* services = node_.life() != nullptr ? node_.life()->service() : nullptr;
   return services != nullptr && services->env != nullptr
-         && node::judge_health(*services->env).leaderless == 0;
+         && api::judge_health(node::view_of(*services->env)).leaderless == 0;
 }
 
 void node_checks::look(process& ran) {

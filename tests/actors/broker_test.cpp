@@ -1,6 +1,7 @@
 // The broker on a simulated disk: what the metadata says is what the node hosts, leads and publishes. Storage jobs run
 // when a test says so.
 #include "actors/broker/broker.hpp"
+#include "actors/route_handles.hpp"
 #include "actors/type_ids.hpp"
 #include "persistence/data_directory.hpp"
 #include "simulations/disk/sim_disk.hpp"
@@ -202,7 +203,7 @@ TEST_CASE_METHOD(broker_fixture, "broker: a created topic is opened, led and the
   REQUIRE(ready->size() == 1);
   CHECK(ready->front()->hosted == 2);
   CHECK(ready->front()->failed == 0);
-  auto heard = produce(route(id, 1).local);
+  auto heard = produce(route(id, 1).local->actor);
   REQUIRE(heard->size() == 1);
   CHECK(heard->front()->base == offset{0});
   CHECK(disk.env().exists(path_of(id, 1)));
@@ -318,7 +319,7 @@ TEST_CASE_METHOD(broker_fixture, "broker: what is written in flight is written b
   settle_in();
   auto id = create("orders");
   settle();
-  auto old = route(id).local;
+  auto old = route(id).local->actor;
   say({topic_deleted{id}});
   settle();
   CHECK_FALSE(disk.env().exists(path_of(id)));
@@ -355,7 +356,7 @@ TEST_CASE_METHOD(broker_fixture, "broker: a log that cannot be opened is offline
     CHECK(route(id, 1).local != nullptr);
     CHECK_FALSE(route(id, 1).offline);
     CHECK(counters.replicas_offline == 0);
-    CHECK(produce(route(id, 1).local)->size() == 1);
+    CHECK(produce(route(id, 1).local->actor)->size() == 1);
   }
   SECTION("the stop is not clean") {
     auto stopped = stop();
@@ -373,7 +374,7 @@ TEST_CASE_METHOD(broker_fixture,
   auto id = create("orders");
   settle();
   for (int i = 0; i < 3; ++i)
-    REQUIRE(produce(route(id).local)->size() == 1);
+    REQUIRE(produce(route(id).local->actor)->size() == 1);
   end();
   disk.flip_bit(path_of(id) + "/00000000000000000000.log", 8 * 100);
   disk.env().remove_file(path_of(id) + "/checkpoint").value();

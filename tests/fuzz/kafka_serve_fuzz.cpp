@@ -9,11 +9,11 @@
 #include "kafka/messages/all.hpp"
 #include "kafka/server.hpp"
 #include "tests/fuzz/byte_source.hpp"
-#include "tests/kafka/scripted_gateway.hpp"
+#include "tests/support/scripted_front.hpp"
 
 using namespace pessoa;
 using namespace pessoa::kafka;
-using pessoa::kafka::test::scripted_gateway;
+using pessoa::test::scripted_front;
 
 namespace {
 
@@ -40,7 +40,7 @@ void check_batch(const request_frame& frame, const actors::produce_command& comm
   PESSOA_ASSERT(again.ok(), to_string(again.error()));
 }
 
-void set_up(scripted_gateway::script& s, const node_choices& choices, const request_frame* const& current) {
+void set_up(scripted_front::script& s, const node_choices& choices, const request_frame* const& current) {
   s.creates = (choices.other & 1) != 0;
   s.room = (choices.other & 2) == 0;
   s.add_topic("t", 3);
@@ -61,7 +61,7 @@ void set_up(scripted_gateway::script& s, const node_choices& choices, const requ
     auto size = there <= asked.bytes_max || asked.whole_batch ? there : 0;
     if (size > 0) {
       out.batches = bytes::take(std::vector<uint8_t>(size));
-      out.charge = scripted_gateway{{&s, [](auto*) {}}}.reserve_reply(size);
+      out.charge = scripted_front{{&s, [](auto*) {}}}.reserve_reply(size);
     }
     bool parks = size < asked.bytes_min && asked.deadline > s.clock.now() && (choices.fetch & 16) == 0;
     auto answer = outcome_of(choices.fetch, std::move(out));
@@ -74,7 +74,7 @@ void set_up(scripted_gateway::script& s, const node_choices& choices, const requ
   s.on_epoch = [choices](auto&&...) {
     return outcome_of(choices.other, protocol::epoch_end{leader_epoch{choices.fetch & 3}, offset{4}});
   };
-  s.on_change = [choices](auto&&...) { return outcome_of(choices.other, actors::committed_change{}); };
+  s.on_change = [choices](auto&&...) { return outcome_of(choices.other, controller_outcome{}); };
   s.on_id = [choices] { return outcome_of(choices.other, producer_id{9}); };
 }
 
@@ -119,7 +119,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   fuzz::byte_source in{data, size};
   node_choices choices{in.byte(), in.byte(), in.byte()};
   node::test_loop loop;
-  auto s = std::make_shared<scripted_gateway::script>(loop);
+  auto s = std::make_shared<scripted_front::script>(loop);
   const request_frame* current = nullptr;
   set_up(*s, choices, current);
   quiet_log log;
@@ -127,9 +127,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   options.log = &log;
   auto served = make_service(std::move(options));
   auto from = std::make_shared<caller>();
-  from->peer = "peer";
   from->reached = {"127.0.0.1", 9092};
-  from->to = std::make_unique<scripted_gateway>(s);
+  from->to = std::make_unique<scripted_front>(s);
   for (int i = 0; i < 4; ++i) {
     auto part = fuzz::exact(in.take(in.number()));
     if (part.empty()) break;

@@ -31,8 +31,6 @@ T checked(result<T> outcome, const char*& refused) {
   return T{};
 }
 
-void check(const produce_target& to) { PESSOA_ASSERT(to.acks >= -1 && to.acks <= 1, int{to.acks}); }
-
 // The result as text, to compare.
 std::string read(uint8_t kind, capnp::MessageReader& message, size_t words) {
   const char* refused = "";
@@ -53,8 +51,7 @@ std::string read(uint8_t kind, capnp::MessageReader& message, size_t words) {
     break;
   }
   case 2: {
-    auto asked = checked(read_produce_request(message.getRoot<wire::ProduceRequest>()), refused);
-    check(asked.to);
+    auto asked = read_produce_request(message.getRoot<wire::ProduceRequest>());
     told = std::to_string(asked.batch.size());
     break;
   }
@@ -62,7 +59,6 @@ std::string read(uint8_t kind, capnp::MessageReader& message, size_t words) {
     auto asked = checked(read_produce_records_request(message.getRoot<wire::ProduceRecordsRequest>(),
                                                       timestamp{1'700'000'000'000}, producer_id{7}),
                          refused);
-    check(asked.to);
     if (*refused != 0) break;
     // Batches that the node builds pass its own check.
     batch_limits limits;

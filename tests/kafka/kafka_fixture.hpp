@@ -80,14 +80,13 @@ struct pending_answer {
   kj::Promise<void> waiting{kj::READY_NOW};
 };
 
-// A service and a connection of it, over any gateway.
+// A service and a connection of it, over any front.
 class wire_client {
 public:
-  wire_client(std::unique_ptr<gateway> to, log_sink& log, service_options options = {}) {
+  wire_client(std::unique_ptr<api::front> to, log_sink& log, service_options options = {}) {
     options.log = &log;
     options.counted = &counted;
     served = make_service(std::move(options));
-    from->peer = "127.0.0.1:50001";
     from->reached = {"127.0.0.1", 9092};
     from->to = std::move(to);
   }
@@ -223,7 +222,10 @@ private:
                   std::move(options)) {}
   node_peer(one_thread_node& n, std::shared_ptr<io_loop> on, std::shared_ptr<node::byte_budget> room,
             service_options options)
-      : wire_client(std::make_unique<node::front>(n.node->service(), *on, room), n.log, std::move(options)),
+      : wire_client(std::make_unique<node::front>(n.node->service(), *on,
+                                                  api::caller{api::client_protocol::kafka, "127.0.0.1:50001"},
+                                                  room),
+                    n.log, std::move(options)),
         n(n), loop(std::move(on)), replies(std::move(room)) {}
   std::shared_ptr<const actors::routing_snapshot> routes;
 };

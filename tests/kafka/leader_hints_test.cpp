@@ -1,10 +1,11 @@
 // Leader hints in answers to Produce and Fetch, on node 1 of a cluster whose other nodes lead.
 #include "tests/kafka/kafka_fixture.hpp"
-#include "tests/kafka/scripted_gateway.hpp"
+#include "tests/support/scripted_front.hpp"
 
 using namespace pessoa;
 using namespace pessoa::kafka;
 using namespace pessoa::kafka::test;
+using pessoa::test::scripted_front;
 
 namespace {
 
@@ -12,8 +13,8 @@ namespace {
 struct refusing_node {
   node::test_loop loop;
   pessoa::test::kept_log log;
-  std::shared_ptr<scripted_gateway::script> script = std::make_shared<scripted_gateway::script>(loop);
-  wire_client client{std::make_unique<scripted_gateway>(script), log};
+  std::shared_ptr<scripted_front::script> script = std::make_shared<scripted_front::script>(loop);
+  wire_client client{std::make_unique<scripted_front>(script), log};
   error refusal{ec::not_leader, "another node leads"};
 
   refusing_node() {

@@ -4,11 +4,12 @@
 #include "kafka/handlers/fetch_reads.hpp"
 #include "schema/feature_level.hpp"
 #include "tests/kafka/kafka_fixture.hpp"
-#include "tests/kafka/scripted_gateway.hpp"
+#include "tests/support/scripted_front.hpp"
 
 using namespace pessoa;
 using namespace pessoa::kafka;
 using namespace pessoa::kafka::test;
+using pessoa::test::scripted_front;
 using namespace std::chrono_literals;
 using Catch::Contains;
 
@@ -17,8 +18,8 @@ namespace {
 struct stage {
   node::test_loop loop;
   pessoa::test::kept_log log;
-  std::shared_ptr<scripted_gateway::script> s = std::make_shared<scripted_gateway::script>(loop);
-  wire_client c{std::make_unique<scripted_gateway>(s), log};
+  std::shared_ptr<scripted_front::script> s = std::make_shared<scripted_front::script>(loop);
+  wire_client c{std::make_unique<scripted_front>(s), log};
 
   template <class Request>
   answer get(const Request& asked, int16_t version) {
@@ -230,7 +231,7 @@ TEST_CASE("kafka: metadata waits a moment for the successor of a leader whose li
 TEST_CASE("kafka: a node that is cut off leaves itself out of the brokers, and then disconnects", "[kafka]") {
   stage t;
   t.s->add_topic("t", 1);
-  t.s->next_redirect = redirect::omit_self;
+  t.s->next_redirect = api::redirect::omit_self;
   CHECK(t.ask(metadata_request{}, 9).brokers.at(0).node_id == 1); // there is no other to name
   t.s->add_node(2, "10.0.0.2:9092");
   auto told = t.ask(metadata_request{}, 9);
@@ -238,7 +239,7 @@ TEST_CASE("kafka: a node that is cut off leaves itself out of the brokers, and t
   CHECK(told.brokers[0].node_id == 2);
   CHECK(told.topics.at(0).partitions.at(0).leader_id == -1);
   CHECK(told.topics.at(0).partitions.at(0).error_code == 5);
-  t.s->next_redirect = redirect::disconnect;
+  t.s->next_redirect = api::redirect::disconnect;
   CHECK(t.get(metadata_request{}, 9).close.has_value());
 }
 
@@ -261,7 +262,7 @@ TEST_CASE("kafka: a partition of this node that is not open yet has no leader", 
 TEST_CASE("kafka: topics that cannot come into being say so, so that a client asks again", "[kafka]") {
   stage t;
   t.s->creates = true;
-  t.s->on_change = [](const std::string& name) -> result<actors::committed_change> {
+  t.s->on_change = [](const std::string& name) -> result<controller_outcome> {
     return error{name == "full"   ? ec::disk_full
                  : name == "many" ? ec::invalid_partitions
                                   : ec::timed_out,
@@ -349,7 +350,7 @@ TEST_CASE("kafka: what a fetch reads is counted for as long as the answer lives"
   t.s->add_topic("t", 1);
   t.s->on_fetch = [&](partition_id, actors::fetch_command& asked) -> kj::Promise<result<actors::fetched>> {
     auto out = data_of(asked, 3000);
-    out.charge = scripted_gateway{t.s}.reserve_reply(3000);
+    out.charge = scripted_front{t.s}.reserve_reply(3000);
     return result<actors::fetched>{out};
   };
   {
@@ -445,14 +446,14 @@ TEST_CASE("kafka: what the controller does not do now may be asked for again", "
   stage t;
   t.s->add_topic("t", 1);
   t.s->on_change = [](const std::string&) {
-    return result<actors::committed_change>{ec::overloaded, "10000 changes wait"};
+    return result<controller_outcome>{ec::overloaded, "10000 changes wait"};
   };
   create_partitions_request more;
   more.topics = {{"t", 2, std::nullopt}};
   CHECK(t.ask(more, 2).results.at(0).error_code == 7);
   CHECK(t.ask(more, 3).results.at(0).error_code == 89);
   t.s->on_change = [](const std::string&) {
-    return result<actors::committed_change>{ec::not_leader, "nobody leads the metadata log"};
+    return result<controller_outcome>{ec::not_leader, "nobody leads the metadata log"};
   };
   CHECK(t.ask(more, 3).results.at(0).error_code == 41);
   alter_configs_request settings;

@@ -43,7 +43,7 @@ TEST_CASE("kafka: ApiVersions tells every API in every version of itself", "[kaf
     }
   }
   CHECK(c.from->software == "'test-client 1.0.2'");
-  CHECK(c.from->client_id == "'test client'");
+  CHECK(c.from->to->who().client_id == "test client");
 }
 
 TEST_CASE("kafka: an ApiVersions of another version is answered in version 0 with the versions there are",

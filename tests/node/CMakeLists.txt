@@ -12,14 +12,13 @@ pessoa_test(node
     stream_filter_test.cpp
   LINK pessoa_node_io)
 # Kafka's clients before a service that does what the test says.
-pessoa_test(node_kafka CAF
+pessoa_test(node_kafka
   SOURCES
     kafka_listener_test.cpp
   LINK pessoa_node_kafka)
 # A whole node in this thread, and the capabilities behind its listener.
 pessoa_test(node_rpc CAF
   SOURCES
-    health_test.cpp
     log_stderr_test.cpp
     one_thread_node_test.cpp
     peer_dispatch_test.cpp

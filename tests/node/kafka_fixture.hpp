@@ -7,6 +7,7 @@
 #include "node/kafka/kafka_listener.hpp"
 #include "schema/base/endian.hpp"
 #include "tests/support/one_thread_network.hpp"
+#include "tests/support/scripted_front.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -38,59 +39,10 @@ inline blob request_of(act what, int32_t id, uint32_t number = 0, size_t padding
   return out;
 }
 
-struct no_gateway final : kafka::gateway {
-  std::shared_ptr<const actors::routing_snapshot> routes() const override { return nullptr; }
-  const clock& time() const override { PESSOA_ASSERT(false); }
-  node_id self() const override { return node_id{7}; }
-  bool auto_create() const override { return false; }
-  int32_t default_partitions() const override { return 1; }
-  int32_t offsets_partitions() const override { return 1; }
-  kj::Promise<result<protocol::group_answer>> ask_group(const std::string&,
-                                                        protocol::group_request) override {
-    return kj::NEVER_DONE;
-  }
-  kj::Promise<result<protocol::groups_listed>> list_groups() override { return kj::NEVER_DONE; }
-  kafka::data_place data() const override { return {}; }
-  kj::Promise<result<actors::partition_status>> copy_status(const actors::partition_route&) override {
-    return kj::NEVER_DONE;
-  }
-  std::shared_ptr<void> reserve_reply(size_t) override { return nullptr; }
-  kj::Promise<void> after(duration) override { return kj::NEVER_DONE; }
-  template <class T>
-  static kj::Promise<T> never() {
-    return kj::NEVER_DONE;
-  }
-  io_loop& loop() const override { PESSOA_ASSERT(false); }
-  void produce(const topic_id&, partition_id, std::shared_ptr<actors::produce_command>) override {}
-  kj::Promise<result<actors::fetched>> fetch(const topic_id&, partition_id,
-                                             std::shared_ptr<actors::fetch_command>) override {
-    return kj::NEVER_DONE;
-  }
-  kj::Promise<result<actors::offset_answer>> find_offset(const topic_id&, partition_id,
-                                                         std::shared_ptr<actors::offset_query>) override {
-    return kj::NEVER_DONE;
-  }
-  kj::Promise<result<actors::committed_change>> create_topic(protocol::create_topic_request) override {
-    return kj::NEVER_DONE;
-  }
-  kj::Promise<result<offset>> delete_records(const topic_id&, partition_id, offset) override {
-    return kj::NEVER_DONE;
-  }
-  kj::Promise<result<actors::committed_change>> alter_topic(protocol::alter_topic_request) override {
-    return kj::NEVER_DONE;
-  }
-  kj::Promise<result<actors::committed_change>> delete_topic(std::string) override { return kj::NEVER_DONE; }
-  kj::Promise<result<actors::committed_change>> delete_topic(topic_id) override { return kj::NEVER_DONE; }
-  kj::Promise<result<protocol::epoch_end>> find_epoch_end(const topic_id&, partition_id,
-                                                          std::shared_ptr<actors::epoch_query>) override {
-    return kj::NEVER_DONE;
-  }
-  kj::Promise<kafka::creation_errors> create_topics(std::set<std::string>, instant) override {
-    return kj::NEVER_DONE;
-  }
-  kj::Promise<void> all_ready() override { return kj::READY_NOW; }
-  kj::Promise<result<producer_id>> new_producer_id() override { return kj::NEVER_DONE; }
-};
+// The listener's tests use only its caller.
+inline std::unique_ptr<api::front> unused_front(io_loop&, api::caller who) {
+  return std::make_unique<scripted_front>(nullptr, std::move(who));
+}
 
 // The counters are used by several loops; parked requests only by tests with one thread.
 class told_service final : public kafka::service {
@@ -182,9 +134,8 @@ struct kafka_served {
     hooks.opened = [this](auto&) { ++opened; };
     hooks.closed = [this](auto&) { ++closed; };
     hooks.refused = [this](const std::string&, const error& why) { refused.push_back(why); };
-    listener = node::serve_kafka(
-        *net.listen("127.0.0.1", 9092), loops, budgets, service,
-        [](io_loop&) { return std::make_unique<no_gateway>(); }, options, std::move(hooks));
+    listener = node::serve_kafka(*net.listen("127.0.0.1", 9092), loops, budgets, service, unused_front,
+                                 options, std::move(hooks));
     net.run();
   }
   ~kafka_served() {

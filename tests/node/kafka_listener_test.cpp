@@ -80,7 +80,7 @@ TEST_CASE("kafka_listener: handlers know who calls and which address was reached
   kafka_peer p{s};
   p.send(request_of(act::park, 1));
   REQUIRE(s.service->last);
-  CHECK_THAT(s.service->last->peer, Catch::StartsWith("127.0.0.1:"));
+  CHECK_THAT(s.service->last->to->who().address, Catch::StartsWith("127.0.0.1:"));
   CHECK(s.service->last->reached == host_port{"127.0.0.1", 9092});
   CHECK(s.service->last->to->self() == node_id{7});
 }
@@ -320,7 +320,7 @@ TEST_CASE("kafka_listener: a peer that vanished is no defect and not turned away
                      options,
                      s.budgets,
                      *s.service,
-                     std::make_unique<no_gateway>()};
+                     unused_front(*s.loops[0], {})};
   bool over = false;
   auto running = c.run().then([&] { over = true; }).eagerlyEvaluate(nullptr);
   s.net.run();
@@ -611,9 +611,8 @@ TEST_CASE("kafka_listener: over sockets a crowd of silent, half, flooding and de
   hooks.refused = [&](const std::string&, const error& why) {
     if (why.code == ec::overloaded) ++cut;
   };
-  auto listener = serve_kafka(
-      *net->listen("127.0.0.1", 0), loops, budgets, service,
-      [](io_loop&) { return std::make_unique<no_gateway>(); }, options, hooks);
+  auto listener =
+      serve_kafka(*net->listen("127.0.0.1", 0), loops, budgets, service, unused_front, options, hooks);
   {
     std::vector<std::unique_ptr<socket_peer>> crowd;
     blob flood;

@@ -1,4 +1,5 @@
 // Which actor hears what another node says.
+#include "actors/route_handles.hpp"
 #include "actors/routing.hpp"
 #include "actors/type_ids.hpp"
 #include "node/peer/dispatch.hpp"
@@ -54,8 +55,8 @@ struct listening : test::deterministic_system {
     auto topic = std::make_shared<topic_route>();
     topic->id = key.topic;
     partition_route partition;
-    if (leads) partition.local = ear<leader_actor>("leader");
-    if (hosts) partition.hosted = ear<replica_actor>("replica");
+    if (leads) partition.local = make_handle<leader_handle>(ear<leader_actor>("leader"));
+    if (hosts) partition.hosted = make_handle<replica_handle>(ear<replica_actor>("replica"));
     topic->partitions.push_back(std::move(partition));
     auto next = std::make_shared<routing_snapshot>();
     next->index = metadata_index{7};

@@ -82,7 +82,7 @@ TEST_CASE("rpc: a question about a partition whose leader has just ended is sent
   REQUIRE(n.start().ok());
   rpc_session c{n};
   c.create("t");
-  caf::anon_send_exit(n.node->service().env->routes->load()->find("t")->partitions[0].local,
+  caf::anon_send_exit(n.node->service().env->routes->load()->find("t")->partitions[0].local->actor,
                       caf::exit_reason::kill);
   n.settle();
   CHECK(name_of(describe(c, "t").getDescription().getPartitions()[0].getError()) == "not_leader");

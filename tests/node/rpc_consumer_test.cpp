@@ -214,7 +214,7 @@ TEST_CASE("rpc: a fetch or question whose leader has ended is sent elsewhere", "
   rpc_session c{n};
   c.create("t");
   auto slot = parked(c, 0, 60'000);
-  caf::anon_send_exit(n.node->service().env->routes->load()->find("t")->partitions[0].local,
+  caf::anon_send_exit(n.node->service().env->routes->load()->find("t")->partitions[0].local->actor,
                       caf::exit_reason::kill);
   n.settle();
   KJ_IF_MAYBE (got, *slot)

@@ -88,6 +88,11 @@ TEST_CASE("rpc: a batch that cannot be stored is refused by name", "[node][rpc]"
             c, [](auto) {}, two)
         == "corrupt_message");
   CHECK(c.fetch("t", 0).getResult().getHighWatermark() == 2); // only what was stored
+  auto fetched_elsewhere = fine;
+  stamp_batch(fetched_elsewhere.data(), offset{5}, no_epoch);
+  CHECK(refusal(
+            c, [](auto) {}, fetched_elsewhere)
+        == "stored");
 }
 
 TEST_CASE("rpc: a stale epoch is told apart from the present one", "[node][rpc]") {
@@ -154,7 +159,7 @@ TEST_CASE("rpc: a leader that dies under a batch leaves it in doubt, and before 
   REQUIRE(n.start().ok());
   rpc_session c{n};
   c.create("t");
-  auto leader = n.node->service().env->routes->load()->find("t")->partitions[0].local;
+  auto leader = n.node->service().env->routes->load()->find("t")->partitions[0].local->actor;
   auto request = c.producer.produceRequest();
   c.fill(request.initRequest(), "t", make_wire_batch(1));
   n.hold_commits = true;

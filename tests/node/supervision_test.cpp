@@ -1,6 +1,7 @@
 // The supervision tree of a whole node: its listing, and the end of the process when a part of it is lost.
+#include "actors/route_handles.hpp"
 #include "actors/type_ids.hpp"
-#include "node/actor_tree.hpp"
+#include "api/actor_tree.hpp"
 #include "tests/node/rpc_fixture.hpp"
 #include "tests/support/one_thread_node.hpp"
 
@@ -12,7 +13,7 @@ using namespace pessoa::test;
 
 namespace {
 
-std::vector<std::string> roles_of(const node::actor_page& page) {
+std::vector<std::string> roles_of(const api::actor_page& page) {
   std::vector<std::string> out;
   for (const auto& actor : page.actors)
     out.push_back(std::string(actor.depth, ' ') + actor.role
@@ -38,8 +39,8 @@ TEST_CASE("supervision: an actor that ends unexpectedly ends the process", "[nod
     SECTION("the gateway") { end(services.gateway, "the gateway"); }
     SECTION("the controller") { end(services.controller, "the controller"); }
     SECTION("the broker") { end(services.broker, "the broker"); }
-    SECTION("a replica") { end(route.hosted, "a replica"); }
-    SECTION("a leader") { end(route.local, "the leader of"); }
+    SECTION("a replica") { end(route.hosted->actor, "a replica"); }
+    SECTION("a leader") { end(route.local->actor, "the leader of"); }
   }
   n.settle();
   REQUIRE(!n.fatal.empty());
@@ -53,12 +54,12 @@ TEST_CASE("supervision: the tree is listed in pages, each actor before its child
   client.create("b");
   client.create("a");
   auto routes = n.node->service().env->routes->load();
-  auto first = node::list_actors(*routes, node_id{1}, {}, {}, 5);
+  auto first = api::list_actors(*routes, node_id{1}, {}, {}, 5);
   CHECK(roles_of(first)
         == std::vector<std::string>{"supervisor", " gateway", " controller", " broker", "  replica a",
                                     "   leader a"});
   REQUIRE(first.next);
-  auto second = node::list_actors(*routes, node_id{1}, {}, *first.next, 5);
+  auto second = api::list_actors(*routes, node_id{1}, {}, *first.next, 5);
   CHECK(roles_of(second) == std::vector<std::string>{"  replica b", "   leader b"});
   CHECK(!second.next);
 }

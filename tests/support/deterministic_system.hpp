@@ -4,6 +4,7 @@
 #include "schema/seams/clock.hpp"
 #include "schema/seams/log_sink.hpp"
 #include "schema/seams/thread_pool.hpp"
+#include "tests/support/virtual_clock.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -15,20 +16,6 @@
 #include <vector>
 
 namespace pessoa::test {
-
-// The seam's clock on the system's virtual time.
-class virtual_clock final : public clock {
-public:
-  [[nodiscard]] instant now() const override { return instant{elapsed_}; }
-  [[nodiscard]] timestamp wall() const override {
-    return timestamp{1'700'000'000'000
-                     + std::chrono::duration_cast<std::chrono::milliseconds>(elapsed_).count()};
-  }
-  void pass(duration time) { elapsed_ += time; }
-
-private:
-  duration elapsed_{std::chrono::hours{1}};
-};
 
 // Jobs wait until the test runs them.
 class manual_pool final : public thread_pool {

@@ -4,6 +4,7 @@
 // What a test drives: start(), settle() (all that can happen now), pass() (time, event by event), stop(), crash().
 #pragma once
 
+#include "actors/route_handles.hpp"
 #include "node/wiring.hpp"
 #include "simulations/disk/sim_disk.hpp"
 #include "tests/support/deterministic_system.hpp"

@@ -12,14 +12,17 @@ SEES: dict[str, set[str]] = {
     "protocol": {"schema"},
     "persistence": {"schema"},
     "actors": {"schema", "protocol", "persistence"},
-    "kafka": {"schema", "actors"},
-    "node": {"schema", "protocol", "persistence", "actors", "kafka"},
+    "api": {"schema", "protocol", "actors"},
+    "kafka": {"schema", "api"},
+    "node": {"schema", "protocol", "persistence", "actors", "api", "kafka"},
     "client": {"schema"},
     "cli": {"schema", "client", "node"},
     "examples": {"client", "schema"},
 }
 # Parts of a folder that see less than the whole of it.
-SEES_LESS = {"kafka/codec/": {"kafka", "schema"}}
+SEES_LESS = {"kafka/codec/": {"kafka", "schema"}, "node/rpc/": {"schema", "protocol", "api"}}
+# The front and the protocols above it. They reach actors only through api/front.hpp.
+WITHOUT_CAF = ("api/", "kafka/", "node/kafka/", "node/rpc/")
 SEES_ALL = {"simulations", "tests", "bench"}
 
 LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), "leveldb": ("leveldb/",),
@@ -34,6 +37,7 @@ NOT_DIRECTLY = {
     "protocol": {"caf", "capnp", "kj", "leveldb"},
     "persistence": {"caf", "capnp", "kj"},
     "actors": {"capnp", "kj", "leveldb"},
+    "api": {"capnp", "leveldb"},
     "kafka": {"capnp", "leveldb"},
     "client": {"caf", "leveldb"},
     "cli": {"caf", "leveldb"},
@@ -75,6 +79,8 @@ def never_reached_from(file: File) -> set[str]:
         return {"caf", "capnp", "kj", "leveldb"} if file.is_header else set()
     if file.folder == "client":
         return {"caf", "leveldb"}
+    if file.path.startswith(WITHOUT_CAF):
+        return {"caf"}
     return set()
 
 

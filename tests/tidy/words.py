@@ -96,7 +96,7 @@ def unordered_names(text: str) -> set[str]:
 def unordered(tree: Tree, report: Report) -> None:
     """A heuristic: names are looked up in the file and in the header of the same name."""
     for file in tree.code:
-        if file.folder not in ("protocol", "actors", "kafka"):
+        if file.folder not in ("protocol", "actors", "api", "kafka"):
             continue
         names = unordered_names(file.bare)
         header = os.path.splitext(file.path)[0] + ".hpp"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace pessoa::node {
+namespace pessoa::api {
 
 struct actor_entry {
   std::string role;
@@ -36,4 +36,4 @@ actor_page list_actors(const actors::routing_snapshot& routes, node_id self,
                        const std::map<std::string, size_t>& members, const actor_cursor& from,
                        size_t entries_max = 5000);
 
-} // namespace pessoa::node
+} // namespace pessoa::api

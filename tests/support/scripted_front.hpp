@@ -1,21 +1,21 @@
 // A node that answers as it is told: for what a whole node cannot be brought to, and for fuzzing. One loop, virtual time.
 #pragma once
 
-#include "kafka/gateway.hpp"
+#include "api/front.hpp"
 #include "tests/node/test_loop.hpp"
-#include "tests/support/deterministic_system.hpp"
+#include "tests/support/virtual_clock.hpp"
 
-#include <deque>
+#include <functional>
 
-namespace pessoa::kafka::test {
+namespace pessoa::test {
 
-class scripted_gateway final : public gateway {
+class scripted_front final : public api::front {
 public:
   template <class T>
   using later = kj::Promise<result<T>>;
 
-  // The part that a test keeps; the connection owns the gateway.
-  struct script {
+  // The part that a test keeps; the connection owns the front.
+  struct script final : log_sink {
     explicit script(node::test_loop& loop) : loop(loop) {
       table = std::make_shared<actors::routing_snapshot>();
       table->controller = node_id{1};
@@ -43,30 +43,36 @@ public:
     }
 
     node::test_loop& loop;
-    pessoa::test::virtual_clock clock;
+    virtual_clock clock;
     std::shared_ptr<actors::routing_snapshot> table;
     bool creates = false;
     bool room = true;    // in the memory for answers
     size_t reserved = 0; // now
     size_t fetches = 0;  // asked so far
     std::map<node_id, instant> broken_links;
-    redirect next_redirect = redirect::none;
+    actors::verified_log replica;
+    actors::event_log events;
+    std::vector<std::string> logged;
+    api::redirect next_redirect = api::redirect::none;
     std::function<result<protocol::produced>(partition_id, actors::produce_command&)> on_produce;
     std::function<later<actors::fetched>(partition_id, actors::fetch_command&)> on_fetch;
     std::function<result<actors::offset_answer>(partition_id, const actors::offset_query&)> on_offset;
     std::function<result<protocol::epoch_end>(partition_id, const actors::epoch_query&)> on_epoch;
     std::function<later<offset>(partition_id, offset before)> on_deletion;
-    std::function<result<actors::committed_change>(const std::string& name)> on_change;
+    std::function<result<controller_outcome>(const std::string& name)> on_change;
     std::function<result<producer_id>()> on_id;
     std::function<result<protocol::group_answer>(const protocol::group_request&)> on_group;
 
+    void write(log_level, std::string_view, std::string_view line) override { logged.emplace_back(line); }
     void pass(duration d) {
       clock.pass(d);
       loop.pass(d);
     }
   };
 
-  explicit scripted_gateway(std::shared_ptr<script> how) : s(std::move(how)) {}
+  explicit scripted_front(std::shared_ptr<script> how,
+                          api::caller who = {api::client_protocol::kafka, "127.0.0.1:50001"})
+      : front(std::move(who)), s(std::move(how)) {}
 
   std::shared_ptr<const actors::routing_snapshot> routes() const override { return s->table; }
   const pessoa::clock& time() const override { return s->clock; }
@@ -75,9 +81,19 @@ public:
   int32_t default_partitions() const override { return 1; }
   int32_t offsets_partitions() const override { return 2; }
   std::map<node_id, instant> broken_links() const override { return s->broken_links; }
-  redirect take_redirect() override { return s->next_redirect; }
-  data_place data() const override { return {"/data", std::nullopt}; }
-  later<actors::partition_status> copy_status(const actors::partition_route&) override {
+  api::node_view view() const override { return {s->table, self(), s->table->controller, std::nullopt}; }
+  actors::event_log& events() const override { return s->events; }
+  uint64_t process() const override { return 1; }
+  log_sink& log() const override { return *s; }
+  api::redirect take_redirect() override { return s->next_redirect; }
+  api::data_place data() const override { return {"/data", std::nullopt}; }
+  later<actors::partition_status> status(const actors::partition_route& route, bool) override {
+    return copy_status(route, {});
+  }
+  later<actors::verified_log> verify_replica(const partition_key&, offset, offset) override {
+    return result<actors::verified_log>{s->replica};
+  }
+  later<actors::partition_status> copy_status(const actors::partition_route&, std::vector<offset>) override {
     return result<actors::partition_status>{actors::partition_status{}};
   }
   std::shared_ptr<void> reserve_reply(size_t bytes) override {
@@ -88,13 +104,10 @@ public:
               delete taken;
             }};
   }
-  kj::Promise<void> after(duration span) override {
-    return s->loop.timer().afterDelay(span.count() * kj::NANOSECONDS);
-  }
   io_loop& loop() const override { return s->loop; }
-  void produce(const topic_id& topic, partition_id partition,
-               std::shared_ptr<actors::produce_command> command) override {
-    auto outcome = outcome_at(topic, partition, s->on_produce, *command); // it may replace the reply
+  void send_batch(const actors::routing_snapshot&, const actors::topic_route& topic, partition_id partition,
+                  std::shared_ptr<actors::produce_command> command) override {
+    auto outcome = outcome_at(topic.id, partition, s->on_produce, *command); // it may replace the reply
     command->reply->answer(std::move(outcome));
   }
   later<actors::fetched> fetch(const topic_id& topic, partition_id partition,
@@ -107,6 +120,11 @@ public:
     if (!s->on_fetch) return result<actors::fetched>{actors::fetched{}};
     return s->on_fetch(partition, *command);
   }
+  later<api::fetched_records> fetch_records(const topic_id&, partition_id,
+                                            std::shared_ptr<actors::fetch_command>,
+                                            const page_limits&) override {
+    return result<api::fetched_records>{api::fetched_records{}};
+  }
   later<actors::offset_answer> find_offset(const topic_id& topic, partition_id partition,
                                            std::shared_ptr<actors::offset_query> query) override {
     return at(topic, partition, s->on_offset, *query);
@@ -115,30 +133,31 @@ public:
                                             std::shared_ptr<actors::epoch_query> query) override {
     return at(topic, partition, s->on_epoch, *query);
   }
-  later<offset> delete_records(const topic_id&, partition_id partition, offset before) override {
+  later<offset> send_deletion(const topic_id&, partition_id partition, offset before) override {
     return s->on_deletion ? s->on_deletion(partition, before) : result<offset>{before};
   }
-  later<protocol::group_answer> ask_group(const std::string&, protocol::group_request request) override {
+  later<protocol::group_answer> send_to_group(const std::string&, protocol::group_request request) override {
     return s->on_group ? s->on_group(request)
                        : result<protocol::group_answer>{ec::not_leader, "there is no coordinator"};
   }
-  later<protocol::groups_listed> list_groups() override {
+  std::unique_ptr<api::front> for_member(api::caller member) const override {
+    return std::make_unique<scripted_front>(s, std::move(member));
+  }
+  void host_native_member(std::function<void()>) override {}
+  void end_members() override {}
+  std::map<std::string, size_t> members_by_group() const override { return {}; }
+  later<protocol::groups_listed> groups_of(partition_id) override {
     return result<protocol::groups_listed>{protocol::groups_listed{}};
   }
-  later<actors::committed_change> create_topic(protocol::create_topic_request request) override {
-    return change(request.name);
+  later<controller_outcome> send_to_controller(controller_request request) override {
+    if (auto* create = std::get_if<create_topic_request>(&request)) return change(create->name);
+    if (auto* alter = std::get_if<alter_topic_request>(&request)) return change(alter->name);
+    if (auto* remove = std::get_if<delete_topic_request>(&request))
+      return change(remove->id ? to_string(*remove->id) : remove->name);
+    return change("");
   }
-  later<actors::committed_change> alter_topic(protocol::alter_topic_request request) override {
-    return change(request.name);
-  }
-  later<actors::committed_change> delete_topic(std::string name) override { return change(name); }
-  later<actors::committed_change> delete_topic(topic_id id) override { return change(to_string(id)); }
-  kj::Promise<creation_errors> create_topics(std::set<std::string> names, instant) override {
-    creation_errors failed;
-    for (auto& name : names)
-      if (s->on_change)
-        if (auto done = s->on_change(name); !done) failed.emplace(name, done.error());
-    return failed;
+  later<metadata_index> applied(metadata_index index, uint32_t) override {
+    return result<metadata_index>{index};
   }
   kj::Promise<void> all_ready() override { return kj::READY_NOW; }
   later<producer_id> new_producer_id() override {
@@ -162,11 +181,11 @@ private:
       return result<Outcome>{ec::unknown_partition, "there is none"};
     return script ? script(partition, command) : result<Outcome>{Outcome{}};
   }
-  later<actors::committed_change> change(const std::string& name) {
-    return s->on_change ? s->on_change(name) : result<actors::committed_change>{actors::committed_change{}};
+  later<controller_outcome> change(const std::string& name) {
+    return s->on_change ? s->on_change(name) : result<controller_outcome>{controller_outcome{}};
   }
 
   std::shared_ptr<script> s;
 };
 
-} // namespace pessoa::kafka::test
+} // namespace pessoa::test

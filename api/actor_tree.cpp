@@ -1,8 +1,8 @@
-#include "node/actor_tree.hpp"
+#include "api/actor_tree.hpp"
 
-#include "schema/base/murmur2.hpp"
+#include "schema/internal_topics.hpp"
 
-namespace pessoa::node {
+namespace pessoa::api {
 
 namespace {
 
@@ -26,7 +26,7 @@ void add_partition_actors(std::vector<actor_entry>& out, const actors::topic_rou
   if (route.coordinator == nullptr) return;
   out.push_back({"coordinator", 2, topic.name, partition, route.epoch});
   for (const auto& [group, count] : members)
-    if (partition_of_key(as_bytes(group), static_cast<int32_t>(topic.partitions.size())) == partition)
+    if (partition_of_group(group, topic.partitions.size()) == partition)
       out.push_back({.role = "member", .depth = 3, .group = group, .count = count});
 }
 
@@ -52,4 +52,4 @@ actor_page list_actors(const actors::routing_snapshot& routes, node_id self,
   return page;
 }
 
-} // namespace pessoa::node
+} // namespace pessoa::api

@@ -1,25 +1,20 @@
 // The health of a cluster of which this node sees only the metadata.
-#include "node/http/health.hpp"
-#include "tests/support/manual_commits.hpp"
+#include "api/health.hpp"
 
 #include <catch2/catch.hpp>
 
 using namespace pessoa;
-using namespace pessoa::node;
+using namespace pessoa::api;
 
 namespace {
 
 struct health_fixture {
-  actors::routing_table table;
-  actors::environment env;
-  test::manual_commits commits;
+  node_view view;
   actors::routing_snapshot routes;
 
   health_fixture() {
-    env.routes = &table;
-    env.commits = &commits;
-    env.self = node_id{1};
-    env.metadata_leader = node_id{2};
+    view.self = node_id{1};
+    view.metadata_leader = node_id{2};
     routes.index = metadata_index{7};
     for (int32_t id : {1, 2, 3}) {
       routes.nodes[node_id{id}].linked = true;
@@ -47,8 +42,8 @@ struct health_fixture {
     node.linked = false;
   }
   health_verdict verdict() {
-    table.publish(std::make_shared<actors::routing_snapshot>(routes));
-    return judge_health(env);
+    view.routes = std::make_shared<actors::routing_snapshot>(routes);
+    return judge_health(view);
   }
 };
 
@@ -56,28 +51,28 @@ using reasons = std::vector<std::string>;
 
 } // namespace
 
-TEST_CASE_METHOD(health_fixture, "health: partitions that other nodes lead are well", "[node]") {
+TEST_CASE_METHOD(health_fixture, "health: partitions that other nodes lead are well", "[api]") {
   add_topic("log", led_by(2));
   CHECK(verdict().reasons.empty());
-  CHECK(why_not_ready(env).empty());
+  CHECK(why_not_ready(view).empty());
 }
 
 TEST_CASE_METHOD(health_fixture,
-                 "health: a node that is down is named, and takes nobody else's readiness away", "[node]") {
+                 "health: a node that is down is named, and takes nobody else's readiness away", "[api]") {
   add_topic("log", led_by(2));
   lose(3);
   CHECK(verdict().reasons == reasons{"node 3 is down"});
   CHECK(verdict().nodes_down == std::vector{node_id{3}});
-  CHECK(why_not_ready(env).empty());
+  CHECK(why_not_ready(view).empty());
   lose(3, true);
   CHECK(verdict().reasons == reasons{"node 3 is down: it was stopped"});
   routes.nodes[node_id{1}].fenced = true;
   verdict();
-  CHECK(why_not_ready(env) == reasons{"the controller receives no heartbeats from this node"});
+  CHECK(why_not_ready(view) == reasons{"the controller receives no heartbeats from this node"});
 }
 
 TEST_CASE_METHOD(health_fixture, "health: a lost node on which nothing depends any more is only listed",
-                 "[node]") {
+                 "[api]") {
   add_topic("log", led_by(2));
   routes.nodes[node_id{4}].linked = true;
   lose(4);
@@ -91,7 +86,7 @@ TEST_CASE_METHOD(health_fixture, "health: a lost node on which nothing depends a
   CHECK(verdict().reasons == reasons{"node 4 is down"});
 }
 
-TEST_CASE_METHOD(health_fixture, "health: a partition without leader says for whom it waits", "[node]") {
+TEST_CASE_METHOD(health_fixture, "health: a partition without leader says for whom it waits", "[api]") {
   auto partition = led_by(-1);
   partition.eligible = {node_id{2}, node_id{3}};
   std::string expected;
@@ -114,7 +109,7 @@ TEST_CASE_METHOD(health_fixture, "health: a partition without leader says for wh
   CHECK(std::count(told.reasons.begin(), told.reasons.end(), expected) == 1);
 }
 
-TEST_CASE_METHOD(health_fixture, "health: many partitions without leader are counted, not listed", "[node]") {
+TEST_CASE_METHOD(health_fixture, "health: many partitions without leader are counted, not listed", "[api]") {
   add_topic("log", led_by(-1), 100);
   auto told = verdict();
   CHECK(told.leaderless == 100);
@@ -122,9 +117,9 @@ TEST_CASE_METHOD(health_fixture, "health: many partitions without leader are cou
 }
 
 TEST_CASE_METHOD(health_fixture, "health: without a majority, nodes that cannot be reached count as down",
-                 "[node]") {
+                 "[api]") {
   add_topic("log", led_by(2));
-  env.metadata_leader = node_id{GENERATE(-1, 1)}; // 1: it has not stepped down yet
+  view.metadata_leader = node_id{GENERATE(-1, 1)}; // 1: it has not stepped down yet
   routes.nodes[node_id{2}].linked = routes.nodes[node_id{3}].linked = false;
   auto told = verdict();
   CHECK_FALSE(told.has_controller);
@@ -135,25 +130,25 @@ TEST_CASE_METHOD(health_fixture, "health: without a majority, nodes that cannot 
         == reasons{"no node leads the metadata log: topics and leaders stay as they are",
                    "node 2 is down, or cut off from node 1", "node 3 is down, or cut off from node 1",
                    "log[0]: no leader: node 2 cannot be reached", "1 under-replicated partitions"});
-  CHECK(why_not_ready(env) == reasons{"this node has no controller: it cannot reach nodes 2 and 3"});
+  CHECK(why_not_ready(view) == reasons{"this node has no controller: it cannot reach nodes 2 and 3"});
 }
 
 TEST_CASE_METHOD(health_fixture,
-                 "health: a node without a vote does not trust a controller without a majority", "[node]") {
-  env.self = node_id{4};
-  routes.nodes[env.self].linked = true;
+                 "health: a node without a vote does not trust a controller without a majority", "[api]") {
+  view.self = node_id{4};
+  routes.nodes[view.self].linked = true;
   routes.nodes[node_id{1}].linked = false;
   CHECK(verdict().has_controller);
   routes.nodes[node_id{3}].linked = false;
   CHECK_FALSE(verdict().has_controller);
-  CHECK(why_not_ready(env) == reasons{"this node has no controller: it cannot reach nodes 1 and 3"});
+  CHECK(why_not_ready(view) == reasons{"this node has no controller: it cannot reach nodes 1 and 3"});
 }
 
-TEST_CASE_METHOD(health_fixture, "health: a node that only this one cannot reach is not down", "[node]") {
+TEST_CASE_METHOD(health_fixture, "health: a node that only this one cannot reach is not down", "[api]") {
   add_topic("log", led_by(3));
   routes.nodes[node_id{3}].linked = false;
   auto told = verdict();
   CHECK(told.reasons == reasons{"node 1 cannot reach node 3"});
   CHECK(told.nodes_down.empty());
-  CHECK(why_not_ready(env).empty());
+  CHECK(why_not_ready(view).empty());
 }

@@ -11,7 +11,7 @@
 
 #include <memory>
 
-namespace pessoa::node {
+namespace pessoa::api {
 
 template <class T>
 struct bridged {
@@ -34,4 +34,4 @@ bridged<T> bridge(io_loop& loop, error if_dropped) {
   return {kj::mv(made.promise), actors::make_responder<T>(std::move(on_answer), std::move(if_dropped))};
 }
 
-} // namespace pessoa::node
+} // namespace pessoa::api

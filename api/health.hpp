@@ -1,13 +1,20 @@
 // Is this cluster well, and does this node serve? If not, why, in words: for `pessoa cluster health`, /readyz and /metrics.
 #pragma once
 
-#include "actors/environment.hpp"
 #include "actors/routing.hpp"
 
 #include <string>
 #include <vector>
 
-namespace pessoa::node {
+namespace pessoa::api {
+
+// What one node knows at one moment.
+struct node_view {
+  std::shared_ptr<const actors::routing_snapshot> routes;
+  node_id self;
+  node_id metadata_leader{-1};
+  std::optional<error> refuses_writes; // its disk is full or has failed
+};
 
 struct health_verdict {
   std::vector<std::string> reasons; // empty: healthy
@@ -22,14 +29,14 @@ struct health_verdict {
 };
 
 // The cluster, as this node knows it.
-health_verdict judge_health(const actors::environment& env);
+health_verdict judge_health(const node_view& view);
 
 // This node alone: it is ready even if others are down, as long as it has a controller.
-std::vector<std::string> why_not_ready(const actors::environment& env);
+std::vector<std::string> why_not_ready(const node_view& view);
 
 // The controller; -1 if this node knows none, or cannot reach a majority of the voters. Without a controller nobody
 // records that a node or a leader is gone, so the routes are stale.
-node_id live_controller(const actors::environment& env, const actors::routing_snapshot& routes);
+node_id live_controller(const node_view& view);
 
 // "up", "fenced" (reachable, but the controller has declared it lost), "down".
 const char* state_of(const actors::node_route& node);
@@ -41,4 +48,4 @@ std::string why_copy_failed(const actors::partition_route& partition, node_id se
 std::string why_not_served(const actors::partition_route& partition, const actors::routing_snapshot& routes,
                            node_id self);
 
-} // namespace pessoa::node
+} // namespace pessoa::api

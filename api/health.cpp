@@ -1,10 +1,10 @@
-#include "node/http/health.hpp"
+#include "api/health.hpp"
 
 #include "protocol/metadata/metadata_image.hpp"
 
 #include <algorithm>
 
-namespace pessoa::node {
+namespace pessoa::api {
 
 namespace {
 
@@ -89,8 +89,8 @@ void add_nodes(const actors::routing_snapshot& routes, node_id self, health_verd
   }
 }
 
-void add_refusal_to_write(const actors::environment& env, std::vector<std::string>& reasons) {
-  if (auto refusing = env.commits->refusing()) reasons.push_back(to_string(*refusing));
+void add_refusal_to_write(const node_view& view, std::vector<std::string>& reasons) {
+  if (view.refuses_writes) reasons.push_back(to_string(*view.refuses_writes));
 }
 
 void add_marks(const actors::routing_snapshot& routes, std::vector<std::string>& reasons) {
@@ -161,17 +161,18 @@ std::string why_not_served(const actors::partition_route& partition, const actor
   return "no leader yet";
 }
 
-node_id live_controller(const actors::environment& env, const actors::routing_snapshot& routes) {
+node_id live_controller(const node_view& view) {
+  auto& routes = *view.routes;
   // A controller steps down only a second after it has lost its majority, and nodes that do not vote never learn of that.
   bool majority = routes.voters.empty() || 2 * count_reachable(routes.voters, routes) > routes.voters.size();
-  return majority ? env.metadata_leader.load() : node_id{-1};
+  return majority ? view.metadata_leader : node_id{-1};
 }
 
-health_verdict judge_health(const actors::environment& env) {
+health_verdict judge_health(const node_view& view) {
   health_verdict verdict;
-  auto routes = env.routes->load();
+  auto& routes = view.routes;
   if (routes->index < metadata_index{0}) verdict.reasons.push_back("the metadata log has not been read yet");
-  verdict.has_controller = live_controller(env, *routes) != node_id{-1};
+  verdict.has_controller = live_controller(view) != node_id{-1};
   if (!verdict.has_controller)
     verdict.reasons.push_back("no node leads the metadata log: topics and leaders stay as they are");
   if (!routes->recovery.acknowledged)
@@ -180,7 +181,7 @@ health_verdict judge_health(const actors::environment& env) {
         + ", and records may be missing: check the data, then run 'pessoa cluster acknowledge'");
   add_losses(*routes, verdict.reasons);
   add_marks(*routes, verdict.reasons);
-  add_nodes(*routes, env.self, verdict);
+  add_nodes(*routes, view.self, verdict);
   // With two nodes there is one voter: with two voters the loss of either would stop the cluster.
   size_t up = routes->nodes.size() - verdict.nodes_down.size(), voters = up >= 3 ? 3 : 1;
   if (routes->voters.size() < voters)
@@ -193,11 +194,11 @@ health_verdict judge_health(const actors::environment& env) {
       auto in_sync = verdict.has_controller ? partition.isr.size() : count_reachable(partition.isr, *routes);
       if (in_sync < partition.replicas.size()) ++verdict.under_replicated;
       if (partition.replicas.size() < static_cast<size_t>(topic->wanted_replicas)) ++verdict.below_wanted;
-      if (auto why = why_not_served(partition, *routes, env.self); !why.empty())
+      if (auto why = why_not_served(partition, *routes, view.self); !why.empty())
         leaderless.add(*topic, i, why);
       else if (!verdict.has_controller && !can_reach(partition.leader, *routes))
         leaderless.add(*topic, i, "no leader: " + names_of({partition.leader}) + " cannot be reached");
-      if (auto why = why_copy_failed(partition, env.self); !why.empty()) failed.add(*topic, i, why);
+      if (auto why = why_copy_failed(partition, view.self); !why.empty()) failed.add(*topic, i, why);
     }
   }
   leaderless.end();
@@ -206,14 +207,14 @@ health_verdict judge_health(const actors::environment& env) {
   verdict.reasons.insert(verdict.reasons.end(), verdict.failed_copies.begin(), verdict.failed_copies.end());
   if (verdict.under_replicated > 0)
     verdict.reasons.push_back(std::to_string(verdict.under_replicated) + " under-replicated partitions");
-  add_refusal_to_write(env, verdict.reasons);
+  add_refusal_to_write(view, verdict.reasons);
   return verdict;
 }
 
-std::vector<std::string> why_not_ready(const actors::environment& env) {
+std::vector<std::string> why_not_ready(const node_view& view) {
   std::vector<std::string> reasons;
-  auto routes = env.routes->load();
-  auto self = routes->nodes.find(env.self);
+  auto& routes = view.routes;
+  auto self = routes->nodes.find(view.self);
   if (routes->index < metadata_index{0})
     reasons.push_back("the metadata log has not been read yet");
   else if (self == routes->nodes.end())
@@ -221,20 +222,20 @@ std::vector<std::string> why_not_ready(const actors::environment& env) {
   else if (self->second.fenced)
     reasons.push_back(self->second.left ? "this node is stopping"
                                         : "the controller receives no heartbeats from this node");
-  if (live_controller(env, *routes) == node_id{-1}) reasons.push_back(no_controller_reason(*routes));
+  if (live_controller(view) == node_id{-1}) reasons.push_back(no_controller_reason(*routes));
   partition_reasons unserved{reasons};
   for (auto& [id, topic] : routes->topics) {
     for (size_t i = 0; i < topic->partitions.size(); ++i) {
       auto& partition = topic->partitions[i];
       if (partition.offline)
         unserved.add(*topic, i, to_string(*partition.offline));
-      else if (partition.leader == env.self && partition.local == nullptr)
+      else if (partition.leader == view.self && partition.local == nullptr)
         unserved.add(*topic, i, "no leader yet");
     }
   }
   unserved.end();
-  add_refusal_to_write(env, reasons);
+  add_refusal_to_write(view, reasons);
   return reasons;
 }
 
-} // namespace pessoa::node
+} // namespace pessoa::api

@@ -1,0 +1,12 @@
+# What clients can ask of a node, whatever their protocol. It links no actor and no CAF.
+pessoa_library(pessoa_api
+  SOURCES
+    actor_tree.cpp
+    caller.cpp
+    front.cpp
+    groups.cpp
+    health.cpp
+    produce_request.cpp
+    reports.cpp
+    verification.cpp
+  LINK pessoa_routing pessoa_wire)

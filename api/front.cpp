@@ -1,0 +1,217 @@
+#include "api/front.hpp"
+
+#include "api/bridge.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/internal_topics.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+namespace pessoa::api {
+
+namespace {
+
+result<const actors::topic_route*> writable_topic(const actors::routing_snapshot& routes,
+                                                  const topic_id& id) {
+  auto* topic = routes.find(id);
+  if (topic == nullptr) return no_topic_with_id(id);
+  if (auto* internal = find_internal_topic(topic->name))
+    return error{ec::denied, joined("only ", internal->owner, " may change the records of ", internal->name)};
+  return topic;
+}
+
+template <class T>
+bool succeeded(const result<T>& done) {
+  return done.ok();
+}
+bool succeeded(const result<protocol::group_answer>& done) {
+  return done && std::get<protocol::group_acknowledged>(*done).error == protocol::group_error::none;
+}
+
+struct creation {
+  std::set<std::string> names;
+  instant deadline;
+  creation_errors failed;
+};
+
+// One at a time: a request with thousands of names must not fill the controller's queue.
+kj::Promise<void> create_next(front& node, const std::shared_ptr<creation>& state) {
+  if (state->names.empty()) return kj::READY_NOW;
+  if (node.time().now() >= state->deadline) {
+    for (auto& name : state->names)
+      state->failed.emplace(
+          name, error{ec::timed_out, "topic '" + name + "' was not created: its turn did not come in time"});
+    return kj::READY_NOW;
+  }
+  create_topic_request request;
+  request.name = *state->names.begin();
+  state->names.erase(state->names.begin());
+  auto name = request.name;
+  return node.create_topic(std::move(request)).then([&node, state, name](result<controller_outcome> done) {
+    if (!done && done.error().code != ec::topic_exists) state->failed.emplace(name, done.error());
+    return create_next(node, state);
+  });
+}
+
+} // namespace
+
+error no_topic_with_id(const topic_id& id) {
+  return {ec::unknown_topic_id, "there is no topic with the id " + pessoa::to_string(id)};
+}
+
+void front::identify(client_protocol protocol, std::string client_id) {
+  who_.protocol = protocol;
+  who_.client_id = std::move(client_id);
+}
+
+instant front::deadline_in(uint32_t ms) const {
+  return time().now() + std::chrono::milliseconds{std::min(ms, wait_ms_max)};
+}
+
+kj::Promise<void> front::after(duration span) {
+  return loop().timer().afterDelay(span.count() * kj::NANOSECONDS);
+}
+
+template <class T>
+kj::Promise<result<T>> front::logged(const std::string& action, kj::Promise<result<T>> done) {
+  return done.then([&sink = log(), line = to_string(who_) + " " + action](result<T> outcome) {
+    if (succeeded(outcome)) sink.info("admin", line);
+    return outcome;
+  });
+}
+
+// -- one partition ---
+
+admission front::produce(produce_request request, actors::responder_ptr<protocol::produced> reply) {
+  admission out;
+  auto snapshot = routes();
+  auto topic = writable_topic(*snapshot, request.to.topic);
+  if (!topic) {
+    reply->answer(topic.error());
+    return out;
+  }
+  auto partition = request.to.index;
+  auto command = make_produce_command(std::move(request), (*topic)->config, out.wrong_record);
+  if (!command) {
+    reply->answer(command.error());
+    return out;
+  }
+  (*command)->reply = std::move(reply);
+  send_batch(*snapshot, **topic, partition, std::move(*command));
+  out.accepted = true;
+  return out;
+}
+
+kj::Promise<result<protocol::produced>> front::produce(produce_request request) {
+  static const error leader_ended{ec::not_leader, "the partition's leader has ended"};
+  auto made = bridge<protocol::produced>(loop(), leader_ended);
+  produce(std::move(request), std::move(made.reply));
+  return kj::mv(made.promise);
+}
+
+kj::Promise<result<offset>> front::delete_records(const topic_id& topic, partition_id partition,
+                                                  offset before) {
+  auto snapshot = routes();
+  auto found = writable_topic(*snapshot, topic);
+  if (!found) return result<offset>{found.error()};
+  auto records = before == offset{-1} ? "all records" : joined("the records before offset ", before);
+  return logged(joined("deleted ", records, " of ", (*found)->name, "[", partition, "]"),
+                send_deletion(topic, partition, before));
+}
+
+// -- consumer groups ---
+
+kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& group,
+                                                             protocol::group_request request) {
+  if (std::holds_alternative<protocol::delete_group>(request))
+    return logged("deleted consumer group " + pessoa::quoted(group),
+                  send_to_group(group, std::move(request)));
+  auto add_caller = [this](auto* member) {
+    if (member == nullptr) return;
+    member->client_id = who_.client_id;
+    member->client_host = who_.host();
+  };
+  add_caller(std::get_if<protocol::join_group>(&request));
+  add_caller(std::get_if<protocol::consumer_group_heartbeat>(&request));
+  return send_to_group(group, std::move(request));
+}
+
+kj::Promise<result<protocol::groups_listed>> front::list_groups() {
+  using listed = result<protocol::groups_listed>;
+  auto snapshot = routes();
+  auto* topic = snapshot->find(offsets_topic);
+  auto count = topic != nullptr ? topic->partitions.size() : 0;
+  auto all = kj::heapArrayBuilder<kj::Promise<listed>>(count);
+  for (size_t i = 0; i < count; ++i)
+    all.add(groups_of(partition_id{static_cast<int32_t>(i)}));
+  return kj::joinPromises(all.finish()).then([](kj::Array<listed> lists) -> listed {
+    protocol::groups_listed out;
+    for (auto& list : lists) {
+      if (!list && list.error().code == ec::not_leader) continue; // another node lists them
+      if (!list) return list.error();
+      std::move(list->groups.begin(), list->groups.end(), std::back_inserter(out.groups));
+    }
+    return out;
+  });
+}
+
+kj::Promise<result<void>> front::ensure_offsets_topic() {
+  if (routes()->find(offsets_topic) != nullptr) return result<void>{};
+  create_topic_request request;
+  request.name = offsets_topic;
+  request.partitions = offsets_partitions();
+  request.config = find_internal_topic(offsets_topic)->config;
+  // The node creates it for itself, so it is not the caller's change.
+  return send_to_controller(std::move(request))
+      .then([this](result<controller_outcome> made) -> kj::Promise<result<void>> {
+        // Another node may have been faster.
+        if (!made && made.error().code != ec::topic_exists) return result<void>{made.error()};
+        return all_ready().then([] { return result<void>{}; });
+      });
+}
+
+// -- the cluster ---
+
+kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request request) {
+  if (request.partitions == -1) request.partitions = default_partitions();
+  if (request.validate_only) return send_to_controller(std::move(request));
+  auto action = "created topic " + pessoa::quoted(request.name);
+  return logged(action, send_to_controller(std::move(request)));
+}
+
+kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request request) {
+  if (request.validate_only) return send_to_controller(std::move(request));
+  auto action = "altered topic " + pessoa::quoted(request.name);
+  return logged(action, send_to_controller(std::move(request)));
+}
+
+kj::Promise<result<controller_outcome>> front::delete_topic(std::string name) {
+  auto action = "deleted topic " + pessoa::quoted(name);
+  return logged(action, send_to_controller(delete_topic_request{std::move(name), std::nullopt}));
+}
+
+kj::Promise<result<controller_outcome>> front::delete_topic(topic_id id) {
+  auto snapshot = routes();
+  auto* topic = snapshot->find(id);
+  return logged("deleted topic " + (topic != nullptr ? pessoa::quoted(topic->name) : pessoa::to_string(id)),
+                send_to_controller(delete_topic_request{{}, id}));
+}
+
+kj::Promise<result<controller_outcome>> front::acknowledge_recovery() {
+  // A controller of an earlier release does not know the request, and its cluster has neither.
+  if (auto now = routes(); now->recovery.removed.empty() && now->losses.empty())
+    return result<controller_outcome>{ec::not_found,
+                                      "this cluster was never recovered and reports no lost records, "
+                                      "so there is nothing to acknowledge"};
+  return logged("acknowledged the recovery and the lost records",
+                send_to_controller(acknowledge_recovery_request{}));
+}
+
+kj::Promise<creation_errors> front::create_topics(std::set<std::string> names, instant deadline) {
+  auto state = std::make_shared<creation>(creation{std::move(names), deadline, {}});
+  return create_next(*this, state).then([this] { return all_ready(); }).then([state] {
+    return std::move(state->failed);
+  });
+}
+
+} // namespace pessoa::api

@@ -1,0 +1,210 @@
+// The front of a node: the only way from a protocol's handlers to the cluster. It knows the caller.
+//
+// The non-virtual functions hold the rules that all protocols share: they validate, guard internal topics, and log who
+// changes what. node/front.hpp implements the virtual ones with messages to actors.
+//
+// One per connection, on the connection's loop: every promise resolves there. A request is sent before the function
+// returns, so two calls in a row reach a partition in this order. No promise rejects for an outcome; errors are values.
+// Dropping a promise ends the wait and undoes nothing.
+#pragma once
+
+#include "actors/client_requests.hpp"
+#include "actors/events.hpp"
+#include "actors/routing.hpp"
+#include "api/caller.hpp"
+#include "api/health.hpp"
+#include "api/produce_request.hpp"
+#include "protocol/group/requests.hpp"
+#include "protocol/metadata/topic_rules.hpp"
+#include "schema/batch/record_page.hpp"
+#include "schema/seams/io_loop.hpp"
+#include "schema/seams/log_sink.hpp"
+
+#include <kj/async.h>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace pessoa::api {
+
+// The longest time for which a caller may have a request held.
+inline constexpr uint32_t wait_ms_max = 600'000;
+
+// Why topics could not be created, by name.
+using creation_errors = std::map<std::string, error>;
+
+// A node's data directory, and its free space as last measured.
+struct data_place {
+  struct space {
+    uint64_t free_bytes, total_bytes;
+  };
+  std::string path;
+  std::optional<space> room;
+};
+
+// How a node that is cut off from the others gets a client to ask another node. Kafka's clients keep asking over a
+// connection that works.
+enum class redirect : uint8_t {
+  none,
+  omit_self, // from the brokers and the leaders in the answer
+  disconnect // the client was told, and asks here again
+};
+
+struct admission {
+  bool accepted = false;     // the batch is valid; its partition may still refuse it
+  int32_t wrong_record = -1; // the index of the record that made it invalid
+};
+
+struct fetched_records {
+  record_page page;
+  offset high_watermark{0}, log_start{0};
+  std::shared_ptr<void> charge; // the page's share of the memory for replies
+};
+
+class front {
+public:
+  explicit front(caller who) : who_(std::move(who)) {}
+  virtual ~front() noexcept(false) = default;
+
+  [[nodiscard]] const caller& who() const { return who_; }
+  // A client names itself only after it has connected.
+  void identify(client_protocol protocol, std::string client_id);
+
+  // -- facts, at once ---
+  // Topics, leaders, nodes as this node knows them now. Keep it for as long as you look at it.
+  [[nodiscard]] virtual std::shared_ptr<const actors::routing_snapshot> routes() const = 0;
+  [[nodiscard]] virtual node_view view() const = 0;
+  [[nodiscard]] virtual const clock& time() const = 0;
+  [[nodiscard]] instant deadline_in(uint32_t ms) const; // at most wait_ms_max
+  [[nodiscard]] virtual node_id self() const = 0;
+  // Whether a topic is created when a producer first asks for it.
+  [[nodiscard]] virtual bool auto_create() const = 0;
+  // Of a topic that is created without a number.
+  [[nodiscard]] virtual int32_t default_partitions() const = 0;
+  // The partitions of the topic for consumer groups, when it is created.
+  [[nodiscard]] virtual int32_t offsets_partitions() const = 0;
+  [[nodiscard]] virtual data_place data() const = 0;
+  // A place for so many bytes in the node's memory for answers; null when it is full.
+  [[nodiscard]] virtual std::shared_ptr<void> reserve_reply(size_t bytes) = 0;
+  [[nodiscard]] virtual log_sink& log() const = 0;
+  // The node's recent events. Their sequence numbers start again with each process().
+  [[nodiscard]] virtual actors::event_log& events() const = 0;
+  [[nodiscard]] virtual uint64_t process() const = 0;
+  // The connection's: it outlives every actor that may hold a reply.
+  [[nodiscard]] virtual io_loop& loop() const = 0;
+  kj::Promise<void> after(duration span);
+
+  // -- failures of other nodes. The defaults are those of a node without peers ---
+  // When the links to other nodes broke, of those that do not stand again.
+  [[nodiscard]] virtual std::map<node_id, instant> broken_links() const { return {}; }
+  // Notes that this client has asked for something that this node cannot do while it is cut off. Returns whether it
+  // had done so before on this connection.
+  virtual bool note_cut_off_request() { return false; }
+  // For the next request for metadata: none unless such a request was noted, and the node is still cut off. So a
+  // client that finds no other node and connects again can read what is committed here.
+  virtual redirect take_redirect() { return redirect::none; }
+  // Resolves, with the error for the client, once this node is without a controller. Never at once.
+  virtual kj::Promise<error> when_isolated() { return kj::NEVER_DONE; }
+
+  // -- one partition. All may answer unknown_topic_id, unknown_partition, not_leader, leader_not_available,
+  //    storage_failed. `reply` of a command is set here ---
+  // Every outcome goes to `reply`: on any thread, perhaps before this returns. Errors also: denied (an internal
+  // topic), and those of make_produce_command.
+  admission produce(produce_request request, actors::responder_ptr<protocol::produced> reply);
+  // The same with a promise, which costs more.
+  kj::Promise<result<protocol::produced>> produce(produce_request request);
+  // Dropping it abandons a parked fetch.
+  virtual kj::Promise<result<actors::fetched>> fetch(const topic_id& topic, partition_id partition,
+                                                     std::shared_ptr<actors::fetch_command> command) = 0;
+  // A fetch whose batches are decoded on a storage thread. Errors also: those of read_record_page.
+  virtual kj::Promise<result<fetched_records>> fetch_records(const topic_id& topic, partition_id partition,
+                                                             std::shared_ptr<actors::fetch_command> command,
+                                                             const page_limits& limits) = 0;
+  virtual kj::Promise<result<actors::offset_answer>>
+  find_offset(const topic_id& topic, partition_id partition, std::shared_ptr<actors::offset_query> query) = 0;
+  // Where an epoch of the partition ended (protocol/partition/epoch_rules.hpp).
+  virtual kj::Promise<result<protocol::epoch_end>>
+  find_epoch_end(const topic_id& topic, partition_id partition,
+                 std::shared_ptr<actors::epoch_query> query) = 0;
+  // Records before `before` are gone for readers; -1 means all that can be read. Returns the new log start.
+  // Errors also: offset_out_of_range, denied (an internal topic).
+  kj::Promise<result<offset>> delete_records(const topic_id& topic, partition_id partition, offset before);
+
+  // Of a partition that this node leads. `confirmed`: see actors::status_query.
+  virtual kj::Promise<result<actors::partition_status>> status(const actors::partition_route& route,
+                                                               bool confirmed) = 0;
+  // Of the replica that this node has, leading or not, with the times of the batches that have the offsets `unread`.
+  // Requires: it has one (`hosted`).
+  virtual kj::Promise<result<actors::partition_status>> copy_status(const actors::partition_route& route,
+                                                                    std::vector<offset> unread) = 0;
+  // Reads this node's replica, and hashes [from, end). Errors: not_found, and the failure of the replica.
+  virtual kj::Promise<result<actors::verified_log>> verify_replica(const partition_key& key, offset from,
+                                                                   offset end) = 0;
+
+  // -- consumer groups ---
+  // Asks the coordinator of this group, if it is here. A member that joins gets the caller's client id and host.
+  // Errors: not_leader (it is elsewhere), overloaded (it is still reading what was committed), disconnected (the group
+  // has had another coordinator since a member spoke on this connection: its later requests on this connection are
+  // outdated, and the connection has to end).
+  kj::Promise<result<protocol::group_answer>> ask_group(const std::string& group,
+                                                        protocol::group_request request);
+  // A front for one native member of a group, whose requests overtake those of every earlier membership.
+  [[nodiscard]] virtual std::unique_ptr<front> for_member(caller member) const = 0;
+  // Makes the member that uses this front a native one. `on_rebalance` is called on any thread.
+  virtual void host_native_member(std::function<void()> on_rebalance) = 0;
+  // Ends the member actors before the connection ends.
+  virtual void end_members() = 0;
+  // The number of member actors on this node, over all connections.
+  [[nodiscard]] virtual std::map<std::string, size_t> members_by_group() const = 0;
+  // The groups in one partition of the offsets topic. Errors: unknown_partition, not_leader, overloaded.
+  virtual kj::Promise<result<protocol::groups_listed>> groups_of(partition_id partition) = 0;
+  // All groups that this node coordinates. Errors: overloaded.
+  kj::Promise<result<protocol::groups_listed>> list_groups();
+  // Creates the offsets topic unless it exists.
+  kj::Promise<result<void>> ensure_offsets_topic();
+
+  // -- the cluster ---
+  // Decided by the controller and applied on this node. Errors: the controller's; unknown_result when it was, or may have
+  // been, decided and is not applied here.
+  kj::Promise<result<controller_outcome>> create_topic(create_topic_request request);
+  kj::Promise<result<controller_outcome>> alter_topic(alter_topic_request request);
+  kj::Promise<result<controller_outcome>> delete_topic(std::string name);
+  kj::Promise<result<controller_outcome>> delete_topic(topic_id id);
+  // Error also: not_found (there is nothing to acknowledge).
+  kj::Promise<result<controller_outcome>> acknowledge_recovery();
+  // Creates the topics with the cluster's defaults, one after the other, and waits until this node leads them
+  // as far as it should. A topic that exists already is no error. Topics that are not reached by the deadline
+  // are not created, and get an error.
+  kj::Promise<creation_errors> create_topics(std::set<std::string> names, instant deadline);
+  // Waits until this node leads its partitions and has published them, but not for long: a log under recovery
+  // does not block callers.
+  virtual kj::Promise<void> all_ready() = 0;
+  // When this node has applied `index`. Errors: timed_out, shutting_down.
+  virtual kj::Promise<result<metadata_index>> applied(metadata_index index, uint32_t timeout_ms) = 0;
+  // Never given twice.
+  virtual kj::Promise<result<producer_id>> new_producer_id() = 0;
+
+private:
+  // -- delivery of requests that have passed the rules ---
+  virtual void send_batch(const actors::routing_snapshot& routes, const actors::topic_route& topic,
+                          partition_id partition, std::shared_ptr<actors::produce_command> command) = 0;
+  virtual kj::Promise<result<offset>> send_deletion(const topic_id& topic, partition_id partition,
+                                                    offset before) = 0;
+  virtual kj::Promise<result<protocol::group_answer>> send_to_group(const std::string& group,
+                                                                    protocol::group_request request) = 0;
+  virtual kj::Promise<result<controller_outcome>> send_to_controller(controller_request request) = 0;
+
+  // Logs "CALLER ACTION" once `done` has succeeded.
+  template <class T>
+  kj::Promise<result<T>> logged(const std::string& action, kj::Promise<result<T>> done);
+
+  caller who_;
+};
+
+error no_topic_with_id(const topic_id& id);
+
+} // namespace pessoa::api

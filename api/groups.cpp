@@ -1,0 +1,90 @@
+#include "api/groups.hpp"
+
+#include "schema/internal_topics.hpp"
+
+namespace pessoa::api {
+
+namespace {
+
+using outcome = result<protocol::group_answer>;
+
+error no_group(const std::string& group) {
+  return {ec::not_found, "there is no consumer group " + pessoa::quoted(group)};
+}
+
+error has_members(const std::string& group, const char* change) {
+  return {ec::invalid_argument,
+          "consumer group " + pessoa::quoted(group) + " has members: stop them before " + change};
+}
+
+} // namespace
+
+std::optional<group_partition> find_group_partition(const actors::routing_snapshot& routes,
+                                                    std::string_view group) {
+  auto* topic = routes.find(offsets_topic);
+  if (topic == nullptr) return std::nullopt;
+  auto index = partition_of_group(group, topic->partitions.size());
+  return group_partition{{topic->id, index}, topic->find(index)};
+}
+
+result<void> resolve_offsets(std::vector<protocol::offset_to_commit>& offsets,
+                             const actors::routing_snapshot& routes) {
+  for (auto& offset : offsets) {
+    auto& at = offset.partition;
+    auto* topic = at.topic.is_nil() ? routes.find(offset.topic) : routes.find(at.topic);
+    auto* partition = topic != nullptr ? topic->find(at.index) : nullptr;
+    if (partition == nullptr)
+      return error{ec::unknown_partition,
+                   "there is no partition " + offset.topic + "-" + std::to_string(at.index.value())};
+    at.topic = topic->id;
+    offset.topic = topic->name;
+    // An epoch that does not exist yet would keep every later reader away.
+    offset.epoch = std::min(offset.epoch, partition->epoch);
+    offset.metadata = native_mark;
+  }
+  return {};
+}
+
+kj::Promise<result<group_report>> describe_group(front& node, const std::string& group) {
+  auto asked = kj::heapArrayBuilder<kj::Promise<outcome>>(2);
+  asked.add(node.ask_group(group, protocol::describe_group{group}));
+  asked.add(node.ask_group(group, protocol::fetch_offsets{group, std::nullopt}));
+  return kj::joinPromises(asked.finish())
+      .then([&node, group](kj::Array<outcome> answers) -> result<group_report> {
+        for (auto& answer : answers)
+          if (!answer) return answer.error();
+        group_report out{std::get<protocol::group_description>(std::move(*answers[0])), {}};
+        if (out.group.state == "Dead") return no_group(group);
+        auto routes = node.routes();
+        for (auto& offset : std::get<protocol::offsets_fetched>(*answers[1]).offsets)
+          if (auto* topic = routes->find(offset.partition.topic))
+            out.offsets.emplace(std::pair{topic->name, offset.partition.index.value()}, offset);
+        return out;
+      });
+}
+
+kj::Promise<result<void>> delete_group(front& node, const std::string& group) {
+  return node.ask_group(group, protocol::delete_group{group}).then([group](outcome done) -> result<void> {
+    if (!done) return done.error();
+    auto why = std::get<protocol::group_acknowledged>(*done).error;
+    if (why == protocol::group_error::group_id_not_found) return no_group(group);
+    if (why != protocol::group_error::none) return has_members(group, "it is deleted");
+    return {};
+  });
+}
+
+kj::Promise<result<void>> seek_group(front& node, const std::string& group,
+                                     std::vector<protocol::offset_to_commit> offsets) {
+  if (auto known = resolve_offsets(offsets, *node.routes()); !known) return known;
+  protocol::commit_offsets request;
+  request.group = group;
+  request.offsets = std::move(offsets);
+  return node.ask_group(group, std::move(request)).then([group](outcome done) -> result<void> {
+    if (!done) return done.error();
+    for (auto why : std::get<protocol::offsets_committed>(*done).offsets)
+      if (why != protocol::group_error::none) return has_members(group, "its offsets are reset");
+    return {};
+  });
+}
+
+} // namespace pessoa::api

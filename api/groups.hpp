@@ -1,0 +1,41 @@
+// Consumer groups for administrators: where a group's coordinator is, and what can be asked of the one on this node.
+#pragma once
+
+#include "api/front.hpp"
+
+namespace pessoa::api {
+
+// The partition of the offsets topic that holds a group.
+struct group_partition {
+  partition_key key;
+  const actors::partition_route* route; // in the snapshot; its leader is the coordinator
+};
+// nullopt: the cluster has never had a group.
+std::optional<group_partition> find_group_partition(const actors::routing_snapshot& routes,
+                                                    std::string_view group);
+
+// The metadata of offsets that native members commit. They also commit where they begin. So if some
+// partitions of a topic have an offset with this mark, one without an offset was added later.
+inline constexpr std::string_view native_mark = "pessoa";
+// Finds the partitions by their topic's id, or by its name if there is no id, and marks the offsets.
+// Error: unknown_partition.
+result<void> resolve_offsets(std::vector<protocol::offset_to_commit>& offsets,
+                             const actors::routing_snapshot& routes);
+
+struct group_report {
+  protocol::group_description group;
+  // By topic name and partition; deleted topics are left out.
+  std::map<std::pair<std::string, int32_t>, protocol::fetched_offset> offsets;
+};
+
+// Errors of all three: those of front::ask_group. `node` must outlive the promises.
+// Error also: not_found.
+kj::Promise<result<group_report>> describe_group(front& node, const std::string& group);
+// Errors also: not_found, invalid_argument (it has members).
+kj::Promise<result<void>> delete_group(front& node, const std::string& group);
+// Sets the offsets of a group without members, which may be new. Errors also: unknown_partition, invalid_argument (it
+// has members).
+kj::Promise<result<void>> seek_group(front& node, const std::string& group,
+                                     std::vector<protocol::offset_to_commit> offsets);
+
+} // namespace pessoa::api

@@ -1,0 +1,31 @@
+// What one node asks the others when it gathers a report. node/rpc/remote_nodes.hpp implements it.
+//
+// Each node answers for itself alone. All calls have a timeout. Errors: leader_not_available (the node is down or did
+// not answer), and the node's own.
+#pragma once
+
+#include "actors/client_requests.hpp"
+
+#include <kj/async.h>
+
+#include <string>
+#include <vector>
+
+namespace pessoa::api {
+
+class other_nodes {
+public:
+  // health_verdict::failed_copies of that node.
+  virtual kj::Promise<result<std::vector<std::string>>> failed_replicas(node_id node) = 0;
+  // By partition index. The node knows the offsets of the partitions that it leads, and the failures of its replicas.
+  virtual kj::Promise<result<std::vector<actors::partition_status>>>
+  partition_statuses(node_id node, const std::string& topic) = 0;
+  // front::verify_replica on that node.
+  virtual kj::Promise<result<actors::verified_log>> verify_replica(node_id node, const partition_key& key,
+                                                                   offset from, offset end) = 0;
+
+protected:
+  ~other_nodes() = default;
+};
+
+} // namespace pessoa::api

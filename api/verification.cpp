@@ -1,0 +1,101 @@
+#include "api/verification.hpp"
+
+#include "schema/base/joined.hpp"
+
+namespace pessoa::api {
+
+namespace {
+
+using actors::verified_log;
+using replica_reports = kj::Array<result<verified_log>>;
+
+// Retention and compaction may change a log while it is read, so a difference counts only if it stays.
+constexpr int attempts_max = 3;
+
+// The verification of one partition. Lives as long as its promise.
+class comparison {
+public:
+  comparison(front& node, other_nodes& others, partition_key key, std::vector<node_id> replicas)
+      : node_(node), others_(others), key_(key), replicas_(std::move(replicas)) {}
+
+  // First the range that all replicas have, then their digests of it.
+  kj::Promise<void> run(int attempt = 1) {
+    return ask_all(offset{0}, no_offset).then([this, attempt](replica_reports bounds) {
+      offset from{0}, end{INT64_MAX};
+      for (auto& one : bounds) {
+        if (!one) continue;
+        from = std::max(from, one->start);
+        end = std::min(end, one->high_watermark);
+      }
+      return ask_all(from, end).then(
+          [this, attempt, from, end](replica_reports reports) -> kj::Promise<void> {
+            if (!judge(reports, from, end) && attempt < attempts_max) return run(attempt + 1);
+            return kj::READY_NOW;
+          });
+    });
+  }
+
+  [[nodiscard]] const partition_verification& outcome() const { return outcome_; }
+
+private:
+  kj::Promise<replica_reports> ask_all(offset from, offset end) {
+    auto asked = kj::heapArrayBuilder<kj::Promise<result<verified_log>>>(replicas_.size());
+    for (auto node : replicas_)
+      asked.add(node == node_.self() ? node_.verify_replica(key_, from, end)
+                                     : others_.verify_replica(node, key_, from, end));
+    return kj::joinPromises(asked.finish());
+  }
+
+  // Returns false if the replicas differ.
+  bool judge(const replica_reports& reports, offset from, offset end) {
+    outcome_ = {};
+    std::map<uint64_t, std::string> nodes_by_digest;
+    bool moved = false;
+    for (size_t i = 0; i < reports.size(); ++i) {
+      if (!reports[i]) {
+        outcome_.problems.push_back(
+            joined("the replica on node ", replicas_[i], ": ", reports[i].error().message));
+        continue;
+      }
+      ++outcome_.replicas;
+      outcome_.bytes += reports[i]->bytes;
+      moved = moved || reports[i]->start > from;
+      if (reports[i]->digest == 0) continue;
+      auto& nodes = nodes_by_digest[reports[i]->digest];
+      nodes += joined(nodes.empty() ? "" : ",", replicas_[i]);
+    }
+    if (nodes_by_digest.size() < 2) return true;
+    std::string groups;
+    for (auto& [digest, nodes] : nodes_by_digest)
+      groups += (groups.empty() ? "" : " against ") + nodes;
+    outcome_.problems.push_back(
+        moved ? "the replicas cannot be compared while old records are being removed: try again"
+              : joined("the replicas differ between offsets ", from, " and ", end - 1, ": nodes ", groups));
+    return false;
+  }
+
+  front& node_;
+  other_nodes& others_;
+  const partition_key key_;
+  const std::vector<node_id> replicas_;
+  partition_verification outcome_;
+};
+
+} // namespace
+
+kj::Promise<result<partition_verification>>
+verify_partition(front& node, other_nodes& others, const std::string& topic, partition_id partition) {
+  using outcome = result<partition_verification>;
+  auto routes = node.routes();
+  auto found = routes->topic_named(topic);
+  if (!found) return outcome{found.error()};
+  auto* route = (*found)->find(partition);
+  if (route == nullptr)
+    return outcome{ec::unknown_partition,
+                   joined("topic ", pessoa::quoted(topic), " has no partition ", partition)};
+  auto compared = kj::heap<comparison>(node, others, partition_key{(*found)->id, partition}, route->replicas);
+  auto done = compared->run().then([&compared = *compared] { return outcome{compared.outcome()}; });
+  return done.attach(kj::mv(compared));
+}
+
+} // namespace pessoa::api

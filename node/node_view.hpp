@@ -1,0 +1,13 @@
+// What a node knows about the cluster, taken from its actors' environment.
+#pragma once
+
+#include "actors/environment.hpp"
+#include "api/health.hpp"
+
+namespace pessoa::node {
+
+inline api::node_view view_of(const actors::environment& env) {
+  return {env.routes->load(), env.self, env.metadata_leader.load(), env.commits->refusing()};
+}
+
+} // namespace pessoa::node

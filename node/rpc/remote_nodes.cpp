@@ -1,0 +1,89 @@
+#include "node/rpc/remote_nodes.hpp"
+
+#include "node/rpc/requests.hpp"
+#include "node/rpc/translate.hpp"
+
+namespace pessoa::node {
+
+namespace {
+
+constexpr duration health_timeout = std::chrono::seconds{2};
+constexpr duration verify_timeout = std::chrono::hours{12}; // a whole replica is read
+
+} // namespace
+
+std::shared_ptr<other_node> remote_nodes::link_to(node_id node, const actors::routing_snapshot& routes) {
+  auto found = routes.nodes.find(node);
+  if (local_.who().protocol == api::client_protocol::relay || node == local_.self()
+      || found == routes.nodes.end() || !found->second.linked)
+    return nullptr;
+  return sessions().link_to(node, found->second.registration.rpc);
+}
+
+elsewhere& remote_nodes::sessions() {
+  if (!sessions_) sessions_ = pool_->on(local_.loop(), cluster_);
+  return *sessions_;
+}
+
+template <class T, class Call, class Read>
+kj::Promise<result<T>> remote_nodes::ask_admin(node_id node, duration timeout, Call call, Read read) {
+  auto link = link_to(node, *local_.routes());
+  if (!link) return result<T>{ec::leader_not_available, "the node is down"};
+  return sessions().request<T>(
+      link, timeout, ec::leader_not_available,
+      [call](wire::Session::Client session) { return call(admin_of(session)); }, read);
+}
+
+kj::Promise<result<std::vector<std::string>>> remote_nodes::failed_replicas(node_id node) {
+  return ask_admin<std::vector<std::string>>(
+      node, health_timeout, [](wire::Admin::Client admin) { return admin.healthRequest().send(); },
+      [](wire::Admin::HealthResults::Reader answer) {
+        std::vector<std::string> out;
+        for (auto line : answer.getHealth().getFailedCopies())
+          out.push_back(text_of(line));
+        return out;
+      });
+}
+
+kj::Promise<result<std::vector<actors::partition_status>>>
+remote_nodes::partition_statuses(node_id node, const std::string& topic) {
+  auto call = [topic](wire::Admin::Client admin) {
+    auto request = admin.describeTopicRequest();
+    request.setName(text(topic));
+    return request.send();
+  };
+  return ask_admin<std::vector<actors::partition_status>>(
+      node, relay_margin, call, [](wire::Admin::DescribeTopicResults::Reader answer) {
+        std::vector<actors::partition_status> out;
+        for (auto in : answer.getDescription().getPartitions()) {
+          auto& status = out.emplace_back();
+          status.log_start = offset{in.getLogStart()};
+          status.high_watermark = offset{in.getHighWatermark()};
+          status.log_end = offset{in.getLogEnd()};
+          status.bytes = in.getBytes();
+          if (in.hasError()) status.failed = wire::read_error(in.getError());
+        }
+        return out;
+      });
+}
+
+kj::Promise<result<actors::verified_log>> remote_nodes::verify_replica(node_id node, const partition_key& key,
+                                                                       offset from, offset end) {
+  auto call = [key, from, end](wire::Admin::Client admin) {
+    auto request = admin.verifyReplicaRequest();
+    wire::write(key.topic, request.initTopic());
+    request.setPartition(key.index.value());
+    request.setFrom(from.value());
+    request.setEnd(end.value());
+    return request.send();
+  };
+  return ask_admin<actors::verified_log>(node, end == no_offset ? relay_margin : verify_timeout, call,
+                                         [](wire::Admin::VerifyReplicaResults::Reader answer) {
+                                           auto in = answer.getReport();
+                                           return actors::verified_log{offset{in.getLogStart()},
+                                                                       offset{in.getHighWatermark()},
+                                                                       in.getBytes(), in.getDigest()};
+                                         });
+}
+
+} // namespace pessoa::node

@@ -1,0 +1,32 @@
+// The topics that the cluster keeps for itself. Clients may read them, but only their owner writes or deletes records.
+// Listings and topic patterns leave them out, and their partition count never changes.
+#pragma once
+
+#include "schema/ids.hpp"
+
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace pessoa {
+
+// Holds the consumer groups. Kafka's name, which its tools know.
+inline constexpr std::string_view offsets_topic = "__consumer_offsets";
+
+struct internal_topic {
+  std::string_view name;
+  std::string_view owner;                    // for messages: "group coordinators"
+  std::map<std::string, std::string> config; // that it is created with
+};
+
+// Null for the topics of users.
+[[nodiscard]] const internal_topic* find_internal_topic(std::string_view name);
+[[nodiscard]] inline bool is_internal_topic(std::string_view name) {
+  return find_internal_topic(name) != nullptr;
+}
+
+// The partition of the offsets topic that holds a group. Its leader is the group's coordinator.
+// Requires: partition_count > 0.
+[[nodiscard]] partition_id partition_of_group(std::string_view group, size_t partition_count);
+
+} // namespace pessoa

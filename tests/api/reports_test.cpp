@@ -1,0 +1,80 @@
+// Reports that node 1 gathers from scripted nodes 2 and 3, without any protocol.
+#include "api/reports.hpp"
+#include "api/verification.hpp"
+#include "tests/api/api_fixture.hpp"
+
+using namespace pessoa;
+using namespace pessoa::test;
+using actors::partition_status;
+
+namespace {
+
+// Node 2 leads and is well. Node 3 has a failed replica, which is out of sync.
+struct reports_fixture : api_fixture, api::other_nodes {
+  bool leader_answers = true;
+  std::vector<node_id> asked;
+
+  reports_fixture() {
+    script->add_node(2, "");
+    script->add_node(3, "");
+    for (auto& [id, known] : script->table->nodes)
+      known.linked = true;
+    actors::partition_route partition;
+    partition.leader = node_id{2};
+    partition.replicas = {node_id{1}, node_id{2}, node_id{3}};
+    partition.isr = {node_id{1}, node_id{2}};
+    script->add_topic("t", 0).partitions =
+        snapshot_vector<actors::partition_route>{std::vector(2, partition)};
+  }
+
+  kj::Promise<result<std::vector<std::string>>> failed_replicas(node_id other) override {
+    if (other == node_id{2}) return result<std::vector<std::string>>{ec::leader_not_available, "down"};
+    return result<std::vector<std::string>>{std::vector<std::string>{"its disk is broken"}};
+  }
+  kj::Promise<result<std::vector<partition_status>>> partition_statuses(node_id other,
+                                                                        const std::string&) override {
+    asked.push_back(other);
+    partition_status status;
+    if (other == node_id{3})
+      status.failed = error{ec::storage_failed, "its disk is broken"};
+    else if (leader_answers)
+      status.high_watermark = offset{7};
+    else
+      return result<std::vector<partition_status>>{ec::leader_not_available, "down"};
+    return result<std::vector<partition_status>>{std::vector(2, status)};
+  }
+  kj::Promise<result<actors::verified_log>> verify_replica(node_id other, const partition_key&, offset,
+                                                           offset) override {
+    return result<actors::verified_log>{
+        actors::verified_log{offset{0}, offset{7}, 100, other == node_id{3} ? 9U : 5U}};
+  }
+};
+
+} // namespace
+
+TEST_CASE_METHOD(reports_fixture, "reports: health includes the failed replicas of other nodes", "[api]") {
+  auto verdict = get(api::gather_health(node, *this));
+  CHECK(verdict.under_replicated == 2);
+  CHECK(verdict.reasons.back() == "its disk is broken");
+}
+
+TEST_CASE_METHOD(reports_fixture, "reports: a topic's description asks each node once", "[api]") {
+  leader_answers = GENERATE(true, false);
+  auto description = get(api::describe_topic(node, *this, "t")).value();
+  CHECK(asked == std::vector{node_id{2}, node_id{3}});
+  REQUIRE(description.partitions.size() == 2);
+  auto status = description.partitions[1].value();
+  CHECK(status.high_watermark == (leader_answers ? offset{7} : no_offset));
+  CHECK(status.failed == error{ec::storage_failed, "its disk is broken"});
+  CHECK(get(api::describe_topic(node, *this, "u")).error().code == ec::unknown_topic);
+}
+
+TEST_CASE_METHOD(reports_fixture, "reports: verification names the replicas that differ", "[api]") {
+  script->replica = {offset{0}, offset{7}, 100, 5};
+  auto report = get(api::verify_partition(node, *this, "t", partition_id{0})).value();
+  CHECK(report.replicas == 3);
+  CHECK(report.bytes == 300);
+  REQUIRE(report.problems.size() == 1);
+  CHECK_THAT(report.problems[0], Catch::Contains("nodes 1,2 against 3"));
+  CHECK(get(api::verify_partition(node, *this, "t", partition_id{2})).error().code == ec::unknown_partition);
+}
