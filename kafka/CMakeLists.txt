@@ -77,6 +77,7 @@ pessoa_library(pessoa_kafka
     handlers/offset_fetch.cpp
     handlers/offset_for_leader_epoch.cpp
     handlers/produce.cpp
+    handlers/sliced_reply.cpp
     handlers/sync_group.cpp
     handlers/topic_settings.cpp
     server.cpp

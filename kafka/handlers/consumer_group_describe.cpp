@@ -54,7 +54,7 @@ void describe(const exchange& x, const protocol::group_description& known,
 template <>
 kj::Promise<answer> consumer_group_describe_handler::handle(exchange x,
                                                             consumer_group_describe_request asked) {
-  return describe_each<consumer_group_describe_response>(std::move(x), asked.group_ids,
+  return describe_each<consumer_group_describe_response>(std::move(x), std::move(asked.group_ids),
                                                          asked.include_authorized_operations, describe);
 }
 

@@ -4,34 +4,22 @@
 
 namespace pessoa::kafka {
 
-namespace {
-
-constexpr size_t groups_max = 1000;
-using entry = delete_groups_response::deleted;
-
-} // namespace
-
 template <>
 kj::Promise<answer> delete_groups_handler::handle(exchange x, delete_groups_request asked) {
-  if (asked.groups_names.size() > groups_max)
-    return closing({ec::malformed_message, "DeleteGroups names " + std::to_string(asked.groups_names.size())
-                                               + " groups, at most " + std::to_string(groups_max)
-                                               + " are deleted"});
+  using entry = delete_groups_response::deleted;
   x.frame = {};
-  auto all = kj::heapArrayBuilder<kj::Promise<entry>>(asked.groups_names.size());
-  for (auto& group : asked.groups_names)
-    all.add(x.to()
-                .ask_group(group, protocol::delete_group{group})
-                .then([x, group](result<protocol::group_answer> done) {
-                  auto number = done ? +std::get<protocol::group_acknowledged>(*done).error
-                                     : x.number_of(done.error().code);
-                  return entry{group, number};
-                }));
-  return kj::joinPromises(all.finish()).then([x](kj::Array<entry> entries) {
-    delete_groups_response out;
-    out.results.assign(entries.begin(), entries.end());
-    return reply(x, out);
-  });
+  const size_t count = asked.groups_names.size();
+  auto delete_one = [x, groups = std::move(asked.groups_names)](size_t index) {
+    auto& group = groups[index];
+    return x.to()
+        .ask_group(group, protocol::delete_group{group})
+        .then([x, group](result<protocol::group_answer> done) {
+          auto number =
+              done ? +std::get<protocol::group_acknowledged>(*done).error : x.number_of(done.error().code);
+          return entry{group, number};
+        });
+  };
+  return reply_in_slices<delete_groups_response, entry>(x, count, std::move(delete_one));
 }
 
 } // namespace pessoa::kafka

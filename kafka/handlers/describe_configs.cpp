@@ -1,6 +1,7 @@
 // DescribeConfigs: the settings of topics, and of this cluster's nodes what exists here under Kafka's names.
 // Only settings that have an effect are listed.
 #include "kafka/handlers/handlers.hpp"
+#include "kafka/handlers/sliced_reply.hpp"
 #include "kafka/handlers/topic_settings.hpp"
 
 #include <charconv>
@@ -12,8 +13,6 @@ namespace {
 using resource_question = describe_configs_request::resource;
 using resource_entry = describe_configs_response::result;
 using config_entry = resource_entry::config;
-
-constexpr size_t answer_bytes_max = 16u << 20; // as estimated: what is asked twice is told twice
 
 // Null and an empty list both mean all, as in Kafka.
 bool wants(const resource_question& asked, std::string_view name) {
@@ -130,37 +129,23 @@ result<void> describe_resource(const exchange& x, const describe_configs_request
   }
 }
 
-result<void> check_size(const describe_configs_request& asked) {
-  constexpr size_t described_bytes = 4096, refused_bytes = 256;
-  size_t bytes = 0;
-  for (auto& in : asked.resources)
-    bytes += in.resource_name.size()
-             + (in.resource_type == topic_resource || in.resource_type == broker_resource ? described_bytes
-                                                                                          : refused_bytes);
-  if (bytes <= answer_bytes_max) return {};
-  return {ec::message_too_large, "the settings of " + std::to_string(asked.resources.size())
-                                     + " resources were asked for at once: ask for fewer at a time"};
-}
-
 } // namespace
 
 template <>
 kj::Promise<answer> describe_configs_handler::handle(exchange x, describe_configs_request asked) {
-  if (auto checked = check_size(asked); !checked) return closing(checked.error());
-  return in_room(x, [x, asked = std::move(asked)] {
-    auto routes = x.to().routes();
-    describe_configs_response out;
-    for (auto& in : asked.resources) {
-      auto& entry = out.results.emplace_back();
-      entry.resource_type = in.resource_type;
-      entry.resource_name = in.resource_name;
-      if (auto done = describe_resource(x, asked, in, *routes, entry); !done) {
-        entry.error_code = x.number_of(done.error().code);
-        entry.error_message = client_text(done.error());
-      }
+  const size_t count = asked.resources.size();
+  auto describe_one = [x, routes = x.to().routes(), asked = std::move(asked)](size_t index) {
+    auto& in = asked.resources[index];
+    resource_entry entry;
+    entry.resource_type = in.resource_type;
+    entry.resource_name = in.resource_name;
+    if (auto done = describe_resource(x, asked, in, *routes, entry); !done) {
+      entry.error_code = x.number_of(done.error().code);
+      entry.error_message = client_text(done.error());
     }
-    return reply(x, out);
-  });
+    return entry;
+  };
+  return reply_in_slices<describe_configs_response, resource_entry>(x, count, std::move(describe_one));
 }
 
 } // namespace pessoa::kafka

@@ -26,7 +26,7 @@ void describe(const exchange&, const protocol::group_description& known,
 
 template <>
 kj::Promise<answer> describe_groups_handler::handle(exchange x, describe_groups_request asked) {
-  return describe_each<describe_groups_response>(std::move(x), asked.groups,
+  return describe_each<describe_groups_response>(std::move(x), std::move(asked.groups),
                                                  asked.include_authorized_operations, describe);
 }
 

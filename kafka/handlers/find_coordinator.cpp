@@ -2,13 +2,13 @@
 // for ever, and is told something that ends it.
 #include "api/groups.hpp"
 #include "kafka/handlers/handlers.hpp"
+#include "kafka/handlers/sliced_reply.hpp"
 
 namespace pessoa::kafka {
 
 namespace {
 
 constexpr int8_t of_group = 0, of_transaction = 1;
-constexpr size_t keys_max = 10'000;
 
 using entry = find_coordinator_response::coordinator;
 
@@ -53,22 +53,24 @@ entry find(const std::string& group, const actors::routing_snapshot& routes,
                        "the partition that holds this group has no leader yet");
 }
 
-answer finish(const exchange& x, const find_coordinator_request& asked,
-              const std::function<entry(const std::string&)>& find) {
+kj::Promise<answer> finish(const exchange& x, const find_coordinator_request& asked,
+                           const std::function<entry(const std::string&)>& find) {
+  if (x.version >= 4) {
+    auto find_one = [keys = asked.coordinator_keys, find](size_t index) {
+      auto out = find(keys[index]);
+      out.key = keys[index];
+      return out;
+    };
+    return reply_in_slices<find_coordinator_response, entry>(x, asked.coordinator_keys.size(),
+                                                             std::move(find_one));
+  }
+  auto found = find(asked.key);
   find_coordinator_response out;
-  if (x.version < 4) {
-    auto found = find(asked.key);
-    out.error_code = found.error_code;
-    out.error_message = found.error_message;
-    out.node_id = found.node_id;
-    out.host = found.host;
-    out.port = found.port;
-    return reply(x, out);
-  }
-  for (auto& key : asked.coordinator_keys) {
-    out.coordinators.push_back(find(key));
-    out.coordinators.back().key = key;
-  }
+  out.error_code = found.error_code;
+  out.error_message = found.error_message;
+  out.node_id = found.node_id;
+  out.host = found.host;
+  out.port = found.port;
   return reply(x, out);
 }
 
@@ -76,27 +78,25 @@ answer finish(const exchange& x, const find_coordinator_request& asked,
 
 template <>
 kj::Promise<answer> find_coordinator_handler::handle(exchange x, find_coordinator_request asked) {
-  if (asked.coordinator_keys.size() > keys_max)
-    return closing(
-        {ec::malformed_message, "FindCoordinator asks for " + std::to_string(asked.coordinator_keys.size())
-                                    + " keys, at most " + std::to_string(keys_max) + " are answered"});
   auto type = x.version >= 1 ? asked.key_type : of_group;
   if (type != of_group) return finish(x, asked, [type](const std::string&) { return why_none(type); });
-  return x.to().ensure_offsets_topic().then([x, asked = std::move(asked)](result<void> made) {
-    if (!made)
-      return finish(x, asked, [&](const std::string&) {
-        return refused_entry(x.number_of(made.error().code), client_text(made.error()));
+  return x.to().ensure_offsets_topic().then(
+      [x, asked = std::move(asked)](result<void> made) -> kj::Promise<answer> {
+        if (!made)
+          return finish(x, asked, [x, made](const std::string&) {
+            return refused_entry(x.number_of(made.error().code), client_text(made.error()));
+          });
+        auto routes = x.to().routes();
+        auto cut_off = [&](const std::string& group) { return is_cut_off_here(group, *routes); };
+        // librdkafka repeats the question over the same connection, without asking for metadata.
+        if ((x.version < 4 ? cut_off(asked.key) : std::ranges::any_of(asked.coordinator_keys, cut_off))
+            && x.to().note_cut_off_request())
+          return closing(
+              {ec::not_leader, "this node is cut off from the others, so the client has to ask another"});
+        auto brokers = broker_addresses(x, *routes);
+        return finish(x, asked,
+                      [routes, brokers](const std::string& group) { return find(group, *routes, brokers); });
       });
-    auto routes = x.to().routes();
-    auto cut_off = [&](const std::string& group) { return is_cut_off_here(group, *routes); };
-    // librdkafka repeats the question over the same connection, without asking for metadata.
-    if ((x.version < 4 ? cut_off(asked.key) : std::ranges::any_of(asked.coordinator_keys, cut_off))
-        && x.to().note_cut_off_request())
-      return closing(
-          {ec::not_leader, "this node is cut off from the others, so the client has to ask another"});
-    auto brokers = broker_addresses(x, *routes);
-    return finish(x, asked, [&](const std::string& group) { return find(group, *routes, brokers); });
-  });
 }
 
 } // namespace pessoa::kafka

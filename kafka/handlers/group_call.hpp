@@ -1,7 +1,7 @@
 // Shared by the handlers of groups: a request to the coordinator, and its answer or Kafka's error number.
 #pragma once
 
-#include "kafka/handlers/handler.hpp"
+#include "kafka/handlers/sliced_reply.hpp"
 
 namespace pessoa::kafka {
 
@@ -52,41 +52,28 @@ std::vector<bool> add_existing(const exchange& x, const Topics& topics, Add add)
 // Groups with their members, in the response's `groups`. `describe` fills in an entry with what the group's coordinator has
 // told.
 template <class Response, class Describe>
-kj::Promise<answer> describe_each(exchange x, const std::vector<std::string>& groups, bool with_rights,
+kj::Promise<answer> describe_each(exchange x, std::vector<std::string> groups, bool with_rights,
                                   Describe describe) {
   using entry = typename Response::group;
-  constexpr size_t groups_max = 1000;
   constexpr int32_t operations = bit(3) | bit(6) | bit(8); // read, delete, describe
-  if (groups.size() > groups_max)
-    return closing({ec::malformed_message, std::string{info(x.key).name} + " asks for "
-                                               + std::to_string(groups.size()) + " groups, at most "
-                                               + std::to_string(groups_max) + " are answered"});
   x.frame = {};
-  auto all = kj::heapArrayBuilder<kj::Promise<entry>>(groups.size());
-  for (auto& group : groups)
-    all.add(x.to()
-                .ask_group(group, protocol::describe_group{group})
-                .then([x, group, describe](result<protocol::group_answer> done) {
-                  entry out;
-                  out.group_id = group;
-                  if (done)
-                    describe(x, std::get<protocol::group_description>(*done), out);
-                  else
-                    out.error_code = x.number_of(done.error().code);
-                  return out;
-                }));
-  return kj::joinPromises(all.finish()).then([x, with_rights](kj::Array<entry> entries) {
-    auto found = std::make_shared<std::vector<entry>>(std::make_move_iterator(entries.begin()),
-                                                      std::make_move_iterator(entries.end()));
-    if (with_rights)
-      for (auto& group : *found)
-        group.authorized_operations = operations;
-    return in_room(x, [x, found] {
-      Response out;
-      out.groups = *found;
-      return reply(x, out);
-    });
-  });
+  const size_t count = groups.size();
+  auto describe_one = [x, groups = std::move(groups), with_rights, describe](size_t index) {
+    auto& group = groups[index];
+    return x.to()
+        .ask_group(group, protocol::describe_group{group})
+        .then([x, group, with_rights, describe](result<protocol::group_answer> done) {
+          entry out;
+          out.group_id = group;
+          if (with_rights) out.authorized_operations = operations;
+          if (done)
+            describe(x, std::get<protocol::group_description>(*done), out);
+          else
+            out.error_code = x.number_of(done.error().code);
+          return out;
+        });
+  };
+  return reply_in_slices<Response, entry>(x, count, std::move(describe_one));
 }
 
 } // namespace pessoa::kafka

@@ -18,10 +18,8 @@ answer closing(error why) {
 }
 
 kj::Promise<answer> in_room(exchange x, std::function<answer()> build, int tries) {
-  constexpr size_t small = 64u << 10; // bounded by how many requests a connection may have open
-  constexpr duration pause = std::chrono::milliseconds{100};
   auto made = build();
-  if (!made.message || made.message->size <= small) return made;
+  if (!made.message || made.message->size <= unreserved_reply_bytes_max) return made;
   if (auto place = x.to().reserve_reply(made.message->size)) {
     made.charges.push_back(std::move(place));
     return made;
@@ -29,8 +27,9 @@ kj::Promise<answer> in_room(exchange x, std::function<answer()> build, int tries
   if (tries <= 1)
     return closing({ec::overloaded, "an answer of " + std::to_string(made.message->size)
                                         + " bytes exceeds the free memory for responses"});
-  return x.to().after(pause).then(
-      [x, build = std::move(build), tries]() mutable { return in_room(x, std::move(build), tries - 1); });
+  return x.to().after(reply_memory_pause).then([x, build = std::move(build), tries]() mutable {
+    return in_room(x, std::move(build), tries - 1);
+  });
 }
 
 result<void> check_partition_count(size_t count) {

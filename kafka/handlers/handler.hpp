@@ -50,10 +50,15 @@ answer reply(const exchange& x, const Response& response) {
 }
 // No answer, and the end of the connection.
 answer closing(error why);
+
+inline constexpr size_t unreserved_reply_bytes_max =
+    64u << 10; // bounded by how many requests a connection may have open
+inline constexpr duration reply_memory_pause = std::chrono::milliseconds{100};
+inline constexpr int reply_memory_tries = 50;
 // For answers that may be much larger than their requests: the result of `build` is counted against the
 // memory for answers. When that is full, the answer is built again a little later; after some seconds the
 // connection ends (overloaded).
-kj::Promise<answer> in_room(exchange x, std::function<answer()> build, int tries = 50);
+kj::Promise<answer> in_room(exchange x, std::function<answer()> build, int tries = reply_memory_tries);
 
 // Requests name partitions by the thousand; more than any node has is nonsense that would cost us memory.
 result<void> check_partition_count(size_t count);

@@ -7,7 +7,6 @@ namespace pessoa::kafka {
 namespace {
 
 constexpr int16_t first_with_error = 2, first_with_groups = 8;
-constexpr size_t groups_max = 1000;
 
 struct partition_question {
   std::string topic;
@@ -126,48 +125,40 @@ kj::Promise<answer> answer_one(exchange x, offset_fetch_request asked) {
   });
 }
 
+template <class Topics>
+result<void> check_partitions_of_group(const std::optional<Topics>& topics) {
+  size_t count = 0;
+  if (topics)
+    for (auto& topic : *topics)
+      count += topic.partition_indexes.size();
+  return check_partition_count(count);
+}
+
 } // namespace
 
 template <>
 kj::Promise<answer> offset_fetch_handler::handle(exchange x, offset_fetch_request asked) {
-  size_t count = 0;
-  auto add = [&count](auto& topics) {
-    if (topics)
-      for (auto& topic : *topics)
-        count += topic.partition_indexes.size();
-  };
-  add(asked.topics);
+  using entry = offset_fetch_response::group;
+  if (auto checked = check_partitions_of_group(asked.topics); !checked) return closing(checked.error());
   for (auto& group : asked.groups)
-    add(group.topics);
-  if (auto checked = check_partition_count(count); !checked) return closing(checked.error());
-  if (asked.groups.size() > groups_max)
-    return closing({ec::malformed_message, "OffsetFetch asks about " + std::to_string(asked.groups.size())
-                                               + " groups, at most " + std::to_string(groups_max)
-                                               + " are answered"});
+    if (auto checked = check_partitions_of_group(group.topics); !checked) return closing(checked.error());
   x.frame = {};
   if (x.version < first_with_groups) return answer_one(std::move(x), std::move(asked));
-  auto routes = x.to().routes();
-  auto all = kj::heapArrayBuilder<kj::Promise<outcome>>(asked.groups.size());
-  for (auto& group : asked.groups) {
-    auto q = read(*routes, group.group_id, group.topics);
+  const size_t count = asked.groups.size();
+  auto fetch_one = [x, groups = std::move(asked.groups)](size_t index) {
+    auto& group = groups[index];
+    auto q = read(*x.to().routes(), group.group_id, group.topics);
     q.member = group.member_id.value_or("");
     q.epoch = group.member_epoch;
-    all.add(ask(x, std::move(q)));
-  }
-  return kj::joinPromises(all.finish())
-      .then([x, asked = std::move(asked)](kj::Array<outcome> outcomes) -> kj::Promise<answer> {
-        auto done = std::make_shared<kj::Array<outcome>>(kj::mv(outcomes));
-        return in_room(x, [x, asked, done] {
-          offset_fetch_response out;
-          for (size_t i = 0; i < done->size(); ++i) {
-            auto& entry = out.groups.emplace_back();
-            entry.group_id = asked.groups[i].group_id;
-            entry.error_code = (*done)[i].number;
-            entry.topics = topics_of((*done)[i].offsets, &offset_fetch_response_group_topic::partitions);
-          }
-          return reply(x, out);
-        });
-      });
+    return ask(x, std::move(q)).then([id = group.group_id](const outcome& done) {
+      entry out;
+      out.group_id = id;
+      out.error_code = done.number;
+      out.topics = topics_of(done.offsets, &offset_fetch_response_group_topic::partitions);
+      return out;
+    });
+  };
+  return reply_in_slices<offset_fetch_response, entry>(x, count, std::move(fetch_one));
 }
 
 } // namespace pessoa::kafka

@@ -149,5 +149,7 @@ TEST_CASE("kafka: settings of what does not exist are refused by resource", "[ka
     r.resource_type = topic;
     r.resource_name = "t";
   }
-  CHECK(c.end_of(many, 4) == ec::message_too_large);
+  auto told = c.ask(many, 4).results;
+  REQUIRE(told.size() == 5000);
+  CHECK(told.back() == describe(c, of(topic, "t")));
 }

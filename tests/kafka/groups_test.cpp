@@ -96,8 +96,8 @@ TEST_CASE("kafka: the first question for a coordinator makes the topic of groups
   CHECK(told[1].key == "b");
   CHECK(told[1].error_code == 0);
   CHECK(told[1].node_id == 1);
-  asked.coordinator_keys.resize(10'001);
-  CHECK(c.end_of(asked, 4) == ec::malformed_message);
+  asked.coordinator_keys.resize(10'001, "group");
+  CHECK(c.ask(asked, 4).coordinators.size() == 10'001);
 
   auto topics = c.ask(metadata_request{}, 12).topics;
   REQUIRE(topics.size() == 1);
@@ -404,4 +404,75 @@ TEST_CASE("kafka: a member of the newer protocol joins a living group of the cla
   auto group = c.ask(asked, 1).groups.at(0);
   REQUIRE(group.members.size() == 2);
   CHECK(group.members[0].member_type + group.members[1].member_type == 1); // one of each
+}
+
+TEST_CASE("kafka: requests about thousands of groups are answered in their order", "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  group_peer c{n};
+  c.create("t", 8);
+  std::vector<std::string> names;
+  for (int i = 0; i < 3600; ++i)
+    names.push_back("a group with the number " + std::to_string(i));
+  auto commit = commit_of(7, 42);
+  commit.group_id = names.back();
+  REQUIRE(c.ask(commit, 7).topics.at(0).partitions.at(0).error_code == 0);
+  auto ids = [](auto& entries) {
+    std::vector<std::string> out;
+    for (auto& entry : entries)
+      out.push_back(entry.group_id);
+    return out;
+  };
+
+  describe_groups_request describe;
+  describe.groups = names;
+  auto described = c.ask(describe, GENERATE(as<int16_t>{}, 0, 5)).groups;
+  REQUIRE(ids(described) == names);
+  CHECK(described.front().group_state == "Dead");
+  CHECK(described.back().group_state == "Empty");
+  consumer_group_describe_request newer;
+  newer.group_ids = names;
+  CHECK(c.ask(newer, 1).groups.size() == names.size());
+
+  offset_fetch_request fetch;
+  for (auto& name : names) {
+    fetch.groups.emplace_back().group_id = name;
+    fetch.groups.back().topics =
+        std::vector<offset_fetch_request::group::group_topic>{{"t", {7, 6, 5, 4, 3, 2, 1, 0}}};
+  }
+  auto fetched = c.ask(fetch, 8).groups;
+  REQUIRE(ids(fetched) == names);
+  CHECK(fetched.back().topics.at(0).partitions.at(0).committed_offset == 42);
+
+  delete_groups_request deletion;
+  deletion.groups_names = names;
+  auto deleted = c.ask(deletion, 2).results;
+  REQUIRE(ids(deleted) == names);
+  CHECK(deleted.front().error_code == 69);
+  CHECK(deleted.back().error_code == 0);
+}
+
+TEST_CASE("kafka: an answer in slices waits for memory, and ends the connection when there is none",
+          "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  group_peer c{n};
+  describe_groups_request asked;
+  asked.groups.assign(3000, std::string(100, 'g'));
+  auto all = c.replies->take(connection_bytes_budget);
+  auto refused = c.begin(asked, 5);
+  n.pass(30s);
+  REQUIRE(refused->got.has_value());
+  CHECK(refused->got->close.value().code == ec::overloaded);
+
+  auto waits = c.begin(asked, 5);
+  n.pass(1s);
+  CHECK_FALSE(waits->got.has_value());
+  all.release();
+  n.pass(1s);
+  REQUIRE(waits->got.has_value());
+  CHECK(wire_client::read<describe_groups_request>(*waits->got, 5).groups.size() == 3000);
+  CHECK(c.replies->now().used > 300'000);
+  waits->got.reset();
+  CHECK(c.replies->now().used == 0);
 }
