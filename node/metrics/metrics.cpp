@@ -2,6 +2,8 @@
 
 #include "schema/base/assert.hpp"
 
+#include <kj/encoding.h>
+
 #include <algorithm>
 #include <charconv>
 #include <cmath>
@@ -32,13 +34,31 @@ void append_escaped(std::string& out, const std::string& text, bool quotes) {
   }
 }
 
+// Prometheus refuses the whole page if a label is not UTF-8. Such a value has each byte above ASCII as U+FFFD and two hex
+// digits; so has a value that contains U+FFFD, which keeps different values different.
+std::string as_utf8_label(const std::string& value) {
+  constexpr std::string_view replacement = "\xef\xbf\xbd";
+  constexpr std::string_view digits = "0123456789ABCDEF";
+  const bool is_utf8 = !kj::encodeUtf32(kj::arrayPtr(value.data(), value.size())).hadErrors;
+  if (is_utf8 && value.find(replacement) == std::string::npos) return value;
+  std::string out;
+  for (const char c : value) {
+    const auto byte = static_cast<uint8_t>(c);
+    if (byte < 0x80)
+      out += c;
+    else
+      out.append(replacement).append({digits[byte >> 4], digits[byte & 0xf]});
+  }
+  return out;
+}
+
 std::string label_text(const metric_labels& labels) {
   std::string out;
   for (auto& [name, value] : labels) {
     PESSOA_ASSERT(is_name(name, false) && name != "le" && name.rfind("__", 0) != 0, name);
     if (!out.empty()) out += ',';
     out += name + "=\"";
-    append_escaped(out, value, true);
+    append_escaped(out, as_utf8_label(value), true);
     out += '"';
   }
   return out;

@@ -51,6 +51,21 @@ TEST_CASE("metrics: what users name is escaped", "[node][metrics]") {
            "pessoa_odd_total{topic=\"a\\\"b\\\\c\\nd\"} 0\n");
 }
 
+TEST_CASE("metrics: labels that are not UTF-8 are escaped, and stay different", "[node][metrics]") {
+  auto [name, shown] = GENERATE(table<std::string, std::string>({
+      {"caf\xe9", "caf\uFFFDE9"},
+      {"caf\xe8", "caf\uFFFDE8"},
+      {"caf\uFFFDE9", "caf\uFFFDEF\uFFFDBF\uFFFDBDE9"},
+      {"\xed\xa0\x80", "\uFFFDED\uFFFDA0\uFFFD80"},             // a surrogate
+      {"\xc0\xaf", "\uFFFDC0\uFFFDAF"},                         // too long for its value
+      {"\xf4\x90\x80\x80", "\uFFFDF4\uFFFD90\uFFFD80\uFFFD80"}, // above U+10FFFF
+      {"caf\u00e9 \U0001F600", "caf\u00e9 \U0001F600"},
+  }));
+  metrics_registry registry;
+  auto series = registry.gauge("pessoa_g", "G.", {{"group", name}}, [] { return 1; });
+  CHECK_THAT(registry.exposition(), Catch::EndsWith("pessoa_g{group=\"" + shown + "\"} 1\n"));
+}
+
 TEST_CASE("metrics: a series goes with its handle", "[node][metrics]") {
   metrics_registry registry;
   auto none = [] { return 0; };
