@@ -55,6 +55,9 @@ struct actor_counters : counter_list {
                        "Damaged logs that the scrub and 'cluster verify' have found."};
   counter set_aside{*this, "pessoa_set_aside_total",
                     "Truncated tails and whole replicas that were set aside."};
+  counter commits_dropped{
+      *this, "pessoa_group_commits_dropped_total",
+      "Offsets that were not stored because their partition had moved to another member."};
   counter tables_rebuilt{*this, "pessoa_tables_rebuilt_total",
                          "Tables that were damaged or did not match their log, and were rebuilt from it."};
 

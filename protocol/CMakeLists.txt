@@ -3,6 +3,7 @@ pessoa_library(pessoa_protocol PLANTED
   SOURCES
     coordinator/log_shortening.cpp
     group/classic_members.cpp
+    group/classic_metadata.cpp
     group/committed_offsets.cpp
     group/consumer_group.cpp
     group/decision_queue.cpp

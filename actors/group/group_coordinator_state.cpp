@@ -4,6 +4,8 @@
 
 #include <caf/send.hpp>
 
+#include <algorithm>
+
 namespace pessoa::actors {
 
 namespace {
@@ -28,7 +30,7 @@ std::string routed_topics::name_of(const topic_id& id) const {
 std::vector<std::string> routed_topics::names() const {
   std::vector<std::string> out;
   for (auto& [name, id] : routes_->by_name)
-    if (!is_internal_topic(name)) out.push_back(name);
+    out.push_back(name);
   return out;
 }
 std::set<std::string> routed_topics::racks_of(const partition_key& partition) const {
@@ -107,6 +109,9 @@ void group_coordinator_state::on_member_down(const caf::down_msg& down) {
 void group_coordinator_state::carry_out() {
   if (!serves()) return schedule_tick();
   for (auto& [id, answer] : groups_->decisions().take_answers()) {
+    if (auto* committed = std::get_if<protocol::offsets_committed>(&answer))
+      env_->counters->commits_dropped += static_cast<uint64_t>(
+          std::ranges::count(committed->offsets, protocol::group_error::partition_moved));
     auto found = open_.find(id);
     if (found == open_.end()) continue; // abandoned
     auto command = std::move(found->second);
@@ -132,6 +137,7 @@ void group_coordinator_state::upkeep() {
     missing.insert(topic);
     return missing_.contains(topic);
   };
+  topics_.look(*env_->routes);
   groups_->clean_up(is_deleted, env_->time->now(), env_->time->wall());
   missing_ = std::move(missing);
   log_->upkeep();

@@ -30,6 +30,7 @@ public:
   [[nodiscard]] std::string name_of(const topic_id& id) const override;
   [[nodiscard]] std::vector<std::string> names() const override;
   [[nodiscard]] std::set<std::string> racks_of(const partition_key& partition) const override;
+  [[nodiscard]] int32_t feature_level() const override { return routes_->feature_level; }
 
 private:
   std::shared_ptr<const routing_snapshot> routes_ = std::make_shared<const routing_snapshot>();

@@ -1,10 +1,17 @@
-// OffsetCommit: how far a group has come. An answer means that it is on disk on enough replicas.
+// OffsetCommit: how far a group has come. An answer means that it is on disk on enough replicas, unless the partition has
+// moved to another member.
 #include "kafka/handlers/group_call.hpp"
 #include "kafka/handlers/handlers.hpp"
 
 namespace pessoa::kafka {
 
 namespace {
+
+// Kafka stores a commit for another member's partition, and its clients treat every error as the loss of all their
+// partitions, or end. A dropped commit can only cause records to be read again.
+int16_t commit_number(protocol::group_error outcome) {
+  return +(outcome == protocol::group_error::partition_moved ? protocol::group_error::none : outcome);
+}
 
 struct open_request {
   offset_commit_request asked;
@@ -18,7 +25,7 @@ struct open_request {
       if (!known[place++])
         told.error_code = +number::unknown_topic_or_partition;
       else
-        told.error_code = done.got ? +done.got->offsets[sent++] : done.number;
+        told.error_code = done.got ? commit_number(done.got->offsets[sent++]) : done.number;
     });
     return reply(x, out);
   }

@@ -1,4 +1,4 @@
-// OffsetDelete: forgets how far a group has come in some partitions, unless its members read them.
+// OffsetDelete: forgets how far a group has come in some partitions, unless its members subscribe to their topic.
 #include "kafka/handlers/group_call.hpp"
 #include "kafka/handlers/handlers.hpp"
 

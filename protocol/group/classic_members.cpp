@@ -22,11 +22,6 @@ size_t metadata_bytes(const std::vector<group_protocol>& protocols) {
   return out;
 }
 
-const group_protocol* find(const std::vector<group_protocol>& protocols, std::string_view name) {
-  auto found = std::find_if(protocols.begin(), protocols.end(), [&](auto& p) { return p.name == name; });
-  return found == protocols.end() ? nullptr : &*found;
-}
-
 int32_t to_ms(duration d) {
   return static_cast<int32_t>(std::clamp<int64_t>(d / std::chrono::milliseconds{1}, 0, INT32_MAX));
 }
@@ -60,7 +55,7 @@ void classic_members::begin(instant now) {
   if (phase_ == phase::assigning)
     for (auto& [id, who] : members_)
       who.owes_sync = true;
-  if (phase_ == phase::stable) learn_owners();
+  learn_owners();
 }
 
 // -- joining ---
@@ -163,12 +158,13 @@ void classic_members::replace(request_id id, members::iterator old, const join_g
   bool leads = header_.leader == before;
   if (leads) header_.leader = name;
 
-  auto* said = find(who.protocols, header_.protocol);
-  auto* says = find(asked.protocols, header_.protocol);
-  bool as_before = phase_ == phase::stable && said != nullptr && says != nullptr && *said == *says;
+  bool as_before = phase_ == phase::stable && has_same_subscription(who, asked);
   std::vector<group_record> records;
   auto& now = members_[name] = std::move(who);
   park(id, now, asked, at);
+  as_before = as_before && !needs_rebalance(at.topics);
+  // Otherwise the record keeps the former subscription, so that a new coordinator rebalances as well.
+  if (as_before) record_metadata(now, at);
   if (now.logged) {
     records = {group_member_removed{header_.group, before}, now.known};
     now.changed = false;
@@ -308,6 +304,7 @@ void classic_members::complete_joining(const context& at) {
   gone.records.push_back(header_.record());
   for (auto& [name, who] : members_) {
     who.logged = true;
+    record_metadata(who, at);
     if (std::exchange(who.changed, false)) gone.records.push_back(who.known);
   }
   carry_out(std::move(gone), at);
@@ -344,10 +341,8 @@ group_joined classic_members::joined(const member& who) const {
   out.leader = header_.leader;
   out.member = who.known.member;
   if (who.known.member != header_.leader) return out;
-  for (auto& [name, each] : members_) {
-    auto* said = find(each.protocols, header_.protocol);
-    out.members.push_back({name, each.known.instance, said != nullptr ? said->metadata : std::string{}});
-  }
+  for (auto& [name, each] : members_)
+    out.members.push_back({name, each.known.instance, metadata_of(each)});
   return out;
 }
 
@@ -535,11 +530,6 @@ bool classic_members::belongs_to_another(const offset_to_commit& what, const std
   return found != owners_.end() && found->second.member != name;
 }
 
-bool classic_members::reads(const std::string& topic) const {
-  auto first = owners_.lower_bound({topic, INT32_MIN});
-  return first != owners_.end() && first->first.first == topic;
-}
-
 // -- to the newer protocol and back ---
 
 std::optional<std::vector<reconciled_members::classic_member>>
@@ -554,15 +544,9 @@ classic_members::hand_over(reconciled_members::call& changed) {
     }
   std::vector<reconciled_members::classic_member> out;
   for (auto& [name, who] : members_) {
-    auto said = who.protocols.empty() ? std::optional{consumer_subscription{}}
-                                      : read_consumer_subscription(who.protocols.front().metadata);
-    auto assigned = who.known.assignment.empty() ? std::optional{partitions_by_topic{}}
-                                                 : read_consumer_assignment(who.known.assignment);
-    if (!said || !assigned) return std::nullopt;
-    // Until a member has said to this coordinator which topics it wants, they are those that it has.
-    if (who.protocols.empty())
-      for (auto& [topic, indexes] : *assigned)
-        said->topics.push_back(topic);
+    auto said = read_consumer_subscription(metadata_of(who));
+    if (!said || (!who.known.assignment.empty() && !read_consumer_assignment(who.known.assignment)))
+      return std::nullopt;
     if (!who.logged) continue; // it has never been told a generation, and joins anew
     reconciled_member_changed known;
     known.group = header_.group;
@@ -653,8 +637,7 @@ std::vector<group_description::member> classic_members::describe() const {
         group_description::member{id, known.instance, known.client_id, known.client_host, {}, {}});
     if (phase_ != phase::stable) continue; // what they have is not what they will have
     told.assignment = known.assignment;
-    for (auto& protocol : who.protocols)
-      if (protocol.name == header_.protocol) told.metadata = protocol.metadata;
+    told.metadata = metadata_of(who);
   }
   return out;
 }

@@ -4,7 +4,8 @@
 //   empty -> joining -> assigning -> stable
 //              ^------------+-----------'      the last member goes: empty
 //
-// Pure, as consumer_group. Not in the log: timers, parked requests, connections, and the protocols that members offer.
+// Pure, as consumer_group. Not in the log: timers, parked requests, connections, and the protocols that members offer
+// besides the chosen one.
 #pragma once
 
 #include "protocol/group/group_context.hpp"
@@ -13,6 +14,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -57,7 +59,8 @@ public:
   // Whether the sender may commit now. Renews its session.
   group_error check_commit(const commit_offsets& asked, const context& at);
   [[nodiscard]] bool belongs_to_another(const offset_to_commit& what, const std::string& name) const;
-  [[nodiscard]] bool reads(const std::string& topic) const;
+  // The topics that members subscribe to or still read. nullopt: unknown, so it may be any.
+  [[nodiscard]] std::optional<std::set<std::string>> subscribed_topics() const;
 
   // -- to the newer protocol and back; members read on meanwhile ---
   // Removes all members, and returns them. nullopt, and nothing changes: they share something else than partitions.
@@ -141,6 +144,17 @@ private:
   [[nodiscard]] std::string choose_protocol() const;
   [[nodiscard]] duration rebalance_timeout() const;
   void learn_owners();
+
+  // -- the members' metadata (classic_metadata.cpp) ---
+  static const group_protocol* find(const std::vector<group_protocol>& protocols, std::string_view name);
+  // For the group's protocol. A consumer whose record lacks it gets a subscription to the topics of its assignment.
+  [[nodiscard]] std::string metadata_of(const member& who) const;
+  // Copies it into the member's record, if all nodes can read that.
+  void record_metadata(member& who, const context& at) const;
+  // Whether a restarted static member offers the group's protocol, with the topics of its former process.
+  [[nodiscard]] bool has_same_subscription(const member& former, const join_group& asked) const;
+  // Whether a rebalance now would choose another protocol, or assign a partition that has no owner.
+  [[nodiscard]] bool needs_rebalance(const group_topics& topics) const;
 
   group_header& header_;
   phase phase_ = phase::empty;

@@ -189,10 +189,9 @@ void consumer_group::commit(request_id id, const commit_offsets& asked, const co
 }
 
 group_error consumer_group::check_member(const commit_offsets& asked, const context& at) {
-  bool by_hand = asked.generation < 0 && asked.who.member.empty() && !asked.who.instance;
-  // While the group has members, only they may commit.
-  if (by_hand && has_members()) return group_error::unknown_member_id;
-  if (by_hand) return group_error::none;
+  // Consumers that choose their partitions themselves may still send a member id or an instance id. Former members
+  // send a generation.
+  if (asked.generation < 0 && !has_members()) return group_error::none;
   if (reconciled_.empty()) return classic_.check_commit(asked, at);
   if (auto why = reconciled_.check(asked.who, asked.generation); why != group_error::none) return why;
   return reconciled_.may_commit(asked.who.member, at.connection) ? group_error::none
@@ -207,7 +206,7 @@ group_error consumer_group::check_commit(const offset_to_commit& what, const com
   // commits of one that has left since.
   bool is_foreign = reconciled_.empty() ? classic_.belongs_to_another(what, asked.who.member)
                                         : reconciled_.belongs_to_another(what.partition, asked.who.member);
-  return is_foreign ? group_error::illegal_generation : group_error::none;
+  return is_foreign ? group_error::partition_moved : group_error::none;
 }
 
 void consumer_group::fetch(request_id id, const fetch_offsets& asked, const context& at) const {
@@ -222,9 +221,12 @@ void consumer_group::fetch(request_id id, const fetch_offsets& asked, const cont
 
 void consumer_group::remove(request_id id, const delete_offsets& asked, const context& at) {
   offsets_deleted out;
+  if (has_members() && header_.protocol_type != "consumer")
+    return at.out.answer(id, offsets_deleted{group_error::non_empty_group, {}});
+  auto subscribed = subscribed_topics(at.topics);
   std::set<partition_key> unused;
   for (auto& [topic, partition] : asked.partitions) {
-    bool in_use = classic_.reads(topic) || reconciled_.wants(topic);
+    bool in_use = !subscribed || subscribed->contains(topic);
     out.partitions.push_back(in_use ? group_error::group_subscribed_to_topic : group_error::none);
     if (!in_use) unused.insert(partition);
   }
@@ -232,10 +234,30 @@ void consumer_group::remove(request_id id, const delete_offsets& asked, const co
   at.out.answer(id, std::move(out));
 }
 
+std::optional<std::set<std::string>> consumer_group::subscribed_topics(const group_topics& topics) const {
+  if (reconciled_.empty()) return classic_.subscribed_topics();
+  return reconciled_.subscribed_topics(topics);
+}
+
+void consumer_group::note_unsubscribed_topics(const context& at) {
+  auto before = std::exchange(unsubscribed_since_, {});
+  auto subscribed = has_members() && !offsets_.empty() ? subscribed_topics(at.topics) : std::nullopt;
+  if (!subscribed) return;
+  for (auto& topic : offsets_.topics())
+    if (auto name = at.topics.name_of(topic); !name.empty() && !subscribed->contains(name))
+      unsubscribed_since_[topic] = before.try_emplace(topic, at.now).first->second;
+}
+
 void consumer_group::clean_up(timestamp cutoff, const std::set<topic_id>& deleted, const context& at) {
-  const bool expires = !has_members() && header_.emptied <= cutoff;
+  note_unsubscribed_topics(at);
+  const auto grace = std::min(at.settings.unsubscribed_grace, at.settings.offsets_retention);
+  auto is_unused = [&](const topic_id& topic) {
+    if (!has_members()) return header_.emptied <= cutoff;
+    auto since = unsubscribed_since_.find(topic);
+    return since != unsubscribed_since_.end() && at.now - since->second >= grace;
+  };
   decide_any(offsets_.remove_if([&](const partition_key& partition, timestamp committed) {
-    return (expires && committed <= cutoff) || deleted.contains(partition.topic);
+    return (committed <= cutoff && is_unused(partition.topic)) || deleted.contains(partition.topic);
   }),
              at);
 }

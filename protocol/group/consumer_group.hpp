@@ -15,6 +15,7 @@
 #include "protocol/group/committed_offsets.hpp"
 #include "protocol/group/reconciled_members.hpp"
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -58,7 +59,8 @@ public:
   void commit(request_id id, const commit_offsets& asked, const context& at);
   void fetch(request_id id, const fetch_offsets& asked, const context& at) const;
   void remove(request_id id, const delete_offsets& asked, const context& at);
-  // Removes the offsets in `deleted` topics and, if the group has been empty since `cutoff`, those that are as old.
+  // Removes the offsets in `deleted` topics, and those committed until `cutoff` if the group has been empty since then or
+  // no longer subscribes to their topic.
   void clean_up(timestamp cutoff, const std::set<topic_id>& deleted, const context& at);
   // Returns the records that make the log forget the group. Requires: !has_members().
   std::vector<group_record> remove_all();
@@ -95,11 +97,16 @@ private:
                                          const context& at) const;
   // Of a request that speaks of offsets, as a whole.
   [[nodiscard]] group_error check_member(const commit_offsets& asked, const context& at);
+  // nullopt: unknown, so it may be any.
+  [[nodiscard]] std::optional<std::set<std::string>> subscribed_topics(const group_topics& topics) const;
+  void note_unsubscribed_topics(const context& at);
 
   group_header header_;
   classic_members classic_;
   reconciled_members reconciled_;
   committed_offsets offsets_;
+  std::map<topic_id, instant>
+      unsubscribed_since_; // topics with offsets; as this coordinator's clean-ups saw it
 };
 
 } // namespace pessoa::protocol

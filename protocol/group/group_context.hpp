@@ -35,9 +35,11 @@ public:
   [[nodiscard]] virtual int64_t version() const = 0;
   [[nodiscard]] virtual std::optional<topic> find(const std::string& name) const = 0;
   [[nodiscard]] virtual std::string name_of(const topic_id& id) const = 0; // empty: there is none
-  [[nodiscard]] virtual std::vector<std::string> names() const = 0;        // but for internal ones
+  [[nodiscard]] virtual std::vector<std::string> names() const = 0;
   // In which racks it has replicas.
   [[nodiscard]] virtual std::set<std::string> racks_of(const partition_key& partition) const = 0;
+  // The cluster's (schema/feature_level.hpp).
+  [[nodiscard]] virtual int32_t feature_level() const = 0;
 };
 
 // As members of the classic protocol are told. Topics that are gone are left out.

@@ -12,7 +12,9 @@ namespace {
 constexpr size_t group_id_bytes_max = 4096;
 constexpr size_t groups_per_query = 256; // bounds the time for which other requests wait
 
-bool is_named(const std::string& group) { return !group.empty() && group.size() <= group_id_bytes_max; }
+// As in Kafka, the group with the empty id can have offsets, but no members.
+bool can_have_offsets(const std::string& group) { return group.size() <= group_id_bytes_max; }
+bool is_named(const std::string& group) { return !group.empty() && can_have_offsets(group); }
 
 const std::string* group_of(const group_request& asked) {
   return std::visit(
@@ -232,7 +234,7 @@ consumer_group* group_coordinator::find(const std::string& group, bool wanted) {
 void group_coordinator::handle(request_id id, const group_request& asked, uint64_t connection, instant now,
                                timestamp wall) {
   auto* group = group_of(asked);
-  if (group == nullptr || !is_named(*group) || groups_.contains(*group))
+  if (group == nullptr || !can_have_offsets(*group) || groups_.contains(*group))
     return dispatch(id, asked, connection, now, wall);
   auto [waiting, is_first] = waiting_.try_emplace(*group);
   waiting->second.requests.push_back({id, asked, connection});
@@ -325,12 +327,12 @@ void group_coordinator::perform(request_id id, const consumer_group_heartbeat& a
 
 void group_coordinator::perform(request_id id, const commit_offsets& asked,
                                 const consumer_group::context& at) {
-  bool by_hand = asked.generation < 0 && asked.who.member.empty();
-  auto* group = is_named(asked.group) ? find(asked.group, by_hand) : nullptr;
+  bool by_hand = asked.generation < 0;
+  auto* group = can_have_offsets(asked.group) ? find(asked.group, by_hand) : nullptr;
   if (group != nullptr) return group->commit(id, asked, at);
-  auto why = !is_named(asked.group) ? group_error::invalid_group_id
-             : by_hand              ? group_error::group_max_size_reached
-                                    : group_error::illegal_generation;
+  auto why = !can_have_offsets(asked.group) ? group_error::invalid_group_id
+             : by_hand                      ? group_error::group_max_size_reached
+                                            : group_error::illegal_generation;
   offsets_committed out;
   out.offsets.assign(asked.offsets.size(), why);
   decisions_.answer_proven(id, std::move(out));

@@ -311,7 +311,8 @@ bool group_member::may_pass(group_error why, int32_t asked_in) const {
   // Without a join under way the generation is right, so the partition is another member's. A retry would hold up
   // the group, because the client gives nothing up before its commit is answered.
   bool joins = step_ != step::settled && !waits_for_client();
-  return why == group_error::illegal_generation && (asked_in != generation_ || joins);
+  bool is_outdated = why == group_error::illegal_generation || why == group_error::partition_moved;
+  return is_outdated && (asked_in != generation_ || joins);
 }
 
 } // namespace pessoa::protocol

@@ -13,8 +13,11 @@ struct group_settings {
   // The first members of a group are often started together: so long it waits for one more.
   duration first_join_delay = std::chrono::milliseconds{500};
   duration offsets_retention = std::chrono::hours{24 * 7}; // after the last member went
-  size_t groups_max = 100'000;                             // of one coordinator
-  size_t members_max = 5'000;                              // of one group
+  // A topic that a group with members no longer subscribes to keeps its offsets at least this long, or for the retention
+  // if that is shorter: its only subscriber may just be restarting.
+  duration unsubscribed_grace = std::chrono::hours{24};
+  size_t groups_max = 100'000;             // of one coordinator
+  size_t members_max = 5'000;              // of one group
   size_t metadata_bytes_max = 4u << 20;    // of one group: what its members say about themselves
   size_t assignment_bytes_max = 2u << 20;  // of one group
   size_t offset_metadata_bytes_max = 4096; // of one committed offset, as in Kafka

@@ -448,7 +448,12 @@ bool reconciled_members::belongs_to_another(const partition_key& partition, cons
   return found != owners_.end() && found->second != member;
 }
 
-bool reconciled_members::wants(const std::string& topic) const { return understood_.topics.contains(topic); }
+std::set<std::string> reconciled_members::subscribed_topics(const group_topics& topics) const {
+  std::set<std::string> out;
+  for (auto& [name, topic] : understand(topics).topics)
+    out.insert(name);
+  return out;
+}
 
 // -- facts ---
 

@@ -80,7 +80,8 @@ public:
   // False: the commit was slower than a newer one of the same member. Requires: the member is known.
   bool may_commit(const std::string& member, uint64_t connection);
   [[nodiscard]] bool belongs_to_another(const partition_key& partition, const std::string& member) const;
-  [[nodiscard]] bool wants(const std::string& topic) const; // true: a member is subscribed to it
+  // Of the existing topics, by name or by pattern.
+  [[nodiscard]] std::set<std::string> subscribed_topics(const group_topics& topics) const;
 
   // -- facts ---
   [[nodiscard]] bool empty() const { return members_.empty(); }

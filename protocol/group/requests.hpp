@@ -16,6 +16,8 @@ namespace pessoa::protocol {
 
 // Kafka's error numbers. Its clients react to each in a way of its own.
 enum class group_error : int16_t {
+  // Not one of Kafka's: the offset was not stored, because its partition is another member's. Kafka's clients get 0.
+  partition_moved = -2,
   unknown_server_error = -1,
   none = 0,
   unknown_topic_or_partition = 3,
@@ -145,8 +147,7 @@ struct offset_to_commit {
 };
 struct commit_offsets {
   std::string group;
-  int32_t generation =
-      -1; // or member epoch; -1 and no member: of a consumer that chose its partitions itself
+  int32_t generation = -1; // or member epoch; negative: of a consumer that chose its partitions itself
   member_name who;
   std::vector<offset_to_commit> offsets;
 };

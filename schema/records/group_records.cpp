@@ -22,8 +22,8 @@ constexpr auto fields_of(const group_changed&) {
 }
 constexpr auto fields_of(const group_member_changed&) {
   using r = group_member_changed;
-  return std::tuple{&r::instance,   &r::client_id,    &r::client_host,
-                    &r::session_ms, &r::rebalance_ms, &r::assignment};
+  return std::tuple{&r::instance,     &r::client_id,  &r::client_host, &r::session_ms,
+                    &r::rebalance_ms, &r::assignment, &r::metadata};
 }
 constexpr auto fields_of(const reconciled_member_changed&) {
   using r = reconciled_member_changed;
@@ -185,7 +185,9 @@ encoded_group_record to_bytes(const generations_passed& r) {
 encoded_group_record to_bytes(const group_changed& r) { return {key_of(kind::group, r.group), value_of(r)}; }
 encoded_group_record to_bytes(const group_removed& r) { return {key_of(kind::group, r.group), std::nullopt}; }
 encoded_group_record to_bytes(const group_member_changed& r) {
-  return {key_of(kind::member, r.group, r.member), value_of(r)};
+  auto value = value_of(r);
+  if (r.metadata.empty()) value.pop_back(); // its length: earlier releases refuse the field
+  return {key_of(kind::member, r.group, r.member), std::move(value)};
 }
 encoded_group_record to_bytes(const group_member_removed& r) {
   return {key_of(kind::member, r.group, r.member), std::nullopt};
@@ -279,7 +281,7 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
   case kind::group:
     return read_value(v, group_changed{group});
   case kind::member:
-    return read_value(v, group_member_changed{group, member});
+    return read_value(v, group_member_changed{group, member}, 1);
   case kind::offset:
     return read_value(v, offset_committed{group, partition});
   case kind::reconciled_member:

@@ -49,7 +49,8 @@ struct group_member_changed {
   std::optional<std::string> instance; // of a static member
   std::string client_id, client_host;
   int32_t session_ms = 0, rebalance_ms = 0;
-  std::string assignment; // as the leading member wrote it
+  std::string assignment;    // as the leading member wrote it
+  std::string metadata = {}; // for the group's protocol; empty below feature level 2
   friend bool operator==(const group_member_changed&, const group_member_changed&) = default;
 };
 struct group_member_removed {

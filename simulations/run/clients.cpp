@@ -130,8 +130,12 @@ void clients::add_group() {
   options.kafka_members = what_.group_kafka_members;
   options.newer_members = what_.group_newer_members;
   options.static_members = what_.group_static_members;
+  options.stale_committers = what_.group_stale_committers;
   options.watchers = what_.group_watchers;
-  if (options.members + options.kafka_members + options.newer_members + options.static_members == 0) return;
+  if (options.members + options.kafka_members + options.newer_members + options.static_members
+          + options.stale_committers
+      == 0)
+    return;
   auto settings = [this](const std::string& name) { return knobs_.of_client(name, bootstrap_of(name)); };
   group_ = std::make_unique<group_churn>(world_, history_, settings, std::move(options));
   check_groups(world_);

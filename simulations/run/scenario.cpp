@@ -242,6 +242,7 @@ const std::vector<client_count>& client_counts() {
       {"group_members", &scenario::group_members, 100},
       {"group_kafka_members", &scenario::group_kafka_members, 100},
       {"group_static_members", &scenario::group_static_members, 100},
+      {"group_stale_committers", &scenario::group_stale_committers, 100},
       {"group_newer_members", &scenario::group_newer_members, 100},
       {"kafka_readers", &scenario::kafka_readers, 100},
       {"kafka_writers", &scenario::kafka_writers, 100},

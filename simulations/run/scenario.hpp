@@ -49,10 +49,11 @@ struct scenario {
   int32_t kafka_writers = 0, kafka_readers = 0;       // clients that speak Kafka's protocol
   int32_t hostile = 0;                                // clients that mean no good
   int32_t group_members = 0, group_kafka_members = 0; // of one consumer group, which come and go
-  int32_t group_static_members = 0; // likewise, and each has a name that its next process takes
-  int32_t group_watchers = 0;       // that ask how far that group has come
-  int32_t group_newer_members = 0;  // likewise, of Kafka's newer protocol
-  int32_t compacted_topics = 0;     // with a writer of their own each
+  int32_t group_static_members = 0;   // likewise, and each has a name that its next process takes
+  int32_t group_stale_committers = 0; // likewise, and they also commit for partitions that have moved away
+  int32_t group_watchers = 0;         // that ask how far that group has come
+  int32_t group_newer_members = 0;    // likewise, of Kafka's newer protocol
+  int32_t compacted_topics = 0;       // with a writer of their own each
   // Data directories that are driven alone, one after the other; then there is nothing else of all this.
   int64_t directories = 0, first_directory = 0;
   bool final_crash = true;                                        // before the last look

@@ -23,6 +23,7 @@ group_churn::group_churn(world& of, history& past, settings_of settings, group_c
   add_slots("kafka_member", kind::classic, options_.kafka_members);
   add_slots("static_member", kind::fixed, options_.static_members);
   add_slots("newer_member", kind::newer, options_.newer_members);
+  add_slots("stale_committer", kind::stale_committer, options_.stale_committers);
   cooperative_ = chance(random(), 50);
   add_slots("watcher", kind::watcher, options_.watchers);
 }
@@ -59,6 +60,7 @@ void group_churn::live_in_kafka(slot& in) {
   options.group = options_.group;
   options.cooperative = cooperative_;
   options.newer = in.of == kind::newer;
+  options.commits_moved = in.of == kind::stale_committer;
   options.only_looks = in.of == kind::watcher;
   if (options.newer) options.session.lowest = group_kafka_member::lowest_to_follow();
   if (in.of == kind::fixed) {

@@ -18,9 +18,11 @@ struct group_churn_options {
   std::string group = "g";
   std::vector<std::string> topics;
   int32_t members = 0, kafka_members = 0;
-  int32_t newer_members = 0;           // of Kafka's newer protocol
-  int32_t static_members = 0;          // of Kafka's classic one, whose place the next process takes
-  int32_t watchers = 0;                // ask how far the group has come, and are no members
+  int32_t newer_members = 0;  // of Kafka's newer protocol
+  int32_t static_members = 0; // of Kafka's classic one, whose place the next process takes
+  int32_t stale_committers =
+      0;                // of Kafka's classic one, which also commit for partitions that have moved away
+  int32_t watchers = 0; // ask how far the group has come, and are no members
   world_time change_mean = 6 * second; // between two changes of one member
 };
 
@@ -46,7 +48,7 @@ public:
   void look(client_process& in, std::function<void()> done);
 
 private:
-  enum class kind : uint8_t { native, classic, fixed, newer, watcher };
+  enum class kind : uint8_t { native, classic, fixed, stale_committer, newer, watcher };
   struct slot {
     std::string name;
     kind of = kind::native;

@@ -16,6 +16,13 @@ void group_history::given(const std::string& member, int32_t generation, const p
          "it is given that in generation " + std::to_string(generation) + ", in which " + owner + " has it");
 }
 
+bool group_history::given_to_another(const std::string& member, int32_t generation, const place& at) const {
+  auto found = partitions_.find(at);
+  if (found == partitions_.end()) return false;
+  auto owner = found->second.owners.find(generation);
+  return owner != found->second.owners.end() && owner->second != member;
+}
+
 void group_history::processed(const place& at, int64_t offset) {
   auto& p = partitions_[at];
   if (offset >= p.whole) p.ahead.insert(offset);

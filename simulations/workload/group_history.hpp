@@ -31,6 +31,7 @@ public:
 
   // The member of that id was told that the partition is its own in that generation.
   void given(const std::string& member, int32_t generation, const place& at);
+  [[nodiscard]] bool given_to_another(const std::string& member, int32_t generation, const place& at) const;
   void processed(const place& at, int64_t offset);
 
   // A commit on its way. `after`: what had been acknowledged when it was sent.

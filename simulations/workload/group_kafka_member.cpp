@@ -49,6 +49,13 @@ auto& topic_in(Topics& topics, const std::string& name, std::string Topics::valu
 
 place place_of(const topic_part& at) { return {at.first, at.second}; }
 
+void add_offset(kafka::offset_commit_request& asked, const topic_part& at, int64_t next) {
+  auto& partition =
+      topic_in(asked.topics, at.first, &kafka::offset_commit_request_topic::name).partitions.emplace_back();
+  partition.partition_index = at.second;
+  partition.committed_offset = next;
+}
+
 } // namespace
 
 group_kafka_member::group_kafka_member(program& in, history& past, group_history& group,
@@ -384,18 +391,22 @@ kj::Promise<world_time> group_kafka_member::commit(kafka_session& to, const std:
     if (known == parts_.end() || known->second.next < 0 || known->second.next == known->second.committed)
       continue;
     sent.push_back(group_.sent(program_.name(), place_of(at), known->second.next));
-    auto& topic = topic_in(asked.topics, at.first, &kafka::offset_commit_request_topic::name);
-    auto& partition = topic.partitions.emplace_back();
-    partition.partition_index = at.second;
-    partition.committed_offset = known->second.next;
+    add_offset(asked, at, known->second.next);
+    last_commits_[at] = known->second.next;
   }
   if (sent.empty()) return no_rest;
-  return to.ask(asked).then([this, sent = std::move(sent)](result<kafka::offset_commit_response> got) {
+  auto moved = add_stale_commits(asked);
+  return to.ask(asked).then([this, sent = std::move(sent), moved](result<kafka::offset_commit_response> got) {
     if (!got) return look_elsewhere();
     std::map<place, int16_t> codes;
     for (auto& topic : got->topics)
       for (auto& partition : topic.partitions)
         codes[{topic.name, partition.partition_index}] = partition.error_code;
+    for (auto& at : moved)
+      if (codes[sent.front().at] == 0 && codes[at] != 0)
+        program_.of().fail("kafka_is_spoken_right", program_.name()
+                                                        + ": a commit for a moved partition gets error "
+                                                        + std::to_string(codes[at]));
     world_time rest = no_rest;
     for (auto& commit : sent) {
       auto code = codes.contains(commit.at) ? codes[commit.at] : int16_t{-1};
@@ -409,6 +420,17 @@ kj::Promise<world_time> group_kafka_member::commit(kafka_session& to, const std:
     }
     return rest;
   });
+}
+
+std::vector<place> group_kafka_member::add_stale_commits(kafka::offset_commit_request& asked) const {
+  std::vector<place> out;
+  for (auto& [at, next] : last_commits_) {
+    if (!options_.commits_moved || !group_.given_to_another(id_, generation_, place_of(at))) continue;
+    if (parts_.contains(at)) continue; // it has joined, and not yet heard of its assignment
+    add_offset(asked, at, next);
+    out.push_back(place_of(at));
+  }
+  return out;
 }
 
 kj::Promise<world_time> group_kafka_member::say_goodbye(kafka_session& to) {

@@ -26,6 +26,7 @@ struct group_kafka_member_options {
   world_time pause_mean = 30 * millisecond; // between two fetches
   uint32_t looks_percent = 10; // of the heartbeats: asks how far the whole group has come, instead
   bool only_looks = false;     // no member, but a program that watches the group
+  bool commits_moved = false;  // repeats its last commits for partitions that are another member's by now
   int32_t max_wait_ms = 100, bytes_max = 1 << 20;
 };
 
@@ -59,6 +60,8 @@ private:
   kj::Promise<world_time> watch(kafka_session& to);
   kj::Promise<world_time> heartbeat(kafka_session& to);
   kj::Promise<world_time> commit(kafka_session& to, const std::vector<protocol::topic_part>& of);
+  // Returns their partitions. The coordinator must answer 0 and store nothing, so the history is not told of them.
+  std::vector<place> add_stale_commits(kafka::offset_commit_request& asked) const;
   kj::Promise<world_time> say_goodbye(kafka_session& to);
   std::vector<kafka::sync_group_request_assignment> share(const kafka::join_group_response& got);
   // -- the newer protocol ---
@@ -102,6 +105,7 @@ private:
   std::map<topic_id, std::string> names_;
   std::map<std::string, int32_t> sizes_; // of the topics, when it assigned them
   parts parts_;                          // that it reads
+  std::map<protocol::topic_part, int64_t> last_commits_;
   world_time committed_at_ = 0;
   std::function<void()> gone_;
   kafka_cluster groups_, records_; // last: their end gives up all tasks

@@ -406,6 +406,68 @@ TEST_CASE("kafka: a member of the newer protocol joins a living group of the cla
   CHECK(group.members[0].member_type + group.members[1].member_type == 1); // one of each
 }
 
+TEST_CASE("kafka: a commit for another member's partition gets no error and is not stored", "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  group_peer c{n};
+  c.create("t", 2);
+  consumer_group_heartbeat_request beat;
+  beat.group_id = "g";
+  beat.rebalance_timeout_ms = 60'000;
+  beat.subscribed_topic_names = std::vector<std::string>{"t"};
+  beat.member_id = "owner";
+  REQUIRE(c.ask(beat, 1).assignment->topic_partitions.at(0).partitions.size() == 2);
+  c.create("u", 1);
+  beat.subscribed_topic_names = std::vector<std::string>{"u"};
+  beat.member_id = "other";
+  auto commit = commit_of(0, 7);
+  commit.topics.push_back(commit_of(0, 8, "u").topics.at(0));
+  commit.member_id = "other";
+  commit.generation_id = c.ask(beat, 1).member_epoch;
+  auto told = c.ask(commit, 9).topics;
+  CHECK(told.at(0).partitions.at(0).error_code == 0);
+  CHECK(told.at(1).partitions.at(0).error_code == 0);
+  CHECK(c.committed(0) == -1);
+  CHECK(c.ask(fetch_offsets_of(0, "u"), 7).topics.at(0).partitions.at(0).committed_offset == 8);
+  CHECK(n.node->service().env->counters->commits_dropped == 1);
+}
+
+TEST_CASE("kafka: a group with members loses the offsets of a topic that it has left behind", "[kafka]") {
+  one_thread_node n;
+  n.settings.offsets_retention = 1min;
+  REQUIRE(n.start().ok());
+  group_peer c{n};
+  for (const char* topic : {"t", "old"}) {
+    c.create(topic, 1);
+    REQUIRE(c.ask(commit_of(0, 7, topic), 7).topics.at(0).partitions.at(0).error_code == 0);
+  }
+  consumer_group_heartbeat_request beat;
+  beat.group_id = "g";
+  beat.member_id = "a";
+  beat.subscribed_topic_names = std::vector<std::string>{"t"};
+  for (int i = 0; i < 8; ++i) {
+    auto told = c.ask(beat, 1);
+    REQUIRE(told.error_code == 0);
+    beat.member_epoch = told.member_epoch;
+    n.pass(20s);
+  }
+  CHECK(c.committed(0) == 7);
+  CHECK(c.ask(fetch_offsets_of(0, "old"), 7).topics.at(0).partitions.at(0).committed_offset == -1);
+}
+
+TEST_CASE("kafka: a pattern of the newer protocol matches the topic of groups", "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  group_peer c{n};
+  consumer_group_heartbeat_request beat;
+  beat.group_id = "g";
+  beat.member_id = "a";
+  beat.subscribed_topic_regex = "^__cons.*";
+  auto assigned = c.ask(beat, 1).assignment->topic_partitions;
+  REQUIRE(assigned.size() == 1);
+  CHECK(assigned[0].topic_id == c.route(std::string{offsets_topic}).id);
+}
+
 TEST_CASE("kafka: requests about thousands of groups are answered in their order", "[kafka]") {
   one_thread_node n;
   REQUIRE(n.start().ok());

@@ -9,6 +9,7 @@ pessoa_test(protocol
     group_member_test.cpp
     group_members_test.cpp
     group_offsets_test.cpp
+    group_subscriptions_test.cpp
     idle_groups_test.cpp
     hosted_replicas_test.cpp
     in_sync_rules_test.cpp

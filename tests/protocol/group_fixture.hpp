@@ -2,6 +2,7 @@
 #pragma once
 
 #include "protocol/group/group_coordinator.hpp"
+#include "schema/feature_level.hpp"
 #include "tests/support/memory_table.hpp"
 
 #include <catch2/catch.hpp>
@@ -28,6 +29,9 @@ inline std::string assignment_of(const std::vector<int32_t>& partitions) {
 // The topics of a cluster.
 class named_topics final : public p::group_topics {
 public:
+  int32_t level = newest_feature_level;
+
+  [[nodiscard]] int32_t feature_level() const override { return level; }
   void set(const std::string& name, int32_t partitions) {
     topics_.try_emplace(name, topic{topic_id{{static_cast<uint8_t>(topics_.size() + 1)}}, 0})
         .first->second.partitions = partitions;

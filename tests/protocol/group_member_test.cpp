@@ -302,7 +302,7 @@ TEST_CASE("group member: a commit while the group changes waits, one of a partit
   };
   CHECK(store(mine) == group_error::none);
   auto why = store(other);
-  CHECK(why == group_error::illegal_generation);
+  CHECK(why == group_error::partition_moved);
   CHECK_FALSE(one.may_pass(why, one.generation()));
   CHECK(one.may_pass(why, one.generation() - 1));
   CHECK(one.may_pass(group_error::rebalance_in_progress, one.generation()));

@@ -75,7 +75,7 @@ TEST_CASE("group: a partition's owner alone says how far it came", "[group]") { 
   group_world w;
   two_members m{w};
   CHECK(w.ask<p::offsets_committed>(commit(m.generation, m.second, 0, 5)).offsets
-        == all(group_error::illegal_generation));
+        == all(group_error::partition_moved));
   auto old = m.generation;
   m.join_again(w);
   CHECK(w.ask<p::offsets_committed>(commit(old, m.first, 0, 5)).offsets
@@ -87,7 +87,7 @@ TEST_CASE("group: a partition's owner alone says how far it came", "[group]") { 
   m.join_again(w);
   m.share(w, {}, {0, 1});
   CHECK(w.ask<p::offsets_committed>(commit(m.generation, m.first, 0, 3)).offsets
-        == all(group_error::illegal_generation));
+        == all(group_error::partition_moved));
   CHECK(committed(w, 0) == 6);
 }
 
@@ -148,7 +148,7 @@ TEST_CASE("group: a new coordinator goes on where the log is", "[group]") {
   CHECK(w.ask<p::group_synced>(sync(m.generation, m.second)).assignment == assignment_of({1}));
   CHECK(committed(w, 0) == (kept ? 11 : 10));
   CHECK(w.ask<p::offsets_committed>(commit(m.generation, m.second, 0, 1)).offsets
-        == all(group_error::illegal_generation));
+        == all(group_error::partition_moved));
   // The members have to send their fields again.
   m.join_again(w);
   m.share(w, {0}, {1});
@@ -201,13 +201,13 @@ TEST_CASE("group: one that was forgotten and comes again begins above its earlie
   CHECK(again.first != m.second);
 }
 
-TEST_CASE("group: offsets of topics that somebody reads are not deleted", "[group]") {
+TEST_CASE("group: no offset is deleted while the subscription of a member cannot be read", "[group]") {
   group_world w;
   two_members m{w};
   w.ask<p::offsets_committed>(commit(m.generation, m.first, 0, 10));
   p::delete_offsets asked{"g", {{"t", at(0)}, {"u", at(9)}}};
   CHECK(w.ask<p::offsets_deleted>(asked).partitions
-        == std::vector{group_error::group_subscribed_to_topic, group_error::none});
+        == std::vector(2, group_error::group_subscribed_to_topic));
   w.ask<p::group_left>(leave(m.first));
   w.ask<p::group_left>(leave(m.second));
   CHECK(w.ask<p::offsets_deleted>(asked).partitions == std::vector{group_error::none, group_error::none});
@@ -416,6 +416,53 @@ TEST_CASE("group: the partition of a member that has left takes no commit before
   w.ask<p::offsets_committed>(commit(two.generation, two.second, 1, 408));
   w.ask<p::group_left>(leave(two.second));
   CHECK(w.ask<p::offsets_committed>(commit(two.generation, two.first, 1, 403)).offsets
-        == std::vector{group_error::illegal_generation});
+        == std::vector{group_error::partition_moved});
   CHECK(w.ask<p::offsets_fetched>(fetch(1)).offsets.at(0).next == offset{408});
+}
+
+TEST_CASE("group: a new coordinator knows the owners of partitions during a rebalance", "[group]") {
+  group_world w;
+  two_members m{w};
+  w.send(join());
+  m.join_again(w);
+  auto third = std::get<p::group_joined>(w.answers.begin()->second).member;
+  m.share(w, {0}, {1});
+  w.ask<p::group_left>(leave(third));
+  w.fail_over();
+  CHECK(w.ask<p::offsets_committed>(commit(m.generation, m.first, 1, 3)).offsets
+        == all(group_error::partition_moved));
+  CHECK(w.ask<p::offsets_committed>(commit(m.generation, m.second, 1, 4)).offsets == all(group_error::none));
+}
+
+TEST_CASE("group: a commit without a generation is stored while there are no members, whatever ids it has",
+          "[group]") {
+  group_world w;
+  auto asked = commit(-1, GENERATE("", "own id"), 0, 5);
+  if (GENERATE(false, true)) asked.who.instance = "i";
+  for (int64_t next : {5, 6}) { // the first one creates the group
+    asked.offsets[0].next = offset{next};
+    CHECK(w.ask<p::offsets_committed>(asked).offsets == all(group_error::none));
+    CHECK(committed(w, 0) == next);
+  }
+  two_members m{w};
+  CHECK(w.ask<p::offsets_committed>(asked).offsets == all(group_error::unknown_member_id));
+  w.ask<p::group_left>(leave(m.first));
+  w.ask<p::group_left>(leave(m.second));
+  CHECK(w.ask<p::offsets_committed>(commit(m.generation, m.first, 0, 1)).offsets
+        == all(group_error::unknown_member_id));
+  CHECK(w.ask<p::offsets_committed>(asked).offsets == all(group_error::none));
+}
+
+TEST_CASE("group: the empty group id has offsets, and no members", "[group]") {
+  group_world w;
+  auto asked = commit(-1, "", 0, 5);
+  asked.group.clear();
+  CHECK(w.ask<p::offsets_committed>(asked).offsets == all(group_error::none));
+  w.fail_over();
+  CHECK(w.ask<p::offsets_fetched>(p::fetch_offsets{"", std::vector{at(0)}}).offsets.at(0).next == offset{5});
+  CHECK(w.ask<p::groups_listed>(p::list_groups{}).groups.size() == 1);
+  CHECK(w.ask<p::group_joined>(join({}, "m", "")).error == group_error::invalid_group_id);
+  CHECK(w.ask<p::group_acknowledged>(p::delete_group{""}).error == group_error::none);
+  asked.group.assign(5000, 'x');
+  CHECK(w.ask<p::offsets_committed>(asked).offsets == all(group_error::invalid_group_id));
 }

@@ -227,7 +227,7 @@ TEST_CASE("mixed group: members move to the newer protocol one after the other",
     auto own = who->reads.begin()->index.value();
     CHECK(who->commit(own, 9) == group_error::none);
     for (auto* other : {&a, &b, &c})
-      if (other != who) CHECK(other->commit(own, 1) == group_error::illegal_generation);
+      if (other != who) CHECK(other->commit(own, 1) == group_error::partition_moved);
   }
 
   a.leave();

@@ -172,7 +172,7 @@ TEST_CASE("reconciled group: a member with another epoch is fenced, unless an an
   CHECK(commit_error(w, commit_of(w.a, 0, 4), 1) == group_error::rebalance_in_progress);
   w.b.live();
   auto foreign = w.b.reads.begin()->index.value();
-  CHECK(commit_error(w, commit_of(w.a, foreign, 1), 2) == group_error::illegal_generation);
+  CHECK(commit_error(w, commit_of(w.a, foreign, 1), 2) == group_error::partition_moved);
 }
 
 TEST_CASE("reconciled group: a static member that steps out finds its part again", "[groups]") {

@@ -146,3 +146,13 @@ TEST_CASE("group records: subscriptions of older clients say less", "[groups]") 
   std::string owns{"\0\1\0\0\0\1\0\1t\0\0\0\4\0\0\0\5\0\0\0\1\0\1t\0\0\0\1\0\0\0\2", 32};
   CHECK(read_consumer_subscription(owns) == consumer_subscription{{"t"}, {{"t", {2}}}, 5});
 }
+
+TEST_CASE("group records: a member's metadata is appended to the record of earlier releases", "[groups]") {
+  group_member_changed member{"g", "m", std::nullopt, "c", "h", 1, 2, "a"};
+  std::vector<uint8_t> value{1, 0, 0, 2, 'c', 2, 'h', 2, 4, 2, 'a'};
+  CHECK(encode(member).value == value);
+  member.metadata = "x";
+  value.insert(value.end(), {2, 'x'});
+  CHECK(encode(member).value == value);
+  CHECK(read(encode(member)).value() == group_record{member});
+}

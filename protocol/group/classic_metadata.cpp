@@ -1,0 +1,90 @@
+// The metadata with which classic members join, and the subscriptions in it.
+#include "protocol/group/classic_members.hpp"
+
+#include "schema/feature_level.hpp"
+#include "schema/records/consumer_assignment.hpp"
+
+#include <algorithm>
+
+namespace pessoa::protocol {
+
+namespace {
+
+// nullopt: the metadata is not a consumer's.
+std::optional<std::set<std::string>> topics_in_subscription(std::string_view metadata) {
+  auto subscription = read_consumer_subscription(metadata);
+  if (!subscription) return std::nullopt;
+  return std::set<std::string>{subscription->topics.begin(), subscription->topics.end()};
+}
+
+std::vector<std::string> topics_in_assignment(std::string_view assignment) {
+  std::vector<std::string> out;
+  for (auto& [topic, partitions] : read_consumer_assignment(assignment).value_or(partitions_by_topic{}))
+    if (!partitions.empty()) out.push_back(topic);
+  return out;
+}
+
+} // namespace
+
+const group_protocol* classic_members::find(const std::vector<group_protocol>& protocols,
+                                            std::string_view name) {
+  auto found = std::find_if(protocols.begin(), protocols.end(), [&](auto& p) { return p.name == name; });
+  return found == protocols.end() ? nullptr : &*found;
+}
+
+std::string classic_members::metadata_of(const member& who) const {
+  if (const auto* chosen = find(who.protocols, header_.protocol)) return chosen->metadata;
+  if (!who.protocols.empty()) return who.protocols.front().metadata;
+  if (!who.known.metadata.empty() || header_.protocol_type != "consumer") return who.known.metadata;
+  return write_consumer_subscription({topics_in_assignment(who.known.assignment), {}});
+}
+
+void classic_members::record_metadata(member& who, const context& at) const {
+  if (at.topics.feature_level() < feature_level_2) return;
+  auto metadata = metadata_of(who);
+  who.changed = who.changed || metadata != who.known.metadata;
+  who.known.metadata = std::move(metadata);
+}
+
+// Equal bytes cannot be expected: a subscription also holds the generation and the owned partitions.
+bool classic_members::has_same_subscription(const member& former, const join_group& asked) const {
+  const auto* offered = find(asked.protocols, header_.protocol);
+  if (offered == nullptr || asked.protocol_type != header_.protocol_type) return false;
+  if (header_.protocol_type != "consumer") return true;
+  auto before = metadata_of(former);
+  auto topics = topics_in_subscription(before);
+  return topics ? topics == topics_in_subscription(offered->metadata) : before == offered->metadata;
+}
+
+bool classic_members::needs_rebalance(const group_topics& topics) const {
+  // Members from the log are known to offer only the chosen protocol.
+  const bool all_offers_known = std::none_of(members_.begin(), members_.end(),
+                                             [](auto& each) { return each.second.protocols.empty(); });
+  if (all_offers_known && choose_protocol() != header_.protocol) return true;
+  // The former process may have ended before it asked for the second round of a cooperative rebalance.
+  for (const auto& name : subscribed_topics().value_or(std::set<std::string>{})) {
+    auto topic = topics.find(name);
+    for (int32_t index = 0; topic && index < topic->partitions; ++index) {
+      auto found = owners_.find({name, index});
+      if (found == owners_.end() || found->second.gives_up) return true;
+    }
+  }
+  return false;
+}
+
+std::optional<std::set<std::string>> classic_members::subscribed_topics() const {
+  std::set<std::string> out;
+  for (const auto& [name, who] : members_) {
+    // Only the assignments of a stable group can stand in for subscriptions.
+    const bool is_unknown = who.protocols.empty() && who.known.metadata.empty() && phase_ != phase::stable;
+    auto topics = topics_in_subscription(metadata_of(who));
+    if (header_.protocol_type != "consumer" || is_unknown || !topics) return std::nullopt;
+    out.merge(*topics);
+    if (phase_ == phase::assigning) continue; // all members have joined since the last assignment
+    for (auto& topic : topics_in_assignment(who.known.assignment))
+      out.insert(std::move(topic));
+  }
+  return out;
+}
+
+} // namespace pessoa::protocol
