@@ -7,6 +7,7 @@ pessoa_library(pessoa_api
     groups.cpp
     health.cpp
     produce_request.cpp
+    replica_statuses.cpp
     reports.cpp
     verification.cpp
   LINK pessoa_routing pessoa_wire)

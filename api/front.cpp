@@ -25,7 +25,10 @@ bool succeeded(const result<T>& done) {
   return done.ok();
 }
 bool succeeded(const result<protocol::group_answer>& done) {
-  return done && std::get<protocol::group_acknowledged>(*done).error == protocol::group_error::none;
+  if (!done) return false;
+  if (auto* deleted = std::get_if<protocol::offsets_deleted>(&*done))
+    return std::ranges::count(deleted->partitions, protocol::group_error::none) > 0;
+  return std::get<protocol::group_acknowledged>(*done).error == protocol::group_error::none;
 }
 
 struct creation {
@@ -125,6 +128,9 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
                                                              protocol::group_request request) {
   if (std::holds_alternative<protocol::delete_group>(request))
     return logged("deleted consumer group " + pessoa::quoted(group),
+                  send_to_group(group, std::move(request)));
+  if (std::holds_alternative<protocol::delete_offsets>(request))
+    return logged("deleted offsets of consumer group " + pessoa::quoted(group),
                   send_to_group(group, std::move(request)));
   auto add_caller = [this](auto* member) {
     if (member == nullptr) return;

@@ -17,6 +17,19 @@ error has_members(const std::string& group, const char* change) {
           "consumer group " + pessoa::quoted(group) + " has members: stop them before " + change};
 }
 
+result<void> check_deletion(const protocol::offsets_deleted& done, const std::string& group,
+                            const std::string& topic) {
+  if (done.error == protocol::group_error::group_id_not_found) return no_group(group);
+  if (done.error != protocol::group_error::none) return has_members(group, "its offsets are deleted");
+  if (done.partitions.empty())
+    return error{ec::not_found, "consumer group " + pessoa::quoted(group) + " has no offsets in topic "
+                                    + pessoa::quoted(topic)};
+  if (done.partitions.front() == protocol::group_error::none) return {};
+  return error{ec::invalid_argument, "members of consumer group " + pessoa::quoted(group)
+                                         + " subscribe to topic " + pessoa::quoted(topic)
+                                         + ": stop them before its offsets are deleted"};
+}
+
 } // namespace
 
 std::optional<group_partition> find_group_partition(const actors::routing_snapshot& routes,
@@ -73,8 +86,29 @@ kj::Promise<result<void>> delete_group(front& node, const std::string& group) {
   });
 }
 
+kj::Promise<result<void>> delete_group_offsets(front& node, const std::string& group,
+                                               const std::string& topic) {
+  auto routes = node.routes();
+  auto found = routes->topic_named(topic);
+  if (!found) return result<void>{found.error()};
+  return node.ask_group(group, protocol::fetch_offsets{group, std::nullopt})
+      .then([&node, group, topic, id = (*found)->id](outcome fetched) -> kj::Promise<result<void>> {
+        if (!fetched) return result<void>{fetched.error()};
+        protocol::delete_offsets request{group, {}};
+        for (auto& offset : std::get<protocol::offsets_fetched>(*fetched).offsets)
+          if (offset.partition.topic == id) request.partitions.emplace_back(topic, offset.partition);
+        return node.ask_group(group, std::move(request)).then([group, topic](outcome done) -> result<void> {
+          if (!done) return done.error();
+          return check_deletion(std::get<protocol::offsets_deleted>(*done), group, topic);
+        });
+      });
+}
+
 kj::Promise<result<void>> seek_group(front& node, const std::string& group,
                                      std::vector<protocol::offset_to_commit> offsets) {
+  // Only Kafka's clients may commit without a name: here it is more likely an unset variable.
+  if (group.empty())
+    return result<void>{ec::invalid_argument, "the name of the consumer group is empty: give one"};
   if (auto known = resolve_offsets(offsets, *node.routes()); !known) return known;
   protocol::commit_offsets request;
   request.group = group;

@@ -28,11 +28,15 @@ struct group_report {
   std::map<std::pair<std::string, int32_t>, protocol::fetched_offset> offsets;
 };
 
-// Errors of all three: those of front::ask_group. `node` must outlive the promises.
+// Errors of all: those of front::ask_group. `node` must outlive the promises.
 // Error also: not_found.
 kj::Promise<result<group_report>> describe_group(front& node, const std::string& group);
 // Errors also: not_found, invalid_argument (it has members).
 kj::Promise<result<void>> delete_group(front& node, const std::string& group);
+// Deletes the group's offsets in one topic. Errors also: unknown_topic, not_found (the group, or offsets in this topic),
+// invalid_argument (a member subscribes to the topic).
+kj::Promise<result<void>> delete_group_offsets(front& node, const std::string& group,
+                                               const std::string& topic);
 // Sets the offsets of a group without members, which may be new. Errors also: unknown_partition, invalid_argument (it
 // has members).
 kj::Promise<result<void>> seek_group(front& node, const std::string& group,

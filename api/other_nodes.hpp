@@ -8,10 +8,14 @@
 
 #include <kj/async.h>
 
+#include <map>
 #include <string>
 #include <vector>
 
 namespace pessoa::api {
+
+// Partitions, each with the offsets whose times are wanted (actors::status_query).
+using replica_queries = std::map<partition_key, std::vector<offset>>;
 
 class other_nodes {
 public:
@@ -20,6 +24,9 @@ public:
   // By partition index. The node knows the offsets of the partitions that it leads, and the failures of its replicas.
   virtual kj::Promise<result<std::vector<actors::partition_status>>>
   partition_statuses(node_id node, const std::string& topic) = 0;
+  // local_replica_statuses() on that node.
+  virtual kj::Promise<result<std::vector<actors::partition_status>>>
+  replica_statuses(node_id node, const replica_queries& queries) = 0;
   // front::verify_replica on that node.
   virtual kj::Promise<result<actors::verified_log>> verify_replica(node_id node, const partition_key& key,
                                                                    offset from, offset end) = 0;

@@ -79,6 +79,15 @@ result<void> admin::delete_group(std::string_view id) const {
   return {};
 }
 
+result<void> admin::delete_group_offsets(std::string_view id, std::string_view topic) const {
+  auto done =
+      cluster_.internals()->wait<bool>([id = std::string{id}, topic = std::string{topic}](engine& core) {
+        return client::delete_group_offsets(core, id, topic);
+      });
+  if (!done.ok()) return done.error();
+  return {};
+}
+
 result<void> admin::seek_group(std::string_view id, const std::map<topic_partition, int64_t>& offsets) const {
   auto done = cluster_.internals()->wait<bool>(
       [id = std::string{id}, offsets](engine& core) { return client::seek_group(core, id, offsets); });

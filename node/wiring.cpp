@@ -17,6 +17,7 @@
 #include "node/peer/dispatch.hpp"
 #include "node/peer/join_cluster.hpp"
 #include "node/peer/peer_metrics.hpp"
+#include "node/rpc/remote_nodes.hpp"
 #include "node/rpc/rpc_listener.hpp"
 #include "node/rpc/session.hpp"
 #include "protocol/metadata/node_rules.hpp"
@@ -621,9 +622,9 @@ void running_node::serve_http() {
     return reasons;
   };
   auto internal = std::make_unique<front>(services_, *http_loop_, api::caller{}, nullptr);
-  handlers.before_metrics = [lag = std::make_shared<group_lag>(std::move(internal), metrics_)] {
-    return lag->look();
-  };
+  auto others = std::make_shared<remote_nodes>(*internal, services_.elsewhere, services_.cluster);
+  auto lag = std::make_shared<group_lag>(std::move(internal), std::move(others), metrics_);
+  handlers.before_metrics = [lag = std::move(lag)] { return lag->look(); };
   handlers.metrics = [this] { return metrics_.exposition(); };
   http_server_options options;
   options.rpc_hint = "clients are served on " + rpc_address_;

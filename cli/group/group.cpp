@@ -1,6 +1,8 @@
-// pessoa group list | describe GROUP | members GROUP | seek GROUP --to PLACE | delete GROUP --yes
+// pessoa group list | describe GROUP | members GROUP | seek GROUP --to PLACE | delete GROUP [--topic T] --yes
 #include "cli/group/group.hpp"
 #include "cli/command/table.hpp"
+
+#include <set>
 
 namespace pessoa::cli {
 
@@ -70,13 +72,23 @@ int members(console& term, const group_options& o) {
 
 // -- delete ---
 
+int remove_offsets(console& term, const client::admin& admin, const group_options& o) {
+  for (auto& topic : std::set<std::string>{o.topics.begin(), o.topics.end()}) {
+    if (auto deleted = admin.delete_group_offsets(o.id, topic); !deleted)
+      return refuse_change(term, o, deleted.error());
+    term.say("the offsets of consumer group " + o.id + " in topic " + topic + " are deleted");
+  }
+  return exit_ok;
+}
+
 int remove(console& term, const group_options& o) {
-  if (!o.yes)
-    return term.usage("deleting " + o.id + " deletes its committed offsets: confirm with --yes",
-                      "pessoa group delete");
+  auto effect = o.topics.empty() ? "deleting " + o.id + " deletes its committed offsets"
+                                 : "this deletes the committed offsets of " + o.id + " in each --topic";
+  if (!o.yes) return term.usage(effect + ": confirm with --yes", "pessoa group delete");
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
   announce(term, *cluster);
+  if (!o.topics.empty()) return remove_offsets(term, client::admin{*cluster}, o);
   if (auto deleted = client::admin{*cluster}.delete_group(o.id); !deleted)
     return refuse_change(term, o, deleted.error());
   term.say("consumer group " + o.id + " is deleted");
@@ -124,6 +136,8 @@ void add_group(command root, invocation& inv) {
   add_connection(seek, o->connection);
   auto deletion = add("delete", "Delete a group without members, and its offsets", remove);
   add_group_id(deletion, o->id);
+  deletion.add_texts("--topic", o->topics,
+                     "Only its offsets in this topic, to which no member may subscribe; may be repeated");
   deletion.add_flag("--yes", o->yes, "Do not ask");
   add_connection(deletion, o->connection);
 }

@@ -5,12 +5,13 @@
 
 #include <chrono>
 #include <map>
+#include <set>
 
 namespace pessoa::cli {
 
 namespace {
 
-// How far a group is behind in one partition.
+// How far a group is behind in one partition. Records that were removed do not count.
 struct progress {
   client::group_offset offset;
   std::optional<int64_t> log_end;
@@ -19,9 +20,32 @@ struct progress {
 
   [[nodiscard]] std::optional<int64_t> lag() const {
     if (!log_end) return std::nullopt;
-    return std::max<int64_t>(0, *log_end - offset.committed);
+    return std::max<int64_t>(0, *log_end - std::max(offset.committed, log_start));
   }
 };
+
+// The group's offsets, and -1 for the other partitions of their topics.
+std::vector<client::group_offset> with_all_partitions(console& term, const client::cluster& cluster,
+                                                      const std::vector<client::group_offset>& committed) {
+  std::map<client::topic_partition, client::group_offset> all;
+  std::set<std::string> topics;
+  for (auto& offset : committed) {
+    all[offset.at] = offset;
+    topics.insert(offset.at.topic);
+  }
+  for (auto& name : topics) {
+    auto topic = cluster.topic(name);
+    if (!topic) term.warn(name + ": " + topic.error().message);
+    for (size_t i = 0; topic && i < topic->partitions.size(); ++i) {
+      const client::topic_partition at{name, static_cast<int32_t>(i)};
+      all[at].at = at;
+    }
+  }
+  std::vector<client::group_offset> out;
+  for (auto& [at, offset] : all)
+    out.push_back(std::move(offset));
+  return out;
+}
 
 // Reads one record from each partition that has something left.
 void look_up_ages(client::consumer& reader, std::vector<progress>& all) {
@@ -92,8 +116,9 @@ std::string as_text(const client::group_description& group, const std::vector<pr
   table places{{"topic", ">partition", ">committed", ">end", ">lag", ">seconds", "member"}};
   for (auto& each : offsets)
     places.row({each.offset.at.topic, std::to_string(each.offset.at.partition),
-                std::to_string(each.offset.committed), or_unknown(each.log_end), or_unknown(each.lag()),
-                or_unknown(each.lag_seconds), owners[each.offset.at]});
+                each.offset.committed < 0 ? "-" : std::to_string(each.offset.committed),
+                or_unknown(each.log_end), or_unknown(each.lag()), or_unknown(each.lag_seconds),
+                owners[each.offset.at]});
   return out + "\n" + places.text();
 }
 
@@ -104,7 +129,7 @@ client::result<std::string> look(console& term, const client::cluster& cluster, 
   if (!reader) return reader.error();
   std::vector<progress> offsets;
   std::vector<client::topic_partition> places;
-  for (auto& offset : group->offsets) {
+  for (auto& offset : with_all_partitions(term, cluster, group->offsets)) {
     offsets.push_back({offset, {}, 0, {}});
     places.push_back(offset.at);
   }
@@ -119,6 +144,7 @@ client::result<std::string> look(console& term, const client::cluster& cluster, 
       term.warn(client::to_string(places[i]) + ": " + log.error().message);
     }
   }
+  std::erase_if(offsets, [](auto& each) { return each.offset.committed < 0 && each.lag() == 0; });
   look_up_ages(*reader, offsets);
   return o.as_json ? print(as_json(*group, offsets)) + "\n" : as_text(*group, offsets);
 }

@@ -127,6 +127,22 @@ kj::Promise<result<bool>> delete_group(engine& core, const std::string& id) {
       });
 }
 
+kj::Promise<result<bool>> delete_group_offsets(engine& core, const std::string& id,
+                                               const std::string& topic) {
+  using response = capnp::Response<wire::Admin::DeleteGroupOffsetsResults>;
+  auto ask = [id, topic](link& at, const known_topic&) -> kj::Promise<result<bool>> {
+    if (at.admin_refused()) return result<bool>{*at.admin_refused()};
+    auto out = at.admin().deleteGroupOffsetsRequest();
+    out.setGroup(text(id));
+    out.setTopic(text(topic));
+    return out.send().then([](response&& r) -> result<bool> {
+      if (r.hasError()) return error_of(r.getError());
+      return true;
+    });
+  };
+  return ask_coordinator<bool>(core, "deleting offsets of consumer group " + id, id, ask);
+}
+
 namespace {
 
 using places = std::map<topic_partition, int64_t>;

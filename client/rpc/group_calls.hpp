@@ -9,6 +9,7 @@ namespace pessoa::client {
 kj::Promise<result<std::vector<group_info>>> list_groups(engine& core);
 kj::Promise<result<group_description>> describe_group(engine& core, const std::string& id);
 kj::Promise<result<bool>> delete_group(engine& core, const std::string& id);
+kj::Promise<result<bool>> delete_group_offsets(engine& core, const std::string& id, const std::string& topic);
 kj::Promise<result<bool>> seek_group(engine& core, const std::string& id,
                                      const std::map<topic_partition, int64_t>& offsets);
 

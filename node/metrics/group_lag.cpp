@@ -1,6 +1,6 @@
 #include "node/metrics/group_lag.hpp"
 
-#include <kj/vector.h>
+#include "api/replica_statuses.hpp"
 
 #include <algorithm>
 
@@ -9,7 +9,6 @@ namespace pessoa::node {
 namespace {
 
 constexpr duration patience = std::chrono::seconds{2};
-constexpr size_t reads_max = 1000; // of a scrape
 
 using answered = result<protocol::group_answer>;
 
@@ -39,60 +38,57 @@ kj::Promise<void> group_lag::look_at(const protocol::groups_listed& groups) {
   }
   return kj::joinPromises(asked.finish())
       .then([this, names = std::move(names)](kj::Array<answered> answers) -> kj::Promise<void> {
-        std::map<std::string, protocol::offsets_fetched> committed;
-        std::set<partition_key> partitions;
+        std::map<std::pair<std::string, topic_id>, positions> committed;
+        std::set<topic_id> topics;
         for (size_t i = 0; i < answers.size(); ++i) {
           if (!answers[i]) continue; // its coordinator has just moved
-          auto& offsets = committed[names[i]] = std::get<protocol::offsets_fetched>(std::move(*answers[i]));
-          for (auto& each : offsets.offsets)
-            partitions.insert(each.partition);
+          for (auto& each : std::get<protocol::offsets_fetched>(*answers[i]).offsets) {
+            committed[{names[i], each.partition.topic}][each.partition.index] = each.next;
+            topics.insert(each.partition.topic);
+          }
         }
-        return find_extents(partitions)
-            .then([this, committed = std::move(committed)](std::map<partition_key, extent> logs) {
-              auto now = std::make_shared<lags>();
-              std::set<group_topic> partly_known;
-              auto routes = to_->routes();
-              for (auto& [group, offsets] : committed)
-                for (auto& each : offsets.offsets) {
-                  auto* topic = routes->find(each.partition.topic);
-                  if (topic == nullptr) continue;
-                  group_topic key{group, topic->name};
-                  auto log = logs.find(each.partition);
-                  if (log == logs.end()) {
-                    partly_known.insert(std::move(key));
-                    continue;
-                  }
-                  auto& lag = (*now)[std::move(key)];
-                  auto [start, end] = log->second;
-                  if (end <= each.next) continue;
-                  lag.records += end.value() - each.next.value();
-                  lag.unread.emplace_back(each.partition, std::max(start, each.next)); // older ones are gone
-                }
-              for (auto& key : partly_known)
-                now->erase(key);
-              return find_times(*now).then([this, now] { show(*now); });
-            });
+        return find_extents(topics).then([this, committed = std::move(committed)](const extents& logs) {
+          auto now = std::make_shared<lags>();
+          auto routes = to_->routes();
+          for (auto& [key, offsets] : committed)
+            if (auto* topic = routes->find(key.second))
+              if (auto behind = lag_in(*topic, offsets, logs))
+                now->emplace(group_topic{key.first, topic->name}, std::move(*behind));
+          return find_times(*now).then([this, now] { show(*now); });
+        });
       });
 }
 
-kj::Promise<std::map<partition_key, group_lag::extent>>
-group_lag::find_extents(const std::set<partition_key>& partitions) {
-  auto routes = to_->routes();
-  kj::Vector<kj::Promise<result<actors::partition_status>>> asked;
-  for (auto& key : partitions) {
-    auto* route = routes->find_partition(key);
-    if (route == nullptr) continue;
-    if (route->local != nullptr)
-      asked.add(to_->status(*route, /*confirmed=*/false));
-    else if (route->hosted != nullptr && protocol::contains(route->isr, to_->self()))
-      asked.add(to_->copy_status(*route, {}));
+std::optional<group_lag::lag> group_lag::lag_in(const actors::topic_route& topic, const positions& committed,
+                                                const extents& logs) {
+  lag out;
+  for (size_t i = 0; i < topic.partitions.size(); ++i) {
+    const partition_key key{topic.id, partition_id{static_cast<int32_t>(i)}};
+    auto log = logs.find(key);
+    if (log == logs.end()) return std::nullopt;
+    auto [next, end] = log->second;
+    if (auto found = committed.find(key.index); found != committed.end())
+      next = std::max(next, found->second);
+    if (end <= next) continue;
+    out.records += end - next;
+    out.unread.emplace_back(key, next);
   }
-  return kj::joinPromises(asked.releaseAsArray())
-      .then([](kj::Array<result<actors::partition_status>> answers) {
-        std::map<partition_key, extent> out;
-        for (auto& answer : answers)
-          if (answer && answer->high_watermark != no_offset)
-            out.insert({answer->key, {answer->log_start, answer->high_watermark}});
+  return out;
+}
+
+kj::Promise<group_lag::extents> group_lag::find_extents(const std::set<topic_id>& topics) {
+  auto routes = to_->routes();
+  api::replica_queries queries;
+  for (auto& id : topics)
+    if (auto* topic = routes->find(id))
+      for (size_t i = 0; i < topic->partitions.size(); ++i)
+        queries.try_emplace({id, partition_id{static_cast<int32_t>(i)}});
+  return api::gather_replica_statuses(*to_, *others_, queries)
+      .then([](const std::vector<actors::partition_status>& statuses) {
+        extents out;
+        for (auto& status : statuses)
+          if (status.high_watermark != no_offset)
+            out.insert({status.key, {status.log_start, status.high_watermark}});
         return out;
       });
 }
@@ -104,26 +100,22 @@ kj::Promise<void> group_lag::find_times(const lags& now) {
   std::erase_if(times_, [&](auto& known) { return !unread.contains(known.first); });
   std::erase_if(unread, [&](auto& each) { return times_.contains(each); });
 
-  std::map<partition_key, std::vector<offset>> wanted;
+  api::replica_queries wanted;
   auto next = last_read_ ? unread.upper_bound(*last_read_) : unread.begin();
-  for (size_t i = 0; i < std::min(unread.size(), reads_max); ++i, ++next) {
+  for (size_t i = 0; i < std::min(unread.size(), api::queried_offsets_max); ++i, ++next) {
     if (next == unread.end()) next = unread.begin();
     wanted[next->first].push_back(next->second);
     last_read_ = *next;
   }
-  auto routes = to_->routes();
-  kj::Vector<kj::Promise<void>> asked;
-  for (auto& [key, offsets] : wanted) {
-    auto* route = routes->find_partition(key);
-    if (route == nullptr || route->hosted == nullptr) continue;
-    asked.add(to_->copy_status(*route, offsets)
-                  .then([this, key = key, offsets = offsets](result<actors::partition_status> answer) {
-                    if (!answer || answer->times.size() != offsets.size()) return;
-                    for (size_t i = 0; i < offsets.size(); ++i)
-                      times_[{key, offsets[i]}] = answer->times[i];
-                  }));
-  }
-  return kj::joinPromises(asked.releaseAsArray());
+  return api::gather_replica_statuses(*to_, *others_, wanted)
+      .then([this, wanted](const std::vector<actors::partition_status>& statuses) {
+        for (auto& status : statuses) {
+          auto offsets = wanted.find(status.key);
+          if (offsets == wanted.end() || status.times.size() != offsets->second.size()) continue;
+          for (size_t i = 0; i < status.times.size(); ++i)
+            times_[{status.key, offsets->second[i]}] = status.times[i];
+        }
+      });
 }
 
 void group_lag::set(gauge& which, const char* name, const char* help, const group_topic& of, double value) {

@@ -1,6 +1,7 @@
 // How far behind consumer groups are, for /metrics: of each group that this node coordinates, the records of
-// each topic that it has not read, and the age of the oldest. Computed for each scrape; a topic is left out if
-// this node lacks an in-sync copy of one of its partitions. A value that cannot be computed is dropped, never kept: a
+// each topic that it has not read, and the age of the oldest. Computed for each scrape, from this
+// node's in-sync replicas and otherwise from the leaders; a topic is left out if one of its partitions does not answer. A
+// partition without a committed offset counts from its start, if the group has one in the same topic. A value that cannot be computed is dropped, never kept: a
 // frozen lag would look like a group that keeps up.
 //
 // Ages come from the disk. A group that stands still is looked up once, and a scrape reads a limited number of
@@ -8,6 +9,7 @@
 #pragma once
 
 #include "api/front.hpp"
+#include "api/other_nodes.hpp"
 #include "node/metrics/metrics.hpp"
 
 #include <atomic>
@@ -20,8 +22,9 @@ namespace pessoa::node {
 class group_lag {
 public:
   // Except for the constructor, only on the loop of `node`.
-  group_lag(std::unique_ptr<api::front> node, metrics_registry& registry)
-      : to_(std::move(node)), registry_(registry) {}
+  group_lag(std::unique_ptr<api::front> node, std::shared_ptr<api::other_nodes> others,
+            metrics_registry& registry)
+      : to_(std::move(node)), others_(std::move(others)), registry_(registry) {}
 
   // Updates the series. All are dropped without a controller, and after a timeout.
   kj::Promise<void> look();
@@ -32,6 +35,8 @@ private:
   struct extent { // of the records that can be read
     offset start, end;
   };
+  using extents = std::map<partition_key, extent>;
+  using positions = std::map<partition_id, offset>; // of a group in a topic
   struct lag {
     int64_t records = 0;
     std::vector<place> unread; // where the group stands in the partitions that have more
@@ -47,13 +52,17 @@ private:
   };
 
   kj::Promise<void> look_at(const protocol::groups_listed& groups);
-  kj::Promise<std::map<partition_key, extent>> find_extents(const std::set<partition_key>& partitions);
+  kj::Promise<extents> find_extents(const std::set<topic_id>& topics);
+  // nullopt: the extent of a partition is not known.
+  static std::optional<lag> lag_in(const actors::topic_route& topic, const positions& committed,
+                                   const extents& logs);
   // Fills in `times_` for the unread records of these.
   kj::Promise<void> find_times(const lags& now);
   void show(const lags& now);
   void set(gauge& which, const char* name, const char* help, const group_topic& of, double value);
 
   std::unique_ptr<api::front> to_;
+  std::shared_ptr<api::other_nodes> others_;
   metrics_registry& registry_;
   std::map<group_topic, series> shown_;
   std::map<place, timestamp> times_;

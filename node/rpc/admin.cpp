@@ -162,6 +162,12 @@ public:
     return delete_group(*caller_, context);
   }
   kj::Promise<void> seekGroup(SeekGroupContext context) override { return seek_group(*caller_, context); }
+  kj::Promise<void> deleteGroupOffsets(DeleteGroupOffsetsContext context) override {
+    return delete_group_offsets(*caller_, context);
+  }
+  kj::Promise<void> replicaStatuses(ReplicaStatusesContext context) override {
+    return replica_statuses(*caller_, context);
+  }
 
 private:
   static void write_lines(const std::vector<std::string>& lines, capnp::List<capnp::Text>::Builder out) {

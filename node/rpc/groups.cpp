@@ -1,10 +1,13 @@
 #include "node/rpc/groups.hpp"
 
 #include "api/groups.hpp"
+#include "api/replica_statuses.hpp"
 #include "node/rpc/coordinator_route.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
+#include "schema/limits.hpp"
 #include "schema/records/consumer_assignment.hpp"
 #include "schema/wire/convert.hpp"
 
@@ -55,6 +58,16 @@ void write(const std::string& id, const api::group_report& report, wire::GroupDe
     entry.setCommitted(offset.next.value());
     entry.setMetadata(text(offset.metadata));
   }
+}
+
+void write(const actors::partition_status& status, wire::ReplicaStatus::Builder out) {
+  wire::write(status.key.topic, out.initTopic());
+  out.setPartition(status.key.index.value());
+  out.setLogStart(status.log_start.value());
+  out.setHighWatermark(status.high_watermark.value());
+  auto times = out.initTimes(static_cast<unsigned>(status.times.size()));
+  for (unsigned i = 0; i < times.size(); ++i)
+    times.set(i, status.times[i].value());
 }
 
 using listing = result<protocol::groups_listed>;
@@ -167,6 +180,45 @@ kj::Promise<void> seek_group(rpc_caller& caller, seek_group_context context) {
         return api::seek_group(caller.to, id, std::move(*offsets)).then([context](result<void> done) mutable {
           if (!done) refuse(context, done.error());
         });
+      });
+}
+
+kj::Promise<void> delete_group_offsets(rpc_caller& caller, delete_group_offsets_context context) {
+  auto id = text_of(context.getParams().getGroup());
+  auto topic = text_of(context.getParams().getTopic());
+  auto route = route_to_coordinator(caller, id);
+  if (!route) return fail(context, route.error());
+  auto forward = [id, topic](wire::Session::Client session) {
+    auto request = admin_of(session).deleteGroupOffsetsRequest();
+    request.setGroup(text(id));
+    request.setTopic(text(topic));
+    return request.send();
+  };
+  if (*route) return caller.others.sessions().ask(*route, context, relay_margin, ec::unknown_result, forward);
+  return api::delete_group_offsets(caller.to, id, topic).then([context](result<void> done) mutable {
+    if (!done) refuse(context, done.error());
+  });
+}
+
+kj::Promise<void> replica_statuses(rpc_caller& caller, replica_statuses_context context) {
+  api::replica_queries queries;
+  size_t offsets = 0;
+  auto partitions = context.getParams().getPartitions();
+  for (auto in : partitions) {
+    offsets += in.getOffsets().size();
+    if (offsets > api::queried_offsets_max || partitions.size() > partitions_per_node_max)
+      return fail(context, {ec::invalid_argument,
+                            joined("one call takes at most ", partitions_per_node_max, " partitions and ",
+                                   api::queried_offsets_max, " offsets: ask for fewer at a time")});
+    auto& wanted = queries[{wire::read<topic_id>(in.getTopic()), partition_id{in.getPartition()}}];
+    for (auto at : in.getOffsets())
+      wanted.emplace_back(at);
+  }
+  return api::local_replica_statuses(caller.to, queries)
+      .then([context](const std::vector<actors::partition_status>& statuses) mutable {
+        auto list = context.getResults().initStatuses(static_cast<unsigned>(statuses.size()));
+        for (unsigned i = 0; i < list.size(); ++i)
+          write(statuses[i], list[i]);
       });
 }
 

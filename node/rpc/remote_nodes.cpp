@@ -8,7 +8,8 @@ namespace pessoa::node {
 namespace {
 
 constexpr duration health_timeout = std::chrono::seconds{2};
-constexpr duration verify_timeout = std::chrono::hours{12}; // a whole replica is read
+constexpr duration status_timeout = std::chrono::milliseconds{750}; // a scrape asks twice within 2 s
+constexpr duration verify_timeout = std::chrono::hours{12};         // a whole replica is read
 
 } // namespace
 
@@ -62,6 +63,37 @@ remote_nodes::partition_statuses(node_id node, const std::string& topic) {
           status.log_end = offset{in.getLogEnd()};
           status.bytes = in.getBytes();
           if (in.hasError()) status.failed = wire::read_error(in.getError());
+        }
+        return out;
+      });
+}
+
+kj::Promise<result<std::vector<actors::partition_status>>>
+remote_nodes::replica_statuses(node_id node, const api::replica_queries& queries) {
+  auto call = [queries](wire::Admin::Client admin) {
+    auto request = admin.replicaStatusesRequest();
+    auto list = request.initPartitions(static_cast<unsigned>(queries.size()));
+    unsigned next = 0;
+    for (auto& [key, offsets] : queries) {
+      auto out = list[next++];
+      wire::write(key.topic, out.initTopic());
+      out.setPartition(key.index.value());
+      auto wanted = out.initOffsets(static_cast<unsigned>(offsets.size()));
+      for (unsigned i = 0; i < wanted.size(); ++i)
+        wanted.set(i, offsets[i].value());
+    }
+    return request.send();
+  };
+  return ask_admin<std::vector<actors::partition_status>>(
+      node, status_timeout, call, [](wire::Admin::ReplicaStatusesResults::Reader answer) {
+        std::vector<actors::partition_status> out;
+        for (auto in : answer.getStatuses()) {
+          auto& status = out.emplace_back();
+          status.key = {wire::read<topic_id>(in.getTopic()), partition_id{in.getPartition()}};
+          status.log_start = offset{in.getLogStart()};
+          status.high_watermark = offset{in.getHighWatermark()};
+          for (auto time : in.getTimes())
+            status.times.emplace_back(time);
         }
         return out;
       });

@@ -25,6 +25,8 @@ public:
   kj::Promise<result<std::vector<std::string>>> failed_replicas(node_id node) override;
   kj::Promise<result<std::vector<actors::partition_status>>>
   partition_statuses(node_id node, const std::string& topic) override;
+  kj::Promise<result<std::vector<actors::partition_status>>>
+  replica_statuses(node_id node, const api::replica_queries& queries) override;
   kj::Promise<result<actors::verified_log>> verify_replica(node_id node, const partition_key& key,
                                                            offset from, offset end) override;
 

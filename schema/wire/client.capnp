@@ -284,6 +284,23 @@ interface Admin {
   # The live actors of a node (-1: the answering one), each before its children. Leave `from` out for the first page;
   # `next` is the `from` of the following page, and is missing on the last.
   actors @15 (node :Int32 = -1, from :TopicPartition) -> (actors :List(ActorInfo), next :TopicPartition, error :Error);
+  # Deletes a group's offsets in one topic; refused while a member subscribes to it. not_found: no such group, or no such offsets.
+  deleteGroupOffsets @16 (group :Text, topic :Text) -> (error :Error);
+  # For the lag of groups: the answering node's in-sync replicas of these partitions. Others are left out.
+  replicaStatuses @17 (partitions :List(ReplicaQuery)) -> (statuses :List(ReplicaStatus), error :Error);
+}
+
+struct ReplicaQuery {
+  topic @0 :Uuid;
+  partition @1 :Int32;
+  offsets @2 :List(Int64);       # whose times are wanted; at most 1,000 in one call
+}
+struct ReplicaStatus {
+  topic @0 :Uuid;
+  partition @1 :Int32;
+  logStart @2 :Int64;
+  highWatermark @3 :Int64;       # -1: not known yet
+  times @4 :List(Int64);         # of the batches that hold those offsets, -1: unknown; empty: the log cannot be read now
 }
 
 struct ActorInfo {

@@ -1,4 +1,5 @@
 // Reports that node 1 gathers from scripted nodes 2 and 3, without any protocol.
+#include "api/replica_statuses.hpp"
 #include "api/reports.hpp"
 #include "api/verification.hpp"
 #include "tests/api/api_fixture.hpp"
@@ -43,6 +44,10 @@ struct reports_fixture : api_fixture, api::other_nodes {
       return result<std::vector<partition_status>>{ec::leader_not_available, "down"};
     return result<std::vector<partition_status>>{std::vector(2, status)};
   }
+  kj::Promise<result<std::vector<partition_status>>> replica_statuses(node_id other,
+                                                                      const api::replica_queries&) override {
+    return partition_statuses(other, {});
+  }
   kj::Promise<result<actors::verified_log>> verify_replica(node_id other, const partition_key&, offset,
                                                            offset) override {
     return result<actors::verified_log>{
@@ -77,4 +82,13 @@ TEST_CASE_METHOD(reports_fixture, "reports: verification names the replicas that
   REQUIRE(report.problems.size() == 1);
   CHECK_THAT(report.problems[0], Catch::Contains("nodes 1,2 against 3"));
   CHECK(get(api::verify_partition(node, *this, "t", partition_id{2})).error().code == ec::unknown_partition);
+}
+
+TEST_CASE_METHOD(reports_fixture, "reports: the leader is asked once for the logs that this node lacks",
+                 "[api]") {
+  leader_answers = GENERATE(true, false);
+  auto topic = node.routes()->find("t")->id;
+  const api::replica_queries queries{{{topic, partition_id{0}}, {}}, {{topic, partition_id{1}}, {offset{3}}}};
+  CHECK(get(api::gather_replica_statuses(node, *this, queries)).size() == (leader_answers ? 2 : 0));
+  CHECK(asked == std::vector{node_id{2}});
 }

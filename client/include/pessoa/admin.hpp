@@ -144,6 +144,9 @@ public:
   result<group_description> describe_group(std::string_view id) const;
   // Forgets the group and its offsets. Errors: not_found, invalid_argument (it has members).
   result<void> delete_group(std::string_view id) const;
+  // Forgets the group's offsets in one topic; it may have members. Errors: unknown_topic, not_found (the group, or offsets
+  // in this topic), invalid_argument (a member subscribes to the topic).
+  result<void> delete_group_offsets(std::string_view id, std::string_view topic) const;
   // Lets the group go on at these offsets. Errors: invalid_argument (it has members), unknown_partition.
   result<void> seek_group(std::string_view id, const std::map<topic_partition, int64_t>& offsets) const;
 
