@@ -8,7 +8,14 @@ pessoa_library(pessoa_cli_words
     bench/histogram.cpp
     command/table.cpp
     command/values.cpp
+    records/csv_input.cpp
+    records/csv_layout.cpp
+    records/csv_parser.cpp
+    records/csv_table.cpp
+    records/input_format.cpp
     records/json_frames.cpp
+    records/json_input.cpp
+    records/json_members.cpp
     records/offset_expression.cpp
     records/record_format.cpp
     records/record_input.cpp

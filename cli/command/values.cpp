@@ -46,6 +46,8 @@ bool take(std::string_view& text, std::string_view any_of) {
   return true;
 }
 
+} // namespace
+
 std::optional<timestamp> parse_rfc3339(std::string_view text) {
   namespace ch = std::chrono;
   auto year = digits(text, 4);
@@ -90,8 +92,6 @@ std::optional<timestamp> parse_rfc3339(std::string_view text) {
   int64_t minutes = (days * 24 + *hour) * 60 + *minute - zone_minutes;
   return timestamp{(minutes * 60 + *second) * 1000 + millis};
 }
-
-} // namespace
 
 result<int64_t> parse_integer(std::string_view text, int64_t min, int64_t max, std::string_view what) {
   int64_t value = 0;
@@ -221,7 +221,7 @@ std::string format_bytes(double bytes) {
 std::string format_count(uint64_t count) {
   auto text = std::to_string(count);
   for (auto at = static_cast<int64_t>(text.size()) - 3; at > 0; at -= 3)
-    text.insert(static_cast<size_t>(at), ",");
+    text.insert(static_cast<size_t>(at), 1, ',');
   return text;
 }
 

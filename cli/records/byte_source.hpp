@@ -3,6 +3,8 @@
 
 #include "schema/base/result.hpp"
 
+#include <chrono>
+
 namespace pessoa::cli {
 
 class byte_source {
@@ -10,6 +12,8 @@ public:
   virtual ~byte_source() = default;
   // At least one byte, or 0 at the end. Error: what read() said; timed_out when the wait was broken off.
   virtual result<size_t> read(char* into, size_t size) = 0;
+  // False if read() would still have to wait after `timeout`. Only pipes and terminals ever wait.
+  virtual bool ready_within(std::chrono::milliseconds /*timeout*/) { return true; }
 };
 
 } // namespace pessoa::cli

@@ -33,6 +33,10 @@ public:
     }
   }
 
+  bool ready_within(std::chrono::milliseconds timeout) override {
+    return ::poll(waited_.data(), waited_.size(), static_cast<int>(timeout.count())) != 0;
+  }
+
 private:
   error failed() const { return {ec::not_found, "cannot read " + name_ + ": " + std::strerror(errno)}; }
 

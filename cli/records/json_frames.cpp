@@ -1,5 +1,7 @@
 #include "cli/records/json_frames.hpp"
 
+#include <algorithm>
+
 namespace pessoa::cli {
 
 namespace {
@@ -47,18 +49,16 @@ std::optional<size_t> json_frames::end_of_object(std::string_view text) {
   for (; at_ < text.size(); ++at_) {
     char c = text[at_];
     if (in_string_) {
-      if (escaped_)
-        escaped_ = false;
-      else if (c == '\\')
-        escaped_ = true;
-      else if (c == '"')
-        in_string_ = false;
-      else if (is_any_of(c, line_ends))
-        return at_; // no string goes over a line: this object is broken, and the next one need not be
+      // No string goes over a line: this object is broken, and the next one need not be.
+      if (!escaped_ && (c == '\r' || c == '\n')) return at_;
+      scan_string(text);
       continue;
     }
     if (is_any_of(c, spaces)) continue;
-    if (c == '"') in_string_ = true;
+    if (c == '"') {
+      in_string_ = true;
+      string_begin_ = at_ + 1;
+    }
     if (c == '{') {
       if (depth_ > 0 && !is_any_of(before_, ":,[")) return at_; // likewise: no object begins there
       ++depth_;
@@ -67,6 +67,31 @@ std::optional<size_t> json_frames::end_of_object(std::string_view text) {
     before_ = c;
   }
   return std::nullopt;
+}
+
+// Takes the character at at_, which lies in a string.
+void json_frames::scan_string(std::string_view text) {
+  char c = text[at_];
+  if (escaped_) {
+    escaped_ = false;
+    // The strings inside a value that is an object keep their escapes.
+    if (depth_ == 1 || in_headers_ || after_base64_name_) escape_overhead_ += c == 'u' ? 5 : 1;
+    if (after_base64_name_) ++base64_bytes_;
+  } else if (c == '\\') {
+    escaped_ = true;
+  } else if (c == '"') {
+    in_string_ = false;
+    auto content = text.substr(string_begin_, at_ - string_begin_);
+    after_base64_name_ = content == "base64";
+    if (depth_ == 1) in_headers_ = content == "headers";
+  } else if (after_base64_name_) {
+    ++base64_bytes_;
+  }
+}
+
+size_t json_frames::pending_record_bytes() const {
+  auto scanned = from_ ? at_ - *from_ : 0;
+  return scanned - std::min(scanned, escape_overhead_ + base64_bytes_ / 4);
 }
 
 json_frames::frame json_frames::take(std::string_view text, size_t end) {

@@ -21,10 +21,15 @@ public:
   // The next object of `text`, which begins where the last frame ended, and has grown at its end since the last call that found
   // none. `last`: it will not grow any more. Error: invalid_argument, an array that is not one.
   result<std::optional<frame>> next(std::string_view text, bool last);
+  // A lower bound for the size of the record whose end next() has not found yet. Escapes and base64 count as the
+  // bytes that they stand for.
+  [[nodiscard]] size_t pending_record_bytes() const;
 
 private:
   frame take(std::string_view text, size_t end);
   [[nodiscard]] std::optional<size_t> end_of_object(std::string_view text);
+
+  void scan_string(std::string_view text);
 
   bool in_array_ = false;
   bool after_value_ = false; // in an array: a comma or its end is next
@@ -35,6 +40,11 @@ private:
   bool in_string_ = false;
   bool escaped_ = false;
   char before_ = 0; // the last character that is no space
+  size_t string_begin_ = 0;
+  bool after_base64_name_ = false; // the last string was "base64"
+  bool in_headers_ = false;
+  size_t escape_overhead_ = 0; // bytes of the text that decoding removes
+  size_t base64_bytes_ = 0;
 };
 
 } // namespace pessoa::cli

@@ -23,7 +23,8 @@ struct produce_options {
   std::optional<input_format> format;
   std::optional<std::string> key;
   std::vector<std::pair<std::string, std::string>> headers;
-  std::optional<std::string> null_text;
+  input_options input;
+  int64_t skip = 0;
   std::optional<int64_t> partition;
   std::string acks = "all";
   std::string codec = "none";
@@ -61,21 +62,50 @@ public:
   [[nodiscard]] uint64_t records() const { return records_; }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   [[nodiscard]] bool read_to_the_end() const { return read_to_the_end_; }
+  [[nodiscard]] int64_t skipped() const { return skipped_; }
+  // Every record that the producer accepted was acknowledged, so the written records are the first of the input.
+  [[nodiscard]] bool wrote_prefix() const {
+    return log_.acknowledged() + (last_record_refused_ ? 1 : 0) == records_;
+  }
 
 private:
   result<void> send_from(int descriptor, const std::string& name, const interrupts& signals) {
     auto source = make_source(descriptor, name, {signals.descriptor(), log_.stop_descriptor()});
-    record_input input{*o_.format, *source, o_.null_text};
+    record_input input{*o_.format, *source, o_.input};
     while (!signals.raised() && !log_.stopped()) {
       auto next = input.next();
       if (!warned_of_bytes_ && input.keeps_unusual_bytes()) warn_of_kept_bytes(name, input);
+      for (auto& warning : input.take_warnings())
+        term_.warn(name + ": " + warning);
       if (!next && next.error().code == ec::timed_out) return {};
       if (!next) return error{next.error().code, name + ": " + next.error().message};
       if (!*next) return {};
+      if (skipped_ < o_.skip) {
+        ++skipped_;
+        continue;
+      }
       if (o_.rate && !await_turn(signals)) return {};
-      send(**next);
+      check_timestamp_unit(name, input, (*next)->record.time);
+      if (auto sent = send(**next); !sent) {
+        auto e = sent.error();
+        e.message = fmt::format("{}: {}: {}", name, input.position(), e.message);
+        log_.refused(e);
+        last_record_refused_ = true;
+      }
     }
     return {};
+  }
+
+  // Timestamps are stored as they are given, so one in another unit gets a warning: once.
+  void check_timestamp_unit(const std::string& name, const record_input& input, timestamp time) {
+    // As seconds, the first range is 1973 to 5138; as milliseconds, the second begins in 5138.
+    bool like_seconds = time.value() >= 100'000'000 && time.value() < 100'000'000'000;
+    bool too_fine = time.value() >= 100'000'000'000'000;
+    if (!(like_seconds || too_fine) || std::exchange(warned_of_timestamp_, true)) return;
+    term_.warn(fmt::format("{}: {}: timestamp {} looks like {}, but is stored as milliseconds since 1970{}",
+                           name, input.position(), time.value(),
+                           like_seconds ? "seconds" : "microseconds or nanoseconds",
+                           like_seconds ? " (" + format_time(time) + "); multiply it by 1000" : ""));
   }
 
   // A text format keeps every byte, so people hear of those that they may not have meant: once, of the first such input.
@@ -115,7 +145,7 @@ private:
     return signals.wait_for(due - steady::now());
   }
 
-  void send(const input_record& from) {
+  client::result<void> send(const input_record& from) {
     client::record_ref out;
     auto text = [](const std::optional<byte_view>& v) {
       return v ? std::optional{as_text(*v)} : std::nullopt;
@@ -136,16 +166,13 @@ private:
       out.partition = place(*from.partition);
     ++records_;
     bytes_ += (out.key ? out.key->size() : 0) + (out.value ? out.value->size() : 0);
-    if (auto sent = producer_.send(o_.topic, out, log_.expect(out)); !sent) {
-      auto e = sent.error();
-      e.message = fmt::format("record {}: {}", records_, e.message);
-      log_.refused(e);
-    }
+    return producer_.send(o_.topic, out, log_.expect(out));
   }
 
   // A copied record stays in its partition where the topic has that one; a partition that %p names must be there.
   std::optional<int32_t> place(int32_t wanted) {
-    if (!o_.format->json() || static_cast<size_t>(wanted) < partitions_) return wanted;
+    if (!o_.format->is(input_format::syntax::json) || static_cast<size_t>(wanted) < partitions_)
+      return wanted;
     if (!std::exchange(told_of_partitions_, true))
       term_.warn(fmt::format("{} has {} partitions: records for other partitions are placed by their key",
                              o_.topic, partitions_));
@@ -159,10 +186,13 @@ private:
   delivery_log log_;
   std::vector<client::header_ref> headers_; // of the record at hand
   uint64_t records_ = 0;
+  int64_t skipped_ = 0;
   uint64_t bytes_ = 0;
   steady::time_point first_;
   bool told_of_partitions_ = false;
   bool warned_of_bytes_ = false;
+  bool warned_of_timestamp_ = false;
+  bool last_record_refused_ = false;
   bool read_to_the_end_ = false;
 };
 
@@ -171,6 +201,7 @@ struct summary {
   uint64_t acknowledged = 0;
   uint64_t bytes = 0;
   double seconds = 0;
+  bool wrote_prefix = false;
 };
 
 // Tells how it went and returns the exit status.
@@ -188,6 +219,13 @@ int conclude(console& term, const produce_options& o, const summary& s, const st
     if (s.records > 0)
       term.say(fmt::format("  {} of {} records read were acknowledged", format_count(s.acknowledged),
                            format_count(s.records)));
+    auto done = static_cast<uint64_t>(o.skip) + s.acknowledged;
+    if (s.wrote_prefix && s.acknowledged == 0)
+      term.say("  no record was written");
+    else if (s.wrote_prefix)
+      term.say(fmt::format("  the input is written up to its record {0}; the same command with --skip {0} "
+                           "continues from there",
+                           done));
   } else if (term.error_is_terminal()) {
     term.say(fmt::format("{} records, {} in {:.2f} s", format_count(s.acknowledged),
                          format_bytes(static_cast<double>(s.bytes)), s.seconds));
@@ -253,7 +291,10 @@ client::result<client::cluster> connect_within(const target& to, const produce_o
 
 int produce(console& term, produce_options& o) {
   if (o.files.empty()) o.files.emplace_back("-");
-  if (o.key && (o.format->json() || o.format->reads('k')))
+  auto format = input_format::choose(o.format, o.input);
+  if (!format) return term.usage(format.error().message, "pessoa produce");
+  o.format = *format;
+  if (o.key && (o.format->is(input_format::syntax::json) || o.format->reads('k') || o.input.key_field))
     return term.usage("-k gives every record one key, but the format reads keys from the input",
                       "pessoa produce");
   if (o.partition && o.format->reads('p'))
@@ -299,6 +340,7 @@ int produce(console& term, produce_options& o) {
   s.records = run.records();
   s.acknowledged = run.log().acknowledged();
   s.bytes = run.bytes();
+  s.wrote_prefix = run.wrote_prefix();
 
   if (auto failed = run.log().first_error()) return conclude(term, o, s, failed, status_of(failed->code));
   if (!flushed) return conclude(term, o, s, flushed.error(), status_of(flushed.error().code));
@@ -312,6 +354,9 @@ int produce(console& term, produce_options& o) {
     return conclude(term, o, s,
                     client::error{ec::shutting_down, "ended by SIGTERM before the input was read"},
                     exit_failed);
+  if (run.read_to_the_end() && run.skipped() < o.skip)
+    term.warn(
+        fmt::format("--skip {} leaves nothing to write: the input has {} records", o.skip, run.skipped()));
   return conclude(term, o, s, {}, exit_ok);
 }
 
@@ -334,15 +379,33 @@ void add_produce(command parent, invocation& inv) {
       "timestamp in\n"
       "milliseconds; \\n \\t \\r \\0 \\\\ and %% stand for themselves, everything else is a "
       "separator. A record ends at the\n"
-      "last separator. json reads what 'pessoa consume -f json' prints, also as an array, and from UTF-16.\n"
-      "Example: pessoa produce orders -f '%k\\t%v\\n' < orders.tsv");
+      "last separator.\n"
+      "json reads objects with key, value, headers and timestamp, as 'pessoa consume -f json' prints them.\n"
+      "jsonl stores each JSON object as a value. Both also read an array of objects.\n"
+      "csv stores each row of a table as a JSON object of strings, named by the header row. The delimiter "
+      "and\n"
+      "the header's line are detected.\n"
+      "Examples: pessoa produce orders -f '%k\\t%v\\n' < orders.tsv\n"
+      "          pessoa produce orders --key-field customer orders.jsonl\n"
+      "          pessoa produce orders -f csv --key-field customer orders.csv");
   auto o = std::make_shared<produce_options>();
-  o->format = input_format::parse("%v\\n").value();
   add_topic_name(app, o->topic);
   app.add_words("FILE", o->files, "Files to read, - for stdin (stdin)");
   app.add_parsed(
       "-f,--format", o->format, [](const std::string& t) { return input_format::parse(t); },
-      "How records are written in the input, or json ('%v\\n')");
+      "How records are written in the input, or json, jsonl or csv ('%v\\n')");
+  app.add_text("--key-field", o->input.key_field,
+               "The JSON field or CSV column that is the key; the whole object or row is the value");
+  app.add_parsed("--delimiter", o->input.delimiter, parse_delimiter,
+                 "The character between the cells of CSV, or tab (detected)");
+  app.add_parsed(
+      "--header-line", o->input.header_line,
+      [](const std::string& t) { return parse_integer(t, 1, INT64_MAX, "a line number"); },
+      "The line of the CSV header; lines above it are skipped (detected)");
+  app.add_parsed(
+      "--skip", o->skip,
+      [](const std::string& t) { return parse_integer(t, 0, INT64_MAX, "a number of records"); },
+      "Leave out this many records at the start, to continue after an error");
   app.add_text("-k,--key", o->key, "The key of every record");
   app.add_each_taken(
       "-H,--header",
@@ -352,7 +415,8 @@ void add_produce(command parent, invocation& inv) {
         return {};
       },
       "KEY=VALUE for every record; may be repeated");
-  app.add_text("-Z,--null", o->null_text, "Keys and values that are exactly this text are null");
+  app.add_text("-Z,--null", o->input.null_text,
+               "Keys, values and CSV cells that are exactly this text are null");
   app.add_parsed(
       "-p,--partition", o->partition,
       [](const std::string& t) { return parse_integer(t, 0, INT32_MAX, "a partition"); },

@@ -1,6 +1,5 @@
 #include "cli/records/record_input.hpp"
 
-#include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
 
 #include <algorithm>
@@ -12,16 +11,12 @@ namespace pessoa::cli {
 namespace {
 
 constexpr size_t read_bytes = 1 << 20;
-// No batch can hold more, so a longer "record" is a file without the separator: say so before memory runs
-// out.
-constexpr size_t plain_record_bytes_max = message_bytes_max + (1 << 20);
 // Base64 and escapes make a record longer, at worst six times.
-constexpr size_t json_record_bytes_max = 6 * plain_record_bytes_max;
+constexpr size_t json_text_bytes_max = 6 * input_record_bytes_max;
+// A list of headers spells out "key" and "value" for each.
+constexpr size_t json_syntax_bytes_max = 32 * headers_per_record_max;
 
-error bad_spec(std::string_view spec, size_t position, std::string why) {
-  return {ec::invalid_argument, "format '" + show_literal(spec) + "', position "
-                                    + std::to_string(position + 1) + ": " + std::move(why)};
-}
+using syntax = input_format::syntax;
 
 const char* first_match(const char* begin, const char* end, std::string_view what) {
   auto size = static_cast<size_t>(end - begin);
@@ -44,52 +39,24 @@ std::string_view show(record_input::line_end end) {
   return end == line_end::windows ? "\\r\\n" : end == line_end::old_mac ? "\\r" : "\\n";
 }
 
-result<input_format> input_format::parse(std::string_view spec) {
-  input_format out;
-  if (spec == "json") {
-    out.json_ = true;
-    return out;
-  }
-  PESSOA_TRY(auto pieces, parse_format(spec));
-  for (size_t i = 0; i < pieces.size(); ++i) {
-    auto& piece = pieces[i];
-    if (piece.verb == 0) {
-      (out.fields_.empty() ? out.lead_ : out.fields_.back().end) = piece.literal;
-      continue;
-    }
-    if (piece.verb == 't')
-      return bad_spec(spec, piece.position, "the topic is named on the command line, not in the input");
-    if (piece.verb == 'o')
-      return bad_spec(spec, piece.position, "offsets are given by the node, not by the input");
-    if (out.reads(piece.verb))
-      return bad_spec(spec, piece.position, std::string{"%"} + piece.verb + " is there already");
-    if (!out.fields_.empty() && out.fields_.back().end.empty())
-      return bad_spec(spec, piece.position,
-                      std::string{"%"} + out.fields_.back().verb + " and %" + piece.verb
-                          + " need text between them, such as \\t");
-    out.fields_.push_back({piece.verb, {}});
-  }
-  if (out.fields_.empty()) return bad_spec(spec, 0, "there is no field; try '%v\\n' or '%k\\t%v\\n'");
-  if (out.fields_.back().end.empty())
-    return bad_spec(spec, spec.size(), "a record must end with text; add \\n");
-  auto& last = out.fields_.back().end;
-  for (size_t i = 0; i + 1 < out.fields_.size(); ++i)
-    out.in_order_ = out.in_order_ || out.fields_[i].end.find(last) != std::string::npos;
-  out.in_order_ = out.in_order_ || out.lead_.find(last) != std::string::npos;
-  return out;
+record_input::record_input(input_format format, byte_source& source, input_options options)
+    : format_(std::move(format)),
+      utf8_(format_.is(syntax::text) ? std::nullopt : std::optional<utf8_source>{source}),
+      source_(utf8_ ? static_cast<byte_source&>(*utf8_) : source), options_(std::move(options)),
+      record_bytes_max_(format_.is(syntax::json) ? json_text_bytes_max : input_record_bytes_max),
+      buffer_(new char[read_bytes]), capacity_(read_bytes) {
+  if (format_.is(syntax::csv)) csv_.emplace(source_, options_);
 }
 
-bool input_format::reads(char verb) const {
-  for (auto& f : fields_)
-    if (f.verb == verb) return true;
-  return false;
+std::string record_input::position() const {
+  return csv_ ? "line " + std::to_string(csv_->line()) : "record " + std::to_string(count_);
 }
 
-record_input::record_input(input_format format, byte_source& source, std::optional<std::string> null_text)
-    : format_(std::move(format)), utf8_(format_.json() ? std::optional<utf8_source>{source} : std::nullopt),
-      source_(utf8_ ? static_cast<byte_source&>(*utf8_) : source), null_text_(std::move(null_text)),
-      record_bytes_max_(format_.json() ? json_record_bytes_max : plain_record_bytes_max),
-      buffer_(new char[read_bytes]), capacity_(read_bytes) {}
+error record_input::too_large() const {
+  return {ec::message_too_large, "record " + std::to_string(count_ + 1) + " of the input is longer than "
+                                     + std::to_string(input_record_bytes_max) + " bytes"
+                                     + (format_.is(syntax::text) ? ": is the separator right?" : "")};
+}
 
 error record_input::refused(std::string why) const {
   return {ec::invalid_argument, "record " + std::to_string(count_ + 1) + " of the input: " + std::move(why)};
@@ -104,19 +71,16 @@ result<bool> record_input::refill() {
     begin_ = 0;
   }
   if (end_ == capacity_) {
-    if (capacity_ >= record_bytes_max_)
-      return error{ec::message_too_large,
-                   "record " + std::to_string(count_ + 1) + " of the input is longer than "
-                       + std::to_string(record_bytes_max_) + " bytes: is the separator right?"};
+    if (capacity_ >= record_bytes_max_) return too_large();
     auto more = std::min(capacity_ * 2, record_bytes_max_);
     std::unique_ptr<char[]> larger{new char[more]};
     std::memcpy(larger.get(), buffer_.get(), end_);
     buffer_ = std::move(larger);
     capacity_ = more;
   }
-  PESSOA_TRY(auto count, source_.read(buffer_.get() + end_, capacity_ - end_));
+  PESSOA_TRY(auto count, source_.read(buffer_.get() + end_, std::min(capacity_ - end_, read_bytes)));
   end_ += count;
-  if (count_ == 0 && !format_.json())
+  if (count_ == 0 && format_.is(syntax::text))
     kept_mark_ = marked_encoding({buffer_.get(), end_}); // the front is still there
   ended_ = count == 0;
   return !ended_;
@@ -177,6 +141,7 @@ result<std::optional<std::string_view>> record_input::next_json_text() {
       return std::optional{(*found)->text};
     }
     if (ended_) return std::optional<std::string_view>{};
+    if (frames_.pending_record_bytes() > input_record_bytes_max + json_syntax_bytes_max) return too_large();
     PESSOA_CHECK(refill());
   }
 }
@@ -189,7 +154,7 @@ result<void> record_input::assign(input_record& out, char verb, std::string_view
       return refused(std::string{"%"} + verb + " is not a whole number: " + pessoa::quoted(text));
     return value;
   };
-  bool null = null_text_ && text == *null_text_;
+  bool null = options_.null_text && text == *options_.null_text;
   switch (verb) {
   case 'k':
     out.record.key = null ? std::optional<byte_view>{} : as_bytes(text);
@@ -310,12 +275,23 @@ result<std::optional<input_record>> record_input::next_in_order() {
   return std::optional{std::move(out)};
 }
 
-result<std::optional<input_record>> record_input::next_json() {
+result<std::optional<json_record>> record_input::next_json() {
   PESSOA_TRY(auto text, next_json_text());
-  if (!text) return std::optional<input_record>{};
-  auto parsed = parse_json_record(*text);
-  if (!parsed) return refused(parsed.error().message);
-  json_ = std::move(*parsed);
+  if (!text) return std::optional<json_record>{};
+  auto parsed =
+      format_.is(syntax::json) ? parse_json_record(*text) : parse_json_value(*text, options_.key_field);
+  if (parsed) return std::optional{std::move(*parsed)};
+  if (count_ > 0 || text->find('{') == 0) return refused(parsed.error().message);
+  if (auto binary = describe_binary_file(*text); !binary.empty())
+    return error{ec::invalid_argument, std::string{binary}};
+  bool like_table = text->find('{') == std::string_view::npos && find_usual_delimiter(*text);
+  return refused(parsed.error().message + (like_table ? "; a table needs -f csv" : ""));
+}
+
+result<std::optional<input_record>> record_input::next_owned() {
+  PESSOA_TRY(auto record, csv_ ? csv_->next() : next_json());
+  if (!record) return std::optional<input_record>{};
+  json_ = std::move(*record);
   input_record out;
   out.partition = json_.partition;
   out.record.time = json_.time;
@@ -329,7 +305,7 @@ result<std::optional<input_record>> record_input::next_json() {
 
 result<std::optional<input_record>> record_input::next() {
   auto found = [&]() -> result<std::optional<input_record>> {
-    if (format_.json_) return next_json();
+    if (!format_.is(syntax::text)) return next_owned();
     if (format_.in_order_) return next_in_order();
     PESSOA_TRY(auto frame, next_frame());
     if (!frame) return std::optional<input_record>{};

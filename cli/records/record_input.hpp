@@ -1,13 +1,15 @@
-// Records out of a stream of bytes, in the format language read backwards: "%k\t%v\n".
+// Records out of a stream of bytes, in the format language read backwards ("%k\t%v\n"), as JSON or as CSV.
 //
-// Separators are literal text; a record ends at the last literal, or at the end of the input. Bytes are kept
-// exactly: a carriage return is data, an empty line is an empty value, a last line without newline is a
-// record. Gigabytes flow through one buffer: large reads, memchr for the ends, no copy of a record.
+// In a text format, separators are literal text; a record ends at the last literal, or at the end of the input.
+// Bytes are kept exactly: a carriage return is data, an empty line is an empty value, a last line without newline
+// is a record. Gigabytes flow through one buffer: large reads, memchr for the ends, no copy of a record.
 #pragma once
 
+#include "cli/records/csv_input.hpp"
+#include "cli/records/input_format.hpp"
 #include "cli/records/json_frames.hpp"
+#include "cli/records/json_input.hpp"
 #include "cli/records/record_format.hpp"
-#include "cli/records/record_json.hpp"
 #include "cli/records/text_encoding.hpp"
 
 #include <memory>
@@ -17,29 +19,6 @@
 
 namespace pessoa::cli {
 
-// How input is cut into records.
-class input_format {
-public:
-  // A format with %k %v %h %p %d, or the word json. Errors (invalid_argument, with the position): two verbs
-  // without text between them, no text at the end, a verb twice, %t or %o, which the command line and the
-  // node decide.
-  static result<input_format> parse(std::string_view spec);
-  [[nodiscard]] bool json() const { return json_; }
-  [[nodiscard]] bool reads(char verb) const;
-
-private:
-  friend class record_input;
-  struct field {
-    char verb;
-    std::string end; // the literal after it
-  };
-  std::string lead_; // the literal before the first field
-  std::vector<field> fields_;
-  bool in_order_ =
-      false; // an inner separator contains the last literal: fields must be read one after the other
-  bool json_ = false;
-};
-
 // One record of the input: views that hold until the next call.
 struct input_record {
   record_view record;
@@ -48,14 +27,20 @@ struct input_record {
 
 class record_input {
 public:
-  // `null_text`: a key or value that is exactly this text is null. Requires: `source` outlives this.
-  record_input(input_format format, byte_source& source, std::optional<std::string> null_text = {});
+  // Requires: `source` outlives this.
+  record_input(input_format format, byte_source& source, input_options options = {});
 
   // The next record; nullopt at the end. Errors: invalid_argument (with the record's number: a separator is
   // missing, a number is none, JSON that is no record), message_too_large, and those of the source.
   result<std::optional<input_record>> next();
   // Records returned so far.
   [[nodiscard]] uint64_t count() const { return count_; }
+  // For messages about the last record: "record 7", or "line 9" of a table. Requires: count() > 0.
+  [[nodiscard]] std::string position() const;
+  // Warnings about a table's layout, since the last call.
+  std::vector<std::string> take_warnings() {
+    return csv_ ? csv_->take_warnings() : std::vector<std::string>{};
+  }
   // The encoding that a byte-order mark at the front names, which a text format keeps as data; known once next() has returned.
   [[nodiscard]] std::string_view kept_mark() const { return kept_mark_; }
   // How lines end where that is not what a text format says, as far as they have been read: their ends are kept as data.
@@ -81,13 +66,15 @@ private:
   result<input_record> split(std::string_view frame);
   result<std::optional<input_record>> next_in_order();
   result<void> assign(input_record& out, char verb, std::string_view text);
-  result<std::optional<input_record>> next_json();
+  result<std::optional<json_record>> next_json();
+  result<std::optional<input_record>> next_owned();
+  [[nodiscard]] error too_large() const;
   [[nodiscard]] error refused(std::string why) const;
 
   input_format format_;
-  std::optional<utf8_source> utf8_; // of JSON
+  std::optional<utf8_source> utf8_; // of JSON and CSV
   byte_source& source_;
-  std::optional<std::string> null_text_;
+  input_options options_;
   size_t record_bytes_max_;
   std::unique_ptr<char[]> buffer_;
   size_t capacity_;
@@ -98,7 +85,8 @@ private:
   std::string_view kept_mark_;
   unexpected_end kept_line_end_;
   json_frames frames_;
-  json_record json_; // owns the bytes of the last JSON record
+  std::optional<csv_input> csv_;
+  json_record json_; // owns the bytes of the last record from JSON or CSV
 };
 
 // As people write it in a format: "\\r\\n".

@@ -1,72 +1,20 @@
 #include "cli/records/record_json.hpp"
 
-#include "cli/records/text_encoding.hpp"
-#include "schema/topic_config.hpp"
-
-#include <nlohmann/json.hpp>
-
+#include <array>
 #include <charconv>
+#include <cstring>
 
 namespace pessoa::cli {
 
 namespace {
 
-using json = nlohmann::json;
-
 constexpr std::string_view base64_alphabet =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-error refused(std::string message) { return {ec::invalid_record, std::move(message)}; }
 
 void append_field(std::string& out, std::string_view name, int64_t value) {
   char text[24];
   auto end = std::to_chars(text, text + sizeof text, value);
   out.append(name).append(text, static_cast<size_t>(end.ptr - text));
-}
-
-// Strings and {"base64":...}; null where it may be.
-result<std::optional<std::string>> read_bytes(const json& value, std::string_view what) {
-  if (value.is_null()) return std::optional<std::string>{};
-  if (value.is_string()) return std::optional<std::string>{value.get_ref<const std::string&>()};
-  if (value.is_object() && value.size() == 1 && value.contains("base64") && value["base64"].is_string()) {
-    auto data = from_base64(value["base64"].get_ref<const std::string&>());
-    if (data) return std::optional<std::string>{std::move(*data)};
-    return refused(std::string{what} + " holds invalid base64");
-  }
-  return refused(std::string{what} + " is neither a string, nor null, nor {\"base64\":\"...\"}");
-}
-
-result<std::vector<json_record::header>> read_headers(const json& value) {
-  std::vector<json_record::header> out;
-  if (!value.is_array()) return refused("headers is not a list of {\"key\",\"value\"}");
-  for (auto& entry : value) {
-    if (!entry.is_object() || entry.size() != 2 || !entry.contains("key") || !entry.contains("value"))
-      return refused("a header is not {\"key\":...,\"value\":...}");
-    PESSOA_TRY(auto key, read_bytes(entry["key"], "a header's key"));
-    if (!key) return refused("a header's key is null");
-    PESSOA_TRY(auto content, read_bytes(entry["value"], "a header's value"));
-    out.push_back({std::move(*key), std::move(content)});
-  }
-  return out;
-}
-
-result<int64_t> read_number(const json& value, std::string_view what, int64_t min, int64_t max) {
-  bool fits = value.is_number_integer()
-              && !(value.is_number_unsigned() && value.get<uint64_t>() > static_cast<uint64_t>(INT64_MAX));
-  if (!fits || value.get<int64_t>() < min || value.get<int64_t>() > max)
-    return refused(std::string{what} + " is not a whole number from " + std::to_string(min) + " to "
-                   + std::to_string(max));
-  return value.get<int64_t>();
-}
-
-std::string where_it_breaks(std::string_view line) {
-  try {
-    [[maybe_unused]] auto parsed = json::parse(line);
-  } catch (const json::parse_error& e) {
-    if (e.byte > 1 && e.byte <= line.size())
-      return " from byte " + std::to_string(e.byte) + " on, " + pessoa::quoted(line.substr(e.byte - 1, 10));
-  }
-  return "";
 }
 
 } // namespace
@@ -177,40 +125,6 @@ void append_json_record(std::string& out, const placed_record& placed) {
     out.push_back('}');
   }
   out.append("]}\n");
-}
-
-result<json_record> parse_json_record(std::string_view line) {
-  auto parsed = json::parse(line, nullptr, false);
-  if (parsed.is_discarded() && !is_utf8(line))
-    return refused("not UTF-8; " + name_encoding(line)
-                   + "; binary data is written as {\"base64\":\"...\"}: " + pessoa::quoted(line));
-  if (parsed.is_discarded()) return refused("not JSON" + where_it_breaks(line) + ": " + pessoa::quoted(line));
-  if (!parsed.is_object()) return refused("not a JSON object: " + pessoa::quoted(line));
-  json_record out;
-  if (!parsed.contains("value"))
-    return refused("there is no \"value\" (null stands for none): " + pessoa::quoted(line));
-  for (auto& field : parsed.items()) {
-    auto& name = field.key();
-    auto& value = field.value();
-    if (name == "value") {
-      PESSOA_TRY(out.value, read_bytes(value, "value"));
-    } else if (name == "key") {
-      PESSOA_TRY(out.key, read_bytes(value, "key"));
-    } else if (name == "headers") {
-      PESSOA_TRY(out.headers, read_headers(value));
-    } else if (name == "timestamp") {
-      PESSOA_TRY(auto millis, read_number(value, "timestamp", -1, INT64_MAX));
-      out.time = timestamp{millis};
-    } else if (name == "partition") {
-      PESSOA_TRY(auto index, read_number(value, "partition", 0, INT32_MAX));
-      out.partition = static_cast<int32_t>(index);
-    } else if (name != "topic" && name != "offset") {
-      auto guess = nearest(name, {"topic", "partition", "offset", "timestamp", "key", "value", "headers"});
-      return refused("unknown field " + pessoa::quoted(name)
-                     + (guess.empty() ? std::string{} : "; did you mean " + guess + "?"));
-    }
-  }
-  return out;
 }
 
 std::string base64(std::string_view data) {

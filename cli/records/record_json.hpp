@@ -1,4 +1,4 @@
-// A record as one JSON object per line, both ways:
+// A record as one JSON object per line (cli/records/json_input.hpp reads it):
 // {"topic","partition","offset","timestamp","key","value","headers":[{"key","value"}]}
 //
 // A null is null; bytes that are not UTF-8 are {"base64":"..."}. The output can be read back byte for byte.
@@ -20,24 +20,6 @@ void append_json_string(std::string& out, std::string_view text);
 void append_json_bytes(std::string& out, const std::optional<byte_view>& data);
 // With the newline.
 void append_json_record(std::string& out, const placed_record& placed);
-
-// A record read from JSON; owns its bytes. Topic and offset are accepted and not kept: the target decides
-// them.
-struct json_record {
-  struct header {
-    std::string key;
-    std::optional<std::string> value;
-  };
-  std::optional<std::string> key;
-  std::optional<std::string> value;
-  std::vector<header> headers;
-  std::optional<int32_t> partition;
-  timestamp time = no_timestamp;
-};
-
-// Strict, so that a slip ("vlaue") does not become a null: unknown fields and a missing value are errors.
-// Error: invalid_record.
-result<json_record> parse_json_record(std::string_view line);
 
 std::string base64(std::string_view data);
 std::optional<std::string> from_base64(std::string_view text);

@@ -60,6 +60,22 @@ std::string name_encoding(std::string_view text) {
          "ENCODING -t UTF-8' converts it";
 }
 
+std::string_view describe_binary_file(std::string_view front) {
+  if (front.starts_with("PK\x03\x04"))
+    return "the input is a workbook (.xlsx, .ods) or a ZIP archive; save the sheet as CSV in UTF-8 for -f "
+           "csv, or "
+           "unpack the archive";
+  if (front.starts_with("\xd0\xcf\x11\xe0"))
+    return "the input is a workbook (.xls); save the sheet as CSV in UTF-8 for -f csv";
+  if (front.starts_with("\x1f\x8b")) return "the input is compressed with gzip; pipe it through zcat";
+  return {};
+}
+
+bool utf8_source::ready_within(std::chrono::milliseconds timeout) {
+  bool buffered = taken_ < ready_.size() || (encoding_ == encoding::utf8 && !raw_.empty());
+  return buffered || damage_ || from_.ready_within(timeout);
+}
+
 result<size_t> utf8_source::read(char* into, size_t size) {
   if (encoding_ == encoding::unknown) PESSOA_CHECK(find_out());
   while (taken_ == ready_.size()) {
@@ -70,10 +86,11 @@ result<size_t> utf8_source::read(char* into, size_t size) {
       ready_.swap(raw_);
       continue;
     }
+    if (damage_) return *damage_;
     PESSOA_TRY(bool more, fill());
     if (!more && raw_.empty()) return size_t{0};
     if (!more) return damaged("it ends within a character");
-    PESSOA_CHECK(convert());
+    convert();
   }
   auto count = std::min(size, ready_.size() - taken_);
   std::memcpy(into, ready_.data() + taken_, count);
@@ -106,11 +123,12 @@ result<void> utf8_source::find_out() {
   else
     encoding_ = encoding::utf8;
   raw_.erase(0, mark == "UTF-8" ? 3 : mark == "UTF-16" ? 2 : 0);
-  return encoding_ == encoding::utf8 ? result<void>{} : convert();
+  if (encoding_ != encoding::utf8) convert();
+  return {};
 }
 
 // As many characters as are whole.
-result<void> utf8_source::convert() {
+void utf8_source::convert() {
   size_t low = encoding_ == encoding::utf16_little ? 0 : 1;
   auto unit = [&](size_t i) {
     return static_cast<uint32_t>(static_cast<unsigned char>(raw_[i + 1 - low]) << 8
@@ -119,19 +137,23 @@ result<void> utf8_source::convert() {
   size_t i = 0;
   for (; i + 2 <= raw_.size(); i += 2) {
     auto c = unit(i);
-    if (c >= 0xdc00 && c < 0xe000) return damaged("a low surrogate has no high surrogate before it");
+    if (c >= 0xdc00 && c < 0xe000) {
+      damage_ = damaged("a low surrogate has no high surrogate before it");
+      break;
+    }
     if (c >= 0xd800 && c < 0xdc00) {
       if (i + 4 > raw_.size()) break;
       auto second = unit(i + 2);
-      if (second < 0xdc00 || second >= 0xe000)
-        return damaged("a high surrogate has no low surrogate after it");
+      if (second < 0xdc00 || second >= 0xe000) {
+        damage_ = damaged("a high surrogate has no low surrogate after it");
+        break;
+      }
       c = 0x10000 + ((c - 0xd800) << 10) + (second - 0xdc00);
       i += 2;
     }
     append_utf8(ready_, c);
   }
   raw_.erase(0, i);
-  return {};
 }
 
 } // namespace pessoa::cli

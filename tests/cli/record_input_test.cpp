@@ -1,32 +1,15 @@
 #include "cli/records/record_input.hpp"
 #include "schema/limits.hpp"
+#include "tests/cli/input_fixture.hpp"
 
 #include <catch2/catch.hpp>
-
-#include <cstring>
 
 using namespace pessoa;
 using namespace pessoa::cli;
 using Catch::Contains;
+using testing::text_source;
 
 namespace {
-
-// Gives its text in pieces of at most `piece` bytes, as a pipe does.
-class text_source final : public byte_source {
-public:
-  text_source(std::string text, size_t piece) : text_(std::move(text)), piece_(piece) {}
-  result<size_t> read(char* into, size_t size) override {
-    auto count = std::min({size, piece_, text_.size() - at_});
-    std::memcpy(into, text_.data() + at_, count);
-    at_ += count;
-    return count;
-  }
-
-private:
-  std::string text_;
-  size_t piece_;
-  size_t at_ = 0;
-};
 
 struct seen {
   std::optional<std::string> key;
@@ -44,7 +27,7 @@ std::optional<std::string> owned(const std::optional<byte_view>& view) {
 std::vector<seen> read_all(std::string_view spec, const std::string& text, size_t piece,
                            std::optional<std::string> null_text = {}) {
   text_source source{text, piece};
-  record_input input{input_format::parse(spec).value(), source, std::move(null_text)};
+  record_input input{input_format::parse(spec).value(), source, {.null_text = std::move(null_text)}};
   std::vector<seen> out;
   while (true) {
     auto next = input.next();

@@ -1,3 +1,4 @@
+#include "cli/records/json_input.hpp"
 #include "cli/records/record_json.hpp"
 
 #include <catch2/catch.hpp>
@@ -64,13 +65,12 @@ TEST_CASE("json: what is no record is refused", "[cli][json]") {
   CHECK_THAT(refusal("[1]"), Contains("not a JSON object"));
   CHECK_THAT(refusal("{\"key\":\"a\"}"), Contains("no \"value\""));
   CHECK_THAT(refusal("{\"value\":null,\"vlaue\":1}"), Contains("did you mean value?"));
-  CHECK_THAT(refusal("{\"value\":3}"), Contains("value is neither"));
   CHECK_THAT(refusal("{\"value\":{\"base64\":\"a\"}}"), Contains("base64"));
   CHECK_THAT(refusal("{\"value\":{\"base64\":\"/x==\"}}"), Contains("base64"));
   CHECK_THAT(refusal("{\"value\":null,\"timestamp\":1.5}"), Contains("timestamp"));
   CHECK_THAT(refusal("{\"value\":null,\"timestamp\":18446744073709551615}"), Contains("timestamp"));
   CHECK_THAT(refusal("{\"value\":null,\"partition\":-1}"), Contains("partition"));
-  CHECK_THAT(refusal("{\"value\":null,\"headers\":{}}"), Contains("headers"));
+  CHECK_THAT(refusal("{\"value\":null,\"headers\":\"a=1\"}"), Contains("headers"));
   CHECK_THAT(refusal("{\"value\":null,\"headers\":[{\"key\":null,\"value\":1}]}"), Contains("header"));
   CHECK_THAT(refusal("{\"value\":\"a\",}"), Contains("not JSON from byte 14 on, '}'"));
   CHECK_THAT(refusal("{\"value\":\"\xb4\xf3\"}"), Contains("not UTF-8") && Contains("GB18030"));
