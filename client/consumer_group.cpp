@@ -11,6 +11,19 @@ namespace pessoa::client {
 result<void> consumer::state::tend() {
   if (!group) return {};
   group->polled();
+  return apply_group_changes();
+}
+
+result<void> consumer::state::keep_alive() {
+  auto unprocessed = unread();
+  if (unprocessed.empty() || unprocessed != last_backlog) group->polled();
+  last_backlog = std::move(unprocessed);
+  // A member that was removed for making no progress must not join again before it makes some.
+  if (group->poll_overdue()) return {};
+  return apply_group_changes();
+}
+
+result<void> consumer::state::apply_group_changes() {
   for (auto& change : group->take_changes())
     changes.push_back(std::move(change));
   for (; !changes.empty(); changes.pop_front()) {
@@ -18,13 +31,31 @@ result<void> consumer::state::tend() {
     // The next owner begins at the last commit, so the member first waits for records that are being
     // processed.
     if (processing && !change.lost && processing->works_on(change.given_up)) break;
+    if (!arriving.empty()) // of a topic that was deleted before they were taken up
+      for (auto& newer : change.taken_up)
+        std::erase_if(arriving, [&](auto& part) { return part.at == newer.at && part.topic != newer.topic; });
     arriving.insert(arriving.end(), change.taken_up.begin(), change.taken_up.end());
     if (!change.given_up.empty()) give_up(change);
   }
+  auto recreated = drop_recreated();
   PESSOA_CHECK(take_up());
+  if (recreated) return *recreated;
   if (auto why = group->failure()) return *why;
   if (core->config().auto_commit) commit_if_due();
   return {};
+}
+
+// A partition that arrives with another topic id replaces the one of the deleted topic. Returns the error for the program.
+std::optional<error> consumer::state::drop_recreated() {
+  std::vector<topic_partition> replaced;
+  for (auto& part : arriving)
+    if (auto held = parts.find(part.at); held != parts.end() && held->second != part.topic)
+      replaced.push_back(part.at);
+  if (replaced.empty()) return std::nullopt;
+  release(replaced);
+  forget(replaced);
+  return client::error{ec::unknown_topic_id,
+                       "topic " + replaced.front().topic + " was deleted and recreated"};
 }
 
 // All stay where they are until their places are known.
@@ -62,17 +93,29 @@ result<void> consumer::state::take_up() {
 }
 
 void consumer::state::give_up(const group_change& change) {
+  auto unprocessed = release(change.given_up);
   std::vector<group_position> processed;
-  if (!change.lost && core->config().auto_commit) processed = positions(change.given_up);
-  for (auto& at : change.given_up) {
+  if (!change.lost && core->config().auto_commit) processed = positions(change.given_up, unprocessed);
+  for (auto& at : change.given_up)
     std::erase_if(arriving, [&](auto& part) { return part.at == at; });
+  forget(change.given_up);
+  group->confirm(change, std::move(processed));
+}
+
+consumer::state::first_unread consumer::state::release(const std::vector<topic_partition>& partitions) {
+  auto out = backlog.release ? backlog.release(partitions) : first_unread{};
+  out.merge(unread());
+  return out;
+}
+
+void consumer::state::forget(const std::vector<topic_partition>& partitions) {
+  for (auto& at : partitions) {
     parts.erase(at);
     committed.erase(at);
     begun.erase(at);
   }
-  if (processing) processing->forget(change.given_up);
+  if (processing) processing->forget(partitions);
   core->assign({parts.begin(), parts.end()});
-  group->confirm(change, std::move(processed));
 }
 
 std::vector<topic_partition> consumer::state::shared() const {
@@ -83,8 +126,11 @@ std::vector<topic_partition> consumer::state::shared() const {
 }
 
 consumer::state::first_unread consumer::state::unread() const {
-  if (processing) return processing->unprocessed();
-  first_unread out;
+  auto out = backlog.unprocessed ? backlog.unprocessed() : first_unread{}; // older than all others
+  if (processing) {
+    out.merge(processing->unprocessed());
+    return out;
+  }
   if (auto loop = in_loop.lock())
     for (size_t i = loop->index + 1; i < loop->batch.size(); ++i) {
       auto& record = loop->batch[i];
@@ -94,7 +140,11 @@ consumer::state::first_unread consumer::state::unread() const {
 }
 
 std::vector<group_position> consumer::state::positions(const std::vector<topic_partition>& of) const {
-  auto rest_of = unread();
+  return positions(of, unread());
+}
+
+std::vector<group_position> consumer::state::positions(const std::vector<topic_partition>& of,
+                                                       const first_unread& rest_of) const {
   std::vector<group_position> out;
   for (auto& at : of) {
     auto known = parts.find(at);
@@ -188,6 +238,16 @@ void consumer::begin_at(std::function<result<int64_t>(const topic_partition&)> p
 }
 
 bool consumer::in_group() const { return state_->group && state_->group->joined(); }
+
+std::string consumer::member_id() const { return state_->group ? state_->group->member_id() : std::string{}; }
+
+void consumer::set_backlog(backlog functions) { state_->backlog = std::move(functions); }
+
+result<void> consumer::keep_alive() {
+  PESSOA_CHECK(state_->home->check_process());
+  if (!state_->group) return no_group();
+  return state_->keep_alive();
+}
 
 result<void> consumer::commit() {
   PESSOA_CHECK(state_->home->check_process());

@@ -29,12 +29,15 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   // -- in a group; the polling thread, between two batches ---
   // Takes up and gives up what the group decided, and commits what is due. Error: there is no way on in the group.
   result<void> tend();
+  result<void> keep_alive();
   // Of these partitions, as far as poll() returned them and a loop has come.
   [[nodiscard]] std::vector<group_position> positions(const std::vector<topic_partition>& of) const;
   [[nodiscard]] std::vector<topic_partition> shared() const;
   // The first record of each partition that poll() returned and the program has not processed.
   using first_unread = std::map<topic_partition, int64_t>;
   [[nodiscard]] first_unread unread() const;
+  [[nodiscard]] std::vector<group_position> positions(const std::vector<topic_partition>& of,
+                                                      const first_unread& rest_of) const;
 
   // A batch was taken whole; `ends` says where each of its partitions went on. The records that the program
   // has not seen are read again, unless the program has said otherwise since.
@@ -57,8 +60,15 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   std::set<topic_partition> begun;              // the group has no offset for them yet
   std::function<result<int64_t>(const topic_partition&)> beginning;
   instant next_commit{};
+  consumer::backlog backlog;
+  first_unread last_backlog; // at the last keep_alive()
 
 private:
+  result<void> apply_group_changes();
+  // The first unprocessed records of partitions that the member gives up.
+  first_unread release(const std::vector<topic_partition>& partitions);
+  void forget(const std::vector<topic_partition>& partitions);
+  std::optional<client::error> drop_recreated();
   result<void> take_up();
   void give_up(const group_change& change);
   void commit_if_due();

@@ -100,6 +100,15 @@ std::optional<error> group_engine::failure() const {
   return failure_;
 }
 
+bool group_engine::poll_overdue() const {
+  return cluster_->now() - instant{duration{polled_at_.load()}} > config_.poll_interval_max;
+}
+
+std::string group_engine::member_id() const {
+  std::lock_guard lock{mutex_};
+  return member_;
+}
+
 void group_engine::confirm(const group_change& change, std::vector<group_position> processed) {
   auto lost = change.lost ? change.given_up : std::vector<topic_partition>{};
   cluster_->loop().post([self = shared_from_this(), id = change.id, lost = std::move(lost),
@@ -285,8 +294,7 @@ void group_engine::tick() {
     std::lock_guard lock{mutex_};
     return !held_.empty();
   }();
-  instant polled{duration{polled_at_.load()}};
-  if (holds && cluster_->now() - polled > config_.poll_interval_max) {
+  if (holds && poll_overdue()) {
     cluster_->run(place_->member.leaveRequest().send().ignoreResult());
     return lose_all();
   }
@@ -295,13 +303,47 @@ void group_engine::tick() {
                     .then([self = shared_from_this(), life = life_](result<bool> answer) {
                       if (!answer.ok()) self->ended(life, answer.error());
                     }));
+  // The engine stops following a deleted topic, which may be created again.
+  for (auto& topic : cached_ids_)
+    if (cluster_->metadata().missing(topic.first)
+        && std::binary_search(topics_.begin(), topics_.end(), topic.first))
+      cluster_->follow(topic.first);
+  replace_recreated();
   send_commits();
   rest(config_.session / 3);
 }
 
+void group_engine::look_again() {
+  if (!ended_ && !out_) replace_recreated();
+}
+
+// The group assigns partitions by name, so it does not notice a topic that was deleted and created again at once.
+void group_engine::replace_recreated() {
+  group_change change;
+  {
+    std::lock_guard lock{mutex_};
+    // A partition that is being revoked must not be taken up again; the next tick looks again.
+    bool revoking =
+        std::any_of(changes_.begin(), changes_.end(), [](auto& each) { return !each.given_up.empty(); });
+    for (auto& [at, id] : held_) {
+      auto* known = cluster_->metadata().topic(at.topic);
+      if (known == nullptr) continue;
+      auto& ids = cached_ids_[at.topic];
+      ids.insert(known->id);
+      // An id that the metadata has never shown may be newer than the metadata.
+      if (revoking || known->id == id || (!id.is_nil() && !ids.contains(id))) continue;
+      if (static_cast<size_t>(at.partition) >= known->info.partitions.size()) continue;
+      id = known->id;
+      change.taken_up.push_back({at, id, -1, true});
+    }
+    if (change.taken_up.empty()) return;
+    changes_.push_back(std::move(change));
+  }
+  changed_();
+}
+
 void group_engine::assigned(uint64_t life, wire::GroupListener::AssignParams::Reader told) {
   if (life != life_ || ended_) return;
-  member_ = text(told.getMemberId());
   epoch_ = told.getEpoch();
   failures_ = 0;
   group_change change;
@@ -312,12 +354,20 @@ void group_engine::assigned(uint64_t life, wire::GroupListener::AssignParams::Re
                             part.getOffset(),
                             part.getFromStart(),
                             part.getEpoch()};
+    auto& ids = cached_ids_[position.at.topic];
+    // The member has read a deleted topic of this name: all records of this one are new to it.
+    if (std::any_of(ids.begin(), ids.end(), [&](auto& id) { return id != position.topic; }))
+      position.from_start = true;
+    if (auto* known = cluster_->metadata().topic(position.at.topic); known && known->id == position.topic)
+      ids.insert(known->id);
+    cluster_->metadata().forget_missing(position.at.topic);
     cluster_->follow(position.at.topic);
     drop_commit(position.at);
     change.taken_up.push_back(std::move(position));
   }
   {
     std::lock_guard lock{mutex_};
+    member_ = text(told.getMemberId());
     for (auto& part : change.taken_up)
       held_[part.at] = part.topic;
     if (!change.taken_up.empty()) changes_.push_back(std::move(change));
@@ -368,7 +418,6 @@ void group_engine::lose_all() {
   leave_place();
   out_ = true;
   joined_ = false;
-  member_.clear();
   epoch_ = -1;
   to_commit_.clear();
   for (auto& waiter : std::exchange(waiters_, {}))
@@ -376,6 +425,7 @@ void group_engine::lose_all() {
   std::vector<topic_partition> all;
   {
     std::lock_guard lock{mutex_};
+    member_.clear();
     for (auto& part : held_)
       all.push_back(part.first);
   }
@@ -423,6 +473,12 @@ void group_engine::drop_commit(const topic_partition& at) {
     waiter->fulfill(result<bool>{commit_dropped(at)});
 }
 
+bool group_engine::is_deleted(const group_position& position) const {
+  auto& cache = cluster_->metadata();
+  auto* known = cache.topic(position.at.topic);
+  return known != nullptr ? known->id != position.topic : cache.missing(position.at.topic) != nullptr;
+}
+
 void group_engine::send_commits() {
   if (committing_) return;
   if (to_commit_.empty()) {
@@ -462,6 +518,12 @@ void group_engine::committed(const result<bool>& answer, std::map<topic_partitio
       waiter->fulfill(result<bool>{answer});
     return send_commits();
   }
+  // The offsets of a deleted topic can never be stored, and would hold up all others.
+  size_t discarded = 0;
+  if (answer.error().code == ec::unknown_partition) {
+    discarded = std::erase_if(sent, [&](auto& entry) { return is_deleted(entry.second); });
+    if (discarded == 0) cluster_->refresh();
+  }
   // The commit may have been stored: it is repeated, with the next membership if this one has ended.
   for (auto& [at, position] : sent) {
     if (!renewed_.contains(at))
@@ -472,6 +534,7 @@ void group_engine::committed(const result<bool>& answer, std::map<topic_partitio
   }
   std::move(waiters_.begin(), waiters_.end(), std::back_inserter(waiters));
   waiters_ = std::move(waiters);
+  if (discarded > 0) send_commits();
 }
 
 // -- the end ---

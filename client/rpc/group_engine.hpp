@@ -14,6 +14,7 @@
 #include <mutex>
 #include <optional>
 #include <regex>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -47,6 +48,8 @@ public:
   void confirm(const group_change& change, std::vector<group_position> processed);
   void commit_soon(std::vector<group_position> processed);
   void polled() { polled_at_ = cluster_->now().time_since_epoch().count(); }
+  [[nodiscard]] bool poll_overdue() const; // by "max.poll.interval.ms"
+  [[nodiscard]] std::string member_id() const;
   // The error that ended the membership, if any.
   [[nodiscard]] std::optional<error> failure() const;
   [[nodiscard]] bool joined() const { return joined_; }
@@ -58,7 +61,7 @@ public:
   kj::Promise<result<bool>> commit(std::vector<group_position> processed);
   kj::Promise<result<bool>> leave(std::vector<group_position> processed);
 
-  void look_again() override {}
+  void look_again() override;
   void end(const error& why) override;
   [[nodiscard]] std::optional<std::string> check_invariants() override { return std::nullopt; }
 
@@ -92,6 +95,9 @@ private:
   void lose_all();
   void fail(error why);
 
+  void replace_recreated();
+  [[nodiscard]] bool is_deleted(const group_position& position) const;
+
   void drop_commit(const topic_partition& at);
   void send_commits();
   void committed(const result<bool>& answer, std::map<topic_partition, group_position> sent,
@@ -110,7 +116,8 @@ private:
   uint64_t life_ = 0; // of the membership; messages of an earlier one are ignored
   bool joining_ = false, out_ = false, ended_ = false;
   uint32_t failures_ = 0;
-  std::string member_;
+  std::string member_;                                   // written under mutex_
+  std::map<std::string, std::set<topic_id>> cached_ids_; // that the metadata has shown for assigned topics
   int32_t epoch_ = -1;
   std::map<uint64_t, kj::Own<kj::PromiseFulfiller<void>>> confirmed_;
   std::map<topic_partition, group_position> to_commit_;

@@ -69,6 +69,9 @@ public:
   //
   // A rebalance takes effect between two batches; partitions that stay are read without a pause. A consumer that does not
   // poll for "max.poll.interval.ms" loses its partitions until it polls again.
+  //
+  // If a topic is deleted, poll() reports it and the member's offsets for it are discarded. A member that polls on reads a
+  // new topic of the same name from its start.
 
   // Replaces the topics. Errors: invalid_argument (no group), unknown_topic.
   result<void> subscribe(std::vector<std::string> topics);
@@ -79,12 +82,27 @@ public:
   void begin_at(std::function<result<int64_t>(const topic_partition&)> place);
   // The group has let this member in, and assignment() says what it has, which may be nothing.
   [[nodiscard]] bool in_group() const;
+  // As admin::describe_group() lists it; empty before the member is in the group.
+  [[nodiscard]] std::string member_id() const;
   // Stores how far this member has come, the record that a loop is at included. Errors: invalid_argument (some partitions are
   // read by others by now), timed_out.
   result<void> commit();
   // Commits as poll() would, leaves the group, which takes over at once, and closes. stop() ends a loop and keeps the place.
   // Without it the others wait for "session.timeout.ms".
   result<void> drain(std::chrono::milliseconds timeout = std::chrono::seconds{30});
+
+  // A program that passes records on, to a pipe for example, still has unprocessed ones at its next poll(). Commits stop at
+  // the first of them. Both functions are called on the polling thread.
+  struct backlog {
+    using offsets = std::map<topic_partition, int64_t>; // of the first unprocessed record, where there is one
+    std::function<offsets()> unprocessed;
+    // The member gives these partitions up: the program drops their records, and returns where those began.
+    std::function<offsets(const std::vector<topic_partition>&)> release;
+  };
+  void set_backlog(backlog functions);
+  // Instead of poll(), while the program has no room for records: takes part in rebalances, and commits. It counts as a poll
+  // for "max.poll.interval.ms" only if the backlog has changed or is empty. Errors: those of poll().
+  result<void> keep_alive();
 
   // -- where to read: the error of all is invalid_argument for a partition that is not assigned ---
   // An offset is checked by the node when it is read. Start, end and time are looked up by the cluster soon after the
