@@ -538,6 +538,7 @@ void running_node::serve_rpc() {
   options.connection.filter.kafka_hint = kafka_address_.empty()
                                              ? std::string{"the Kafka listener is off"}
                                              : "the Kafka protocol is served on " + kafka_address_;
+  options.connection.filter.peer_refusal = wrong_port_refusal("the port for clients", peer_address_);
   options.connection.filter.http_hint =
       http_address_.empty() ? std::string{"HTTP is off"} : "HTTP is served on " + http_address_;
   options.connections = connection_limits_of(settings_);
@@ -577,6 +578,7 @@ void running_node::serve_kafka() {
   options.connection.slow_reader_deadline = settings_.slow_reader_deadline;
   options.connection.idle_deadline = settings_.idle_deadline;
   options.connection.rpc_hint = "pessoa speaks to " + std::to_string(rpc_->port());
+  options.connection.peer_refusal = wrong_port_refusal("the port for Kafka's clients", peer_address_);
   options.connection.http_hint =
       http_address_.empty() ? std::string{"HTTP is off"} : "HTTP is served on " + http_address_;
   stream_listener_hooks hooks;

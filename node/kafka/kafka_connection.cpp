@@ -310,6 +310,8 @@ kj::Promise<void> kafka_connection::last_words() {
     auto writing = stream_->write(text->data(), text->size());
     return writing.attach(kj::mv(text));
   }
+  case foreign_protocol::pessoa_peer:
+    return stream_->write(options_.peer_refusal.data(), options_.peer_refusal.size());
   case foreign_protocol::pessoa_rpc:
     return write_abort(
         *stream_, {ec::wrong_protocol, "that is the Kafka listener of this cluster"

@@ -41,6 +41,7 @@ struct kafka_connection_options {
   duration farewell = std::chrono::seconds{2}; // how long a peer has to read the last answers when we close
   // For clients on the wrong port: "pessoa speaks to 18880", "HTTP is served on 127.0.0.1:18882".
   std::string rpc_hint, http_hint;
+  std::string peer_refusal; // the bytes for a node that takes this for the peer port
 };
 
 // Bytes of answers that wait for their peers, over all connections.

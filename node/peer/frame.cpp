@@ -8,8 +8,6 @@ namespace pessoa::node {
 
 namespace {
 
-// No other protocol on our ports begins with these, and no text does.
-constexpr std::array<uint8_t, 4> magic{0xb9, 'P', 'L', 'K'};
 constexpr uint8_t version = 1;
 constexpr size_t checksum_at = frame_head_bytes - 4;
 
@@ -17,7 +15,7 @@ constexpr size_t checksum_at = frame_head_bytes - 4;
 
 frame_head_data encode_head(const frame_head& head) {
   frame_head_data out{};
-  std::copy(magic.begin(), magic.end(), out.begin());
+  std::copy(peer_magic.begin(), peer_magic.end(), out.begin());
   out[4] = version;
   out[5] = static_cast<uint8_t>(head.what);
   out[6] = static_cast<uint8_t>(head.lane);
@@ -29,8 +27,8 @@ frame_head_data encode_head(const frame_head& head) {
 }
 
 bool is_frame(byte_view first) {
-  auto count = std::min(first.size(), magic.size());
-  return same_bytes(first.first(count), byte_view{magic}.first(count));
+  auto count = std::min(first.size(), peer_magic.size());
+  return same_bytes(first.first(count), byte_view{peer_magic}.first(count));
 }
 
 result<frame_head> decode_head(byte_view data, const peer_limits& limits) {

@@ -2,6 +2,7 @@
 
 #include "node/peer/frame_stream.hpp"
 #include "node/peer/handshake.hpp"
+#include "schema/base/crc32c.hpp"
 
 #include <algorithm>
 
@@ -67,12 +68,18 @@ private:
     frames->push(hello);
     auto writing = frames->write().eagerlyEvaluate([](kj::Exception&&) {}); // the reader sees it as well
     frame_stream::callbacks to;
+    got_frame_ = false;
     to.take = [this](const peer_frame& frame) { return take(frame); };
-    auto reading = frames->read(std::move(to));
+    auto reading = frames->read(std::move(to)).then([this](error why) {
+      if (why.code == ec::wrong_protocol && !got_frame_)
+        why.message = "that is not the port between nodes; use the peer= address of the node's ready line";
+      return why;
+    });
     return reading.attach(kj::mv(writing)).attach(kj::mv(frames)); // they go in this order
   }
 
   error take(const peer_frame& frame) {
+    got_frame_ = true;
     if (frame.head.what == frame_head::kind::signal) {
       auto signal = wire::decode_signal(frame.message);
       if (!signal) return signal.error();
@@ -99,12 +106,24 @@ private:
   const join_request request_;
   std::vector<error> said_; // by address, the last time
   size_t next_ = 0;
+  bool got_frame_ = false; // from the node that is being asked
   std::optional<cluster_entry> entry_;
   const kj::TimePoint until_;
   peer_traffic traffic_;
 };
 
 } // namespace
+
+std::string wrong_port_refusal(std::string_view listener, const std::string& peer_address) {
+  auto port = peer_address.substr(peer_address.rfind(':') + 1);
+  bool on_all_addresses = peer_address.starts_with("0.0.0.0:") || peer_address.starts_with("[::]:");
+  auto message = wire::encode_signal(
+      wire::link_refused{{ec::wrong_protocol, "that is " + std::string{listener} + "; use "
+                                                  + (on_all_addresses ? "port " + port : peer_address)}});
+  auto head = encode_head({frame_head::kind::signal, peer::lane::control,
+                           static_cast<uint32_t>(message.size()), 0, crc32c(message)});
+  return std::string{as_text(byte_view{head})}.append(as_text(message));
+}
 
 std::shared_ptr<void> join_cluster(io_loop& loop, random_source& random, join_request request,
                                    std::function<void(result<cluster_entry>)> done) {

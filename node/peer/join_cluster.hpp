@@ -19,4 +19,8 @@ struct join_request {
 [[nodiscard]] std::shared_ptr<void> join_cluster(io_loop& loop, random_source& random, join_request request,
                                                  std::function<void(result<cluster_entry>)> done);
 
+// The frame with which another listener of a node answers a node that took it for the peer listener. `listener` is for
+// the message: "the port for clients".
+std::string wrong_port_refusal(std::string_view listener, const std::string& peer_address);
+
 } // namespace pessoa::node

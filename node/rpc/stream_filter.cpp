@@ -62,13 +62,14 @@ kj::Exception stream_filter::refuse_read(error reason) {
   refusal_ = std::move(reason);
   ticket_.release();
   if (spoken_ != foreign_protocol::unknown) muted_ = true;
-  if (spoken_ == foreign_protocol::http) answer_http();
+  if (spoken_ == foreign_protocol::http) answer(http_refusal("Pessoa's RPC", options_.http_hint));
+  if (spoken_ == foreign_protocol::pessoa_peer) answer(options_.peer_refusal);
   on_refused_(refusal_);
   return as_disconnected(refusal_);
 }
 
-void stream_filter::answer_http() {
-  auto text = std::make_unique<std::string>(http_refusal("Pessoa's RPC", options_.http_hint));
+void stream_filter::answer(std::string refusal) {
+  auto text = std::make_unique<std::string>(std::move(refusal));
   auto writing = kj::evalNow([&] { return inner_->write(text->data(), text->size()); });
   farewell_ = writing.catch_([](kj::Exception&&) {}).attach(kj::mv(text)).eagerlyEvaluate(nullptr);
 }

@@ -38,6 +38,7 @@ struct stream_filter_options {
   size_t bytes_per_second_min = 16u << 10; // a message may take frame_deadline and its size by this
   std::string http_hint;                   // for HTTP clients: "HTTP is served on 127.0.0.1:18882"
   std::string kafka_hint;                  // for the log: "Kafka is served on 127.0.0.1:9092"
+  std::string peer_refusal;                // the bytes for a node that takes this for the peer port
   stream_traffic* traffic = nullptr;       // must outlive the filter
 };
 
@@ -98,7 +99,7 @@ private:
   error judge_first_word();
   error judge_sizes();
   kj::Exception refuse_read(error reason);
-  void answer_http();
+  void answer(std::string refusal);
 
   void saw_bytes(size_t count);
   void wrote_bytes(size_t count);

@@ -29,6 +29,7 @@ foreign_protocol recognise(byte_view first) {
        {"GET ", "HEAD ", "POST ", "PUT ", "DELETE ", "OPTIONS ", "PATCH ", "TRACE ", "CONNECT "})
     if (starts_with(first, method)) return foreign_protocol::http;
   if (starts_with(first, "SSH-")) return foreign_protocol::ssh;
+  if (starts_with(first, as_text(byte_view{peer_magic}))) return foreign_protocol::pessoa_peer;
   // A TLS record: handshake, version 3.x, a length below 16 KiB, client hello.
   if (first.size() >= 6 && first[0] == 0x16 && first[1] == 0x03 && first[2] <= 4 && first[5] == 1)
     return foreign_protocol::tls;
@@ -53,6 +54,8 @@ const char* name_of(foreign_protocol protocol) {
     return "the Kafka protocol";
   case foreign_protocol::pessoa_rpc:
     return "Pessoa's RPC";
+  case foreign_protocol::pessoa_peer:
+    return "the protocol between nodes";
   case foreign_protocol::tls:
     return "TLS";
   case foreign_protocol::ssh:

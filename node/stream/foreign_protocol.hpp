@@ -4,9 +4,14 @@
 
 #include "schema/base/bytes.hpp"
 
+#include <array>
+
 namespace pessoa::node {
 
-enum class foreign_protocol { unknown, http, http2, kafka, pessoa_rpc, tls, ssh };
+enum class foreign_protocol { unknown, http, http2, kafka, pessoa_rpc, pessoa_peer, tls, ssh };
+
+// The first bytes of a frame between nodes. No other protocol on our ports begins with these, and no text does.
+inline constexpr std::array<uint8_t, 4> peer_magic{0xb9, 'P', 'L', 'K'};
 
 // The answer to an HTTP client: 400, with "This port speaks WHAT, not HTTP." and the hint as its body.
 std::string http_refusal(std::string_view what, std::string_view hint);

@@ -73,6 +73,14 @@ class Kafka(World):
         self.assertIn(told, node.errors())
         self.assertIn("the peer speaks Pessoa's RPC", node.errors())
 
+    def test_a_node_that_joins_at_the_wrong_port_is_told_the_right_one(self):
+        node = self.start()
+        ports = [word for flag in ("--listen", "--peer-listen", "--kafka-listen", "--http-listen") for word in (flag, "127.0.0.1:0")]
+        for listener, hint in (("rpc", f"that is the port for clients; use {node.at['peer']}"),
+                               ("kafka", f"that is the port for Kafka's clients; use {node.at['peer']}"),
+                               ("http", "that is not the port between nodes; use the peer= address")):
+            self.fails(1, hint, "start", "--data", self.path(listener), "--join", node.at[listener], *ports)
+
     def test_a_listener_that_is_off_is_off(self):
         node = self.start(None, "--kafka-listen", "off")
         self.assertEqual(node.kafka, "off")
