@@ -95,13 +95,13 @@ void announce_dev(console& term, const dev_cluster& cluster) {
 
 // Two that begin at once may choose the same ports: the one that comes second chooses again.
 result<void> start_on_free_ports(console& term, dev_cluster& cluster, const std::vector<dev_node*>& nodes,
-                                 const interrupts& signals) {
+                                 const start_options& options) {
   constexpr unsigned attempts = 8;
   auto turn = static_cast<unsigned>(::getpid()) * 31;
   for (unsigned attempt = 1;; ++attempt) {
     for (auto* node : nodes)
       choose_ports(term, cluster, *node, turn * attempt);
-    auto started = start_nodes(cluster, nodes, {false, signals.descriptor()});
+    auto started = start_nodes(cluster, nodes, options);
     if (started || attempt == attempts || started.error().code != ec::address_in_use) return started;
   }
 }
@@ -113,7 +113,7 @@ result<void> add_node(console& term, dev_cluster& cluster, const interrupts& sig
     fresh.id = std::max({fresh.id, node.id, node.place()});
   ++fresh.id;
   cluster.nodes.push_back(fresh);
-  auto started = start_on_free_ports(term, cluster, {&cluster.nodes.back()}, signals);
+  auto started = start_on_free_ports(term, cluster, {&cluster.nodes.back()}, {false, signals.descriptor()});
   if (!started) cluster.nodes.pop_back();
   return started;
 }
@@ -159,6 +159,7 @@ public:
     kept_ = true;
     return {};
   }
+  void keep_even_if_interrupted() { kept_ = true; }
 
 private:
   interrupts signals_;
@@ -176,7 +177,8 @@ result<void> start_all(console& term, dev_cluster& cluster, int64_t count, const
                + "'");
     if (state == process_state::gone) stopped.push_back(&node);
   }
-  if (!stopped.empty()) PESSOA_CHECK(start_on_free_ports(term, cluster, stopped, signals));
+  if (!stopped.empty())
+    PESSOA_CHECK(start_on_free_ports(term, cluster, stopped, {false, signals.descriptor()}));
   while (static_cast<int64_t>(cluster.nodes.size()) < count)
     PESSOA_CHECK(add_node(term, cluster, signals));
   return {};
@@ -277,6 +279,31 @@ result<void> do_resume(console&, dev_cluster& cluster, dev_node& node) {
   return {};
 }
 
+// How long to wait for a node that may need others to become ready; none if it has a majority for certain.
+std::optional<std::chrono::milliseconds> wait_without_majority(const dev_cluster& cluster,
+                                                               const dev_node& node) {
+  auto majority_of_first = [&](size_t count) {
+    auto running =
+        std::count_if(cluster.nodes.begin(), cluster.nodes.begin() + static_cast<ptrdiff_t>(count),
+                      [&](auto& each) { return &each == &node || state_of(each.runs) == process_state::up; });
+    return 2 * static_cast<size_t>(running) > count;
+  };
+  // The first nodes are the voters, unless others have replaced them.
+  bool of_voters = majority_of_first(cluster.nodes.size() < 3 ? 1 : 3),
+       of_all = majority_of_first(cluster.nodes.size());
+  if (of_voters && of_all) return std::nullopt;
+  return std::chrono::seconds{of_voters || of_all ? 10 : 1};
+}
+
+void report_missing_majority(console& term, const dev_cluster& cluster, const dev_node& node) {
+  std::vector<std::string> missing;
+  for (auto& other : cluster.nodes)
+    if (state_of(other.runs) != process_state::up)
+      missing.push_back("node " + std::to_string(other.id) + " is " + std::string{state_name(other)});
+  term.say("node " + std::to_string(node.id) + " is running, and waits for a majority of the nodes: "
+           + join(missing, ", ") + "\n  'pessoa dev start N' starts one, 'pessoa dev up' all");
+}
+
 result<void> do_start(console& term, dev_cluster& cluster, dev_node& node) {
   auto state = state_of(node.runs);
   if (state == process_state::paused) return do_resume(term, cluster, node);
@@ -284,12 +311,15 @@ result<void> do_start(console& term, dev_cluster& cluster, dev_node& node) {
     term.say("node " + std::to_string(node.id) + " is already running");
     return {};
   }
-  auto up = std::count_if(cluster.nodes.begin(), cluster.nodes.end(),
-                          [](const dev_node& n) { return state_of(n.runs) == process_state::up; });
-  if (2 * (up + 1) <= static_cast<int64_t>(cluster.nodes.size()))
-    term.say("most nodes are down, and this one is ready once more of them run: 'pessoa dev up' starts all");
   started_here started{cluster};
-  PESSOA_CHECK(start_on_free_ports(term, cluster, {&node}, started.signals()));
+  PESSOA_CHECK(start_on_free_ports(
+      term, cluster, {&node}, {false, started.signals().descriptor(), wait_without_majority(cluster, node)}));
+  if (!node.ready) {
+    PESSOA_CHECK(save_dev_cluster(profile_store{term.env()}, cluster));
+    started.keep_even_if_interrupted();
+    report_missing_majority(term, cluster, node);
+    return {};
+  }
   PESSOA_CHECK(remember(term, cluster));
   return started.keep();
 }
@@ -385,7 +415,8 @@ void add_dev(command root, invocation& inv) {
   add_node_verb(app, inv, "kill", "SIGKILL; returns when the process is gone", do_kill);
   add_node_verb(app, inv, "pause", "SIGSTOP", do_pause);
   add_node_verb(app, inv, "resume", "SIGCONT; returns when the node answers", do_resume);
-  add_node_verb(app, inv, "start", "Start a node on the ports it had; returns when it is ready", do_start);
+  add_node_verb(app, inv, "start",
+                "Start a node on the ports it had; returns when it is ready, or lacks a majority", do_start);
   add_node_verb(app, inv, "stop", "Stop a node cleanly", do_stop);
   add_node_verb(app, inv, "restart", "Stop and start", do_restart);
   verb("add", "Add a node to the cluster; returns when it is ready", add);

@@ -189,12 +189,15 @@ result<begun> begin(const dev_cluster& cluster, const dev_node& node, bool dies_
   return out;
 }
 
-result<void> await_ready(const begun& started, dev_node& node, int broken_off) {
+result<void> await_ready(const begun& started, dev_node& node, const start_options& options) {
   constexpr std::string_view port_taken = "another program is listening there"; // the node's words
-  auto line = await_line(started.runs, started.log, started.log_before, "ready ", ready_patience, broken_off);
+  auto line = await_line(started.runs, started.log, started.log_before, "ready ",
+                         options.leave_running_after.value_or(ready_patience), options.broken_off);
+  node.ready = line.ok();
   if (!line) {
     auto name = "node " + std::to_string(node.id);
     auto code = line.error().code;
+    if (options.leave_running_after && (code == ec::timed_out || code == ec::shutting_down)) return {};
     if (code == ec::shutting_down)
       return error{code, name + " was not ready yet when this command was interrupted"};
     bool slow = code == ec::timed_out;
@@ -220,7 +223,7 @@ result<void> start_nodes(dev_cluster& cluster, const std::vector<dev_node*>& nod
       all.push_back(std::move(one));
     }
     for (size_t i = 0; i < nodes.size(); ++i)
-      PESSOA_CHECK(await_ready(all[i], *nodes[i], options.broken_off));
+      PESSOA_CHECK(await_ready(all[i], *nodes[i], options));
     return {};
   };
   auto done = start();

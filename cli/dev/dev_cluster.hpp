@@ -30,7 +30,8 @@ struct dev_node {
   int id = 0;
   process runs; // pid 0: never started
   node_addresses at;
-  int folder = 0; // 0: as its id. The cluster gives the ids, and may leave one out
+  int folder = 0;     // 0: as its id. The cluster gives the ids, and may leave one out
+  bool ready = false; // it has said so to this command, which started it
 
   // Names its directory, and chooses its default ports.
   [[nodiscard]] int place() const { return folder != 0 ? folder : id; }
@@ -70,9 +71,12 @@ std::vector<std::string> start_arguments(const std::string& data, const node_add
 struct start_options {
   bool dies_with_us = false;
   int broken_off = -1; // readable when the wait is to be cancelled
+  // For nodes that cannot become ready without others: they keep running if they are not ready by then, or if the wait is
+  // cancelled.
+  std::optional<std::chrono::milliseconds> leave_running_after{};
 };
 // Starts the processes, all at once, since the nodes of a stopped cluster need each other, and waits until they are ready;
-// fills in processes and addresses. `nodes` are some of the cluster's. After an error none of them runs. Errors: address_in_use
+// fills in processes, addresses and `ready`. `nodes` are some of the cluster's. After an error none of them runs. Errors: address_in_use
 // (another program listens on a port), timed_out, storage_failed, shutting_down (broken off); with the end of the node's log.
 result<void> start_nodes(dev_cluster& cluster, const std::vector<dev_node*>& nodes,
                          const start_options& options = {});

@@ -86,6 +86,20 @@ class Dev(World):
         self.assertEqual(json.loads(self.ok("profile", "list", "--output", "json").out),
                          [{"name": "former", "selected": True, "bootstrap": ["127.0.0.1:1"]}])
 
+    def test_start_without_a_majority_leaves_the_node_running_and_returns(self):
+        self.ok("dev", "up", "-n", "3")
+        self.ok("cluster", "health", "-e")
+        self.ok("produce", "t", "--create", stdin=b"one\n")
+        for number in "123":
+            self.ok("dev", "kill", number)
+        first = self.ok("dev", "start", "1", "--output", "json")
+        self.assertIn(b"waits for a majority of the nodes: node 2 is down, node 3 is down", first.err)
+        self.assertTrue(alive(first.json()["nodes"][0]["pid"]))
+        second = self.ok("dev", "start", "2", "--output", "json")
+        self.assertNotIn(b"majority", second.err)
+        self.assertEqual([node["state"] for node in second.json()["nodes"]], ["up", "up", "down"])
+        self.assertEqual(self.ok("consume", "t", "-n", "1").out, b"one\n")
+
     def test_records_lie_below_home_and_only_their_owner_reads_them(self):
         node = self.ok("dev", "up", "--output", "json", env={"XDG_DATA_HOME": "relative"}).json()["nodes"][0]
         cluster = self.path("home", ".local", "share", "pessoa", "dev")
