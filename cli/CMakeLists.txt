@@ -21,6 +21,7 @@ pessoa_library(pessoa_cli_words
     records/record_input.cpp
     records/record_json.cpp
     records/text_encoding.cpp
+    topic/setting_units.cpp
   LINK pessoa_schema nlohmann_json::nlohmann_json fmt::fmt)
 
 pessoa_precompiled(pessoa_cli_headers PRIVATE_LINK nlohmann_json::nlohmann_json fmt::fmt

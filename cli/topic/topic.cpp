@@ -1,13 +1,14 @@
 // pessoa topic: its commands, and the code that they share.
 #include "cli/topic/topic.hpp"
 
+#include "cli/topic/setting_units.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::cli {
 
 void add_topic_name(command app, std::string& target) {
   app.add_parsed(
-         "TOPIC", target,
+         "TOPIC,--topic", target,
          [](const std::string& text) -> result<std::string> {
            PESSOA_CHECK(check_topic_name(text));
            return text;
@@ -20,13 +21,13 @@ void add_topic_config(command app, std::map<std::string, std::string>& target, b
   std::string about = "KEY=VALUE of the topic's settings; may be repeated";
   if (empty_resets) about += "; an empty value restores the default";
   app.add_each_taken(
-      "-c,--topic-config",
+      "-c,--topic-config,--config",
       [&target, empty_resets](const std::string& entry) -> result<void> {
         auto equals = entry.find('=');
         if (equals == std::string::npos || equals == 0)
           return error{ec::invalid_argument, pessoa::quoted(entry) + " is not KEY=VALUE"};
         auto key = entry.substr(0, equals);
-        auto value = entry.substr(equals + 1);
+        PESSOA_TRY(auto value, setting_without_unit(key, entry.substr(equals + 1)));
         // Checked here with the table that the node uses, so that a slip costs no round trip.
         topic_config scratch;
         bool reset = empty_resets && value.empty();
@@ -45,7 +46,10 @@ std::string settings_footer() {
     name.resize(std::max<size_t>(name.size() + 1, 34), ' ');
     out += "  " + name + std::string{key.about} + " (" + std::string{key.type} + ")\n";
   }
-  return out;
+  return out
+         + "Values in ms take the units ms, s, m, h and d; those in bytes take kB, MB, GB, TB, KiB, MiB, GiB "
+           "and TiB.\n"
+           "Example: -c retention.ms=7d -c segment.bytes=256MiB -c retention.bytes=unlimited";
 }
 
 size_t replicas_of(const client::topic_info& topic) {

@@ -2,7 +2,9 @@
 #include "cli/command/table.hpp"
 #include "cli/command/values.hpp"
 #include "cli/json.hpp"
+#include "cli/topic/setting_units.hpp"
 #include "cli/topic/topic.hpp"
+#include "schema/topic_config.hpp"
 
 namespace pessoa::cli {
 
@@ -51,9 +53,14 @@ void print_table(console& term, const client::topic_description& found) {
                     number(p.log_start), number(p.high_watermark), number(p.log_end)});
   term.write(partitions.text());
   term.line("");
-  table config{{"setting", "value"}};
-  for (auto& entry : found.topic.config)
-    config.row({entry.first, entry.second});
+  table config{{"setting", "value", ""}};
+  auto defaults = topic_config{}.entries();
+  for (auto& [key, value] : found.topic.config) {
+    auto usual = defaults.find(key); // a newer node has more settings
+    bool changed = usual != defaults.end() && usual->second != value;
+    config.row({key, setting_with_unit(key, value),
+                changed ? "* changed from " + setting_with_unit(key, usual->second) : ""});
+  }
   term.write(config.text());
 }
 
