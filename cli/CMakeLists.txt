@@ -6,6 +6,8 @@ find_package(nlohmann_json REQUIRED)
 pessoa_library(pessoa_cli_words
   SOURCES
     bench/histogram.cpp
+    command/local_time.cpp
+    command/suggestions.cpp
     command/table.cpp
     command/values.cpp
     records/csv_input.cpp

@@ -25,7 +25,7 @@ result<void> check_addresses(std::string_view text, std::string_view origin) {
 } // namespace
 
 void add_connection(command app, connection_options& options) {
-  app.add_text("-b,--bootstrap,--bootstrap-server,--brokers", options.bootstrap,
+  app.add_text("-b,--bootstrap,--bootstrap-server,--brokers,--broker-list", options.bootstrap,
                "HOST:PORT[,...] of the cluster (PESSOA_BOOTSTRAP, the selected profile, 127.0.0.1:18880)");
   app.add_text("--profile", options.profile, "The profile that names the cluster");
 }

@@ -1,6 +1,6 @@
 // The cluster that a command connects to, and the connection.
 //
-// -b (also --bootstrap, --bootstrap-server, --brokers), else PESSOA_BOOTSTRAP, else --profile or the selected
+// -b (also --bootstrap, --bootstrap-server, --brokers, --broker-list), else PESSOA_BOOTSTRAP, else --profile or the selected
 // profile, else 127.0.0.1:18880. A profile that knows its cluster's id refuses another cluster behind the
 // same address.
 #pragma once

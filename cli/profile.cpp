@@ -52,7 +52,8 @@ result<profile> profile_store::load(const std::string& name) const {
   }
   if (!text) return text.error();
   auto parsed = json::parse(*text, nullptr, false);
-  auto damaged = error{ec::invalid_argument, "the profile " + path(name) + " is damaged: remove the file"};
+  auto damaged = error{ec::invalid_argument,
+                       "the profile " + path(name) + " is damaged: repair the file, or move it away"};
   if (!parsed.is_object() || !parsed.contains("bootstrap") || !parsed["bootstrap"].is_array()) return damaged;
   profile out;
   out.name = name;

@@ -47,7 +47,7 @@ constexpr error_info table[] = {
   {ec::unknown_result, "unknown_result", 20, c::unknown, "it may have been done: retry only with an idempotent producer"},
   {ec::timed_out, "timed_out", 7, c::unknown, "retry, or allow more time"},
   {ec::overloaded, "overloaded", 89, c::retriable, "wait a little and retry"},
-  {ec::disk_full, "disk_full", 56, c::retriable, "free space or delete topics; reads continue, and writes resume automatically"},
+  {ec::disk_full, "disk_full", 56, c::retriable, "free space on the disk, or enlarge it; reads continue, and writes resume automatically"},
   {ec::storage_failed, "storage_failed", 56, c::environment, "look at the node's log and at the disk, then restart the node"},
   {ec::corrupt_data, "corrupt_data", 2, c::environment, "data on disk is damaged: a node copies it again if others have it; otherwise restore its directory from a backup"},
   {ec::shutting_down, "shutting_down", 5, c::refresh, "retry on another node, or when this one is back"},

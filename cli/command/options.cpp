@@ -1,5 +1,6 @@
 #include "cli/command/options.hpp"
 
+#include "cli/command/suggestions.hpp"
 #include "schema/topic_config.hpp"
 
 #include <CLI/CLI.hpp>
@@ -38,21 +39,19 @@ std::vector<std::string> command_names(const CLI::App& app) {
   return out;
 }
 
-std::string guess(std::string_view word, const std::vector<std::string>& known) {
-  return nearest(word, {known.begin(), known.end()});
-}
-
 // The error for an unexpected word.
 std::string unknown_word(const std::string& word, const CLI::App& app, const std::string& command) {
   if (word.size() > 1 && word.front() == '-') {
     auto name = word.substr(0, word.find('='));
-    auto near = guess(name, flag_names(app));
+    auto near = suggest(name, flag_names(app));
+    // Kafka's tools write verbs as flags: --list, --describe.
+    if (name.starts_with("--") && near.empty()) near = suggest(name.substr(2), command_names(app));
     return "unknown flag " + pessoa::quoted(name) + " of '" + command + "'"
            + (near.empty() ? "" : "; did you mean " + near + "?");
   }
   auto commands = command_names(app);
   if (commands.empty()) return "unexpected argument " + pessoa::quoted(word) + " of '" + command + "'";
-  auto near = guess(word, commands);
+  auto near = suggest(word, commands);
   return "unknown command " + pessoa::quoted(word) + " of '" + command + "'"
          + (near.empty() ? "" : "; did you mean " + near + "?");
 }
@@ -64,7 +63,9 @@ std::string what_is_wrong(const CLI::ParseError& e, const CLI::App& root) {
   left.erase(std::remove(left.begin(), left.end(), "--"), left.end());
   bool incomplete = dynamic_cast<const CLI::RequiredError*>(&e) != nullptr;
   bool extra = dynamic_cast<const CLI::ExtrasError*>(&e) != nullptr;
-  if (!left.empty() && (extra || (incomplete && !command_names(app).empty())))
+  // A required option may be missing because its name was mistyped.
+  bool unknown_flag = !left.empty() && left.front().starts_with("--");
+  if (!left.empty() && (extra || (incomplete && (unknown_flag || !command_names(app).empty()))))
     return unknown_word(left.front(), app, found.second);
   if (incomplete && !command_names(app).empty()) {
     std::string names;
@@ -72,6 +73,9 @@ std::string what_is_wrong(const CLI::ParseError& e, const CLI::App& root) {
       names += (names.empty() ? "" : ", ") + name;
     return "'" + found.second + "' needs a command: " + names;
   }
+  for (auto* option : app.get_options())
+    if (incomplete && option->get_required() && option->get_positional() && option->count() == 0)
+      return "'" + found.second + "': " + option->get_name(true) + " is required";
   return "'" + found.second + "': " + e.what();
 }
 

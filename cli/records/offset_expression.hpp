@@ -1,7 +1,7 @@
 // The range to read, as users write it: start|end|N|+N|-N|@TIME|A:B.
 //
-// `beginning` is start. +N counts from the start, -N from the end; TIME is RFC 3339, milliseconds since 1970
-// or -1h. A:B reads from A up to, not including, B; either may be left out (10: , :end).
+// `beginning` and `earliest` are start, `latest` is end. +N counts from the start, -N from the end; offset_help lists the
+// forms of TIME. A:B reads from A up to, not including, B; either may be left out (10: , :end).
 #pragma once
 
 #include "schema/base/result.hpp"
@@ -11,6 +11,12 @@
 #include <string_view>
 
 namespace pessoa::cli {
+
+inline constexpr std::string_view offset_help =
+    "Offsets: start (or earliest), end (or latest), N, +N (from the start), -N (from the end), @TIME.\n"
+    "Times: @-1h for an hour ago; @18:00 (today), @2026-12-25 or @2026-12-25T18:00 in local time; RFC 3339; "
+    "seconds or\n"
+    "milliseconds since 1970.\n";
 
 struct place {
   enum class kind : uint8_t { start, end, exact, from_start, from_end, time } of = kind::start;
