@@ -14,6 +14,7 @@ pessoa_library(pessoa_cli_words
     records/csv_layout.cpp
     records/csv_parser.cpp
     records/csv_table.cpp
+    records/embedded_json.cpp
     records/input_format.cpp
     records/json_frames.cpp
     records/json_input.cpp
@@ -57,11 +58,15 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     group/group_seek.cpp
     profile.cpp
     profile_command.cpp
+    records/assignment_wait.cpp
     records/consume.cpp
+    records/consume_command.cpp
     records/consume_group.cpp
     records/delivery_log.cpp
     records/growth_watch.cpp
     records/input_source.cpp
+    records/latest_records.cpp
+    records/output_queue.cpp
     records/produce.cpp
     recover.cpp
     set_aside.cpp

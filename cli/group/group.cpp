@@ -1,6 +1,7 @@
 // pessoa group list | describe GROUP | members GROUP | seek GROUP --to PLACE | delete GROUP [--topic T] --yes
 #include "cli/group/group.hpp"
 #include "cli/command/table.hpp"
+#include "cli/records/consume.hpp"
 
 #include <set>
 
@@ -21,7 +22,7 @@ json members_as_json(const client::group_description& group) {
 namespace {
 
 void add_group_id(command app, std::string& target) {
-  app.add_text("GROUP", target, "The consumer group").required();
+  app.add_text("GROUP,--group", target, "The consumer group").required();
 }
 
 // -- list ---
@@ -124,13 +125,11 @@ void add_group(command root, invocation& inv) {
   add_output(who, o->as_json);
   add_connection(who, o->connection);
   auto seek = add("seek", "Reset the offsets of a group without members", seek_group);
-  seek.footer("Offsets: start, end, N, +N (from the start), -N (from the end), @TIME (RFC 3339, seconds or "
-              "milliseconds since\n"
-              "1970, or @-1h for an hour ago).\n"
-              "Example: pessoa group seek billing --to @-1h --dry-run");
+  seek.footer(std::string{offset_help} + "Example: pessoa group seek billing --to @-1h --dry-run");
   add_group_id(seek, o->id);
-  seek.add_parsed("--to", o->to, parse_place_now, "The new offset, for every partition").required();
+  seek.add_parsed("--to", o->to, parse_place_now, "The new offset, for every selected partition").required();
   seek.add_texts("--topic", o->topics, "Only this topic; may be repeated (all that the group has read)");
+  add_partitions(seek, o->partitions);
   seek.add_flag("--dry-run", o->dry_run, "Only show what would change");
   add_output(seek, o->as_json);
   add_connection(seek, o->connection);

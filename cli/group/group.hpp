@@ -16,6 +16,7 @@ struct group_options {
   std::string id;
   bool as_json = false, yes = false, watch = false, dry_run = false;
   place to;
+  std::vector<int64_t> partitions;
   std::vector<std::string> topics;
 };
 

@@ -38,9 +38,7 @@ client::result<moves> plan(const client::cluster& cluster, const client::group_d
   for (auto& name : topics) {
     auto topic = cluster.topic(name);
     if (!topic) return topic.error();
-    std::vector<client::topic_partition> all;
-    for (auto& partition : topic->partitions)
-      all.push_back({name, partition.index});
+    PESSOA_TRY(auto all, select_partitions({*topic}, o.partitions));
     PESSOA_TRY(auto logs, reader->offsets_of(all));
     for (size_t i = 0; i < all.size(); ++i) {
       auto& log = logs[i];

@@ -1,33 +1,70 @@
-// pessoa consume TOPIC: prints records. Follows, unless -e, -n or an end in -o says where to stop.
+// pessoa consume TOPIC...: prints records. Follows, unless -e, -n or an end in -o says where to stop.
 #include "cli/records/consume.hpp"
 #include "cli/command/interrupt.hpp"
 #include "cli/command/values.hpp"
 #include "cli/records/growth_watch.hpp"
-#include "cli/topic/topic.hpp"
+#include "cli/records/latest_records.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
-#include <mutex>
 
 namespace pessoa::cli {
 
-void append(const record_printer& format, std::string& out, const client::received& r) {
+consume_printer::consume_printer(console& term, const consume_options& o)
+    : term_(term), o_(o),
+      explain_tombstone_(term.error_is_terminal() && !o.null_text && o.format->has_verb('v')) {}
+
+void consume_printer::append(std::string& out, const client::received& r) {
+  if (!r.value && std::exchange(explain_tombstone_, false))
+    term_.say(fmt::format(
+        "offset {} of {}-{} is a tombstone, which prints like an empty value; -Z NULL would mark it",
+        r.offset, r.topic, r.partition));
+  auto null = o_.null_text ? std::optional{as_bytes(*o_.null_text)} : std::nullopt;
   record_view view;
   view.time = timestamp{r.timestamp_ms};
-  view.key = r.key ? std::optional{as_bytes(*r.key)} : std::nullopt;
-  view.value = r.value ? std::optional{as_bytes(*r.value)} : std::nullopt;
+  view.key = r.key ? std::optional{as_bytes(*r.key)} : null;
+  view.value = r.value ? std::optional{as_bytes(*r.value)} : null;
   for (auto& h : r.headers)
     view.headers.push_back({h.key, h.value ? std::optional{as_bytes(*h.value)} : std::nullopt});
-  format.append(out, {r.topic, partition_id{r.partition}, offset{r.offset}, &view});
+  o_.format->append(out, {r.topic, partition_id{r.partition}, offset{r.offset}, &view});
 }
 
-client::result<opened_topic> open_topic(const client::settings& settings, const std::string& name) {
+client::result<opened_topics> open_topics(const client::settings& settings,
+                                          const std::vector<std::string>& names) {
   PESSOA_TRY(auto cluster, client::cluster::connect(settings));
-  PESSOA_TRY(auto topic, cluster.topic(name));
+  std::vector<client::topic_info> topics;
+  for (auto& name : names) {
+    PESSOA_TRY(auto topic, cluster.topic(name));
+    topics.push_back(std::move(topic));
+  }
   PESSOA_TRY(auto reader, client::consumer::create(cluster, settings));
-  return opened_topic{std::move(cluster), std::move(topic), std::move(reader)};
+  return opened_topics{std::move(cluster), std::move(topics), std::move(reader)};
+}
+
+std::vector<client::topic_partition> partitions_of(const std::vector<client::topic_info>& topics) {
+  std::vector<client::topic_partition> all;
+  for (auto& topic : topics)
+    for (auto& partition : topic.partitions)
+      all.push_back({topic.name, partition.index});
+  return all;
+}
+
+client::result<std::vector<client::topic_partition>>
+select_partitions(const std::vector<client::topic_info>& topics, const std::vector<int64_t>& indexes) {
+  auto all = partitions_of(topics);
+  if (indexes.empty()) return all;
+  for (auto& topic : topics)
+    for (auto index : indexes)
+      if (static_cast<size_t>(index) >= topic.partitions.size())
+        return client::error{ec::unknown_partition,
+                             fmt::format("{} has no partition {}: its partitions are 0 to {}", topic.name,
+                                         index, static_cast<int64_t>(topic.partitions.size()) - 1)};
+  std::erase_if(all, [&](auto& at) {
+    return std::find(indexes.begin(), indexes.end(), at.partition) == indexes.end();
+  });
+  return all;
 }
 
 client::result<int64_t> offset_of(const client::consumer& reader, const place& where,
@@ -40,11 +77,6 @@ client::result<int64_t> offset_of(const client::consumer& reader, const place& w
 
 namespace {
 
-timestamp wall_clock() {
-  auto now = std::chrono::system_clock::now().time_since_epoch();
-  return timestamp{std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
-}
-
 // One partition's share of the run.
 struct share {
   int64_t begin = 0;
@@ -55,23 +87,13 @@ struct share {
 class consume_run {
 public:
   consume_run(console& term, const consume_options& o, client::consumer consumer)
-      : term_(term), o_(o), consumer_(std::move(consumer)) {}
+      : term_(term), o_(o), consumer_(std::move(consumer)), printer_(term, o) {}
 
   // Decides where each partition begins and ends.
-  client::result<void> prepare(const client::topic_info& topic, const interrupts& signals) {
-    std::vector<client::topic_partition> all;
-    if (o_.partitions.empty()) {
-      for (auto& p : topic.partitions)
-        all.push_back({o_.topic, p.index});
-    }
-    for (auto index : o_.partitions) {
-      client::topic_partition at{o_.topic, static_cast<int32_t>(index)};
-      if (static_cast<size_t>(index) >= topic.partitions.size())
-        return client::error{ec::unknown_partition,
-                             fmt::format("{} has no partition {}: its partitions are 0 to {}", o_.topic,
-                                         index, static_cast<int64_t>(topic.partitions.size()) - 1)};
-      if (std::find(all.begin(), all.end(), at) == all.end()) all.push_back(at);
-    }
+  client::result<void> prepare(const std::vector<client::topic_info>& topics, const interrupts& signals) {
+    for (auto& topic : topics)
+      sizes_.push_back(topic.partitions.size());
+    PESSOA_TRY(auto all, select_partitions(topics, o_.partitions));
     PESSOA_CHECK(consumer_.assign(all));
     if (o_.range.from == place{} && !o_.range.to && !o_.stop_at_end) return follow_from_start(all);
     PESSOA_TRY(auto logs, consumer_.offsets_of(all));
@@ -87,14 +109,14 @@ public:
       if (begins[i] < log.start || begins[i] > log.end)
         return client::error{ec::offset_out_of_range,
                              fmt::format("offset {} is not in partition {} of {}, which holds {} to {}",
-                                         begins[i], all[i].partition, o_.topic, log.start, log.end)};
+                                         begins[i], all[i].partition, all[i].topic, log.start, log.end)};
       share s{begins[i], std::nullopt};
       if (o_.range.to) s.end = ends[i];
       if (o_.stop_at_end) s.end = std::min(s.end.value_or(log.end), log.end);
       if (s.done_at(s.begin))
         PESSOA_CHECK(consumer_.pause({all[i]}));
       else
-        open_[all[i].partition] = s;
+        open_[all[i]] = s;
       PESSOA_CHECK(consumer_.seek(all[i], s.begin));
     }
     follows_ = std::any_of(open_.begin(), open_.end(), [](auto& s) { return !s.second.end; });
@@ -104,10 +126,10 @@ public:
   // Prints until it is done, is told to stop, or stdout is closed. The signals' watch calls stop().
   client::result<void> print_all(const growth_watch* growth) {
     if (follows_ && term_.error_is_terminal() && !o_.count)
-      term_.say("following " + o_.topic + "; Ctrl-C stops, -e would stop at the end");
+      term_.say("following " + join(o_.topics, ", ") + "; Ctrl-C stops, -e would stop at the end");
     while (!open_.empty() && !stopped_ && !enough()) {
-      if (growth != nullptr && growth->partitions() > open_.size())
-        PESSOA_CHECK(take_in(growth->partitions()));
+      for (size_t topic = 0; growth != nullptr && topic < sizes_.size(); ++topic)
+        if (auto size = growth->partitions(topic); size > sizes_[topic]) PESSOA_CHECK(take_in(topic, size));
       // Takes available records without waiting; before a wait everything is written out.
       auto batch = consumer_.poll(std::chrono::milliseconds{0});
       if (batch && batch->empty()) {
@@ -120,6 +142,8 @@ public:
         if (!take(record)) return {};
       }
     }
+    // After an interruption the values that were found may not be the newest.
+    if (o_.latest && !stopped_) print_latest();
     return {};
   }
 
@@ -135,7 +159,7 @@ private:
   // The end is not asked for: a leader that has lost its followers cannot report it, and still serves records.
   client::result<void> follow_from_start(const std::vector<client::topic_partition>& all) {
     for (auto& at : all)
-      open_[at.partition] = {};
+      open_[at] = {};
     follows_ = true;
     return consumer_.seek_to_start();
   }
@@ -158,18 +182,20 @@ private:
   }
 
   // Partitions that were added since: all that is in them is new.
-  client::result<void> take_in(size_t partitions) {
-    auto first = static_cast<int32_t>(open_.size()), end = static_cast<int32_t>(partitions);
-    std::vector<client::topic_partition> all;
-    for (int32_t index = 0; index < end; ++index)
-      all.push_back({o_.topic, index});
+  client::result<void> take_in(size_t topic, size_t partitions) {
+    auto& name = o_.topics[topic];
+    auto first = static_cast<int32_t>(std::exchange(sizes_[topic], partitions)),
+         end = static_cast<int32_t>(partitions);
+    auto all = consumer_.assignment();
+    for (auto index = first; index < end; ++index)
+      all.push_back({name, index});
     PESSOA_CHECK(consumer_.assign(all));
     for (auto index = first; index < end; ++index) {
-      PESSOA_CHECK(consumer_.seek_to_start({o_.topic, index}));
-      open_[index] = {};
+      PESSOA_CHECK(consumer_.seek_to_start({name, index}));
+      open_[{name, index}] = {};
     }
     term_.say(
-        fmt::format("{} has {} partitions now: {} is followed too", o_.topic, end,
+        fmt::format("{} has {} partitions now: {} is followed too", name, end,
                     first + 1 == end ? std::to_string(first) : fmt::format("{} to {}", first, end - 1)));
     return {};
   }
@@ -178,19 +204,35 @@ private:
 
   // Returns false if stdout is closed or enough was printed.
   bool take(const client::received& r) {
-    auto found = open_.find(r.partition);
+    current_.topic = r.topic;
+    current_.partition = r.partition;
+    auto found = open_.find(current_);
     // A partition that is done may have had more in the same batch.
     if (found == open_.end() || found->second.done_at(r.offset)) return true;
     if (enough()) return false;
-    append(*o_.format, term_.buffer(), r);
-    ++printed_;
     if (found->second.done_at(r.offset + 1)) finish(found);
+    if (!o_.latest) return print(r);
+    latest_.add(r);
+    return true;
+  }
+
+  // Returns false if stdout is closed.
+  bool print(const client::received& r) {
+    printer_.append(term_.buffer(), r);
+    ++printed_;
     return term_.settle();
   }
 
-  std::map<int32_t, share>::iterator finish(std::map<int32_t, share>::iterator at) {
+  void print_latest() {
+    latest_.for_each([this](const client::received& r) { return print(r) && !enough() && !stopped_; });
+    if (auto count = latest_.without_key(); count > 0)
+      term_.warn("--latest leaves out records without a key: " + format_count(count));
+  }
+
+  std::map<client::topic_partition, share>::iterator
+  finish(std::map<client::topic_partition, share>::iterator at) {
     // The partition is done; a failure here only means that some more is fetched and ignored.
-    (void)consumer_.pause({client::topic_partition{o_.topic, at->first}});
+    (void)consumer_.pause({at->first});
     return open_.erase(at);
   }
 
@@ -198,8 +240,7 @@ private:
   // reported.
   void idle() {
     for (auto at = open_.begin(); at != open_.end();) {
-      auto position =
-          at->second.end ? consumer_.position({o_.topic, at->first}) : client::result<int64_t>{-1};
+      auto position = at->second.end ? consumer_.position(at->first) : client::result<int64_t>{-1};
       if (position && at->second.done_at(*position))
         at = finish(at);
       else
@@ -215,28 +256,33 @@ private:
   console& term_;
   const consume_options& o_;
   client::consumer consumer_;
-  std::map<int32_t, share> open_; // partitions that are not done
+  consume_printer printer_;
+  latest_records latest_;
+  std::vector<size_t> sizes_;                     // the number of partitions of each topic
+  client::topic_partition current_;               // reused, so that a record costs no allocation
+  std::map<client::topic_partition, share> open_; // partitions that are not done
   int64_t printed_ = 0;
   bool follows_ = false;
   std::atomic<bool> stopped_{false};
   std::string told_;
 };
 
-int consume(console& term, const consume_options& o) {
-  if (o.group) return consume_in_group(term, o);
+} // namespace
+
+int consume_alone(console& term, const consume_options& o) {
   auto to = resolve(o.connection, term);
   if (!to) return term.fail(to.error());
   auto settings = settings_for(*to);
   settings.set("auto.offset.reset", "none").value(); // records that are gone are told, not skipped
   settings.set("max.poll.records", "10000").value();
-  auto opened = open_topic(settings, o.topic);
+  auto opened = open_topics(settings, o.topics);
   if (!opened) return fail(term, opened.error());
 
   interrupts signals;
   consume_run run{term, o, opened->reader};
-  if (auto ready = run.prepare(opened->topic, signals); !ready) return fail(term, ready.error());
+  if (auto ready = run.prepare(opened->topics, signals); !ready) return fail(term, ready.error());
   std::optional<growth_watch> growth;
-  if (run.grows()) growth.emplace(opened->cluster, o.topic);
+  if (run.grows()) growth.emplace(opened->cluster, o.topics);
   auto ended = [&] {
     end_watch watch{signals, term.output(), [&run] { run.stop(); }};
     return run.print_all(growth ? &*growth : nullptr);
@@ -245,45 +291,6 @@ int consume(console& term, const consume_options& o) {
   if (!ended && !signals.raised()) return fail(term, ended.error());
   term.flush();
   return exit_ok;
-}
-
-} // namespace
-
-void add_consume(command parent, invocation& inv) {
-  auto app = parent.add_subcommand("consume", "Print records of a topic");
-  app.footer(
-      "Formats: %t topic, %p partition, %o offset, %k key, %v value, %h headers, %d timestamp in "
-      "milliseconds;\n"
-      "\\n \\t \\r \\0 \\\\ and %% stand for themselves. json prints one object per line.\n"
-      "Offsets: start, end, N, +N (from the start), -N (from the end), @TIME (RFC 3339, seconds or "
-      "milliseconds since 1970, or\n"
-      "@-1h for an hour ago), A:B (from A up to, not including, B; B is taken as it is at the start).\n"
-      "Example: pessoa consume orders -o @-1h -e -f '%o %k %v\\n'");
-  auto o = std::make_shared<consume_options>();
-  o->format = record_printer::parse("%v\\n").value();
-  add_topic_name(app, o->topic);
-  app.add_parsed(
-      "-o,--offset", o->range, [](const std::string& t) { return parse_offset(t, wall_clock()); },
-      "Start offset, or range of offsets (start)");
-  app.add_each_taken(
-      "-p,--partition",
-      [o](const std::string& text) -> result<void> {
-        PESSOA_TRY(auto index, parse_integer(text, 0, INT32_MAX, "a partition"));
-        o->partitions.push_back(index);
-        return {};
-      },
-      "Only this partition; may be repeated (all)");
-  app.add_parsed(
-      "-n,--count", o->count,
-      [](const std::string& t) { return parse_integer(t, 1, INT64_MAX, "a number of records"); },
-      "Stop after this many records");
-  app.add_flag("-e,--end", o->stop_at_end, "Stop at the current end of the topic");
-  app.add_text("-g,--group", o->group, "Join this consumer group, and resume from its committed offsets");
-  app.add_parsed(
-      "-f,--format", o->format, [](const std::string& t) { return record_printer::parse(t); },
-      "How to print a record, or json ('%v\\n')");
-  add_connection(app, o->connection);
-  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return consume(term, *o); }; });
 }
 
 } // namespace pessoa::cli

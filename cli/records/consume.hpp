@@ -14,28 +14,50 @@ namespace pessoa::cli {
 
 struct consume_options {
   connection_options connection;
-  std::string topic;
+  std::vector<std::string> topics; // no name twice
   reading_range range;
   std::vector<int64_t> partitions;
   std::optional<int64_t> count;
   bool stop_at_end = false;
+  bool latest = false;
   std::optional<std::string> group;
   std::optional<record_printer> format;
+  std::optional<std::string> null_text;
 };
 
-void append(const record_printer& format, std::string& out, const client::received& record);
+// Prints records as the options say.
+class consume_printer {
+public:
+  consume_printer(console& term, const consume_options& o);
+  void append(std::string& out, const client::received& record);
+
+private:
+  console& term_;
+  const consume_options& o_;
+  bool explain_tombstone_; // the first one that looks like an empty value
+};
+
 // The offset that a place means in this partition now.
 client::result<int64_t> offset_of(const client::consumer& reader, const place& where,
                                   const client::topic_partition& at, const log_bounds& log);
 
-// The topic, and a reader for it.
-struct opened_topic {
+// The topics, and a reader for them.
+struct opened_topics {
   client::cluster cluster;
-  client::topic_info topic;
+  std::vector<client::topic_info> topics;
   client::consumer reader;
 };
-client::result<opened_topic> open_topic(const client::settings& settings, const std::string& name);
+client::result<opened_topics> open_topics(const client::settings& settings,
+                                          const std::vector<std::string>& names);
+std::vector<client::topic_partition> partitions_of(const std::vector<client::topic_info>& topics);
+// These partitions of each topic; all of them if `indexes` is empty. Error: unknown_partition.
+client::result<std::vector<client::topic_partition>>
+select_partitions(const std::vector<client::topic_info>& topics, const std::vector<int64_t>& indexes);
 
+// -p,--partition, which may be repeated.
+void add_partitions(command app, std::vector<int64_t>& target);
+
+int consume_alone(console& term, const consume_options& o);
 int consume_in_group(console& term, const consume_options& o);
 
 } // namespace pessoa::cli

@@ -6,15 +6,17 @@ namespace {
 constexpr std::chrono::seconds interval{2};
 } // namespace
 
-growth_watch::growth_watch(client::cluster cluster, std::string topic)
-    : cluster_(std::move(cluster)), thread_([this, topic = std::move(topic)] { run(topic); }) {}
+growth_watch::growth_watch(client::cluster cluster, std::vector<std::string> topics)
+    : cluster_(std::move(cluster)), partitions_(topics.size()),
+      thread_([this, topics = std::move(topics)] { run(topics); }) {}
 
-void growth_watch::run(const std::string& topic) {
+void growth_watch::run(const std::vector<std::string>& topics) {
   std::unique_lock lock{mutex_};
   while (!changed_.wait_for(lock, interval, [this] { return stopped_; })) {
     lock.unlock();
     // Errors of the topic are reported by the reader.
-    if (auto found = cluster_.topic(topic)) partitions_ = found->partitions.size();
+    for (size_t i = 0; i < topics.size(); ++i)
+      if (auto found = cluster_.topic(topics[i])) partitions_[i] = found->partitions.size();
     lock.lock();
   }
 }

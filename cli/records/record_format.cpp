@@ -2,6 +2,7 @@
 
 #include "cli/records/record_json.hpp"
 
+#include <algorithm>
 #include <charconv>
 
 namespace pessoa::cli {
@@ -128,16 +129,18 @@ result<record_printer> record_printer::parse(std::string_view spec) {
   return out;
 }
 
+bool record_printer::has_verb(char verb) const {
+  return std::any_of(pieces_.begin(), pieces_.end(), [&](auto& piece) { return piece.verb == verb; });
+}
+
 bool record_printer::shows_content() const {
-  for (auto& piece : pieces_)
-    if (piece.verb == 'k' || piece.verb == 'v' || piece.verb == 'h') return true;
-  return json_;
+  return json_ || has_verb('k') || has_verb('v') || has_verb('h');
 }
 
 void record_printer::append(std::string& out, const placed_record& placed) const {
   auto& record = *placed.record;
   if (json_) {
-    append_json_record(out, placed);
+    append_json_record(out, placed, embed_json_);
     return;
   }
   for (auto& piece : pieces_) {

@@ -42,12 +42,15 @@ public:
   static result<record_printer> parse(std::string_view spec);
   void append(std::string& out, const placed_record& placed) const;
   [[nodiscard]] bool json() const { return json_; }
+  [[nodiscard]] bool has_verb(char verb) const;
+  void embed_json_values() { embed_json_ = true; } // cli/records/embedded_json.hpp
   // Does it print key, value or headers, so that they must be kept until then?
   [[nodiscard]] bool shows_content() const;
 
 private:
   std::vector<format_piece> pieces_;
   bool json_ = false;
+  bool embed_json_ = false;
 };
 
 } // namespace pessoa::cli

@@ -1,5 +1,7 @@
 #include "cli/records/record_json.hpp"
 
+#include "cli/records/embedded_json.hpp"
+
 #include <array>
 #include <charconv>
 #include <cstring>
@@ -103,7 +105,7 @@ void append_json_bytes(std::string& out, const std::optional<byte_view>& data) {
   }
 }
 
-void append_json_record(std::string& out, const placed_record& placed) {
+void append_json_record(std::string& out, const placed_record& placed, bool embed_json) {
   auto& record = *placed.record;
   out.append("{\"topic\":");
   append_json_string(out, placed.topic);
@@ -113,7 +115,8 @@ void append_json_record(std::string& out, const placed_record& placed) {
   out.append(",\"key\":");
   append_json_bytes(out, record.key);
   out.append(",\"value\":");
-  append_json_bytes(out, record.value);
+  if (!embed_json || !record.value || !append_embedded_json(out, as_text(*record.value)))
+    append_json_bytes(out, record.value);
   out.append(",\"headers\":[");
   bool first = true;
   for (auto& header : record.headers) {

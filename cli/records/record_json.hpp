@@ -19,7 +19,7 @@ void append_json_string(std::string& out, std::string_view text);
 // null, a string, or {"base64":...}.
 void append_json_bytes(std::string& out, const std::optional<byte_view>& data);
 // With the newline.
-void append_json_record(std::string& out, const placed_record& placed);
+void append_json_record(std::string& out, const placed_record& placed, bool embed_json = false);
 
 std::string base64(std::string_view data);
 std::optional<std::string> from_base64(std::string_view text);

@@ -58,6 +58,43 @@ TEST_CASE("cli: a slip of the fingers is answered with the nearest known word", 
   CHECK_THAT(run({"version", "--outptu=json"}).err, Contains("did you mean --output?"));
 }
 
+TEST_CASE("cli: a word of another tool is answered with ours", "[cli]") {
+  CHECK_THAT(run({"group", "reset", "g"}).err, Contains("did you mean seek?"));
+  CHECK_THAT(run({"group", "lag", "g"}).err, Contains("did you mean describe?"));
+  CHECK_THAT(run({"topic", "--list"}).err, Contains("did you mean list?"));
+  CHECK_THAT(run({"group", "seek", "g", "--to-earliest"}).err, Contains("did you mean --to earliest?"));
+  CHECK_THAT(run({"topic", "create"}).err, Contains("TOPIC is required"));
+}
+
+TEST_CASE("cli: no hint suggests a word that destroys", "[cli]") {
+  using words = std::vector<std::string>;
+  auto arguments =
+      GENERATE(words{"topic", "delet", "t"}, words{"group", "select", "g"}, words{"topic", "--delete"},
+               words{"dev", "dwon"}, words{"dev", "kil", "1"}, words{"dev", "down", "--merge"},
+               words{"topic", "delete", "t", "--yet"}, words{"discover"});
+  auto ended = run(arguments);
+  CAPTURE(arguments);
+  CHECK(ended.status == 2);
+  CHECK_THAT(ended.err, Contains("unknown") && !Contains("did you mean"));
+  for (auto& error : pessoa::all_errors())
+    CHECK_THAT(std::string{error.hint}, !Contains("delete ") && !Contains("remove "));
+}
+
+TEST_CASE("cli: options of consume that contradict each other are refused", "[cli]") {
+  auto refusal = [](std::vector<std::string> flags) {
+    flags.insert(flags.begin(), {"consume", "t"});
+    auto ended = run(flags);
+    CHECK(ended.status == 2);
+    return ended.err;
+  };
+  CHECK_THAT(refusal({"--latest", "-g", "g"}), Contains("--latest cannot be used with -g"));
+  CHECK_THAT(refusal({"--from-beginning", "-o", "end"}), Contains("give one of them"));
+  CHECK_THAT(refusal({"--output", "json", "-f", "%v"}), Contains("leave -f out"));
+  CHECK_THAT(refusal({"--embed-json", "-f", "%v"}), Contains("leave -f out"));
+  CHECK_THAT(refusal({"-f", "json", "-Z", "NULL"}), Contains("-Z cannot be used with JSON"));
+  CHECK_THAT(refusal({"a b"}), Contains("topic name"));
+}
+
 TEST_CASE("cli: help is data, goes to stdout and ends with 0 on every level", "[cli]") {
   for (auto& arguments :
        {std::vector<std::string>{"--help"}, {"start", "--help"}, {"profile", "use", "-h"}}) {

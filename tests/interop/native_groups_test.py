@@ -90,8 +90,7 @@ class Natives(Members):
         self.assertEqual(got[9][:6], b"000009")
         rest = self.ok("consume", topic, "-g", self.group, "-e").out.splitlines()
         self.assertEqual(rest[-1][:6], b"004999")
-        # The pipe and the reader had accepted 64 KiB each, and one more piece of that size.
-        self.assertLess(int(rest[0][:6]), 10 + 3 * 65536 // 507)
+        self.assertEqual(rest[0][:6], b"000010")
         self.assertEqual(len(rest), 5000 - int(rest[0][:6]))
 
     def test_the_place_to_begin_holds_only_where_nothing_is_committed(self):

@@ -38,6 +38,31 @@ class Topic(World):
         self.assertIn("one consumer", err)
         self.assertIn("retention.ms=-1", err)
 
+    def test_settings_take_units_and_the_table_shows_them(self):
+        self.ok("topic", "create", "t", "-c", "retention.ms=3d", "-c", "retention.bytes=1GB")
+        self.ok("topic", "alter", "t", "-c", "segment.bytes=256MiB")
+        config = self.ok("topic", "describe", "t", "--output", "json").json()["config"]
+        self.assertEqual([config[key] for key in ("retention.ms", "retention.bytes", "segment.bytes")],
+                         ["259200000", "1000000000", "268435456"])
+        rows = [" ".join(line.split()) for line in self.ok("topic", "describe", "t").out.decode().splitlines()]
+        self.assertEqual([row for row in rows if "*" in row],
+                         ["retention.bytes 1GB * changed from unlimited", "retention.ms 3d * changed from 7d",
+                          "segment.bytes 256MiB * changed from 1GiB"])
+        self.assertIn("max.compaction.lag.ms unlimited", rows)
+        self.fails(2, "retention.ms='1GiB' is not .* such as .*7d", "topic", "alter", "t", "-c", "retention.ms=1GiB")
+
+    def test_the_flags_of_kafkas_tools_are_understood(self):
+        topic = ("--bootstrap-server", self.node.rpc, "--topic", "t")
+        self.ok("topic", "create", *topic, "--partitions", "2", "--replication-factor", "1", "--config", "retention.ms=1h")
+        self.ok("topic", "alter", *topic, "--partitions", "3")
+        found = self.ok("topic", "describe", *topic, "--output", "json").json()
+        self.assertEqual((len(found["partitions"]), found["config"]["retention.ms"]), (3, "3600000"))
+        with open(self.path("input"), "wb") as file:
+            file.write(b"a\nb\n")
+        self.ok("produce", *topic, "-p", "0", self.path("input"))
+        self.assertEqual(self.ok("consume", *topic, "--from-beginning", "--max-messages", "1", "--group", "g").out, b"a\n")
+        self.assertEqual(self.ok("group", "describe", "--group", "g", "--output", "json").json()["id"], "g")
+
     def names(self):
         return [t["name"] for t in self.ok("topic", "list", "--output", "json").json()]
 
