@@ -158,11 +158,11 @@ void classic_members::replace(request_id id, members::iterator old, const join_g
   bool leads = header_.leader == before;
   if (leads) header_.leader = name;
 
-  bool as_before = phase_ == phase::stable && has_same_subscription(who, asked);
+  bool as_before = phase_ == phase::stable && has_same_subscription(who, asked) && !was_revoking(who);
   std::vector<group_record> records;
   auto& now = members_[name] = std::move(who);
   park(id, now, asked, at);
-  as_before = as_before && !needs_rebalance(at.topics);
+  as_before = as_before && keeps_protocol();
   // Otherwise the record keeps the former subscription, so that a new coordinator rebalances as well.
   if (as_before) record_metadata(now, at);
   if (now.logged) {

@@ -153,8 +153,10 @@ private:
   void record_metadata(member& who, const context& at) const;
   // Whether a restarted static member offers the group's protocol, with the topics of its former process.
   [[nodiscard]] bool has_same_subscription(const member& former, const join_group& asked) const;
-  // Whether a rebalance now would choose another protocol, or assign a partition that has no owner.
-  [[nodiscard]] bool needs_rebalance(const group_topics& topics) const;
+  // Whether the former process may have ended before it asked for the second round of a cooperative rebalance.
+  [[nodiscard]] bool was_revoking(const member& former) const;
+  // Whether a rebalance now would choose the same protocol.
+  [[nodiscard]] bool keeps_protocol() const;
 
   group_header& header_;
   phase phase_ = phase::empty;

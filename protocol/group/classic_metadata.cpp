@@ -56,20 +56,23 @@ bool classic_members::has_same_subscription(const member& former, const join_gro
   return topics ? topics == topics_in_subscription(offered->metadata) : before == offered->metadata;
 }
 
-bool classic_members::needs_rebalance(const group_topics& topics) const {
-  // Members from the log are known to offer only the chosen protocol.
-  const bool all_offers_known = std::none_of(members_.begin(), members_.end(),
-                                             [](auto& each) { return each.second.protocols.empty(); });
-  if (all_offers_known && choose_protocol() != header_.protocol) return true;
-  // The former process may have ended before it asked for the second round of a cooperative rebalance.
-  for (const auto& name : subscribed_topics().value_or(std::set<std::string>{})) {
-    auto topic = topics.find(name);
-    for (int32_t index = 0; topic && index < topic->partitions; ++index) {
-      auto found = owners_.find({name, index});
-      if (found == owners_.end() || found->second.gives_up) return true;
-    }
-  }
+bool classic_members::was_revoking(const member& former) const {
+  if (header_.protocol_type != "consumer") return false;
+  if (former.protocols.empty() && former.known.metadata.empty())
+    return header_.protocol.find("cooperative") != std::string::npos;
+  const auto subscription = read_consumer_subscription(metadata_of(former)).value_or(consumer_subscription{});
+  for (const auto& [topic, indexes] : subscription.owned)
+    for (const auto index : indexes)
+      if (auto found = owners_.find({topic, index}); found == owners_.end() || found->second.gives_up)
+        return true;
   return false;
+}
+
+bool classic_members::keeps_protocol() const {
+  // Members from the log are known to offer only the chosen protocol.
+  return std::any_of(members_.begin(), members_.end(),
+                     [](auto& each) { return each.second.protocols.empty(); })
+         || choose_protocol() == header_.protocol;
 }
 
 std::optional<std::set<std::string>> classic_members::subscribed_topics() const {

@@ -75,6 +75,7 @@ struct static_group : group_world {
 
 TEST_CASE("group: a static member that restarts with the same topics causes no rebalance", "[group]") {
   static_group w{GENERATE(feature_level_1, feature_level_2)};
+  w.topics.set("t", 3); // an assignor may leave partitions out
   if (GENERATE(false, true)) w.fail_over();
   auto joined = w.ask<p::group_joined>(static_join("a", {{"t"}, {}}));
   CHECK(joined.generation == w.generation);
@@ -117,7 +118,7 @@ TEST_CASE(
     "group: a static member that restarts between the rounds of a cooperative rebalance starts the second",
     "[group]") {
   static_group w;
-  w.subscribe_first({"t"});
+  w.rebalance(static_join("a", w.first_subscription, w.a), static_join("b", w.second_subscription, w.b));
   w.assign({}, {{"t", {1}}});
   if (GENERATE(false, true)) w.fail_over();
   CHECK_FALSE(w.answered(w.send(static_join("a", {{"t"}, {}}))));
