@@ -94,7 +94,7 @@ TEST_CASE("group records: what is cut, longer or newer is refused", "[groups]") 
       if (!without_session(record, read(bad))) CHECK_FALSE(read(bad).ok());
     }
     auto bad = good;
-    bad.value->push_back(0);
+    bad.value->insert(bad.value->end(), 2, 0); // one more could be a member's empty metadata
     CHECK(read(bad).error().code == ec::corrupt_data);
     bad = good;
     bad.value->front() = 2;
