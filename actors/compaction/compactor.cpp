@@ -1,6 +1,5 @@
 #include "actors/compaction/compactor.hpp"
 
-#include "protocol/partition/compaction.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -34,6 +33,10 @@ public:
     return next_ == phase::beginning || next_ == phase::installing || next_ == phase::ending;
   }
   [[nodiscard]] bool over() const { return next_ == phase::over; }
+  // Nullopt unless it has gone over the whole log.
+  [[nodiscard]] std::optional<protocol::kept_tombstones> tombstones() const {
+    return completed_ ? std::optional{rules_.tombstones()} : std::nullopt;
+  }
   // Read since this was asked last.
   uint64_t take_bytes() { return std::exchange(bytes_, 0); }
 
@@ -68,6 +71,7 @@ public:
       PESSOA_CHECK(log.note_compacted(rules_.end()));
       PESSOA_PROBE("log_compacted");
       env_.counters->compactions.fetch_add(1, std::memory_order_relaxed);
+      completed_ = true;
       next_ = phase::over;
       return {};
     case phase::over:
@@ -115,10 +119,11 @@ private:
   std::unique_ptr<persistence::log_rewrite> rewrite_;
   phase next_ = phase::reading;
   uint64_t bytes_ = 0;
+  bool completed_ = false;
 };
 
 void compactor::go_on(const topic_config& config, offset high_watermark, offset cleaned_by_all) {
-  if (working_ || resting_) return;
+  if (working_ || resting_ || rolling_) return;
   if (!round_) begin(config, high_watermark, cleaned_by_all);
   if (!round_ || round_->alone()) return;
   working_ = true;
@@ -136,7 +141,14 @@ void compactor::begin(const topic_config& config, offset high_watermark, offset 
   if (!config.compacts() || log.failed() || (not_before_ && env.time->now() < *not_before_)) return;
   auto wall = env.time->wall();
   auto there = log.backlog(high_watermark, wall - config.min_compaction_lag_ms);
-  if (!protocol::compaction_due(there.clean_bytes, there.dirty_bytes, there.oldest, config, wall)) return;
+  if (!tombstones_) tombstones_ = protocol::kept_tombstones::unknown(wall, config);
+  const bool purges = there.clean_bytes > 0 && tombstones_->removable(wall, cleaned_by_all);
+  if (!purges
+      && !protocol::compaction_due(there.clean_bytes, there.dirty_bytes, there.oldest, config, wall)) {
+    // Only closed segments are compacted, and the record that would close this one may never come.
+    rolling_ = log.roll_due(wall);
+    return;
+  }
   if (env.compacting.exchange(true)) return rest(busy_pause);
   protocol::compaction_settings settings{env.compaction_keys_max, config.delete_retention_ms, cleaned_by_all};
   round_ = std::make_shared<round>(
@@ -151,18 +163,30 @@ void compactor::finished(const compaction_done& done) {
   pause_or_end(done.outcome);
 }
 
-bool compactor::wants_to_be_alone() const { return round_ && !working_ && round_->alone(); }
+bool compactor::wants_to_be_alone() const { return !working_ && (rolling_ || (round_ && round_->alone())); }
 
 std::function<result<void>()> compactor::work_alone() {
   PESSOA_ASSERT(wants_to_be_alone());
   working_ = alone_ = true;
+  if (rolling_) return [log = options_.log] { return log->roll(); };
   return [log = options_.log, round = round_] { return round->work(*log); };
 }
 
 void compactor::finished_alone(const result<void>& outcome) {
   PESSOA_ASSERT(alone_);
   working_ = alone_ = false;
-  pause_or_end(outcome);
+  if (!std::exchange(rolling_, false)) return pause_or_end(outcome);
+  if (!outcome) return retry_later(outcome.error());
+  rest(duration{0});
+}
+
+void compactor::retry_later(const error& why) {
+  auto& env = *options_.env;
+  env.log->warn("partition",
+                to_string(options_.log->key())
+                    + " cannot be compacted, and is tried again in ten minutes: " + to_string(why));
+  not_before_ = env.time->now() + failure_pause;
+  round_ = nullptr;
 }
 
 void compactor::pause_or_end(const result<void>& outcome) {
@@ -171,13 +195,8 @@ void compactor::pause_or_end(const result<void>& outcome) {
   const bool overtaken =
       !outcome.ok()
       && (outcome.error().code == ec::offset_out_of_range || outcome.error().code == ec::not_found);
-  if (!outcome.ok() && !overtaken) {
-    env.log->warn("partition", to_string(options_.log->key()) + " cannot be compacted, and is tried again in "
-                                   + "ten minutes: " + to_string(outcome.error()));
-    not_before_ = env.time->now() + failure_pause;
-    round_ = nullptr;
-    return;
-  }
+  if (!outcome.ok() && !overtaken) return retry_later(outcome.error());
+  if (auto kept = round_->tombstones()) tombstones_ = kept;
   if (!overtaken && round_->alone()) return;
   auto per_second = std::max<uint64_t>(env.compaction_bytes_per_second, 1);
   auto pause = round_->take_bytes() * 1'000'000 / per_second;

@@ -9,6 +9,7 @@
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/log_loan.hpp"
+#include "protocol/partition/compaction.hpp"
 
 #include <functional>
 #include <optional>
@@ -27,7 +28,7 @@ public:
   explicit compactor(compactor_options options) : options_(std::move(options)) {}
 
   void woken() { resting_ = false; }
-  // At upkeep, and when it is woken: goes on with a round, or begins one that is due. Leaves records above
+  // At upkeep, and when it is woken: goes on with a round, begins one that is due, or closes an old segment. Leaves records above
   // the high watermark, and tombstones above `cleaned_by_all`.
   void go_on(const topic_config& config, offset high_watermark, offset cleaned_by_all);
   // A piece beside the writer is over. Ignores results of an earlier role.
@@ -45,14 +46,17 @@ private:
 
   void begin(const topic_config& config, offset high_watermark, offset cleaned_by_all);
   void pause_or_end(const result<void>& outcome);
+  void retry_later(const error& why);
   void rest(duration pause);
 
   compactor_options options_;
   std::shared_ptr<round> round_; // a job that works on it holds it, too
   bool working_ = false;
   bool alone_ = false;
-  bool resting_ = false;              // upkeep does not cut a pause short
-  std::optional<instant> not_before_; // after a round that failed
+  bool rolling_ = false;                                // the next piece closes the active segment
+  std::optional<protocol::kept_tombstones> tombstones_; // nullopt: the log was not looked at yet
+  bool resting_ = false;                                // upkeep does not cut a pause short
+  std::optional<instant> not_before_;                   // after a round that failed
 };
 
 } // namespace pessoa::actors

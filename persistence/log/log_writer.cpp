@@ -228,6 +228,13 @@ result<void> log_writer::undo(const undo_point& before) {
 
 // -- roll ---
 
+bool log_writer::is_segment_too_old(timestamp now) const {
+  const auto active = log_.active_segment();
+  return active.facts.size > 0
+         && now - active.facts.first_append
+                >= segment_age_max_ms(log_.current_settings(), log_.directory.key(), active.base());
+}
+
 result<void> log_writer::roll() {
   PESSOA_PROBE("segment_rolled");
   {

@@ -20,6 +20,9 @@ public:
   result<void> checkpoint();
   void release_files();
 
+  // Of the active segment. Any thread; never blocks on I/O.
+  [[nodiscard]] bool is_segment_too_old(timestamp now) const;
+
   // -- for repair and trimming, which handle a failure themselves ---
   // Continues at another end of the active segment, and forgets the frames of the last write.
   void reset_tail(const segment_tail& tail);

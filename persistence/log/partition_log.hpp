@@ -206,6 +206,10 @@ public:
   // The backlog of compaction: closed segments that end at or below `limit` and were written by `written_by`.
   // Cheap.
   [[nodiscard]] virtual compaction_backlog backlog(offset limit, timestamp written_by) const;
+  // Whether the active segment has records and is old enough for the next write to close it. Cheap.
+  [[nodiscard]] virtual bool roll_due(timestamp) const { return false; }
+  // Closes the active segment without that write, unless it is empty. Blocking; as writing, one caller at a time.
+  virtual result<void> roll() { return {}; }
   // Begins to write the closed segments anew that begin below `end`. One at a time; it ends the one before. Blocking; as
   // writing, one caller at a time, as the next.
   virtual result<std::unique_ptr<log_rewrite>> rewrite(offset end);

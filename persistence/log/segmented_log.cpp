@@ -117,6 +117,15 @@ compaction_backlog segmented_log::backlog(offset limit, timestamp written_by) co
   return log_.segments.backlog(std::max(log_.state.compacted_to, log_.state.log_start), limit, written_by);
 }
 
+bool segmented_log::roll_due(timestamp now) const { return writer_.is_segment_too_old(now); }
+
+result<void> segmented_log::roll() {
+  PESSOA_CHECK(log_.check_writable());
+  if (log_.active_segment().facts.size == 0) return {};
+  if (auto rolled = writer_.roll(); !rolled.ok()) return log_.fail_unless_disk_full(rolled.error());
+  return {};
+}
+
 result<std::unique_ptr<log_rewrite>> segmented_log::rewrite(offset end) {
   return begin_rewrite(log_, reader_, end);
 }

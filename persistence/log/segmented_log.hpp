@@ -64,6 +64,8 @@ public:
   // -- compaction ---
   [[nodiscard]] offset compacted_end() const override;
   [[nodiscard]] compaction_backlog backlog(offset limit, timestamp written_by) const override;
+  [[nodiscard]] bool roll_due(timestamp now) const override;
+  result<void> roll() override;
   result<std::unique_ptr<log_rewrite>> rewrite(offset end) override;
   result<void> note_compacted(offset end) override;
 

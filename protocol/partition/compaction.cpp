@@ -21,6 +21,14 @@ bool compaction_due(uint64_t clean_bytes, uint64_t dirty_bytes, timestamp oldest
   return static_cast<double>(dirty_bytes) >= config.min_cleanable_dirty_ratio * all;
 }
 
+kept_tombstones kept_tombstones::unknown(timestamp now, const topic_config& config) {
+  return {later_by(now, config.delete_retention_ms), std::nullopt};
+}
+
+bool kept_tombstones::removable(timestamp now, offset cleaned_by_all) const {
+  return (first_horizon && *first_horizon < now) || (first_expired && *first_expired < cleaned_by_all);
+}
+
 compaction_round::compaction_round(offset begin, offset end, timestamp now, compaction_settings settings,
                                    producer_table producers, key_offsets::secret secret)
     : end_(end), known_end_(begin), now_(now), horizon_(later_by(now, settings.delete_retention_ms)),
@@ -52,6 +60,13 @@ bool compaction_round::may_be_repeated(const batch_header& header) const {
                      [&](const producer_batch& b) { return b.first_offset == header.base_offset; });
 }
 
+void compaction_round::note_kept_tombstone(offset at, timestamp horizon) {
+  if (now_ <= horizon)
+    tombstones_.first_horizon = std::min(tombstones_.first_horizon.value_or(horizon), horizon);
+  else
+    tombstones_.first_expired = std::min(tombstones_.first_expired.value_or(at), at);
+}
+
 result<batch_rest> compaction_round::clean(const batch_header& header, byte_view batch) {
   using part = batch_rest::part;
   // Beyond the end of this round newer records are unknown, so nothing is removed.
@@ -66,7 +81,12 @@ result<batch_rest> compaction_round::clean(const batch_header& header, byte_view
     purged_end_ = std::max(purged_end_, record.at + 1);
     return false;
   };
-  PESSOA_TRY(auto filtered, filter_batch(batch, stays, horizon_));
+  auto keep = [&](const stored_record& record) {
+    const bool kept = stays(record);
+    if (kept && record.tombstone) note_kept_tombstone(record.at, horizon.value_or(horizon_));
+    return kept;
+  };
+  PESSOA_TRY(auto filtered, filter_batch(batch, keep, horizon_));
   if (!filtered.changed) return batch_rest{};
   if (filtered.records == 0 && !needed) return batch_rest{part::nothing, {}};
   return batch_rest{part::changed, std::move(filtered.data)};

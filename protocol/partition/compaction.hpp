@@ -25,6 +25,17 @@ namespace pessoa::protocol {
 [[nodiscard]] bool compaction_due(uint64_t clean_bytes, uint64_t dirty_bytes, timestamp oldest,
                                   const topic_config& config, timestamp now);
 
+// The tombstones that a round has kept. They make another round due, also when nothing is written any more.
+struct kept_tombstones {
+  std::optional<timestamp> first_horizon; // the earliest of those that are too young
+  std::optional<offset> first_expired;    // the lowest of those that wait for another replica
+
+  // For a compacted log whose last round is unknown: any tombstone in it was first seen by `now`.
+  static kept_tombstones unknown(timestamp now, const topic_config& config);
+  // Whether a round would remove one.
+  [[nodiscard]] bool removable(timestamp now, offset cleaned_by_all) const;
+};
+
 struct compaction_settings {
   size_t keys_max = 1u << 20; // that a round remembers: 48 MiB at most. Later records wait for the next round
   int64_t delete_retention_ms = 0;
@@ -48,12 +59,14 @@ public:
   [[nodiscard]] result<batch_rest> clean(const batch_header& header, byte_view batch);
   // One past the last tombstone that clean() has removed for its age; 0: none.
   [[nodiscard]] offset purged_end() const { return purged_end_; }
+  [[nodiscard]] const kept_tombstones& tombstones() const { return tombstones_; }
   // Below it the log is compacted after this round.
   [[nodiscard]] offset end() const { return known_end_; }
   [[nodiscard]] size_t keys() const { return newest_.size(); }
 
 private:
   [[nodiscard]] bool may_be_repeated(const batch_header& header) const;
+  void note_kept_tombstone(offset at, timestamp horizon);
 
   offset end_;
   offset known_end_;
@@ -61,6 +74,7 @@ private:
   timestamp horizon_; // of tombstones that are seen for the first time
   offset cleaned_by_all_;
   offset purged_end_{0};
+  kept_tombstones tombstones_;
   producer_table producers_;
   key_offsets newest_;
 };

@@ -6,7 +6,8 @@
 namespace pessoa::protocol {
 
 std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, offset durable_end,
-                                                              offset high_watermark, instant now) {
+                                                              offset high_watermark, offset cleaned_by_all,
+                                                              instant now) {
   std::vector<due> out;
   for (auto& [node, f] : followers_) {
     if (!f.parked || f.reading) continue;
@@ -15,7 +16,9 @@ std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, 
     bool first = f.parked->told < offset{0};
     // Somebody waits for the removal. A follower that does not say what it knows learns it with the next data.
     bool moved = f.parked->told_start != no_offset && f.parked->told_start < log_start;
-    if (!data && !first && !moved) {
+    // Without it, the follower of an idle partition would keep its tombstones.
+    const bool cleaned = f.told_cleaned < cleaned_by_all;
+    if (!data && !first && !moved && !cleaned) {
       if (high_watermark <= f.parked->told) {
         f.news_due.reset(); // a fetch from before did not know them yet
         continue;
@@ -26,6 +29,7 @@ std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, 
     }
     f.news_due.reset();
     f.reading = data;
+    f.told_cleaned = cleaned_by_all;
     out.push_back({node, *std::exchange(f.parked, std::nullopt), data});
   }
   return out;

@@ -1,7 +1,7 @@
 // The parked fetches of a partition's followers, one each, until there is an answer.
 //
-// A follower is answered when there is data for it, or when it does not know the present log start or high watermark. The
-// latter may wait a moment, because the next data often carries it. A new fetch replaces the one before,
+// A follower is answered when there is data for it, or when it does not know the present log start, how far all
+// replicas have compacted, or the high watermark. The last may wait a moment, because the next data often carries it. A new fetch replaces the one before,
 // whose answer is lost or not wanted. One read at a time per follower, so that one that catches up does not
 // starve the others.
 #pragma once
@@ -23,12 +23,13 @@ public:
   struct due {
     node_id follower;
     peer::replica_fetch fetch;
-    bool data = false; // there are records to read; else only the log start or the high watermark is new
+    bool data = false; // there are records to read; else only an offset of the leader is new
   };
 
   void park(node_id follower, const peer::replica_fetch& fetch) { followers_[follower].parked = fetch; }
   // Takes those that are to be answered now. Of those with data a read is running from here on.
-  std::vector<due> take_due(offset log_start, offset durable_end, offset high_watermark, instant now);
+  std::vector<due> take_due(offset log_start, offset durable_end, offset high_watermark,
+                            offset cleaned_by_all, instant now);
   void read_ended(node_id follower) { followers_[follower].reading = false; }
   // Takes all; none is answered later.
   std::vector<due> take_all();
@@ -40,6 +41,7 @@ private:
   struct state {
     std::optional<peer::replica_fetch> parked;
     bool reading = false;
+    offset told_cleaned{0};
     std::optional<instant> news_due;
   };
   std::map<node_id, state> followers_;

@@ -170,7 +170,8 @@ void partition_leader::confirm_epoch(effects& out) {
 void partition_leader::feed(effects& out) {
   if (ended_) return;
   confirm_epoch(out);
-  for (auto& due : followers_.take_due(wanted_start_, durable_end_, high_watermark_, now_)) {
+  for (auto& due :
+       followers_.take_due(wanted_start_, durable_end_, high_watermark_, cleaned_by_all(), now_)) {
     if (due.data) {
       out.push_back(read_for_follower{due.follower, due.fetch, durable_end_,
                                       std::min<size_t>(due.fetch.bytes_max, settings_.follower_bytes_max),

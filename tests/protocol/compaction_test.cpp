@@ -28,7 +28,7 @@ struct compacted_log {
     batches.push_back(std::move(batch));
   }
   // One round over all that there is. Batches that go leave the vector.
-  void compact(timestamp now = timestamp{1000}) {
+  kept_tombstones compact(timestamp now = timestamp{1000}) {
     compaction_round round{compacted, end, now, settings, producers, {1, 2}};
     for (auto& batch : batches)
       if (!round.knows_all()) round.read(batch).value();
@@ -41,6 +41,7 @@ struct compacted_log {
     }
     batches = std::move(left);
     compacted = round.end();
+    return round.tombstones();
   }
   [[nodiscard]] records content() const {
     records out;
@@ -206,4 +207,22 @@ TEST_CASE("compaction: a round is due when enough is new, or something has waite
   CHECK_FALSE(compaction_due(1000, 1, old, config, now));
   config.max_compaction_lag_ms = 1000;
   CHECK(compaction_due(1000, 1, old, config, now));
+}
+
+TEST_CASE("compaction: a kept tombstone makes a round due once it can be removed", "[protocol][compaction]") {
+  compacted_log log;
+  log.append({{"k", "v"}, {"k", std::nullopt}});
+  const offset all{INT64_MAX};
+  auto kept = log.compact(timestamp{1000});
+  CHECK_FALSE(kept.removable(timestamp{1100}, all));
+  CHECK(kept.removable(timestamp{1101}, all));
+
+  log.settings.cleaned_by_all = offset{1}; // a replica has not compacted it
+  kept = log.compact(timestamp{1101});
+  CHECK_FALSE(kept.removable(timestamp{9000}, offset{1}));
+  CHECK(kept.removable(timestamp{1101}, offset{2}));
+
+  log.settings.cleaned_by_all = offset{2};
+  CHECK_FALSE(log.compact(timestamp{1101}).removable(timestamp{9000}, all));
+  CHECK(log.content().empty());
 }

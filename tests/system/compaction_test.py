@@ -1,5 +1,6 @@
 """A topic that keeps the newest record of every key, as people use it."""
 import glob
+import pathlib
 import signal
 import unittest
 
@@ -75,6 +76,27 @@ class Compaction(World):
         node.until(few_are_left)
         self.assertLess(len(left), 2000)
         self.assertEqual(left, list(range(5000 - len(left), 5000)))
+
+    def test_a_deleted_key_leaves_every_replica_although_nothing_more_is_written(self):
+        flags = ("--peer-listen", "127.0.0.1:0", "--upkeep-interval", "100ms")
+        first = self.start(self.path("1"), *flags)
+        for number in "23":
+            self.start(self.path(number), *flags, "--join", first.at["peer"], new=False)
+        self.ok("cluster", "health", "-e")
+        self.ok("topic", "create", "users", "-p", "1", "-c", "cleanup.policy=compact", "-c", "max.compaction.lag.ms=300",
+                "-c", "delete.retention.ms=300")
+        self.ok("produce", "users", "-f", "%k\\t%v\\n", "-Z", "GONE", stdin=b"stays\tkept\nleaves\tsecret\nleaves\tGONE\n")
+
+        def on_disk(text):
+            try:
+                return any(text in path.read_bytes() for path in pathlib.Path(self.root).glob("?/topics/*/*") if path.is_file())
+            except FileNotFoundError:  # it was replaced meanwhile
+                return True
+
+        self.assertTrue(on_disk(b"stays"))
+        first.until(lambda: not on_disk(b"leaves"))
+        self.assertFalse(on_disk(b"leaves"))
+        self.assertEqual(self.records("users"), [(0, "stays", "kept")])
 
     def test_a_record_without_a_key_is_refused(self):
         self.start()
