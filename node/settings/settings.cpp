@@ -4,6 +4,7 @@
 #include "node/settings/settings_values.hpp"
 #include "schema/topic_config.hpp"
 
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 
@@ -308,6 +309,10 @@ result<void> apply_environment(loaded_settings& loaded,
 }
 
 result<void> apply_file(loaded_settings& loaded, const std::string& path) {
+  if (std::error_code unknown; std::filesystem::is_directory(path, unknown))
+    return error{ec::invalid_argument, "the configuration file " + pessoa::quoted(path, 300)
+                                           + " is a directory: name a file. A container's mount of a missing "
+                                             "file makes such a directory"};
   std::ifstream in{path, std::ios::binary};
   if (!in)
     return error{ec::invalid_argument, "cannot read the configuration file " + pessoa::quoted(path, 300)};

@@ -81,7 +81,7 @@ public:
 private:
   struct room final : kj::TaskSet::ErrorHandler {
     explicit room(lane& owner) : owner(owner), tasks(*this) {}
-    void taskFailed(kj::Exception&& e) override { owner.refused("a connection", as_error(e)); }
+    void taskFailed(kj::Exception&& e) override { owner.failed("a connection", e); }
     lane& owner;
     kj::Own<acceptor> from;
     std::map<uint64_t, stream_connection*> open; // by id
@@ -129,7 +129,7 @@ private:
       return;
     }
     KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { admit(kj::mv(accepted), std::move(*slot)); }))
-      refused(peer, as_error(*e));
+      failed(peer, *e);
     sweep_if_needed();
   }
 
@@ -142,6 +142,11 @@ private:
     if (state_->hooks.opened) state_->hooks.opened(*m->connection);
     auto run = m->connection->run();
     room_->tasks.add(run.attach(kj::mv(m)));
+  }
+
+  // A peer that has gone was not refused: the probes of load balancers connect and reset.
+  void failed(const std::string& peer, const kj::Exception& e) {
+    if (e.getType() != kj::Exception::Type::DISCONNECTED) refused(peer, as_error(e));
   }
 
   void refused(const std::string& peer, const error& why) {

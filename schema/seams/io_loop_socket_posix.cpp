@@ -21,8 +21,8 @@ result<kj::AutoCloseFd> bind_and_listen(const socket_address& where) {
     switch (number) {
     case EADDRINUSE:
       return {ec::address_in_use, "another program is listening there"};
-    case EADDRNOTAVAIL:
-      return {ec::invalid_argument, "this machine does not have that address"};
+    case EADDRNOTAVAIL: // not a wrong setting: the address may come later, and a service manager should try again
+      return {ec::disconnected, "this machine does not have that address"};
     case EACCES:
       return {ec::denied, "ports below 1024 need privileges"};
     case EMFILE:
@@ -152,7 +152,7 @@ result<std::shared_ptr<listening_socket>> listening_socket_posix::open(const std
   auto asked = to_string(host_port{host, port});
   if (host.empty()) return {ec::invalid_argument, "cannot listen on '" + asked + "': the host is missing"};
   auto found = find_addresses(host, port, AI_PASSIVE);
-  if (!found) return {ec::invalid_argument, "cannot listen on " + asked + ": " + found.error().message};
+  if (!found) return {ec::disconnected, "cannot listen on " + asked + ": " + found.error().message};
 
   // The first address that can be bound; the first address's reason if none can ("localhost" on a machine
   // without IPv6).

@@ -350,7 +350,7 @@ result<scenario> find_scenario(const std::string& name_or_file) {
     names += (names.empty() ? "" : ", ") + known.name;
   }
   std::ifstream in{name_or_file, std::ios::binary};
-  if (!in)
+  if (std::error_code unknown; !in || std::filesystem::is_directory(name_or_file, unknown))
     return error{ec::not_found, "there is no scenario " + pessoa::quoted(name_or_file)
                                     + " and no such file; built in are " + names};
   std::string text{std::istreambuf_iterator<char>{in}, {}};

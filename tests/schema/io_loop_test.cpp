@@ -199,7 +199,7 @@ TEST_CASE("io_loop: a host that does not exist and an address nobody has are nam
     CAPTURE(host);
     auto socket = t.net().listen(host, 0);
     REQUIRE_FALSE(socket.ok());
-    CHECK(socket.error().code == ec::invalid_argument);
+    CHECK(socket.error().code == (host.empty() ? ec::invalid_argument : ec::disconnected));
     CHECK_THAT(socket.error().message, Catch::Contains(host + ":0"));
   }
 }

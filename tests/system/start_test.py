@@ -3,6 +3,7 @@ import ctypes
 import os
 import signal
 import socket
+import struct
 import subprocess
 import time
 import unittest
@@ -98,6 +99,24 @@ class Start(World):
                 at = {"--listen": "127.0.0.1:0", "--kafka-listen": "off", "--http-listen": "off", listener: f"127.0.0.1:{port}"}
                 self.fails(1, f"{listener[2:]}: .*{port}.*(?s:.*){listener}", "start", "--data", self.path("data"), "--new",
                            *[word for pair in at.items() for word in pair])
+
+    def test_an_address_that_the_machine_lacks_ends_with_a_status_that_systemd_restarts(self):
+        self.fails(1, "does not have that address", "start", "--new", "--data", self.path("data"), "--listen", "192.0.2.1:0")
+
+    def test_a_directory_as_the_configuration_file_is_named(self):
+        self.fails(2, "is a directory", "start", "--config", self.root)
+
+    def test_probes_that_connect_and_close_leave_no_line_in_the_log(self):
+        node = self.start()
+        self.ok("cluster", "health", "-e")
+        for port in ("rpc", "kafka", "peer", "http"):
+            host, number = node.at[port].rsplit(":", 1)
+            for linger in (struct.pack("ii", 1, 0), struct.pack("ii", 0, 0)) * 40:  # a reset, and an ordinary close
+                with socket.create_connection((host, int(number)), PATIENCE) as probe:
+                    probe.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, linger)
+        self.ok("cluster", "health")
+        self.assertEqual(node.end(), 0)
+        self.assertNotIn("connection", node.errors())
 
     def test_a_port_that_needs_more_rights_is_denied(self):
         with open("/proc/sys/net/ipv4/ip_unprivileged_port_start", encoding="ascii") as first_free:
