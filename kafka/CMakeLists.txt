@@ -61,6 +61,7 @@ pessoa_library(pessoa_kafka
     handlers/describe_log_dirs.cpp
     handlers/fetch.cpp
     handlers/fetch_reads.cpp
+    handlers/fetched_batches.cpp
     handlers/find_coordinator.cpp
     handlers/handler.cpp
     handlers/heartbeat.cpp

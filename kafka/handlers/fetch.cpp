@@ -1,11 +1,14 @@
-// Fetch: record batches from where the client stands, as they lie in the log. How partitions share the bound and how they
+// Fetch: record batches from where the client stands, as they lie in the log (but see fetched_batches.hpp). How partitions share the bound and how they
 // are waited for: fetch_reads.hpp.
 //
 // Sessions are not kept: every answer names session 0, which makes clients send all their partitions each time. There are
 // no transactions: the last stable offset is the high watermark, and nothing was ever aborted.
 #include "kafka/handlers/fetch_reads.hpp"
+#include "kafka/handlers/fetched_batches.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/leader_hints.hpp"
+#include "schema/batch/batch_filter.hpp"
+#include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
 
 namespace pessoa::kafka {
@@ -58,6 +61,49 @@ partition_read read_of(const exchange& x, const fetch_request& asked,
   else
     out.topic = (*topic)->id;
   return out;
+}
+
+// Reads on until a record is left or the log ends, because clients take responses without a record for a batch that is
+// too large for them. Otherwise an empty batch lets the client advance.
+kj::Promise<void> translate_offsets(api::front& to, partition_read& read, offset from, int reads_left) {
+  auto done = translate_offset_records(read.got.batches, from, *to.routes());
+  if (!done) {
+    read.failed = done.error();
+    return kj::READY_NOW;
+  }
+  read.got.batches = std::move(done->batches);
+  if (!read.got.batches.empty() || done->next == from) return kj::READY_NOW;
+  read.got.batches =
+      bytes::take(make_gap(std::max(read.from, done->next - gap_offsets_max), done->next, done->epoch));
+  if (reads_left == 0 || done->next >= read.got.high_watermark) return kj::READY_NOW;
+  auto command = std::make_shared<actors::fetch_command>();
+  command->from = done->next;
+  command->bytes_min = 0;
+  command->bytes_max = read.bytes_max;
+  command->deadline = to.time().now();
+  command->known_epoch = read.known_epoch;
+  read.got.charge.reset();
+  return to.fetch(read.topic, read.partition, std::move(command))
+      .then([&to, &read, next = done->next, reads_left](result<actors::fetched> more) -> kj::Promise<void> {
+        if (!more || more->batches.empty()) return kj::READY_NOW; // the next request reports an error
+        read.got = std::move(*more);
+        return translate_offsets(to, read, next, reads_left - 1);
+      });
+}
+
+kj::Promise<void> adapt_batches(open_request& r) {
+  constexpr int reads_max = 64;
+  const auto routes = r.x.to().routes();
+  const auto* offsets = routes->find(offsets_topic);
+  kj::Promise<void> all = kj::READY_NOW;
+  for (auto& read : r.reads->all()) {
+    if (read.got.batches.empty()) continue;
+    if (offsets == nullptr || read.topic != offsets->id)
+      read.got.batches = without_empty_batches(std::move(read.got.batches));
+    else
+      all = all.then([&to = r.x.to(), &read] { return translate_offsets(to, read, read.from, reads_max); });
+  }
+  return all;
 }
 
 partition_entry entry_of(const open_request& r, const partition_read& from) {
@@ -158,7 +204,7 @@ kj::Promise<answer> fetch_handler::handle(exchange x, fetch_request asked) {
   bounds.deadline = x.deadline_in(asked.max_wait_ms);
   auto r = std::make_shared<open_request>(open_request{std::move(x), std::move(asked), nullptr});
   r->reads = std::make_unique<fetch_reads>(r->x.to(), std::move(all), bounds);
-  return r->reads->gather().then([r] { return finish(*r); });
+  return r->reads->gather().then([r] { return adapt_batches(*r); }).then([r] { return finish(*r); });
 }
 
 } // namespace pessoa::kafka

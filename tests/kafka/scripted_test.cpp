@@ -2,7 +2,9 @@
 // memory.
 #include "kafka/errors.hpp"
 #include "kafka/handlers/fetch_reads.hpp"
+#include "schema/batch/batch_filter.hpp"
 #include "schema/feature_level.hpp"
+#include "schema/records/group_records.hpp"
 #include "tests/kafka/kafka_fixture.hpp"
 #include "tests/support/scripted_front.hpp"
 
@@ -459,4 +461,67 @@ TEST_CASE("kafka: what the controller does not do now may be asked for again", "
   alter_configs_request settings;
   settings.resources = {{2, "t", {}}};
   CHECK(t.ask(settings, 2).responses.at(0).error_code == 41);
+}
+
+TEST_CASE("kafka: Fetch leaves out empty batches, unless the reader needs one to advance", "[kafka]") {
+  stage t;
+  t.s->add_topic("t", 1);
+  auto first = batch_of(1), last = batch_of(1);
+  stamp_batch(last.data(), offset{20}, leader_epoch{0});
+  auto gap = [](int64_t begin, int64_t end) { return make_gap(offset{begin}, offset{end}, leader_epoch{0}); };
+  auto concatenated = [](const std::vector<raw>& batches) {
+    raw out;
+    for (const auto& batch : batches)
+      out.insert(out.end(), batch.begin(), batch.end());
+    return out;
+  };
+  auto served = [&](const std::vector<raw>& stored) {
+    t.s->on_fetch = [&](partition_id, actors::fetch_command& asked) -> kj::Promise<result<actors::fetched>> {
+      auto out = nothing_at(asked, 100);
+      out.batches = bytes::take(concatenated(stored));
+      return result<actors::fetched>{std::move(out)};
+    };
+    const auto answer = t.ask(fetch_all("t", 1), 11);
+    const auto got = answer.topics.at(0).partitions.at(0).records->view();
+    return raw(got.begin(), got.end());
+  };
+  CHECK(served({first, gap(1, 10), gap(10, 20), last, gap(21, 30)}) == concatenated({first, last}));
+  CHECK(served({gap(0, 10), gap(10, 20)}) == gap(10, 20));
+}
+
+TEST_CASE("kafka: Fetch reads the offsets topic until it finds a committed offset or the end", "[kafka]") {
+  stage t;
+  t.s->add_topic("__consumer_offsets", 1);
+  const partition_key read{t.s->add_topic("t", 1).id, partition_id{0}};
+  const std::vector<group_record> log{
+      group_barrier{},
+      offset_committed{"g", {topic_id{}, partition_id{0}}, offset{1}, no_epoch, "", timestamp{1}},
+      offset_committed{"g", read, offset{42}, leader_epoch{3}, "m", timestamp{7}}, group_barrier{},
+      group_removed{"other"}};
+  t.s->on_fetch = [&](partition_id, actors::fetch_command& asked) -> kj::Promise<result<actors::fetched>> {
+    const auto record = encode(log.at(static_cast<size_t>(asked.from.value())));
+    batch_builder builder;
+    builder.add({timestamp{1},
+                 byte_view{record.key},
+                 record.value ? std::optional{byte_view{*record.value}} : std::nullopt,
+                 {}});
+    auto batch = builder.finish();
+    stamp_batch(batch.data(), asked.from, leader_epoch{3});
+    auto out = nothing_at(asked, std::ssize(log));
+    out.batches = bytes::take(std::move(batch));
+    return result<actors::fetched>{std::move(out)};
+  };
+  const auto found = t.ask(node_peer::fetch_of("__consumer_offsets", 0), 11);
+  auto reader = batch_reader::open(found.topics.at(0).partitions.at(0).records->view()).value();
+  const auto entry = reader.next().value().value();
+  CHECK(entry.at == offset{2});
+  CHECK(std::ranges::equal(entry.record.key.value(), raw{0, 1, 0, 1, 'g', 0, 1, 't', 0, 0, 0, 0}));
+  CHECK(std::ranges::equal(entry.record.value.value(), raw{0, 3, 0, 0,   0, 0, 0, 0, 0, 42, 0, 0, 0,
+                                                           3, 0, 1, 'm', 0, 0, 0, 0, 0, 0,  0, 7}));
+
+  const auto rest = t.ask(node_peer::fetch_of("__consumer_offsets", 3), 11);
+  const auto header = parse_batch_header(rest.topics.at(0).partitions.at(0).records->view()).value();
+  CHECK(header.record_count == 0);
+  CHECK(header.base_offset == offset{3});
+  CHECK(header.next_offset() == offset{5});
 }

@@ -8,6 +8,7 @@ import unittest
 import urllib.error
 import urllib.request
 
+from offset_records import read_offsets
 from world import BINARY, PATIENCE, World
 
 
@@ -80,6 +81,17 @@ class Kafka(World):
                                ("kafka", f"that is the port for Kafka's clients; use {node.at['peer']}"),
                                ("http", "that is not the port between nodes; use the peer= address")):
             self.fails(1, hint, "start", "--data", self.path(listener), "--join", node.at[listener], *ports)
+
+    def test_lag_monitors_read_committed_offsets_in_kafkas_format(self):
+        node = self.start()
+        for topic in ("orders", "gone"):
+            self.ok("topic", "create", topic, "-p", "1")
+            self.ok("produce", topic, stdin=b"a\nb\nc\n")
+        for group, topic in (("billing", "orders"), ("billing", "gone"), ("deleted", "orders")):
+            self.ok("consume", topic, "-g", group, "-n", "2")
+        self.ok("group", "delete", "deleted", "--yes")
+        self.ok("topic", "delete", "gone", "--yes")
+        self.assertEqual({name: value[0] for name, value in read_offsets(node.kafka).items()}, {("billing", "orders", 0): 2})
 
     def test_a_listener_that_is_off_is_off(self):
         node = self.start(None, "--kafka-listen", "off")
