@@ -3,6 +3,7 @@
 #include "api/bridge.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
+#include "schema/kafka_topic_config.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -29,6 +30,23 @@ bool succeeded(const result<protocol::group_answer>& done) {
   if (auto* deleted = std::get_if<protocol::offsets_deleted>(&*done))
     return std::ranges::count(deleted->partitions, protocol::group_error::none) > 0;
   return std::get<protocol::group_acknowledged>(*done).error == protocol::group_error::none;
+}
+
+// Kafka's tools send settings that mean nothing here. All other callers are told so, and the controller reports the
+// remaining mistakes.
+result<void> refuse_kafka_only_settings(const caller& who, const std::map<std::string, std::string>& config) {
+  if (who.protocol == client_protocol::kafka) return {};
+  for (const auto& [name, value] : config)
+    if (!value.empty() && classify_setting(name, value)) PESSOA_CHECK(topic_config{}.set(name, value));
+  return {};
+}
+
+// The settings are stored too, because a node of an earlier release goes by the stored ones.
+create_topic_request as_offsets_topic(create_topic_request request, int32_t partitions) {
+  request.name = offsets_topic;
+  if (request.partitions == -1) request.partitions = partitions;
+  request.config = effective_config(offsets_topic, std::move(request.config));
+  return request;
 }
 
 struct creation {
@@ -163,12 +181,8 @@ kj::Promise<result<protocol::groups_listed>> front::list_groups() {
 
 kj::Promise<result<void>> front::ensure_offsets_topic() {
   if (routes()->find(offsets_topic) != nullptr) return result<void>{};
-  create_topic_request request;
-  request.name = offsets_topic;
-  request.partitions = offsets_partitions();
-  request.config = find_internal_topic(offsets_topic)->config;
   // The node creates it for itself, so it is not the caller's change.
-  return send_to_controller(std::move(request))
+  return send_to_controller(as_offsets_topic({}, offsets_partitions()))
       .then([this](result<controller_outcome> made) -> kj::Promise<result<void>> {
         // Another node may have been faster.
         if (!made && made.error().code != ec::topic_exists) return result<void>{made.error()};
@@ -179,6 +193,9 @@ kj::Promise<result<void>> front::ensure_offsets_topic() {
 // -- the cluster ---
 
 kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request request) {
+  if (auto checked = refuse_kafka_only_settings(who_, request.config); !checked)
+    return result<controller_outcome>{checked.error()};
+  if (request.name == offsets_topic) request = as_offsets_topic(std::move(request), offsets_partitions());
   if (request.partitions == -1) request.partitions = default_partitions();
   if (request.validate_only) return send_to_controller(std::move(request));
   auto action = "created topic " + pessoa::quoted(request.name);
@@ -186,6 +203,8 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
 }
 
 kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request request) {
+  if (auto checked = refuse_kafka_only_settings(who_, request.config); !checked)
+    return result<controller_outcome>{checked.error()};
   if (request.validate_only) return send_to_controller(std::move(request));
   auto action = "altered topic " + pessoa::quoted(request.name);
   return logged(action, send_to_controller(std::move(request)));

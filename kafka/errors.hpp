@@ -23,6 +23,7 @@ enum class number : int16_t {
   invalid_replica_assignment = 39,
   invalid_request = 42,
   unsupported_for_message_format = 43,
+  policy_violation = 44,
   transactional_id_authorization_failed = 53,
   fetch_session_id_not_found = 70,
   listener_not_found = 72,

@@ -15,6 +15,7 @@ pessoa_library(pessoa_schema
     host_port.cpp
     ids.cpp
     internal_topics.cpp
+    kafka_topic_config.cpp
     base/murmur2.cpp
     records/producer_table.cpp
     batch/record_batch_builder.cpp

@@ -12,8 +12,8 @@ namespace pessoa {
 // Groups whose coordinator assigns (Kafka's newer protocol), snapshots in place of the metadata log's beginning, and the settings
 // flush.messages, flush.ms and segment.jitter.ms.
 inline constexpr int32_t feature_level_1 = 1;
-// Stale replicas, recorded losses, marks of nodes, the history of terms, the repair of damaged replicas, and the metadata of
-// group members in their records.
+// Stale replicas, recorded losses, marks of nodes, the history of terms, the repair of damaged replicas, the metadata of
+// group members in their records, and the settings of schema/kafka_topic_config.hpp.
 inline constexpr int32_t feature_level_2 = 2;
 inline constexpr int32_t newest_feature_level = feature_level_2;
 

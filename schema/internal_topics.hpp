@@ -17,6 +17,7 @@ struct internal_topic {
   std::string_view name;
   std::string_view owner;                    // for messages: "group coordinators"
   std::map<std::string, std::string> config; // that it is created with
+  std::map<std::string, std::string> fixed;  // in force whatever is stored
 };
 
 // Null for the topics of users.
@@ -24,6 +25,11 @@ struct internal_topic {
 [[nodiscard]] inline bool is_internal_topic(std::string_view name) {
   return find_internal_topic(name) != nullptr;
 }
+
+// The settings that are in force for a topic. An internal topic's own ones replace Kafka's defaults, and those that
+// protect its records cannot be changed.
+[[nodiscard]] std::map<std::string, std::string> effective_config(std::string_view topic,
+                                                                  std::map<std::string, std::string> stored);
 
 // The partition of the offsets topic that holds a group. Its leader is the group's coordinator.
 // Requires: partition_count > 0.

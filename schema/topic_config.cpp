@@ -1,6 +1,7 @@
 #include "schema/topic_config.hpp"
 
 #include "schema/feature_level.hpp"
+#include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
 
 #include <algorithm>
@@ -29,14 +30,6 @@ result<int64_t> parse_number(std::string_view key, std::string_view text, int64_
   if (problem != std::errc{} || end != digits.data() + digits.size()) return refuse();
   if (number < low || number > high) return refuse();
   return number;
-}
-
-std::string_view trimmed(std::string_view text) {
-  while (!text.empty() && static_cast<uint8_t>(text.front()) <= ' ')
-    text.remove_prefix(1);
-  while (!text.empty() && static_cast<uint8_t>(text.back()) <= ' ')
-    text.remove_suffix(1);
-  return text;
 }
 
 const topic_config_key* find_key(std::string_view name);
@@ -92,7 +85,7 @@ result<void> set_cleanup_policy(topic_config& config, std::string_view name, std
   bool compact = false, remove = false;
   for (auto rest = text;;) {
     auto comma = std::min(rest.find(','), rest.size());
-    auto word = trimmed(rest.substr(0, comma));
+    auto word = trim_setting(rest.substr(0, comma));
     if (word != "compact" && word != "delete")
       return error{ec::invalid_config,
                    std::string{name} + '=' + quoted(text) + " is not delete, compact or compact,delete"};
@@ -107,6 +100,7 @@ result<void> set_cleanup_policy(topic_config& config, std::string_view name, std
 }
 
 std::string show_cleanup_policy(const topic_config& config) {
+  if (config.cleanup == cleanup_policy::none) return "";
   return !config.compacts() ? "delete" : config.removes() ? "compact,delete" : "compact";
 }
 
@@ -316,10 +310,9 @@ error unknown(std::string_view key) {
   std::vector<std::string_view> names;
   for (auto& r : rows())
     names.push_back(r.key.name);
-  for (auto& ignored : ignored_config_keys())
-    if (ignored.name == key)
-      return {ec::invalid_config,
-              std::string{key} + " is a setting of Kafka that has no effect here yet: leave it out"};
+  if (find_ignored_config_key(key) != nullptr)
+    return {ec::invalid_config,
+            std::string{key} + " is a setting of Kafka that has no effect here yet: leave it out"};
   auto text = "no topic setting is called " + quoted(key);
   if (auto near = nearest(key, names); !near.empty()) text.append(", did you mean ").append(near).append("?");
   return {ec::invalid_config, std::move(text)};
@@ -337,34 +330,10 @@ const std::vector<topic_config_key>& topic_config_keys() {
   return keys;
 }
 
-// About files, about throttles, and about software that does not exist here. Tools send some of them by default.
-const std::vector<ignored_config_key>& ignored_config_keys() {
-  using k = config_type;
-  static const std::vector<ignored_config_key> all = {
-      {"compression.gzip.level", k::int32},
-      {"compression.lz4.level", k::int32},
-      {"compression.zstd.level", k::int32},
-      {"file.delete.delay.ms", k::int64},
-      {"follower.replication.throttled.replicas", k::list},
-      {"index.interval.bytes", k::int32},
-      {"leader.replication.throttled.replicas", k::list},
-      {"local.retention.bytes", k::int64},
-      {"local.retention.ms", k::int64},
-      {"message.downconversion.enable", k::boolean},
-      {"message.format.version", k::string},
-      {"message.timestamp.difference.max.ms", k::int64, "9223372036854775807"},
-      {"remote.log.copy.disable", k::boolean},
-      {"remote.log.delete.on.disable", k::boolean},
-      {"remote.storage.enable", k::boolean, "false"},
-      {"segment.index.bytes", k::int32},
-  };
-  return all;
-}
-
 result<void> topic_config::set(std::string_view key, std::string_view value) {
   auto* found = find_row(key);
   if (found == nullptr) return unknown(key);
-  return found->set(*this, key, trimmed(value));
+  return found->set(*this, key, trim_setting(value));
 }
 
 std::map<std::string, std::string> topic_config::entries() const {
@@ -377,7 +346,7 @@ std::map<std::string, std::string> topic_config::entries() const {
 result<topic_config> topic_config::from(const std::map<std::string, std::string>& entries) {
   topic_config config;
   for (auto& [key, value] : entries)
-    PESSOA_CHECK(config.set(key, value));
+    PESSOA_CHECK(set_kafka_setting(config, key, value));
   return config;
 }
 

@@ -1,5 +1,6 @@
 // A topic's settings, under Kafka's names. Every key has a type, a range, a default and a sentence; an
-// unknown key is an error that names the nearest known one. Every accepted setting has its effect.
+// unknown key is an error that names the nearest known one. Settings that Kafka has and that have no
+// effect here are in schema/kafka_topic_config.hpp.
 #pragma once
 
 #include "schema/base/result.hpp"
@@ -12,8 +13,8 @@
 
 namespace pessoa {
 
-// Removal of old records: whole segments, or all but the newest record of each key, or both.
-enum class cleanup_policy : uint8_t { remove, compact, compact_and_remove };
+// Removal of old records: whole segments, or all but the newest record of each key, or both, or neither.
+enum class cleanup_policy : uint8_t { remove, compact, compact_and_remove, none };
 
 enum class timestamp_type : uint8_t { create_time, log_append_time };
 
@@ -39,17 +40,23 @@ struct topic_config {
   // A record without a value stays that long after compaction has first seen it.
   int64_t delete_retention_ms = 24ll * 3600 * 1000;
 
-  [[nodiscard]] bool compacts() const { return cleanup != cleanup_policy::remove; }
+  [[nodiscard]] bool compacts() const {
+    return cleanup == cleanup_policy::compact || cleanup == cleanup_policy::compact_and_remove;
+  }
   // Whether records are acknowledged before they are synced. Never where compaction could take away an older record of a key
   // for a newer one that a power cut then takes.
   [[nodiscard]] bool syncs_later() const { return flush_messages > 1 && flush_ms > 0 && !compacts(); }
-  [[nodiscard]] bool removes() const { return cleanup != cleanup_policy::compact; } // by retention
+  // By retention.
+  [[nodiscard]] bool removes() const {
+    return cleanup == cleanup_policy::remove || cleanup == cleanup_policy::compact_and_remove;
+  }
 
   // Sets one key from its text. Errors: invalid_config, with the nearest known key or the allowed range.
   result<void> set(std::string_view key, std::string_view value);
   // All keys with their current values as text, in order of name.
   [[nodiscard]] std::map<std::string, std::string> entries() const;
 
+  // Of stored settings, which may be any that set_kafka_setting() takes.
   static result<topic_config> from(const std::map<std::string, std::string>& entries);
   friend bool operator==(const topic_config&, const topic_config&) = default;
 };
@@ -67,21 +74,13 @@ struct topic_config_key {
   std::string_view broker_name; // the same setting of Kafka's brokers, which is the default of its topics
   // The ends between which simulated topics draw it, beside the default; empty: they do not.
   std::string_view tiny{}, huge{};
-  // Kafka's values that have no effect here and lose nothing: accepted from Kafka's clients, and not stored.
+  // Kafka's values that have no effect here and lose nothing: accepted from Kafka's clients.
   std::vector<std::string_view> ignored{};
   // Older releases stop at a topic that has the setting: it can be set once the cluster has this level (feature_level.hpp).
   int32_t feature_level = 0;
 };
 // In order of name.
 const std::vector<topic_config_key>& topic_config_keys();
-
-// Kafka's settings that have no effect here, whatever their value.
-struct ignored_config_key {
-  std::string_view name;
-  config_type type;
-  std::string_view only{}; // the one value that loses nothing; empty: all
-};
-const std::vector<ignored_config_key>& ignored_config_keys();
 
 // `text` is [a-zA-Z0-9._-]{1,249} and neither "." nor "..". The error quotes it, escaped and cut.
 result<void> check_topic_name(std::string_view text);

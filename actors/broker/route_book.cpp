@@ -1,6 +1,7 @@
 #include "actors/broker/route_book.hpp"
 
 #include "actors/route_handles.hpp"
+#include "schema/internal_topics.hpp"
 
 namespace pessoa::actors {
 
@@ -96,7 +97,7 @@ void route_book::make_anew(const sources& from, const topic_id& id) {
   route->name = topic->name;
   route->wanted_replicas = topic->wanted_replicas;
   route->config = topic->settings;
-  route->chosen = topic->config;
+  route->chosen = effective_config(topic->name, topic->config);
   std::vector<partition_route> partitions;
   partitions.reserve(topic->partitions.size());
   for (size_t i = 0; i < topic->partitions.size(); ++i)

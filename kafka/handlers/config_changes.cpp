@@ -1,6 +1,8 @@
 #include "kafka/handlers/config_changes.hpp"
 
 #include "kafka/handlers/topic_settings.hpp"
+#include "schema/feature_level.hpp"
+#include "schema/kafka_topic_config.hpp"
 
 #include <set>
 
@@ -50,25 +52,30 @@ result<std::string> value_of(const config_change& in, const actors::topic_route&
     return error{ec::invalid_config,
                  in.name + " is not a list: it can be set, but not appended to or subtracted from"};
   }
-  return *in.value; // one that has no effect, or is unknown
+  return with_parts("", *in.value, in.operation); // it has no effect and was never set, or is unknown
 }
 
-result<void> add(const config_change& in, const actors::topic_route& topic, alteration& out) {
+result<void> add(const config_change& in, const actors::topic_route& topic, int32_t feature_level,
+                 alteration& out) {
   if (in.operation < config_operation::set || in.operation > config_operation::subtract)
     return {ec::invalid_argument, "operation " + std::to_string(static_cast<int>(in.operation)) + " on "
                                       + quoted(in.name)
                                       + " is not one of set (0), delete (1), append (2), subtract (3)"};
   if (in.operation == config_operation::remove) {
-    if (!is_idle(in.name)) out.config[in.name] = ""; // back to the default
+    // Any name may be deleted: MirrorMaker deletes all that are at their default in a newer Kafka.
+    const bool may_be_stored =
+        is_setting_name(in.name)
+        && (feature_level >= feature_level_2 || find_ignored_config_key(in.name) == nullptr);
+    if (may_be_stored) out.config[in.name] = ""; // back to the default
     return {};
   }
   PESSOA_TRY(auto value, value_of(in, topic));
-  PESSOA_TRY(auto in_force, has_effect(in.name, value));
-  if (!in_force) return {};
-  if (value.empty())
+  if (value.empty() && is_setting_name(in.name) && !classify_setting(in.name, value))
     return {ec::invalid_config,
             quoted(in.name) + " needs a value; delete the setting to restore its default"};
-  out.config[in.name] = std::move(value);
+  // The controller trims values, and takes an empty one for a deletion.
+  if (should_store(in.name, value, feature_level))
+    out.config[in.name] = value.empty() ? " " : std::move(value);
   return {};
 }
 
@@ -91,7 +98,7 @@ result<alteration> read(const open_changes& r, const resource_change& in) {
   for (auto& change : in.configs) {
     if (!seen.insert(change.name).second)
       return error{ec::invalid_argument, quoted(change.name) + " is changed twice in one request"};
-    PESSOA_CHECK(add(change, *topic, out));
+    PESSOA_CHECK(add(change, *topic, routes->feature_level, out));
   }
   return out;
 }

@@ -59,9 +59,8 @@ std::variant<create_topic_request, refusal> read(const open_request& r, const to
   } // Defaults came with version 4 (KIP-464), but Kafka takes them in every version, and kafkajs sends them in 3.
   for (auto& setting : in.configs) {
     if (!setting.value) return refuse(ec::invalid_config, quoted(setting.name) + " has no value");
-    auto in_force = has_effect(setting.name, *setting.value);
-    if (!in_force) return refuse(in_force.error().code, in_force.error().message);
-    if (*in_force) out.config[setting.name] = *setting.value;
+    if (should_store(setting.name, *setting.value, r.x.to().routes()->feature_level))
+      out.config[setting.name] = *setting.value;
   }
   return out;
 }

@@ -6,17 +6,25 @@ namespace pessoa::kafka {
 namespace {
 
 using partition_question = delete_records_request::topic::partition;
-using outcome = result<offset>;
+using outcome = delete_records_response::topic::partition;
 
 kj::Promise<outcome> remove(const exchange& x, const result<const actors::topic_route*>& topic,
                             const partition_question& in, duration patience) {
-  if (!topic) return outcome{topic.error()};
+  const auto index = in.partition_index;
+  if (!topic) return outcome{index, -1, x.number_of(topic.error().code)};
+  // It would take the only record of old keys.
+  if ((*topic)->config.cleanup == cleanup_policy::compact)
+    return outcome{index, -1, +number::policy_violation};
   auto late = x.to().after(patience).then([] {
-    return outcome{error{ec::timed_out, "the partition did not answer in time"}};
+    return result<offset>{error{ec::timed_out, "the partition did not answer in time"}};
   });
   return x.to()
-      .delete_records((*topic)->id, partition_id{in.partition_index}, offset{in.offset})
-      .exclusiveJoin(kj::mv(late));
+      .delete_records((*topic)->id, partition_id{index}, offset{in.offset})
+      .exclusiveJoin(kj::mv(late))
+      .then([x, index](const result<offset>& start) {
+        return start ? outcome{index, start->value(), 0}
+                     : outcome{index, -1, x.number_of(start.error().code)};
+      });
 }
 
 } // namespace
@@ -36,11 +44,7 @@ kj::Promise<answer> delete_records_handler::handle(exchange x, delete_records_re
   return kj::joinPromises(all.finish()).then([x, asked = std::move(asked)](kj::Array<outcome> outcomes) {
     delete_records_response out;
     size_t i = 0;
-    answer_each(asked.topics, out.topics, [&](auto& partition, auto& told) {
-      auto& done = outcomes[i++];
-      told = {partition.partition_index, done ? done->value() : -1,
-              done ? int16_t{0} : x.number_of(done.error().code)};
-    });
+    answer_each(asked.topics, out.topics, [&](auto&, auto& told) { told = outcomes[i++]; });
     return reply(x, out);
   });
 }

@@ -1,5 +1,5 @@
 // DescribeConfigs: the settings of topics, and of this cluster's nodes what exists here under Kafka's names.
-// Only settings that have an effect are listed.
+// A setting without effect is listed only for a topic that was given it.
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/sliced_reply.hpp"
 #include "kafka/handlers/topic_settings.hpp"
@@ -50,7 +50,8 @@ void describe(const describe_configs_request& asked, const resource_question& in
     auto entry = entry_of(asked, setting.name, setting.value, source, setting.type, setting.about);
     if (asked.include_synonyms) {
       if (setting.chosen) add_synonym(entry, setting.name, setting.value, config_source::topic);
-      add_synonym(entry, setting.broker_name, setting.default_value, config_source::default_value);
+      if (!setting.broker_name.empty())
+        add_synonym(entry, setting.broker_name, setting.default_value, config_source::default_value);
     }
     out.configs.push_back(std::move(entry));
   }
@@ -82,6 +83,12 @@ void describe(const exchange& x, const describe_configs_request& asked, const re
         "whether writing to an unknown topic creates it");
   add("broker.id", id, s::broker, t::int32, "the node's id in the cluster");
   if (!known.rack.empty()) add("broker.rack", known.rack, s::broker, t::string, "the node's rack");
+  const auto replicas = std::min<size_t>(x.to().routes()->nodes.size(), protocol::replicas_wanted_default);
+  add("default.replication.factor", std::to_string(replicas), s::default_value, t::int32,
+      "the default for new topics: three, or the number of nodes while there are fewer");
+  add("delete.topic.enable", "true", s::default_value, t::boolean, "whether topics can be deleted");
+  add("inter.broker.protocol.version", "4.0", s::default_value, t::string,
+      "the Kafka release whose client protocol is served; nodes use their own protocol between them");
   add("node.id", id, s::broker, t::int32, "the node's id in the cluster");
   auto partitions = x.to().default_partitions();
   add("num.partitions", std::to_string(partitions), partitions == 1 ? s::default_value : s::broker, t::int32,
@@ -123,6 +130,9 @@ result<void> describe_resource(const exchange& x, const describe_configs_request
   }
   case broker_resource:
     return describe_node(x, asked, in, routes, out);
+  case logger_resource:
+  case group_resource:
+    return {}; // they exist, and have no settings of their own
   default:
     return {ec::invalid_argument, "resources of type " + std::to_string(in.resource_type)
                                       + " have no settings here: topics (2) and brokers (4) have"};

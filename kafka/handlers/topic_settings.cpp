@@ -1,28 +1,19 @@
 #include "kafka/handlers/topic_settings.hpp"
 
+#include "schema/feature_level.hpp"
+#include "schema/kafka_topic_config.hpp"
+
 #include <algorithm>
-#include <charconv>
 
 namespace pessoa::kafka {
 
 namespace {
 
-bool reads_as_number(std::string_view text) {
-  int64_t number = 0;
-  auto* end = text.data() + text.size();
-  auto [stopped, problem] = std::from_chars(text.data(), end, number);
-  return problem == std::errc{} && stopped == end;
-}
+constexpr std::string_view no_effect_note = "has no effect here, and is stored for tools that compare it";
 
-// A value that is ignored must at least be one of Kafka's.
-result<void> check_form(std::string_view name, config_type type, std::string_view value) {
-  auto refuse = [&](const char* what) {
-    return error{ec::invalid_config, std::string{name} + "=" + quoted(value) + " is not " + what};
-  };
-  if ((type == config_type::int32 || type == config_type::int64) && !reads_as_number(value))
-    return refuse("a whole number");
-  if (type == config_type::boolean && value != "true" && value != "false") return refuse("true or false");
-  return {};
+bool has_no_effect(std::string_view name, std::string_view value) {
+  const auto kind = classify_setting(name, value);
+  return kind && *kind == setting_kind::no_effect;
 }
 
 // 0 follows the replication factor; clients are shown the resulting number.
@@ -42,34 +33,23 @@ std::vector<shown_setting> show_settings(const topic_config& config,
     entry.about = key.about;
     entry.broker_name = key.broker_name;
     entry.chosen = chosen.contains(name);
-    entry.value = now.at(name);
+    entry.value = entry.chosen ? chosen.at(name) : now.at(name);
+    if (entry.chosen && has_no_effect(name, entry.value)) entry.about = no_effect_note;
     entry.default_value = by_default.at(name);
     if (name == "min.insync.replicas") {
       entry.default_value = effective_insync(replicas);
       if (entry.value == "0") entry.value = entry.default_value;
     }
   }
+  for (const auto& [name, value] : chosen)
+    if (const auto* key = find_ignored_config_key(name))
+      out.push_back({key->name, value, key->type, no_effect_note, {}, {}, true});
+  std::ranges::sort(out, {}, &shown_setting::name);
   return out;
 }
 
-result<bool> has_effect(std::string_view name, std::string_view value) {
-  if (topic_config probe; probe.set(name, value).ok()) return true;
-  for (auto& key : topic_config_keys()) {
-    if (key.name != name || key.ignored.empty()) continue;
-    PESSOA_CHECK(check_form(name, key.kafka_type, value));
-    return std::find(key.ignored.begin(), key.ignored.end(), value) == key.ignored.end();
-  }
-  for (auto& key : ignored_config_keys()) {
-    if (key.name != name) continue;
-    PESSOA_CHECK(check_form(name, key.type, value));
-    return !key.only.empty() && value != key.only;
-  }
-  return true; // the controller says what is wrong with it
-}
-
-bool is_idle(std::string_view name) {
-  auto& all = ignored_config_keys();
-  return std::any_of(all.begin(), all.end(), [&](auto& key) { return key.name == name; });
+bool should_store(std::string_view name, std::string_view value, int32_t feature_level) {
+  return feature_level >= feature_level_2 || !has_no_effect(name, value);
 }
 
 } // namespace pessoa::kafka

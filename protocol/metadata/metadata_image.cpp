@@ -1,6 +1,7 @@
 #include "protocol/metadata/metadata_image.hpp"
 
 #include "schema/feature_level.hpp"
+#include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
 #include "schema/probes.hpp"
 
@@ -280,7 +281,7 @@ result<void> metadata_image::take(const topic_created& r, metadata_index) {
   if (r.partitions.empty() || r.partitions.size() > static_cast<size_t>(partitions_per_topic_max)) {
     return wrong("topic ", quoted(r.name), " has ", r.partitions.size(), " partitions");
   }
-  PESSOA_TRY(auto settings, topic_config::from(r.config));
+  PESSOA_TRY(auto settings, topic_config::from(effective_config(r.name, r.config)));
   PESSOA_TRY(auto partitions, first_states(r.partitions, settings));
   count(partitions, true);
   topics_.emplace(r.topic,
@@ -313,7 +314,7 @@ bool metadata_image::was_deleted(const topic_id& id) const {
 result<void> metadata_image::take(const topic_config_changed& r, metadata_index) {
   auto found = topics_.find(r.topic);
   if (found == topics_.end()) return wrong("topic ", r.topic, " is configured and does not exist");
-  PESSOA_TRY(auto settings, topic_config::from(r.config));
+  PESSOA_TRY(auto settings, topic_config::from(effective_config(found->second.name, r.config)));
   found->second.config = r.config;
   found->second.settings = settings;
   return {};

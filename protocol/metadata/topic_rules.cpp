@@ -4,6 +4,7 @@
 #include "protocol/metadata/placement.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
+#include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
 
 #include <algorithm>
@@ -23,13 +24,33 @@ result<void> check_partitions(int32_t count) {
                  " are allowed");
 }
 
-// The texts as they will be shown: "0050" and "50" are one value, and a value of a megabyte of zeros is not kept.
+// The texts as they will be shown. Tools compare them with what they sent, so they stay as they were given; but
+// "0050" and "50" are one value, as in Kafka, and a value of a megabyte of zeros is not kept.
 result<std::map<std::string, std::string>> canonical(std::map<std::string, std::string> config) {
+  constexpr size_t given_bytes_max = 64;
   PESSOA_TRY(auto parsed, topic_config::from(config));
-  auto shown = parsed.entries();
+  const auto shown = parsed.entries();
   for (auto& [key, value] : config)
-    value = shown.at(key);
+    value = std::string{trim_setting(value)};
+  for (const auto& key : topic_config_keys()) {
+    const auto found = config.find(std::string{key.name});
+    if (found == config.end()) continue;
+    const bool is_number = key.kafka_type == config_type::int32 || key.kafka_type == config_type::int64;
+    if (found->second.size() > given_bytes_max || (is_number && parsed.set(key.name, found->second)))
+      found->second = shown.at(found->first);
+  }
   return config;
+}
+
+// Earlier releases stored such topics, so a change of their other settings passes.
+result<void> check_compaction_lags(const topic_config& wanted, const topic_config& before) {
+  if (wanted.min_compaction_lag_ms <= wanted.max_compaction_lag_ms
+      || (wanted.min_compaction_lag_ms == before.min_compaction_lag_ms
+          && wanted.max_compaction_lag_ms == before.max_compaction_lag_ms))
+    return {};
+  return refusal(ec::invalid_config, "min.compaction.lag.ms=", wanted.min_compaction_lag_ms,
+                 " is above max.compaction.lag.ms=", wanted.max_compaction_lag_ms,
+                 ": lower the first or raise the second");
 }
 
 result<const topic_state*> existing(std::string_view name, const metadata_image& image) {
@@ -84,6 +105,7 @@ result<metadata_records> create_topic(const create_topic_request& request, const
   } while (image.find(topic.id));
   topic.wanted_replicas = request.replicas == -1 ? replicas_wanted_default : static_cast<int16_t>(replicas);
   PESSOA_TRY(topic.settings, topic_config::from(config));
+  PESSOA_CHECK(check_compaction_lags(topic.settings, {}));
   PESSOA_TRY(auto placed, place(image, static_cast<size_t>(replicas), static_cast<size_t>(partitions),
                                 random.below(image.nodes().size())));
   append_first_states(topic, placed);
@@ -102,14 +124,14 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
     if (!value.empty()) {
       config[key] = value;
     } else {
-      if (!topic_config{}.entries().contains(key))
-        PESSOA_CHECK(topic_config{}.set(key, value)); // says which is nearest
+      if (!is_setting_name(key)) PESSOA_CHECK(topic_config{}.set(key, value)); // says which is nearest
       config.erase(key);
     }
   }
   PESSOA_TRY(config, canonical(std::move(config)));
   PESSOA_CHECK(check_settings_readable(config, topic->config, image));
   PESSOA_TRY(auto settings, topic_config::from(config));
+  PESSOA_CHECK(check_compaction_lags(settings, topic->settings));
   if (config != topic->config) out.push_back(topic_config_changed{topic->id, std::move(config)});
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
     auto& partition = topic->partitions[i];

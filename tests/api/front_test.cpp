@@ -94,3 +94,12 @@ TEST_CASE_METHOD(front_fixture, "front: a member joins its group under the calle
   CHECK(seen.client_id == "reader");
   CHECK(seen.client_host == "/127.0.0.1");
 }
+
+TEST_CASE_METHOD(front_fixture, "front: only Kafka's clients may store a setting without effect", "[api]") {
+  create_topic_request request;
+  request.name = "t";
+  request.config = {{"segment.index.bytes", "10000"}};
+  CHECK(get(node.create_topic(request)).ok());
+  node.identify(api::client_protocol::rpc, "");
+  CHECK(get(node.create_topic(request)).error().code == ec::invalid_config);
+}

@@ -157,9 +157,12 @@ TEST_CASE("kafka: a change of settings that cannot be is refused by itself and i
       {changes("t", {{"retention.ms", put, ""}}), 40, "needs a value"},
       {changes("t", {{"retention.ms", put, std::nullopt}}), 42, "no value"},
       {changes("t", {{"retention.msec", put, "1"}}), 40, "did you mean retention.ms"},
-      {changes("t", {{"retention.msec", unset, std::nullopt}}), 40, "did you mean retention.ms"},
       {changes("t", {{"retention.ms", append, "1"}}), 40, "not a list"},
-      {changes("t", {{"cleanup.policy", subtract, "delete"}}), 40, "needs a value"},
+      {changes("t", {{"min.compaction.lag.ms", put, "2"}, {"max.compaction.lag.ms", put, "1"}}), 40,
+       "is above"},
+      {changes("t", {{"max.message.bytes", put, "2147483648"}}), 40, "whole number"},
+      {changes("t", {{"remote.storage.enable", put, "true"}}), 40, "only false"},
+      {changes("t", {{"segment.index.bytes", put, "large"}}), 40, "whole number"},
       {changes("t", {{"retention.ms", 4, "1"}}), 42, "not one of set (0)"},
       {changes("t", {{"retention.ms", -1, "1"}}), 42, "not one of set (0)"},
       {changes("t", {{"retention.ms", put, "1"}, {"retention.ms", put, "2"}}), 42, "twice"},
@@ -202,7 +205,101 @@ TEST_CASE("kafka: settings without effect are taken in a change, too, and parts 
             1)
             .error_code
         == 0);
-  CHECK(c.route("t").chosen == chosen{{"cleanup.policy", "delete"}});
+  CHECK(c.route("t").chosen
+        == chosen{{"cleanup.policy", "delete"},
+                  {"index.interval.bytes", "4096"},
+                  {"leader.replication.throttled.replicas", "0:1"}});
+  CHECK(one(c,
+            changes("t", {{"index.interval.bytes", unset, std::nullopt},
+                          {"leader.replication.throttled.replicas", append, "1:1"},
+                          {"cleanup.policy", subtract, "delete"}}),
+            1)
+            .error_code
+        == 0);
+  CHECK(c.route("t").chosen
+        == chosen{{"cleanup.policy", ""}, {"leader.replication.throttled.replicas", "0:1,1:1"}});
+  CHECK_FALSE(c.route("t").config.removes());
+  CHECK_FALSE(c.route("t").config.compacts());
+}
+
+TEST_CASE("kafka: deleting a setting succeeds whatever its name", "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  node_peer c{n};
+  c.create("t", 1, {{"retention.ms", "60000"}});
+  CHECK(one(c,
+            changes("t", {{"no.such", unset, std::nullopt},
+                          {"remote.copy.lag.ms", unset, std::nullopt},
+                          {"segment.ms", put, "7000"}}),
+            1)
+            .error_code
+        == 0);
+  CHECK(c.route("t").chosen == chosen{{"retention.ms", "60000"}, {"segment.ms", "7000"}});
+}
+
+TEST_CASE("kafka: values in Kafka's ranges are accepted and described as they were given", "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  node_peer c{n};
+  c.create("t");
+  const chosen given{{"cleanup.policy", "delete,compact"},
+                     {"compression.type", "zstd"},
+                     {"max.decompressed.message.bytes", "1000000"},
+                     {"max.message.bytes", "104857600"},
+                     {"min.cleanable.dirty.ratio", "1.0"},
+                     {"retention.bytes", "-2"},
+                     {"segment.index.bytes", "10000"},
+                     {"unclean.leader.election.enable", "False"}};
+  REQUIRE(one(c, replacement("t", given), 2).error_code == 0);
+  describe_configs_request question;
+  question.include_documentation = true;
+  question.resources.push_back({topic, "t", std::nullopt});
+  chosen shown;
+  const auto described = c.ask(question, 4);
+  for (const auto& entry : described.results.at(0).configs) {
+    if (entry.config_source != 1) continue;
+    shown[entry.name] = entry.value.value();
+    const bool ignored = entry.name == "compression.type" || entry.name == "segment.index.bytes"
+                         || entry.name == "max.decompressed.message.bytes";
+    CHECK(entry.documentation.value().starts_with("has no effect") == ignored);
+  }
+  CHECK(shown == given);
+  CHECK(c.route("t").config.max_message_bytes == 64 << 20);
+  CHECK(c.route("t").config.retention_bytes == -1);
+
+  REQUIRE(one(c, replacement("t", {{"max.message.bytes", "1000"}}), 2).error_code == 0);
+  CHECK(c.produce("t", batch_of(1, 800)).error_code == 0);
+  CHECK(c.produce("t", batch_of(1, 1000)).error_code == 10);
+}
+
+TEST_CASE("kafka: no change of settings lets retention or compaction run on the offsets topic", "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  node_peer c{n};
+  const std::string name = "__consumer_offsets";
+  REQUIRE(
+      n.get(c.from->to->create_topics({name}, c.from->to->deadline_in(5000))).empty()); // as Metadata does
+  CHECK(c.route(name).partitions.size() == static_cast<size_t>(c.from->to->offsets_partitions()));
+  const auto created = c.route(name).config;
+  CHECK(created.retention_ms == -1);
+  const chosen harmful{{"retention.ms", "2000"},
+                       {"retention.bytes", "1"},
+                       {"cleanup.policy", "compact"},
+                       {"max.message.bytes", "1024"}};
+  for (const auto& settings : {harmful, chosen{}}) {
+    CHECK(one(c, replacement(name, settings), 2).error_code == 0);
+    CHECK(c.route(name).config == created);
+  }
+}
+
+TEST_CASE("kafka: DeleteRecords is refused for a topic that is only compacted", "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  node_peer c{n};
+  c.create("table", 1, {{"cleanup.policy", "compact"}});
+  c.create("both", 1, {{"cleanup.policy", "compact,delete"}});
+  CHECK(c.ask(deletion("table", {{0, -1}}), 2).topics.at(0).partitions.at(0).error_code == 44);
+  CHECK(c.ask(deletion("both", {{0, -1}}), 2).topics.at(0).partitions.at(0).error_code == 0);
 }
 
 TEST_CASE("kafka: partitions are added, and can be written to at once", "[kafka]") {

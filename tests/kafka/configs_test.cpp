@@ -153,3 +153,15 @@ TEST_CASE("kafka: settings of what does not exist are refused by resource", "[ka
   REQUIRE(told.size() == 5000);
   CHECK(told.back() == describe(c, of(topic, "t")));
 }
+
+TEST_CASE("kafka: the settings that management tools look for are described", "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  node_peer c{n};
+  const auto node = describe(c, of(broker, "1"));
+  CHECK(setting(node, "default.replication.factor").value == "1");
+  CHECK(setting(node, "delete.topic.enable").value == "true");
+  CHECK(setting(node, "inter.broker.protocol.version").value == "4.0");
+  CHECK(describe(c, of(8, "1")).error_code == 0);
+  CHECK(describe(c, of(32, "g")).error_code == 0);
+}
