@@ -58,7 +58,7 @@ public:
       bool written = output_.write(output_timeout);
       bool done = written && (enough() || (o_.stop_at_end && is_at_end()));
       if (done && output_.wait_until_read(output_timeout)) break;
-      if (done) report_unread_output();
+      if (done || !written) on_unread_output();
       auto step = written && !done ? poll() : consumer_.keep_alive();
       if (!step && step.error().code != ec::unknown_topic && step.error().code != ec::unknown_topic_id)
         return step;
@@ -182,11 +182,13 @@ private:
     term_.say(last_wait_);
   }
 
-  // Called after each timeout of the wait for the reader at the end.
-  void report_unread_output() {
+  // Called after each timeout of the wait for the reader.
+  void on_unread_output() {
     constexpr int quiet_timeouts = 50;
-    if (++unread_timeouts_ == quiet_timeouts)
-      term_.say("waiting for the reader of the pipe: records are committed when it has taken them");
+    if ((!o_.stop_at_end && !o_.count) || ++unread_timeouts_ != quiet_timeouts) return;
+    // A caller that reads the output only after this process has exited would wait for ever.
+    if (output_.is_ignored_by_caller()) return output_.stop_tracking_reads();
+    term_.say("waiting for the reader of the pipe: records are committed when it has taken them");
   }
 
   console& term_;

@@ -4,6 +4,8 @@
 #include <cerrno>
 #include <climits>
 #include <ctime>
+#include <filesystem>
+#include <fstream>
 #include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
@@ -28,6 +30,29 @@ short poll_output(int descriptor, short events, std::chrono::nanoseconds timeout
                 static_cast<long>(nanoseconds % 1'000'000'000)};
   pollfd at{descriptor, events, 0};
   return ::ppoll(&at, 1, &left, nullptr) == 1 ? at.revents : short{0};
+}
+
+bool holds_read_end(const std::string& process, const struct stat& pipe) {
+  std::error_code unreadable;
+  for (std::filesystem::directory_iterator at{process + "/fd", unreadable}, end; at != end;
+       at.increment(unreadable)) {
+    struct stat target {
+    }, link{};
+    if (::stat(at->path().c_str(), &target) == 0 && target.st_dev == pipe.st_dev
+        && target.st_ino == pipe.st_ino && ::lstat(at->path().c_str(), &link) == 0
+        && (link.st_mode & S_IRUSR) != 0)
+      return true;
+  }
+  return false;
+}
+
+// 0 if it is unknown.
+pid_t parent_of(const std::string& process) {
+  std::ifstream status{process + "/status"};
+  pid_t parent = 0;
+  for (std::string word; status >> word;)
+    if (word == "PPid:" && status >> parent) break;
+  return parent;
 }
 
 } // namespace
@@ -113,6 +138,19 @@ void output_queue::update_read() {
     read_ = written_ - unread;
   for (; !entries_.empty() && entries_.front().end <= read_; ++records_read_)
     entries_.pop_front();
+}
+
+bool output_queue::is_ignored_by_caller() const {
+  constexpr int ancestors_max = 8;
+  struct stat pipe {};
+  if (kind_ != kind::pipe || read_ > 0 || ::fstat(descriptor_, &pipe) != 0) return false;
+  pid_t ancestor = ::getppid();
+  for (int depth = 0; depth < ancestors_max && ancestor > 0; ++depth) {
+    const auto process = "/proc/" + std::to_string(ancestor);
+    if (holds_read_end(process, pipe)) return true;
+    ancestor = parent_of(process);
+  }
+  return false;
 }
 
 output_queue::offsets output_queue::unprocessed() {

@@ -35,6 +35,11 @@ public:
   // pipe, so a reader that is making progress gets a few seconds for them.
   offsets release(const std::vector<client::topic_partition>& partitions);
 
+  // Whether no byte was read yet, and the pipe's reader is the process that started this one, or an ancestor of it.
+  [[nodiscard]] bool is_ignored_by_caller() const;
+  // From now on a record is processed when it is written.
+  void stop_tracking_reads() { kind_ = kind::other; }
+
   [[nodiscard]] bool closed() const { return error_ != 0; }
   [[nodiscard]] int error() const { return error_; }         // errno; EPIPE: the reader has gone
   [[nodiscard]] int64_t records() const { return records_; } // pushed, and not dropped before being written

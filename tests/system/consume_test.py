@@ -116,6 +116,13 @@ class InAGroup(OneNode):
         self.assertEqual(member.wait(PATIENCE), 0)
         self.assertEqual(self.committed(), [5000])
 
+    def test_a_caller_may_wait_for_the_exit_before_it_reads(self):
+        self.fill("t", 1, numbers(0, 100))
+        member = self.consumer("t", "-g", "g", "-e", stdout=subprocess.PIPE)
+        self.assertEqual(member.wait(PATIENCE), 0)
+        self.assertEqual(member.stdout.read(), numbers(0, 100))
+        self.assertEqual(self.committed(), [100])
+
     def test_output_that_cannot_be_written_is_an_error_and_is_not_committed(self):
         self.fill("t", 1, numbers(0, 10))
         with open("/dev/full", "wb") as full:
