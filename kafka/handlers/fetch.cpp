@@ -19,10 +19,13 @@ using partition_entry = fetch_response::topic::partition;
 
 constexpr int8_t read_uncommitted = 0, read_committed = 1;
 constexpr auto held_back_pause = std::chrono::milliseconds{100};
+// kafka-go, which asks with version 10 at most, goes back to offset 1 after a response with only an empty batch.
+constexpr int16_t first_with_empty_batch_at_end = 11;
 
 struct open_request {
   exchange x;
   fetch_request asked;
+  fetch_bounds bounds;
   std::unique_ptr<fetch_reads> reads;
 };
 
@@ -174,6 +177,34 @@ answer finish(open_request& r) {
   return made;
 }
 
+// Moves the reads that have found only an empty batch at the end of their log behind it. Returns whether that leaves
+// nothing to answer with.
+bool skip_empty_ends(std::vector<partition_read>& reads) {
+  bool skipped = false, has_news = false;
+  for (auto& read : reads) {
+    if (read.got.batches.size() == batch_header_size) {
+      const auto header = parse_batch_header(read.got.batches);
+      if (header && header->next_offset() >= read.got.high_watermark) {
+        read.from = header->next_offset();
+        read.got.batches = {};
+        skipped = true;
+      }
+    }
+    has_news = has_news || read.settled() || !read.got.batches.empty();
+  }
+  return skipped && !has_news;
+}
+
+kj::Promise<answer> read_and_answer(const std::shared_ptr<open_request>& r,
+                                    std::vector<partition_read> reads) {
+  r->reads = std::make_unique<fetch_reads>(r->x.to(), std::move(reads), r->bounds);
+  return r->reads->gather().then([r] { return adapt_batches(*r); }).then([r]() -> kj::Promise<answer> {
+    const bool waits = r->x.version < first_with_empty_batch_at_end && skip_empty_ends(r->reads->all());
+    if (!waits || r->reads->held_back() || r->x.to().time().now() >= r->bounds.deadline) return finish(*r);
+    return read_and_answer(r, std::move(r->reads->all()));
+  });
+}
+
 } // namespace
 
 template <>
@@ -202,9 +233,9 @@ kj::Promise<answer> fetch_handler::handle(exchange x, fetch_request asked) {
   bounds.bytes_min =
       std::min(bytes_of(asked.min_bytes, fetch_answer_bytes_max), std::max<size_t>(bounds.bytes_max, 1));
   bounds.deadline = x.deadline_in(asked.max_wait_ms);
-  auto r = std::make_shared<open_request>(open_request{std::move(x), std::move(asked), nullptr});
-  r->reads = std::make_unique<fetch_reads>(r->x.to(), std::move(all), bounds);
-  return r->reads->gather().then([r] { return adapt_batches(*r); }).then([r] { return finish(*r); });
+  return read_and_answer(
+      std::make_shared<open_request>(open_request{std::move(x), std::move(asked), bounds, nullptr}),
+      std::move(all));
 }
 
 } // namespace pessoa::kafka

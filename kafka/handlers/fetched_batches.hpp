@@ -1,7 +1,7 @@
 // Turns stored batches into those that Kafka's clients expect in a Fetch response. The log stays as it is. Pure.
 #pragma once
 
-#include "actors/routing.hpp"
+#include "api/front.hpp"
 #include "schema/base/bytes.hpp"
 
 namespace pessoa::kafka {

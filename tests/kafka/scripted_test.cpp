@@ -489,6 +489,26 @@ TEST_CASE("kafka: Fetch leaves out empty batches, unless the reader needs one to
   CHECK(served({gap(0, 10), gap(10, 20)}) == gap(10, 20));
 }
 
+TEST_CASE("kafka: Fetch up to version 10 waits behind an empty batch at the end of the log", "[kafka]") {
+  stage t;
+  t.s->add_topic("t", 1);
+  t.s->on_fetch = [](partition_id, actors::fetch_command& asked) -> kj::Promise<result<actors::fetched>> {
+    if (asked.bytes_min > 0) return kj::NEVER_DONE;
+    auto out = nothing_at(asked, 20);
+    if (asked.from < offset{20}) out.batches = bytes::take(make_gap(offset{0}, offset{20}, leader_epoch{0}));
+    return result<actors::fetched>{std::move(out)};
+  };
+  CHECK(t.ask(fetch_all("t", 1), 11).topics.at(0).partitions.at(0).records->size() == batch_header_size);
+  auto waiting = t.c.begin(fetch_all("t", 1), 10);
+  t.loop.run();
+  CHECK_FALSE(waiting->got.has_value());
+  t.s->pass(1s);
+  t.loop.run();
+  const auto told = wire_client::read<fetch_request>(waiting->got.value(), 10);
+  CHECK(told.topics.at(0).partitions.at(0).records->size() == 0);
+  CHECK(told.topics.at(0).partitions.at(0).high_watermark == 20);
+}
+
 TEST_CASE("kafka: Fetch reads the offsets topic until it finds a committed offset or the end", "[kafka]") {
   stage t;
   t.s->add_topic("__consumer_offsets", 1);
