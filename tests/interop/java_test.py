@@ -17,9 +17,9 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from broker import PATIENCE
+from jvm import JARS, java_command
 from world import World
 
-JARS = os.environ["PESSOA_INTEROP_JAVA"]  # a folder of jars and compiled classes
 TOOLS = "org.apache.kafka.tools."
 
 
@@ -29,15 +29,11 @@ class Java(World):
         self.start_three_nodes()
         self.kafka = ",".join(node.kafka for node in self.nodes)
 
-    def command(self, program: str, *arguments: str, level: str = "warn") -> list[str]:
-        return ["java", "-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", f"-Dorg.slf4j.simpleLogger.defaultLogLevel={level}",
-                "-cp", f"{JARS}/*:{JARS}", program, *arguments]
-
     def spawn(self, program: str, *arguments: str, **options: Any) -> subprocess.Popen[bytes]:
         """Runs until it is told to end, or the test ends; its log is NAME.log in the test's folder."""
         log = self.path(program.rpartition(".")[2] + ".log")
         with open(log, "ab") as file:
-            process = subprocess.Popen(self.command(program, *arguments, level="info"), stderr=file, env=self.env, **options)
+            process = subprocess.Popen(java_command(program, *arguments, level="info"), stderr=file, env=self.env, **options)
         self.addCleanup(process.wait, PATIENCE)
         self.addCleanup(process.kill)
         return process
@@ -48,7 +44,7 @@ class Java(World):
 
     def tool(self, program: str, *arguments: str, stdin: bytes = b"") -> str:
         """What one of the console tools prints, on either stream."""
-        ended = subprocess.run(self.command(program, "--bootstrap-server", self.kafka, *arguments), input=stdin, env=self.env,
+        ended = subprocess.run(java_command(program, "--bootstrap-server", self.kafka, *arguments), input=stdin, env=self.env,
                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=PATIENCE, check=False)
         told = ended.stdout.decode()
         self.assertEqual(ended.returncode, 0, f"{program} {arguments}: {told[-3000:]}")
