@@ -2,7 +2,8 @@
 find_program(PESSOA_PYTHON python3 REQUIRED)
 add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
-set(files cluster compaction consume dev events files group_lag http kafka kill machine monitoring reach records recover settings_doc start tables topic)
+set(files cluster compaction consume dev events files group_lag http kafka kill machine monitoring reach records recover settings_doc
+  start tables topic tutorial)
 foreach(file ${files})
   add_test(NAME system.${file} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(system.${file} PROPERTIES
@@ -28,5 +29,5 @@ if(EXISTS ${released}/check AND PESSOA_ZSTD)
     TIMEOUT 300)
 endif()
 set_tests_properties(system.monitoring system.reach PROPERTIES SKIP_RETURN_CODE 77) # where no network of its own is to be had
-# Both run clusters of `pessoa dev` on the default ports, which a node that is started again must get back.
-set_tests_properties(system.dev system.kafka PROPERTIES RESOURCE_LOCK default-ports)
+# These run clusters of `pessoa dev` on the default ports, which a node that is started again must get back.
+set_tests_properties(system.dev system.kafka system.tutorial PROPERTIES RESOURCE_LOCK default-ports)
