@@ -49,6 +49,8 @@ public:
 
   // Forgets that a topic is missing, so that the next question is asked anew.
   void forget_missing(const std::string& name) { missing_.erase(name); }
+  // Forgets a topic that is known to be outdated, until the next answer.
+  void forget_topic(const std::string& name) { topics_.erase(name); }
 
 private:
   metadata_index index_{-1};

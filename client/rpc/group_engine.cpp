@@ -358,8 +358,14 @@ void group_engine::assigned(uint64_t life, wire::GroupListener::AssignParams::Re
     // The member has read a deleted topic of this name: all records of this one are new to it.
     if (std::any_of(ids.begin(), ids.end(), [&](auto& id) { return id != position.topic; }))
       position.from_start = true;
-    if (auto* known = cluster_->metadata().topic(position.at.topic); known && known->id == position.topic)
+    if (auto* known = cluster_->metadata().topic(position.at.topic)) {
       ids.insert(known->id);
+      // The group may know a recreated topic first, and the consumer would give its partitions up as deleted.
+      if (!ids.contains(position.topic)) {
+        cluster_->metadata().forget_topic(position.at.topic);
+        cluster_->refresh(true);
+      }
+    }
     cluster_->metadata().forget_missing(position.at.topic);
     cluster_->follow(position.at.topic);
     drop_commit(position.at);
