@@ -115,6 +115,8 @@ result<setting_kind> set_kafka_setting(topic_config& config, std::string_view na
   const auto spelled = normalized(key->kafka_type, value);
   if (std::ranges::find(key->ignored, spelled) != key->ignored.end()) return setting_kind::no_effect;
   if (config.set(name, spelled) || set_beyond_range(config, name, value)) return setting_kind::mapped;
+  if (key->kafka_type == k::boolean)
+    return check_ignored({key->name, k::boolean}, value); // it is neither value
   return native.error();
 }
 

@@ -130,8 +130,8 @@ TEST_CASE("kafka: settings are taken under Kafka's names, or refused by name", "
                        {"preallocate", "yes", "true or false"},
                        {"min.cleanable.dirty.ratio", "half", "a number from 0 to 1"},
                        {"retention.msec", "1", "did you mean retention.ms"},
-                       {"remote.storage.enable", "true", "no effect here"},
-                       {"max.message.bytes", "67108865", "to 67108864"}};
+                       {"remote.storage.enable", "true", "only false is"},
+                       {"max.message.bytes", "-1", "whole number"}};
   for (auto& r : refused) {
     CAPTURE(r.name);
     auto told = one(c, with({{r.name, r.value}}));

@@ -82,7 +82,7 @@ TEST_CASE("kafka_listener: handlers know who calls and which address was reached
   REQUIRE(s.service->last);
   CHECK_THAT(s.service->last->to->who().address, Catch::StartsWith("127.0.0.1:"));
   CHECK(s.service->last->reached == host_port{"127.0.0.1", 9092});
-  CHECK(s.service->last->to->self() == node_id{7});
+  CHECK(s.service->last->to->self() == node_id{1});
 }
 
 TEST_CASE("kafka_listener: an answer may end its connection, after it was sent and with a reason in the log",
