@@ -1,4 +1,4 @@
-# What clients can ask of a node, whatever their protocol. It links no actor and no CAF.
+# The requests of clients to a node, whatever their protocol. It links no actor and no CAF.
 pessoa_library(pessoa_api
   SOURCES
     actor_tree.cpp

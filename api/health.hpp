@@ -8,7 +8,7 @@
 
 namespace pessoa::api {
 
-// What one node knows at one moment.
+// The cluster as one node knows it at one moment.
 struct node_view {
   std::shared_ptr<const actors::routing_snapshot> routes;
   node_id self;

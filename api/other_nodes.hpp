@@ -1,4 +1,4 @@
-// What one node asks the others when it gathers a report. node/rpc/remote_nodes.hpp implements it.
+// The requests of one node to the others for a report. node/rpc/remote_nodes.hpp implements it.
 //
 // Each node answers for itself alone. All calls have a timeout. Errors: leader_not_available (the node is down or did
 // not answer), and the node's own.

@@ -41,7 +41,7 @@ target_include_directories(pessoa_kafka_codec PUBLIC $<BUILD_INTERFACE:${CMAKE_B
 pessoa_library(pessoa_kafka_draw SOURCES ${draw_sources} LINK pessoa_kafka_codec)
 add_dependencies(pessoa_kafka_draw pessoa_kafka_codec)
 
-# What answers requests: handlers over the front.
+# The handlers, which answer requests over the front.
 pessoa_library(pessoa_kafka
   SOURCES
     errors.cpp

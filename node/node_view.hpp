@@ -1,4 +1,4 @@
-// What a node knows about the cluster, taken from its actors' environment.
+// A node's view of the cluster, taken from its actors' environment.
 #pragma once
 
 #include "actors/environment.hpp"

@@ -11,7 +11,7 @@
 
 namespace pessoa::node {
 
-// What the RPC protocol needs of its node beside the front.
+// The parts of a node that the RPC protocol needs beside the front.
 struct rpc_node {
   cluster_id cluster;
   std::string version;
