@@ -100,23 +100,27 @@ result<scan_result> active_scan::run(const walk_start& from, uint64_t file_size,
       std::max({from.known, found.from, active.file->index().durable_mark().value_or(offset{0})});
   found.synced_facts = active.facts;
   found.synced_crc = from.previous_crc;
-  // A batch that the journal has is shared, not copied.
-  auto journalled = journal.entries.begin();
-  auto keep = [&](const frame_view& view, byte_view batch) {
-    for (; journalled != journal.entries.end(); ++journalled) {
-      auto head = parse_batch_header(journalled->frame.batch);
-      if (!head.ok() || !is_current(*journalled, state_) || head->base_offset < view.header.base) continue;
-      if (head->base_offset == view.header.base && same_bytes(journalled->frame.batch, batch))
-        return journalled->frame.batch;
-      break;
+  auto next_entry = journal.entries.begin();
+  // Requires: `base` does not go back.
+  auto journalled_at = [&](offset base) -> const bytes* {
+    for (; next_entry != journal.entries.end(); ++next_entry) {
+      auto head = parse_batch_header(next_entry->frame.batch);
+      if (!head.ok() || !is_current(*next_entry, state_) || head->base_offset < base) continue;
+      return head->base_offset == base ? &next_entry->frame.batch : nullptr;
     }
-    return bytes::copy(batch);
+    return nullptr;
   };
   const char* rejection = nullptr;
   auto take = [&](const frame_view& view, uint64_t position, byte_view frame) {
     if (!rejection) rejection = rejection_of(view, found);
     if (rejection) return false;
     auto& h = view.header;
+    // When a file grows, a power loss may expose a frame that an earlier recovery has cut.
+    const auto* journalled = h.base >= found.synced_end ? journalled_at(h.base) : nullptr;
+    if (journalled != nullptr && !same_bytes(*journalled, frame.subspan(frame_header_size, h.batch_length))) {
+      rejection = "the journal has another batch at this offset";
+      return false;
+    }
     if (found.epochs.empty() || h.epoch > found.epochs.back().epoch)
       found.epochs.push_back({h.epoch, h.base});
     found.durable_end = std::max(found.durable_end, h.durable_end);
@@ -128,7 +132,11 @@ result<scan_result> active_scan::run(const walk_start& from, uint64_t file_size,
     while (!unsynced.empty() && take_if_synced(found, unsynced.front().view, unsynced.front().position))
       unsynced.pop_front();
     if (unsynced.empty() && take_if_synced(found, view, position)) return true;
-    unsynced.push_back({view, position, keep(view, frame.subspan(frame_header_size, h.batch_length))});
+    // A batch that the journal has is shared, not copied.
+    unsynced.push_back({view, position,
+                        journalled != nullptr
+                            ? *journalled
+                            : bytes::copy(frame.subspan(frame_header_size, h.batch_length))});
     return true;
   };
   read_window window{*file, file_size};

@@ -167,6 +167,22 @@ TEST_CASE_METHOD(loss_fixture, "log: frames that only the journal has, behind a 
   CHECK(report.frames_from_journal == 0);
 }
 
+TEST_CASE_METHOD(loss_fixture, "log: the journal replaces stale frames that a power loss has exposed",
+                 "[persistence][log][recovery]") {
+  open();
+  append_synced(2);
+  append(3);
+  crash(sim::crash_kind::kill);
+  auto acknowledged = make_batch(offset{2}, leader_epoch{1}, GENERATE(1, 2, 5));
+  journal_frames journal;
+  journal.entries.push_back({{acknowledged, timestamp{1}}, 0});
+  open(false, journal);
+  CHECK_FALSE(report.loss);
+  written.resize(2);
+  written.push_back(acknowledged);
+  CHECK(content() == expected(0, 3));
+}
+
 TEST_CASE_METHOD(loss_fixture, "log: removed records are no loss, also when a start reads their epochs",
                  "[persistence][log][recovery]") {
   settings.index_interval_bytes = 1; // every frame has an entry

@@ -247,7 +247,7 @@ TEST_CASE_METHOD(log_fixture,
   append_synced(5);
   journal_frames journal;
   for (int i = 3; i < 9; ++i)
-    journal.entries.push_back({{make_batch(offset{i}, leader_epoch{1}), timestamp{1}}, 0});
+    journal.entries.push_back({{make_batch(offset{i}, leader_epoch{i < 5 ? 0 : 1}), timestamp{1}}, 0});
   crash();
   open(false, journal);
   CHECK(report.frames_from_journal == 4);
