@@ -56,7 +56,7 @@ void cluster_checks::learn(const protocol::metadata_image& image) {
       if (at.ok() && place->on().address() == at->host) places_[id] = place;
   }
   for (auto& [key, known] : partitions_)
-    if (image.find(key.topic) == nullptr) known.in_sync.clear();
+    if (image.find(key.topic) == nullptr) known.in_sync = known.eligible = {};
   for (auto& [id, topic] : image.topics()) {
     if (topic.settings.compacts()) // the policy may change, and what has gone stays away
       compacted_[id] = compacted_[id] || topic.settings.removes();
@@ -64,6 +64,9 @@ void cluster_checks::learn(const protocol::metadata_image& image) {
       partition_key key{id, partition_id{static_cast<int32_t>(i)}};
       auto& known = partitions_[key];
       look_at_move(key, known, topic.partitions[i]);
+      known.eligible = topic.partitions[i].eligible;
+      std::erase_if(known.eligible,
+                    [&](node_id node) { return protocol::contains(topic.partitions[i].suspect, node); });
       if (known.in_sync == topic.partitions[i].isr) continue;
       auto before = std::exchange(known.in_sync, topic.partitions[i].isr);
       for (auto member : known.in_sync)
@@ -158,7 +161,9 @@ void cluster_checks::look_at_compaction(const partition_key& key, const partitio
 
 void cluster_checks::look_at_copies(const partition_key& key, const partition& of) {
   if (disks_.size() == 1 || damaged_(key) != damage::none) return; // of one node its own checks look
-  for (auto id : of.in_sync) {
+  auto electable = of.in_sync;
+  electable.insert(electable.end(), of.eligible.begin(), of.eligible.end());
+  for (auto id : electable) {
     auto found = places_.find(id);
     // Records that are only in a node's journal return to the segments at its next start.
     if (found == places_.end() || !found->second->ready()) continue;
@@ -172,7 +177,7 @@ void cluster_checks::look_at_copies(const partition_key& key, const partition& o
       return world_.fail("committed_is_on_each_disk", to_string(key) + " is committed up to " + text(of.shown)
                                                           + ", and not on the disk of node "
                                                           + found->second->on().address()
-                                                          + ", which counts as in sync: " + *why);
+                                                          + ", which an election could choose: " + *why);
   }
 }
 

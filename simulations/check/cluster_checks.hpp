@@ -57,8 +57,9 @@ private:
     std::map<leader_epoch, epoch> epochs; // the newest ones
     offset committed_before{0};           // by all that are not among them
     offset shown{0};
-    std::vector<node_id> in_sync; // as the newest committed record says
-    bool proposed = false;        // its leader waits for an answer of the controller
+    std::vector<node_id> in_sync;  // as the newest committed record says
+    std::vector<node_id> eligible; // likewise, without the suspects
+    bool proposed = false;         // its leader waits for an answer of the controller
     std::vector<node_id> replicas;
     leader_epoch replicas_since = no_epoch; // the epoch in which they were seen
   };

@@ -194,9 +194,23 @@ std::optional<std::string> node_checks::leftover() const {
   for (auto& name : node_.disk().names_in(node_.settings().data + "/topics")) {
     bool known = std::any_of(routes->topics.begin(), routes->topics.end(),
                              [&](auto& topic) { return name.starts_with(to_string(topic.first) + "-"); });
-    if (!known) return name;
+    if (!known && name != unknown_partition_) return name;
   }
   return std::nullopt;
+}
+
+void node_checks::add_unknown_partition() {
+  const auto& data = node_.settings().data;
+  if (std::ranges::count(node_.disk().names_in(data), "topics") == 0) return;
+  seeded_random random{~world_.seed()};
+  unknown_partition_ = to_string(partition_key{topic_id{draw_uuid(random)}, partition_id{0}});
+  node_.disk().restore(data + "/topics/" + unknown_partition_, {});
+}
+
+void node_checks::check_unknown_partition() {
+  const auto names = node_.disk().names_in(node_.settings().data + "/topics");
+  if (!unknown_partition_.empty() && std::ranges::count(names, unknown_partition_) == 0)
+    world_.fail("unknown_is_untouched", node_.name() + " has deleted a directory that no record explains");
 }
 
 void node_checks::look_at_all() {

@@ -33,6 +33,10 @@ public:
   [[nodiscard]] bool all_online() const;
   // A directory of a partition that belongs to no topic. While the node is not ready, such a directory is normal.
   [[nodiscard]] std::optional<std::string> leftover() const;
+  // Creates the directory of a partition that no metadata record mentions. Requires: the node has no process.
+  void add_unknown_partition();
+  // Fails the run if that directory is gone.
+  void check_unknown_partition();
 
 private:
   void look(process& ran);
@@ -58,6 +62,7 @@ private:
 
   world& world_;
   node_place& node_;
+  std::string unknown_partition_; // its name; empty: none
   cluster_checks& together_;
   std::function<damage(const partition_key&)> damaged_;
   durability_check durable_;

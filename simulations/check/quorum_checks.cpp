@@ -52,6 +52,7 @@ void quorum_checks::look_at(const protocol::raft& raft, const protocol::metadata
   look_at_term(raft, of);
   look_at_election(raft, of);
   look_at_reign(raft, image, of);
+  look_at_commit(raft, of);
   look_for_deposed();
 }
 
@@ -99,6 +100,20 @@ void quorum_checks::look_at_reign(const protocol::raft& raft, const protocol::me
   if (known.leads && raft.is_settled() && raft.committed_end() == raft.log_end()
       && of.disk().free_bytes() >= room_min)
     look_for_silent(image, known.begun, of);
+}
+
+// The largest end that a node has ever synced counts, because a later truncation or restore is no fault of the commit.
+void quorum_checks::look_at_commit(const protocol::raft& raft, const node_place& of) {
+  auto& synced = synced_[of.environment() != nullptr ? of.environment()->self : of.id()];
+  synced = std::max(synced, raft.durable_end());
+  if (!raft.is_settled() || raft.committed_end() <= committed_) return;
+  committed_ = raft.committed_end();
+  // A joint change may have been proposed in the same step.
+  const auto& voters = raft.voters().leaving.empty() ? raft.voters().voters : raft.voters().leaving;
+  if (!protocol::is_majority(voters, [&](const voter& who) { return synced_[who.node] >= committed_; }))
+    world_.fail("committed_metadata_is_synced", "the metadata log is committed up to "
+                                                    + std::to_string(committed_.value())
+                                                    + ", and no majority of the voters has synced it");
 }
 
 // Such a node may hear nothing and do nothing, so the steps of the others are the time to look.

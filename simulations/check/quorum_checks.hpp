@@ -38,6 +38,7 @@ private:
   void look_at_term(const protocol::raft& raft, const node_place& of);
   void look_at_election(const protocol::raft& raft, const node_place& of);
   void look_at_reign(const protocol::raft& raft, const protocol::metadata_image& image, const node_place& of);
+  void look_at_commit(const protocol::raft& raft, const node_place& of);
   void look_for_deposed();
   void look_for_silent(const protocol::metadata_image& image, world_time since, const node_place& of);
 
@@ -47,6 +48,8 @@ private:
   const node_place* candidate_ = nullptr;           // of the newest term with a candidate
   leader_epoch stands_ = no_epoch, heard_ = no_epoch;
   offset voters_told_{0};
+  offset committed_{0};
+  std::map<node_id, offset> synced_;
   std::map<const node_place*, reign> reigns_;
   std::map<const node_place*, world_time> silent_; // nodes without a living process, or one that stands still
 };

@@ -104,6 +104,9 @@ const named_list& checkers() {
         {"the_silent_are_replaced", "the controller knows within seconds that a node is down"},
         {"votes_are_written",
          "a node leads the metadata log only in a term that a majority has written to disk"},
+        {"committed_metadata_is_synced",
+         "a metadata record is committed only when most voters have synced it"},
+        {"unknown_is_untouched", "a start leaves a partition's directory alone that no record explains"},
         {"terms_are_won", "a node that could not win an election of the metadata log begins no term"},
         {"what_stands_is_found", "no producer is told that there is no topic that was there before it asked"},
     };

@@ -242,10 +242,13 @@ void run::crash_at_the_end() {
   bool power = random.below(2) == 0;
   bool all = what_.nodes > 1 && random.below(2) == 0;
   auto one = random.below(world_.nodes().size());
+  auto checks = checks_.begin();
   for (auto& node : world_.nodes()) {
+    auto& its_checks = **checks++;
     if (one-- != 0 && !all) continue;
     world_.say_fault(node.name() + (power ? " loses power" : " is killed") + " before the last read");
     node.kill(power);
+    its_checks.add_unknown_partition();
     node.power_on();
   }
 }
@@ -265,6 +268,7 @@ void run::read_everything() {
     if (!history_.any_damaged() && !world_.run_while_not(gone, world_.now() + calm_max))
       world_.fail("deleted_is_gone",
                   "a directory is left of a topic that is not there: " + one->leftover().value_or(""));
+    one->check_unknown_partition();
   }
   for (auto& node : world_.nodes())
     if (node.disk().counters().after_death > 0)
