@@ -84,6 +84,8 @@ struct partition_status {
   size_t segments = 0;
   std::optional<error> failed;
   std::vector<timestamp> times = {}; // see status_query; empty while the log is in other hands
+  offset copied_end = no_offset;     // from a leader: the durable end of the replica that a move adds
+  int64_t lag = 0;                   // from a follower: the committed records that it lacks
 };
 struct status_query {
   responder_ptr<partition_status> reply;

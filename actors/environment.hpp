@@ -7,6 +7,7 @@
 #include "persistence/env/storage_env.hpp"
 #include "persistence/log/partition_log.hpp"
 #include "protocol/group/group_settings.hpp"
+#include "protocol/partition/move_pacer.hpp"
 #include "schema/base/counters.hpp"
 #include "schema/ids.hpp"
 #include "schema/seams/clock.hpp"
@@ -55,6 +56,8 @@ struct actor_counters : counter_list {
                        "Damaged logs that the scrub and 'cluster verify' have found."};
   counter set_aside{*this, "pessoa_set_aside_total",
                     "Truncated tails and whole replicas that were set aside."};
+  counter move_bytes_in{*this, "pessoa_move_bytes_in_total", "Bytes received for replicas that moves add."};
+  counter move_bytes_out{*this, "pessoa_move_bytes_out_total", "Bytes sent to replicas that moves add."};
   counter commits_dropped{
       *this, "pessoa_group_commits_dropped_total",
       "Offsets that were not stored because their partition had moved to another member."};
@@ -107,6 +110,8 @@ struct environment {
   size_t parked_fetches_max = 10'000; // likewise
   duration replica_lag_max = std::chrono::seconds{10}; // behind for longer, a follower leaves the in-sync set
   duration node_lost_after = std::chrono::minutes{10}; // down for longer, a node is replaced by others
+  bool balance = true;                                 // as the controller, this node balances the cluster
+  protocol::move_budget moves_in, moves_out;           // the broker sets their rate
 
   protocol::group_settings groups;
   int64_t coordinator_log_records = 10'000; // in a coordinator's partition, before it may be shortened
@@ -125,6 +130,8 @@ struct environment {
   std::function<void()> disk_refused = [] {};
   // Any thread. Sends requests of leaders and the broker to the controller; null in tests without one.
   std::function<void(std::shared_ptr<controller_command>)> ask_controller;
+  // This node was removed from the cluster, and must serve no more clients. Returns at once.
+  std::function<void()> removed = [] {};
   // Hears of every actor that begins; for a simulator, which ends a node in the middle of its life. May be empty.
   std::function<void(const caf::actor_addr&)> born;
   // Something that cannot be: logs and ends the process, which restarts from disk.

@@ -53,6 +53,7 @@ struct links_changed { // from the broker
 
 struct follower_read { // INTERNAL, the read for a follower is over
   node_id follower;
+  bytes moved = {}; // the batches, if a move adds that follower
 };
 struct proposal_answered { // INTERNAL, the controller has answered, or the request was dropped
   result<controller_outcome> outcome;

@@ -26,6 +26,12 @@ struct leader_handle;
 struct replica_handle;
 struct coordinator_handle;
 
+struct partition_move {
+  std::vector<node_id> target;
+  move_reason reason = move_reason::none;
+  std::vector<node_id> adding, removing; // by the running step
+};
+
 struct partition_route {
   node_id leader{-1};
   leader_epoch epoch = no_epoch;
@@ -41,6 +47,8 @@ struct partition_route {
   int16_t min_in_sync = 1;
   // Of the groups that it holds, when `local` leads a partition of the offsets topic.
   std::shared_ptr<const coordinator_handle> coordinator;
+  bool pinned = false;
+  std::shared_ptr<const partition_move> move = nullptr; // null: it does not move
 };
 
 struct topic_route {
@@ -73,6 +81,8 @@ struct routing_snapshot {
   std::vector<node_id> voters; // on the metadata log
   cluster_recovered recovery;
   std::vector<records_lost> losses; // not acknowledged yet
+  moves_configured move_settings;
+  std::vector<node_id> removed_nodes;
   std::map<node_id, node_route> nodes;
   protocol::reachability links; // of this node
   snapshot_map<topic_id, std::shared_ptr<const topic_route>> topics;

@@ -6,6 +6,8 @@ pessoa_library(pessoa_api
     front.cpp
     groups.cpp
     health.cpp
+    moves.cpp
+    operator_requests.cpp
     produce_request.cpp
     replica_statuses.cpp
     reports.cpp

@@ -195,6 +195,8 @@ kj::Promise<result<void>> front::ensure_offsets_topic() {
 kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request request) {
   if (auto checked = refuse_kafka_only_settings(who_, request.config); !checked)
     return result<controller_outcome>{checked.error()};
+  if (auto level = check_upgraded(*routes()); !level && !request.assignment.empty())
+    return result<controller_outcome>{level.error()};
   if (request.name == offsets_topic) request = as_offsets_topic(std::move(request), offsets_partitions());
   if (request.partitions == -1) request.partitions = default_partitions();
   if (request.validate_only) return send_to_controller(std::move(request));
@@ -205,6 +207,9 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
 kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request request) {
   if (auto checked = refuse_kafka_only_settings(who_, request.config); !checked)
     return result<controller_outcome>{checked.error()};
+  if (auto level = check_upgraded(*routes());
+      !level && (!request.assignment.empty() || request.replicas != -1))
+    return result<controller_outcome>{level.error()};
   if (request.validate_only) return send_to_controller(std::move(request));
   auto action = "altered topic " + pessoa::quoted(request.name);
   return logged(action, send_to_controller(std::move(request)));
@@ -230,6 +235,14 @@ kj::Promise<result<controller_outcome>> front::acknowledge_recovery() {
                                       "so there is nothing to acknowledge"};
   return logged("acknowledged the recovery and the lost records",
                 send_to_controller(acknowledge_recovery_request{}));
+}
+
+kj::Promise<result<controller_outcome>> front::operate(operator_request request) {
+  if (auto level = check_upgraded(*routes()); !level) return result<controller_outcome>{level.error()};
+  auto action = describe_change(request);
+  auto sent =
+      send_to_controller(std::visit([](auto& one) { return controller_request{std::move(one)}; }, request));
+  return action.empty() ? kj::mv(sent) : logged(action, kj::mv(sent));
 }
 
 kj::Promise<creation_errors> front::create_topics(std::set<std::string> names, instant deadline) {

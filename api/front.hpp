@@ -13,6 +13,7 @@
 #include "actors/routing.hpp"
 #include "api/caller.hpp"
 #include "api/health.hpp"
+#include "api/operator_requests.hpp"
 #include "api/produce_request.hpp"
 #include "protocol/group/requests.hpp"
 #include "protocol/metadata/topic_rules.hpp"
@@ -176,6 +177,8 @@ public:
   kj::Promise<result<controller_outcome>> delete_topic(topic_id id);
   // Error also: not_found (there is nothing to acknowledge).
   kj::Promise<result<controller_outcome>> acknowledge_recovery();
+  // Error also: unsupported_version, with the nodes to upgrade.
+  kj::Promise<result<controller_outcome>> operate(operator_request request);
   // Creates the topics with the cluster's defaults, one after the other, and waits until this node leads them
   // as far as it should. A topic that exists already is no error. Topics that are not reached by the deadline
   // are not created, and get an error.

@@ -106,6 +106,16 @@ void add_marks(const actors::routing_snapshot& routes, std::vector<std::string>&
   }
 }
 
+void add_notes(const actors::routing_snapshot& routes, std::vector<std::string>& notes) {
+  for (auto& [id, node] : routes.nodes) {
+    if (node.marks.drained)
+      notes.push_back(names_of({id}) + " is drained, until 'pessoa node undrain " + std::to_string(id.value())
+                      + "'");
+    if (node.marks.leaving)
+      notes.push_back(names_of({id}) + " is being removed: 'pessoa cluster moves' shows the progress");
+  }
+}
+
 void add_losses(const actors::routing_snapshot& routes, std::vector<std::string>& reasons) {
   partition_reasons lost{reasons, "losses"};
   for (auto& loss : routes.losses) {
@@ -181,9 +191,13 @@ health_verdict judge_health(const node_view& view) {
         + ", and records may be missing: check the data, then run 'pessoa cluster acknowledge'");
   add_losses(*routes, verdict.reasons);
   add_marks(*routes, verdict.reasons);
+  add_notes(*routes, verdict.notes);
   add_nodes(*routes, view.self, verdict);
   // With two nodes there is one voter: with two voters the loss of either would stop the cluster.
-  size_t up = routes->nodes.size() - verdict.nodes_down.size(), voters = up >= 3 ? 3 : 1;
+  size_t up = 0;
+  for (auto& [id, node] : routes->nodes)
+    if (!node.marks.leaving && !protocol::contains(verdict.nodes_down, id)) ++up;
+  const size_t voters = up >= 3 ? 3 : 1;
   if (routes->voters.size() < voters)
     verdict.reasons.push_back("only " + names_of(routes->voters) + " of " + std::to_string(up)
                               + " nodes votes on the metadata so far");
@@ -193,7 +207,8 @@ health_verdict judge_health(const node_view& view) {
       auto& partition = topic->partitions[i];
       auto in_sync = verdict.has_controller ? partition.isr.size() : count_reachable(partition.isr, *routes);
       if (in_sync < partition.replicas.size()) ++verdict.under_replicated;
-      if (partition.replicas.size() < static_cast<size_t>(topic->wanted_replicas)) ++verdict.below_wanted;
+      if (!partition.pinned && partition.replicas.size() < static_cast<size_t>(topic->wanted_replicas))
+        ++verdict.below_wanted;
       if (auto why = why_not_served(partition, *routes, view.self); !why.empty())
         leaderless.add(*topic, i, why);
       else if (!verdict.has_controller && !can_reach(partition.leader, *routes))
@@ -211,12 +226,38 @@ health_verdict judge_health(const node_view& view) {
   return verdict;
 }
 
+std::vector<std::string> why_not_in_sync(const node_view& view) {
+  std::vector<std::string> reasons;
+  partition_reasons behind{reasons, "replicas that are not in sync"};
+  for (auto& [id, topic] : view.routes->topics)
+    for (size_t i = 0; i < topic->partitions.size(); ++i)
+      if (auto& partition = topic->partitions[i];
+          protocol::contains(partition.replicas, view.self) && !protocol::contains(partition.isr, view.self))
+        behind.add(*topic, i, "the replica on this node is not in sync");
+  behind.end();
+  return reasons;
+}
+
+std::vector<std::string> mark_names(const node_marks& marks) {
+  std::vector<std::string> out;
+  for (auto [set, name] : {std::pair{marks.drained, "drained"},
+                           {marks.leaving, "leaving"},
+                           {marks.lost, "lost"},
+                           {marks.low && !marks.full, "low"},
+                           {marks.full, "full"},
+                           {marks.diverged, "diverged"}})
+    if (set) out.emplace_back(name);
+  return out;
+}
+
 std::vector<std::string> why_not_ready(const node_view& view) {
   std::vector<std::string> reasons;
   auto& routes = view.routes;
   auto self = routes->nodes.find(view.self);
   if (routes->index < metadata_index{0})
     reasons.push_back("the metadata log has not been read yet");
+  else if (protocol::contains(routes->removed_nodes, view.self))
+    return {"this node was removed from the cluster"};
   else if (self == routes->nodes.end())
     reasons.push_back("this node has not registered yet");
   else if (self->second.fenced)

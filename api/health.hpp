@@ -26,6 +26,7 @@ struct health_verdict {
   uint32_t below_wanted = 0; // fewer replicas than wanted because there are fewer nodes: told, not a reason
   // Copies on this node whose log has failed, while another node leads. Part of `reasons`; other nodes do not know them.
   std::vector<std::string> failed_copies;
+  std::vector<std::string> notes; // about drained and leaving nodes; no reasons
 };
 
 // The cluster, as this node knows it.
@@ -33,6 +34,12 @@ health_verdict judge_health(const node_view& view);
 
 // This node alone: it is ready even if others are down, as long as it has a controller.
 std::vector<std::string> why_not_ready(const node_view& view);
+
+// The replicas of this node that are not in sync yet, so that a rolling update has to wait.
+std::vector<std::string> why_not_in_sync(const node_view& view);
+
+// "drained", "leaving", ...
+std::vector<std::string> mark_names(const node_marks& marks);
 
 // The controller; -1 if this node knows none, or cannot reach a majority of the voters. Without a controller nobody
 // records that a node or a leader is gone, so the routes are stale.

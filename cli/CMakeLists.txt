@@ -38,7 +38,10 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     cluster.cpp
     cluster_actors.cpp
     cluster_events.cpp
+    cluster_moves.cpp
     cluster_verify.cpp
+    node.cpp
+    operations.cpp
     command/command.cpp
     command/completion.cpp
     command/console.cpp
@@ -77,7 +80,9 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_create.cpp
     topic/topic_delete.cpp
     topic/topic_describe.cpp
+    topic/topic_elect.cpp
     topic/topic_list.cpp
+    topic/topic_move.cpp
     version.cpp
   LINK pessoa_cli_words pessoa_client pessoa_node
   PRIVATE_LINK CLI11::CLI11)

@@ -36,9 +36,11 @@ int info(console& term, const cluster_options& o) {
                      {"rack", text_or_null(n.rack)},
                      {"voter", n.voter},
                      {"leaders", n.leaders},
-                     {"replicas", n.replicas}});
-    text.row({std::to_string(n.id), n.state, n.rpc, n.kafka.empty() ? "off" : n.kafka, n.rack,
-              n.voter ? "yes" : "no", std::to_string(n.leaders), std::to_string(n.replicas)});
+                     {"replicas", n.replicas},
+                     {"marks", n.marks}});
+    text.row({std::to_string(n.id), n.marks.empty() ? n.state : n.state + "," + join(n.marks, ","), n.rpc,
+              n.kafka.empty() ? "off" : n.kafka, n.rack, n.voter ? "yes" : "no", std::to_string(n.leaders),
+              std::to_string(n.replicas)});
   }
   bool stale = found->controller < 0;
   if (o.as_json) {
@@ -64,7 +66,8 @@ std::string as_json(const client::cluster_health& h) {
                 {"nodesDown", h.nodes_down},
                 {"leaderless", h.leaderless},
                 {"underReplicated", h.under_replicated},
-                {"belowWanted", h.below_wanted}});
+                {"belowWanted", h.below_wanted},
+                {"notes", h.notes}});
 }
 
 std::string as_text(const client::cluster_health& h) {
@@ -72,6 +75,8 @@ std::string as_text(const client::cluster_health& h) {
   std::string out = std::string{"healthy           "} + (h.healthy ? "yes" : "no");
   for (auto& reason : h.reasons)
     out += "\nreason            " + reason;
+  for (auto& note : h.notes)
+    out += "\nnote              " + note;
   out += "\nnodes down        " + (down.empty() ? "none" : down);
   out += "\nleaderless        " + std::to_string(h.leaderless);
   out += "\nunder-replicated  " + std::to_string(h.under_replicated);
@@ -176,6 +181,7 @@ void add_cluster(command root, invocation& inv) {
 
   add_cluster_actors(app, inv);
   add_cluster_events(app, inv);
+  add_cluster_moves(app, inv);
   add_cluster_verify(app, inv);
 
   auto seen =

@@ -2,6 +2,7 @@
 pessoa_library(pessoa_client PLANTED
   SOURCES
     admin.cpp
+    admin_operations.cpp
     cluster.cpp
     consumer.cpp
     consumer_group.cpp

@@ -49,6 +49,7 @@ pessoa_library(pessoa_node_rpc
     rpc/events.cpp
     rpc/groups.cpp
     rpc/membership.cpp
+    rpc/operations.cpp
     rpc/produce_queue.cpp
     rpc/producer.cpp
     rpc/relayed_membership.cpp

@@ -62,6 +62,12 @@ bool names_a_node(const actors::metadata_log& log) {
                         [](auto& record) { return std::holds_alternative<node_registered>(record); });
 }
 
+// Committed or not: a node is removed only when it has neither replicas nor a vote.
+bool removes(const actors::metadata_log& log, node_id node) {
+  return protocol::contains(log.state.image.removed_nodes(), node)
+         || std::ranges::count(log.records, metadata_record{node_removed{node}}) > 0;
+}
+
 } // namespace
 
 running_node::running_node(const node_settings& settings, node_seams seams)
@@ -232,6 +238,8 @@ result<void> running_node::open_stores() {
   env_.parked_fetches_max = settings_.parked_fetches_max;
   env_.replica_lag_max = settings_.replica_lag_max;
   env_.node_lost_after = settings_.node_lost_after;
+  env_.balance = settings_.balance;
+  env_.removed = [this] { read_pool_->post([this] { stop_clients([] {}); }); };
   env_.coordinator_log_records = settings_.coordinator_log_records;
   env_.groups.offsets_retention = settings_.offsets_retention;
   env_.groups.consumer_session = settings_.group_session;
@@ -399,6 +407,10 @@ result<void> running_node::start_actors() {
   PESSOA_TRY(auto opened, actors::open_or_repair_metadata_log(
                               env_, *directory_,
                               {settings_.metadata_snapshot_bytes, settings_.cut_metadata_log}, may_join));
+  if (removes(opened, env_.self))
+    return error{ec::directory_foreign, "node " + std::to_string(env_.self.value())
+                                            + " was removed from its cluster: empty " + settings_.data
+                                            + ", and it joins as a new node with --join"};
   recovering_ = opened.recovering;
   link_peers();
   knows_a_node_ = names_a_node(opened);
@@ -522,7 +534,7 @@ void running_node::note_boot() {
 
 void running_node::serve(std::function<void(result<void>)> on_ready) {
   std::unique_lock life{life_mutex_};
-  if (stopping_) {
+  if (stopping_ || clients_ != stage::serving) {
     life.unlock();
     return on_ready(error{ec::shutting_down, "the node was stopped before it was ready"});
   }
@@ -623,6 +635,7 @@ void running_node::serve_http() {
     if (listener_ended_) reasons.push_back("a listener accepts no more connections: restart the node");
     return reasons;
   };
+  handlers.why_not_in_sync = [this] { return api::why_not_in_sync(view_of(env_)); };
   auto internal = std::make_unique<front>(services_, *http_loop_, api::caller{}, nullptr);
   auto others = std::make_shared<remote_nodes>(*internal, services_.elsewhere, services_.cluster);
   auto lag = std::make_shared<group_lag>(std::move(internal), std::move(others), metrics_);
@@ -675,13 +688,30 @@ void running_node::hand_over(std::function<void()> done) {
 
 // Side by side: each may need its whole farewell.
 void running_node::stop_clients(std::function<void()> done) {
+  std::unique_lock life{life_mutex_};
+  if (clients_ == stage::stopped) {
+    life.unlock();
+    return done();
+  }
+  after_clients_.push_back(std::move(done));
+  if (std::exchange(clients_, stage::stopping) == stage::stopping) return;
+  life.unlock();
   auto left = std::make_shared<std::atomic<int>>((rpc_ ? 1 : 0) + (kafka_ ? 1 : 0));
-  if (*left == 0) return done();
-  auto one_ended = [left, done = std::move(done)] {
-    if (--*left == 0) done();
+  if (*left == 0) return clients_stopped();
+  auto one_ended = [this, left] {
+    if (--*left == 0) clients_stopped();
   };
   if (kafka_) kafka_->stop(one_ended);
   if (rpc_) rpc_->stop(one_ended);
+}
+
+void running_node::clients_stopped() {
+  std::unique_lock life{life_mutex_};
+  clients_ = stage::stopped;
+  auto waiting = std::exchange(after_clients_, {});
+  life.unlock();
+  for (auto& done : waiting)
+    done();
 }
 
 void running_node::stop_actors(std::function<void(result<void>)> on_stopped) {

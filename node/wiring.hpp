@@ -108,6 +108,7 @@ private:
   result<void> free_deleted();
   void hand_over(std::function<void()> done);
   void stop_clients(std::function<void()> done);
+  void clients_stopped();
   void stop_actors(std::function<void(result<void>)> on_stopped);
   void stop_peers(std::function<void()> done);
   void finish_stop(bool clean, std::function<void(result<void>)> on_stopped);
@@ -159,10 +160,13 @@ private:
   std::unique_ptr<stream_listener> kafka_;
   std::atomic<uint64_t> kafka_connections_{0}; // so far
   std::unique_ptr<http_server> http_;
-  std::mutex life_mutex_;                   // serve() against stop()
-  bool stopping_ = false;                   // under it
-  std::atomic<bool> listener_ended_{false}; // by a failure of its socket
-  std::atomic<bool> stopped_{false};        // the actors have ended
+  std::mutex life_mutex_; // serve() against stop()
+  bool stopping_ = false; // under it
+  enum class stage : uint8_t { serving, stopping, stopped };
+  stage clients_ = stage::serving;                   // likewise; a removed node stops them early
+  std::vector<std::function<void()>> after_clients_; // likewise
+  std::atomic<bool> listener_ended_{false};          // by a failure of its socket
+  std::atomic<bool> stopped_{false};                 // the actors have ended
 };
 
 } // namespace pessoa::node

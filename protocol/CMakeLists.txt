@@ -22,6 +22,14 @@ pessoa_library(pessoa_protocol PLANTED
     liveness/reachability.cpp
     metadata/candidates.cpp
     metadata/controller_rules.cpp
+    metadata/election_rules.cpp
+    metadata/leader_balance.cpp
+    metadata/maintenance_rules.cpp
+    metadata/move_planner.cpp
+    metadata/move_rules.cpp
+    metadata/node_timers.cpp
+    metadata/operator_decision.cpp
+    metadata/replica_balance.cpp
     metadata/feature_rules.cpp
     metadata/in_sync_rules.cpp
     metadata/metadata_image.cpp
@@ -40,6 +48,7 @@ pessoa_library(pessoa_protocol PLANTED
     partition/follower_fetches.cpp
     partition/in_sync_set.cpp
     partition/key_offsets.cpp
+    partition/move_pacer.cpp
     partition/parked_fetches.cpp
     partition/partition_follower.cpp
     partition/partition_leader.cpp

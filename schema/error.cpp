@@ -60,6 +60,13 @@ constexpr error_info table[] = {
   {ec::not_found, "not_found", 3, c::request, ""},
   {ec::denied, "denied", 31, c::request, "ask an administrator for permission"},
   {ec::internal, "internal", -1, c::fatal, "this is a defect of pessoa: please report it with the node's log"},
+  {ec::invalid_replica_assignment, "invalid_replica_assignment", 39, c::request, "name each node once, and only nodes that 'pessoa cluster info' lists"},
+  {ec::no_move_in_progress, "no_move_in_progress", 85, c::request, "'pessoa cluster moves' lists the moves"},
+  {ec::election_not_needed, "election_not_needed", 84, c::request, "'pessoa topic describe NAME' shows the leaders"},
+  {ec::preferred_leader_not_available, "preferred_leader_not_available", 80, c::request, "wait until that replica is in sync, and its node is not drained"},
+  {ec::eligible_leader_not_available, "eligible_leader_not_available", 83, c::request, "start a node that has a replica"},
+  {ec::unknown_node, "unknown_node", 102, c::request, "'pessoa cluster info' lists the nodes"},
+  {ec::node_needed, "node_needed", 44, c::request, "'pessoa cluster info' lists the nodes and their marks"},
 };
 // clang-format on
 

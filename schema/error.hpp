@@ -58,7 +58,15 @@ enum class ec : uint16_t {
   address_in_use,
   not_found,
   denied,
-  internal,     // a bug in Pessoa; never retried
+  internal, // a bug in Pessoa; never retried
+  // -- moves and nodes ---
+  invalid_replica_assignment,
+  no_move_in_progress,
+  election_not_needed,
+  preferred_leader_not_available,
+  eligible_leader_not_available,
+  unknown_node,
+  node_needed,  // the cluster cannot do without it
   end_of_list_, // keep last: the number of entries
 };
 

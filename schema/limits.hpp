@@ -10,6 +10,7 @@ inline constexpr size_t topic_name_bytes_max = 249; // Kafka's
 inline constexpr int32_t partitions_per_topic_max = 10'000;
 inline constexpr size_t partitions_per_node_max =
     20'000; // replicas on one node; each is a log, two actors and a route
+inline constexpr size_t replicas_per_partition_max = 64;
 inline constexpr size_t parked_calls_max =
     16'384; // of one connection: calls that wait for something to happen
 // Kafka has no such limit; without one, 64 MiB of expanded zeros would be 32 million headers for the reader to hold.

@@ -42,6 +42,10 @@ void broker_state::committed(const metadata_committed& update) {
     ++index;
   }
   caught_up_ = true;
+  for (auto* budget : {&env_->moves_in, &env_->moves_out})
+    budget->set_rate(image_.move_settings().bytes_per_second);
+  for (auto node : image_.removed_nodes())
+    links_.forget(node);
   book_.changed(changes);
   if (registered && !hosting_->is_registered()) {
     carry_out(hosting_->registered(image_));
@@ -285,7 +289,8 @@ void broker_state::on_down(const caf::down_msg& down) {
 
 void broker_state::link_changed(const peer_changed& link) {
   book_.linked(link.peer.node, link.up);
-  links_.link_changed(link.peer.node, link.up, env_->time->now());
+  if (!protocol::contains(image_.removed_nodes(), link.peer.node))
+    links_.link_changed(link.peer.node, link.up, env_->time->now());
   changed();
 }
 

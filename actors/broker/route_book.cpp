@@ -18,6 +18,10 @@ partition_route route_of(const protocol::partition_state& wanted, const partitio
   route.eligible = wanted.eligible;
   route.suspect = wanted.suspect;
   route.min_in_sync = wanted.min_in_sync;
+  route.pinned = wanted.pinned;
+  if (!wanted.target.empty())
+    route.move = std::make_shared<partition_move>(
+        partition_move{wanted.target, wanted.reason, wanted.adding, wanted.removing});
   auto* hosted = hosting.find(key);
   if (hosted == nullptr) return route;
   route.offline = hosted->failure;
@@ -68,6 +72,8 @@ std::shared_ptr<const routing_snapshot> route_book::next(const protocol::metadat
   newest_.controller = controller;
   newest_.recovery = image.recovery();
   newest_.losses = image.losses();
+  newest_.move_settings = image.move_settings();
+  newest_.removed_nodes = image.removed_nodes();
   newest_.voters.clear();
   for (auto& voter : image.voters().voters)
     newest_.voters.push_back(voter.node);

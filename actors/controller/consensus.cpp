@@ -58,7 +58,9 @@ consensus::news consensus::hear(const peer_changed& changed) {
                                        changed.version >= peer::version_with_history));
 }
 consensus::news consensus::tick() { return carry_out(raft_->tick(now())); }
-consensus::news consensus::hand_over() { return carry_out(raft_->hand_over(now())); }
+consensus::news consensus::hand_over(const std::set<node_id>& excluded) {
+  return carry_out(raft_->hand_over(now(), excluded));
+}
 consensus::news consensus::recovered() { return carry_out(raft_->recovered(now())); }
 
 consensus::news consensus::snapshot_taken(protocol::raft_snapshot taken, bool cut) {

@@ -36,7 +36,7 @@ public:
   news tick();
   // Requires: raft().may_propose(), records.
   news propose(const std::vector<metadata_record>& records);
-  news hand_over();
+  news hand_over(const std::set<node_id>& excluded = {});
   news recovered();
   std::pair<uint64_t, news> ask_confirmation();
   // It is on disk. `cut`: the log below the one before it is not needed any more, by any node.

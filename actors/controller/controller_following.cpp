@@ -19,7 +19,11 @@ bool may_be_repeated(const controller_request& what) {
          || std::holds_alternative<change_in_sync_request>(what)
          || std::holds_alternative<replica_failed_request>(what)
          || std::holds_alternative<leave_request>(what) || std::holds_alternative<record_loss_request>(what)
-         || std::holds_alternative<reserve_node_id_request>(what);
+         || std::holds_alternative<reserve_node_id_request>(what)
+         || std::holds_alternative<check_stop_request>(what)
+         || std::holds_alternative<drain_node_request>(what)
+         || std::holds_alternative<configure_moves_request>(what)
+         || std::holds_alternative<describe_controller_request>(what);
 }
 
 duration patience_for(const controller_request& what) {

@@ -3,7 +3,7 @@
 
 #include "actors/type_ids.hpp"
 #include "protocol/metadata/controller_rules.hpp"
-#include "protocol/raft/voter_choice.hpp"
+#include "protocol/metadata/maintenance_rules.hpp"
 
 namespace pessoa::actors {
 
@@ -17,6 +17,7 @@ constexpr size_t together_max = 1000; // changes of in-sync sets in one proposal
 bool only_validates(const controller_request& what) {
   if (auto* create = std::get_if<create_topic_request>(&what)) return create->validate_only;
   if (auto* alter = std::get_if<alter_topic_request>(&what)) return alter->validate_only;
+  if (auto* elect = std::get_if<elect_leader_request>(&what)) return elect->validate_only;
   return false;
 }
 
@@ -25,6 +26,7 @@ bool only_validates(const controller_request& what) {
 void controller_state::begin_term() {
   leases_->forget_progress();
   candidates_ = {};
+  timers_ = {};
   // The record with the cluster's id comes first.
   if (raft().log_end() == offset{0}) return propose({first_}, {});
   propose({term_began{env_->self, env_->random->next()}}, {});
@@ -43,7 +45,7 @@ void controller_state::decide_what_waits() {
     return begin_term(); // it was refused, as the disk was full
   while (may_decide()) {
     if (auto own = own_work(); !own.empty()) return propose(own, {});
-    if (waiting_.empty()) return;
+    if (waiting_.empty()) return give_up_role();
     auto next = std::move(waiting_.front());
     waiting_.pop_front();
     decide(std::move(next));
@@ -64,7 +66,12 @@ std::optional<error> controller_state::refused_for_room(const controller_request
 void controller_state::decide(request next) {
   if (auto why = refused_for_room(next.what)) return next.answer(*why, {});
   auto linked = leases_->alive(image_);
-  auto made = protocol::decide(next.what, image_, *env_->random, env_->peers != nullptr ? &linked : nullptr);
+  auto made = protocol::decide(next.what, image_, *env_->random, env_->peers != nullptr ? &linked : nullptr,
+                               {&candidates_, quorum(), env_->time->wall()});
+  if (std::holds_alternative<describe_controller_request>(next.what)) {
+    made.outcome.node = env_->self;
+    made.outcome.balancing = is_balancing();
+  }
   if (made.refused.code == ec::none) take_word(next.what);
   if (!made.records.empty() && !only_validates(next.what)) {
     std::vector<decided> answers;
@@ -84,7 +91,8 @@ void controller_state::decide(request next) {
 // Thousands of partitions may have lost their leaders together, and the next look elects for all that have said enough by then.
 void controller_state::take_word(const controller_request& of_candidate) {
   auto* change = std::get_if<change_in_sync_request>(&of_candidate);
-  if (change == nullptr || !change->candidate) return;
+  if (change == nullptr) return;
+  if (!change->candidate) return timers_.note_proposal(*change, image_, now());
   candidates_.hear(*change);
   next_look_ = std::min(next_look_, now() + candidates_wait);
 }
@@ -170,15 +178,25 @@ controller_state::records controller_state::own_work() {
   bool due = env_->peers != nullptr && now() >= next_look_;
   if (!due && !look_after_) return {};
   if (due) next_look_ = now() + look_interval;
+  balance_due_ = balance_due_ || due;
   look_after_ = false;
   candidates_.look(image_, now(), leases_->linked());
+  timers_.look(image_, now());
   if (auto out = protocol::look_after(image_, leases_->alive(image_), *env_->random, candidates_,
-                                      leases_->lost(image_, now()));
+                                      lost_nodes(), timers_.flapping(now()));
       !out.empty()) {
     look_after_ = true; // in portions
     return out;
   }
-  return env_->peers != nullptr ? change_voters() : records{};
+  if (env_->peers == nullptr) return {};
+  auto out = change_voters();
+  if (out.empty()) out = protocol::release_nodes(image_, timers_.emptied(now()));
+  // Balancing costs more than the rest, so it runs once per interval.
+  if (out.empty() && std::exchange(balance_due_, false)) {
+    out = balance();
+    look_after_ = !out.empty();
+  }
+  return out;
 }
 
 controller_state::records controller_state::fence_and_unfence() {
@@ -188,6 +206,7 @@ controller_state::records controller_state::fence_and_unfence() {
   auto decided = leases_->decide(image_, now());
   if (!decided) return {};
   auto name = "node " + std::to_string(decided->node.value());
+  if (decided->why != cause::returned) timers_.note_fenced(decided->node, now());
   if (decided->why == cause::returned)
     env_->log->info("controller", name + " is back");
   else
@@ -195,25 +214,6 @@ controller_state::records controller_state::fence_and_unfence() {
                                       + ": its partitions get new leaders, "
                                       + std::to_string(decided->records.size() - 1) + " partitions change");
   return std::move(decided->records);
-}
-
-controller_state::records controller_state::change_voters() {
-  if (!raft().may_change_voters()) return {};
-  protocol::voter_candidates candidates;
-  for (auto& [id, node] : image_.nodes()) {
-    auto end = raft().known_end(id);
-    if (!node.fenced && leases_->is_alive(node) && end && *end >= raft().committed_end())
-      candidates.ready.push_back({id, node.registration.directory});
-  }
-  for (auto& who : raft().voters().voters)
-    if (leases_->is_lost(who.node, now())) candidates.gone.push_back(who);
-  auto better = protocol::better_voters(raft().voters().voters, candidates);
-  if (!better) return {};
-  std::string names;
-  for (auto& who : *better)
-    names += (names.empty() ? "" : ", ") + std::to_string(who.node.value());
-  env_->log->info("controller", "the voters on the metadata log are now nodes " + names);
-  return {voters_changed{*better, raft().voters().voters}};
 }
 
 } // namespace pessoa::actors

@@ -9,6 +9,21 @@
 
 namespace pessoa::actors {
 
+namespace {
+
+// Whether the record may give the controller work of its own. `before` lacks it.
+bool calls_for_a_look(const metadata_record& record, const protocol::metadata_image& before) {
+  if (auto* next = std::get_if<partition_changed>(&record)) {
+    auto* now = before.find(partition_key{next->topic, next->partition});
+    return now != nullptr && (now->target != next->target || now->replicas != next->replicas);
+  }
+  return std::holds_alternative<node_registered>(record) || std::holds_alternative<node_unfenced>(record)
+         || std::holds_alternative<node_marked>(record) || std::holds_alternative<moves_configured>(record)
+         || std::holds_alternative<topic_replicas_changed>(record);
+}
+
+} // namespace
+
 void controller_state::start(environment* env, metadata_log opened, cluster_created first) {
   env_ = env;
   first_ = std::move(first);
@@ -76,6 +91,7 @@ void controller_state::link_changed(const peer_changed& changed) {
   else
     leases_->link_down(changed.peer.node, now());
   send_history(changed.peer.node);
+  if (protocol::contains(image_.removed_nodes(), changed.peer.node)) note_removed(changed.peer.node);
   look_after_ = true;
   react(consensus_->hear(changed));
 }
@@ -156,6 +172,27 @@ void controller_state::note_addresses() {
   note_address(image_.recovery());
   for (auto& [id, node] : image_.nodes())
     note_address(node.registration);
+  for (auto node : image_.removed_nodes())
+    note_removed(node);
+}
+
+// A removed node closes its links when it learns of its removal. The others keep theirs until then, so that it does.
+void controller_state::note_removed(node_id node) {
+  if (env_->peers == nullptr) return;
+  auto shut_out = [this](node_id other) {
+    if (removed_.insert(other).second) env_->peers->set_address(other, "");
+  };
+  if (node != env_->self) {
+    if (!leases_->is_linked(node)) shut_out(node);
+    return;
+  }
+  if (!removed_.insert(node).second) return;
+  env_->log->warn("controller", "this node was removed from the cluster, and is idle: stop it");
+  for (auto& [id, other] : image_.nodes())
+    shut_out(id);
+  for (auto& [id, known] : links_)
+    shut_out(id);
+  env_->removed();
 }
 
 // A node that loses its metadata log must know whether it can fetch it from others.
@@ -197,11 +234,10 @@ void controller_state::take_committed(const std::vector<protocol::raft_entry>& e
       return env_->fatal("metadata record " + std::to_string(entry.base.value())
                          + ": its batch lacks records");
     for (auto& record : *committed) {
+      look_after_ = look_after_ || calls_for_a_look(record, image_);
       if (!apply(record)) return;
       note_address(record);
-      look_after_ = look_after_ || std::holds_alternative<node_registered>(record)
-                    || std::holds_alternative<node_unfenced>(record)
-                    || std::holds_alternative<node_marked>(record);
+      if (auto* removed = std::get_if<node_removed>(&record)) note_removed(removed->node);
       told.records.push_back(std::move(record));
     }
   }

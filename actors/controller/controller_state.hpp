@@ -13,6 +13,7 @@
 #include "actors/peer/peer_monitor.hpp"
 #include "protocol/liveness/node_leases.hpp"
 #include "protocol/metadata/candidates.hpp"
+#include "protocol/metadata/node_timers.hpp"
 
 #include <deque>
 #include <functional>
@@ -92,6 +93,7 @@ private:
   [[nodiscard]] bool apply(const metadata_record& record);
   void note_address(const metadata_record& record);
   void note_addresses();
+  void note_removed(node_id node);
   void note_voters();
   void take_snapshot_if_due();
   result<records> records_of(const protocol::raft_entry& entry) const;
@@ -131,8 +133,16 @@ private:
   // Nothing to do: empty.
   records own_work();
   records fence_and_unfence();
-  records change_voters();
   void take_word(const controller_request& of_candidate);
+
+  // -- nodes come and go, while this node leads (controller_membership.cpp) ---
+  [[nodiscard]] std::set<node_id> lost_nodes() const;
+  [[nodiscard]] quorum_state quorum() const;
+  records change_voters();
+  records balance();
+  [[nodiscard]] bool is_balancing();
+  // A drained or leaving controller asks another voter to lead.
+  void give_up_role();
 
   // -- while another one does (controller_following.cpp) ---
   void hand_on();
@@ -185,7 +195,16 @@ private:
   std::optional<proposal> proposed_;
   std::deque<reading> readings_;
   protocol::candidates candidates_; // for partitions without a leader
-  std::set<node_id> removed_;       // by a recovery, committed or not
+  std::set<node_id> removed_;       // by a recovery, committed or not; or by a committed node_removed
+  protocol::node_timers timers_;
+  struct balanced {
+    metadata_index index;
+    std::set<node_id> alive, unreliable;
+    friend bool operator==(const balanced&, const balanced&) = default;
+  };
+  std::optional<balanced> balanced_; // the last state in which balancing found nothing
+  bool balance_due_ = false;
+  instant next_hand_over_{};
   std::optional<protocol::node_leases> leases_;
   instant next_look_{};
   bool look_after_ = false; // nodes have changed since the last look

@@ -42,6 +42,10 @@ void leader_state::learn(const links_changed& change) {
 }
 
 void leader_state::read_finished(const follower_read& done) {
+  if (auto added = added_.find(done.follower); added != added_.end()) {
+    added->second.pacer.settle(done.moved, leader_->high_watermark(), env_->time->now());
+    env_->counters->move_bytes_out.fetch_add(done.moved.size(), std::memory_order_relaxed);
+  }
   carry_out(leader_->follower_read(done.follower, env_->time->now()));
 }
 
@@ -67,12 +71,36 @@ void leader_state::perform(protocol::tell_offsets& told) {
 }
 
 void leader_state::perform(protocol::read_for_follower& read) {
-  if (auto cached = tail_.read(read.fetch.from, read.limit, read.bytes_max)) {
+  if (!protocol::contains(leader_->in_sync().committed().state.adding, read.to))
+    return send_to_follower(read, false);
+  auto& added =
+      added_.try_emplace(read.to, added_replica{protocol::move_pacer{env_->moves_out}}).first->second;
+  read.bytes_max = std::min(read.bytes_max, added.pacer.chunk_bytes());
+  added.held = read;
+  added.due = added.pacer.reserve(env_->time->now());
+  release_held_reads();
+}
+
+void leader_state::release_held_reads() {
+  for (auto& [node, added] : added_)
+    if (added.held && added.due <= env_->time->now())
+      send_to_follower(*std::exchange(added.held, std::nullopt), true);
+}
+
+offset leader_state::copied_end() const {
+  const auto& set = leader_->in_sync();
+  const auto& adding = set.committed().state.adding;
+  return adding.empty() ? no_offset : set.followers().at(adding.front()).durable_end;
+}
+
+void leader_state::send_to_follower(const protocol::read_for_follower& read, bool moves) {
+  if (auto cached = moves ? std::nullopt : tail_.read(read.fetch.from, read.limit, read.bytes_max)) {
     env_->peers->send(read.to, answer_to(read, *cached));
     return perform(leader_->follower_read(read.to, env_->time->now()));
   }
   used_since_upkeep_ = files_open_ = true;
-  env_->reads->post([log = log_, read, env = env_, replica = replica_, me = leader_actor{self}]() mutable {
+  env_->reads->post([log = log_, read, moves, env = env_, replica = replica_,
+                     me = leader_actor{self}]() mutable {
     auto data = log->read(read.fetch.from, read.limit, read.bytes_max);
     auto& asked = read.fetch;
     if (data) {
@@ -89,7 +117,8 @@ void leader_state::perform(protocol::read_for_follower& read) {
       env->peers->send(read.to, peer::replica_refused{asked.key, asked.epoch, asked.life, why.code});
     }
     log = nullptr; // the loan ends before anybody hears of it
-    env->direct.send(me, std::make_shared<follower_read>(follower_read{read.to}));
+    env->direct.send(
+        me, std::make_shared<follower_read>(follower_read{read.to, moves && data ? data->data : bytes{}}));
   });
 }
 

@@ -188,9 +188,16 @@ void leader_state::answer(const ptr<status_query>& query, const result<void>& co
       confirmed && leader_->serves() && !leader_->hands_over() ? leader_->high_watermark() : no_offset;
   if (!query->unread.empty()) used_since_upkeep_ = files_open_ = true;
   answer_status(query,
-                partition_status{leader_->key(), leader_->epoch(), leader_->log_start(), high_watermark,
-                                 leader_->log_end(), log_->size_bytes(), log_->segment_count(),
-                                 log_->failed()},
+                partition_status{leader_->key(),
+                                 leader_->epoch(),
+                                 leader_->log_start(),
+                                 high_watermark,
+                                 leader_->log_end(),
+                                 log_->size_bytes(),
+                                 log_->segment_count(),
+                                 log_->failed(),
+                                 {},
+                                 copied_end()},
                 log_, *env_->reads);
 }
 
@@ -506,6 +513,7 @@ void leader_state::upkeep_finished(const upkeep_done& done) {
 
 void leader_state::tick() {
   timer_.fired();
+  release_held_reads();
   if (auto due = late_sync_->due(); due && *due <= env_->time->now()) late_sync_->look(env_->time->now());
   carry_out(leader_->tick(env_->time->now(), env_->time->wall()));
 }
@@ -513,6 +521,8 @@ void leader_state::tick() {
 void leader_state::schedule_tick() {
   auto due = leader_->next_deadline();
   if (auto sync = late_sync_->due(); sync && (!due || *sync < *due)) due = sync;
+  for (auto& [node, added] : added_)
+    if (added.held && (!due || added.due < *due)) due = added.due;
   // While a job runs, its end looks at them.
   if (!waiting_deletes_.empty() && !upkeep_running_ && !committing_ && !log_->failed())
     due = due ? std::min(*due, waiting_deletes_.front().deadline) : waiting_deletes_.front().deadline;

@@ -87,6 +87,11 @@ private:
   struct open_request {
     std::variant<ptr<produce_command>, ptr<fetch_command>> command;
   };
+  struct added_replica {
+    protocol::move_pacer pacer;
+    std::optional<protocol::read_for_follower> held = {}; // until the budget allows it
+    instant due{};
+  };
   struct waiting_deletion {
     ptr<delete_records_command> command;
     offset before;
@@ -107,6 +112,9 @@ private:
   void perform(protocol::answer_fetch& answer);
   void perform(protocol::tell_offsets& told);
   void perform(protocol::read_for_follower& read);
+  void send_to_follower(const protocol::read_for_follower& read, bool moves);
+  void release_held_reads();
+  [[nodiscard]] offset copied_end() const;
   void perform(protocol::tell_follower& word);
   void perform(protocol::propose_in_sync& proposal);
 
@@ -136,6 +144,7 @@ private:
   std::vector<persistence::frame_input> waiting_;                 // stamped, in order of offset
   size_t waiting_bytes_ = 0;
   tail_cache tail_;
+  std::map<node_id, added_replica> added_; // by a move
   bool committing_ = false;
   bool acknowledged_any_ = false;
   bool upkeep_running_ = false;

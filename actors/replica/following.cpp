@@ -48,13 +48,20 @@ following::following(following_options options)
                   options_.wake}),
       late_sync_(*options_.env->reads, options_.log,
                  [me = options_.replica] { caf::anon_send(me, upkeep_atom::value); }),
-      files_open_(options_.files_open) {}
+      files_open_(options_.files_open) {
+  if (options_.added) pacer_.emplace(options_.env->moves_in);
+}
 
 void following::begin() { carry_out(rules_.begin(options_.env->time->now())); }
 
 void following::hear(const peer::replica_message& word) {
   auto now = options_.env->time->now();
-  if (auto* data = std::get_if<peer::replica_data>(&word))
+  auto* data = std::get_if<peer::replica_data>(&word);
+  if (data != nullptr && pacer_) {
+    pacer_->settle(data->batches, data->high_watermark, now);
+    options_.env->counters->move_bytes_in.fetch_add(data->batches.size(), std::memory_order_relaxed);
+  }
+  if (data != nullptr)
     carry_out(rules_.hear(*data, now));
   else if (auto* diverged = std::get_if<peer::replica_diverged>(&word))
     carry_out(rules_.hear(*diverged, now));
@@ -70,11 +77,13 @@ void following::learn(bool in_sync) { carry_out(rules_.learn(in_sync, options_.e
 void following::tick() {
   auto now = options_.env->time->now();
   if (auto due = late_sync_.due(); due && *due <= now) late_sync_.look(now);
+  release_held_fetch();
   carry_out(rules_.tick(now));
 }
 
 std::optional<instant> following::next_deadline() const {
   auto rules = rules_.next_deadline(), sync = late_sync_.due();
+  if (held_fetch_) rules = std::min(rules.value_or(fetch_due_), fetch_due_);
   return rules && sync ? std::min(*rules, *sync) : rules ? rules : sync;
 }
 
@@ -118,7 +127,18 @@ void following::carry_out(protocol::follower_effects effects) {
 }
 
 void following::perform(protocol::send_to_leader& e) {
-  options_.env->peers->send(e.leader, std::move(e.what));
+  auto* fetch = std::get_if<peer::replica_fetch>(&e.what);
+  if (fetch == nullptr || !pacer_) return options_.env->peers->send(e.leader, std::move(e.what));
+  fetch->bytes_max = std::min(fetch->bytes_max, static_cast<uint32_t>(pacer_->chunk_bytes()));
+  held_fetch_ = *fetch;
+  fetch_due_ = pacer_->reserve(options_.env->time->now());
+  release_held_fetch();
+}
+
+void following::release_held_fetch() {
+  if (!held_fetch_ || fetch_due_ > options_.env->time->now()) return;
+  options_.env->peers->send(rules_.leader(),
+                            peer::replica_message{*std::exchange(held_fetch_, std::nullopt)});
 }
 
 void following::perform(protocol::write_batches& e) {

@@ -32,6 +32,7 @@ struct following_options {
   std::function<void(duration)> wake; // then say compact()
   bool files_open = true;             // an earlier role may have used the log
   bool removed = false;               // no replica any more: it only checks that the leader has its records
+  bool added = false;                 // by a move, so the budget of moves applies
 };
 
 class following {
@@ -66,6 +67,7 @@ private:
 
   void compact();
   void carry_out(protocol::follower_effects effects);
+  void release_held_fetch();
   void perform(protocol::send_to_leader& e);
   void perform(protocol::write_batches& e);
   void perform(const protocol::truncate_log& e);
@@ -90,6 +92,9 @@ private:
   protocol::partition_follower rules_;
   compactor compactor_;
   late_sync late_sync_;
+  std::optional<protocol::move_pacer> pacer_;
+  std::optional<peer::replica_fetch> held_fetch_; // until the budget allows it
+  instant fetch_due_{};
   std::optional<error> failure_;
 
   job running_ = job::none;

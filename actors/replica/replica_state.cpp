@@ -140,7 +140,7 @@ void replica_state::follow(const role_command& role) {
       env_, replica_actor{self}, roles_->roles_begun(), lend_log(), role.state.leader, roles_->epoch(),
       protocol::contains(role.state.isr, env_->self), roles_->own_incarnation(), high_watermark_, config_,
       [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); },
-      roles_->roles_begun() > 1, !roles_->is_member()});
+      roles_->roles_begun() > 1, !roles_->is_member(), protocol::contains(role.state.adding, env_->self)});
   std::get<following>(life_).begin();
   look_after_follower();
 }
@@ -282,6 +282,8 @@ void replica_state::status(const ptr<status_query>& query) {
     status.segments = log->segment_count();
     status.failed = log->failed();
   }
+  if (follows != nullptr)
+    status.lag = std::max<int64_t>(follows->rules().leader_high_watermark() - status.log_end, 0);
   bool reads = follows != nullptr && !query->unread.empty();
   answer_status(query, std::move(status), reads ? follows->log_to_read() : nullptr, *env_->reads);
 }

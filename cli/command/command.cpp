@@ -25,6 +25,7 @@ void add_commands(command root, invocation& inv) {
   add_consume(root, inv);
   add_group(root, inv);
   add_cluster(root, inv);
+  add_node(root, inv);
   add_recover(root, inv);
   add_set_aside(root, inv);
   add_bench(root, inv);

@@ -9,13 +9,16 @@ int status_of(ec code) {
   case ec::invalid_argument:
   case ec::invalid_topic_name:
   case ec::invalid_config:
+  case ec::invalid_replica_assignment:
     return exit_usage;
   case ec::timed_out:
+  case ec::node_needed:
     return exit_unhealthy;
   case ec::unknown_topic:
   case ec::unknown_topic_id:
   case ec::unknown_partition:
   case ec::not_found:
+  case ec::unknown_node:
     return exit_not_found;
   case ec::denied:
     return exit_denied;

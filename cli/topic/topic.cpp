@@ -70,12 +70,14 @@ void tell_of_late_syncs(console& term, const client::topic_info& topic) {
 }
 
 void add_topic(command root, invocation& inv) {
-  auto app = root.add_subcommand("topic", "Create, list, describe, alter and delete topics");
+  auto app = root.add_subcommand("topic", "Create, list, describe, alter, move and delete topics");
   app.require_subcommand();
   add_topic_create(app, inv);
   add_topic_list(app, inv);
   add_topic_describe(app, inv);
   add_topic_alter(app, inv);
+  add_topic_move(app, inv);
+  add_topic_elect(app, inv);
   add_topic_delete(app, inv);
   add_produce(app, inv);
   add_consume(app, inv);

@@ -12,7 +12,9 @@ void add_topic_alter(command topic, invocation& inv);
 void add_topic_create(command topic, invocation& inv);
 void add_topic_delete(command topic, invocation& inv);
 void add_topic_describe(command topic, invocation& inv);
+void add_topic_elect(command topic, invocation& inv);
 void add_topic_list(command topic, invocation& inv);
+void add_topic_move(command topic, invocation& inv);
 
 // The positional TOPIC, required and checked.
 void add_topic_name(command app, std::string& target);

@@ -24,6 +24,7 @@ json as_json(const client::topic_description& found) {
                           {"epoch", p.partition.epoch},
                           {"replicas", p.partition.replicas},
                           {"isr", p.partition.isr},
+                          {"pinned", p.partition.pinned},
                           {"logStart", p.log_start},
                           {"highWatermark", p.high_watermark},
                           {"logEnd", p.log_end}});
@@ -47,10 +48,11 @@ void print_table(console& term, const client::topic_description& found) {
   table partitions{
       {">partition", ">leader", ">epoch", "replicas", "isr", ">start", ">high watermark", ">end"}};
   for (auto& p : found.partitions)
-    partitions.row({std::to_string(p.partition.index),
-                    p.partition.leader < 0 ? "none" : std::to_string(p.partition.leader),
-                    number(p.partition.epoch), join(p.partition.replicas, ","), join(p.partition.isr, ","),
-                    number(p.log_start), number(p.high_watermark), number(p.log_end)});
+    partitions.row(
+        {std::to_string(p.partition.index),
+         p.partition.leader < 0 ? "none" : std::to_string(p.partition.leader), number(p.partition.epoch),
+         join(p.partition.replicas, ",") + (p.partition.pinned ? " pinned" : ""), join(p.partition.isr, ","),
+         number(p.log_start), number(p.high_watermark), number(p.log_end)});
   term.write(partitions.text());
   term.line("");
   table config{{"setting", "value", ""}};

@@ -160,6 +160,8 @@ kj::Promise<result<event_page>> read_events(engine& core, int32_t node, event_po
 }
 
 kj::Promise<result<topic_info>> alter_topic(engine& core, const topic_change& change) {
+  if (change.replicas && (*change.replicas < 1 || *change.replicas > std::numeric_limits<int16_t>::max()))
+    return result<topic_info>{ec::invalid_replication_factor, std::to_string(*change.replicas) + " replicas"};
   return ask_admin<topic_info>(
       core, "changing topic " + change.name, engine::repeat::when_certain,
       [change](engine& core, wire::Admin::Client& to) {
@@ -167,11 +169,15 @@ kj::Promise<result<topic_info>> alter_topic(engine& core, const topic_change& ch
         auto request = out.initRequest();
         request.setName(text(change.name));
         request.setPartitions(change.partitions.value_or(-1));
+        request.setReplicas(static_cast<int16_t>(change.replicas.value_or(-1)));
         write_config(change.config, request.initConfig(static_cast<capnp::uint>(change.config.size())));
         return out.send().then(
-            [&core](capnp::Response<wire::Admin::AlterTopicResults>&& r) -> result<topic_info> {
+            [&core, replicas = change.replicas](
+                capnp::Response<wire::Admin::AlterTopicResults>&& r) -> result<topic_info> {
               if (r.hasError()) return error_of(r.getError());
               note(core, r.getIndex());
+              if (replicas && r.getTopic().getWantedReplicas() != *replicas)
+                return error{ec::unsupported_version, "the node has not changed the replication factor"};
               return read_topic(r.getTopic()).info;
             });
       });

@@ -60,6 +60,8 @@ node_info read_node(wire::Node::Reader in) {
   out.voter = in.getVoter();
   out.leaders = in.getLeaders();
   out.replicas = in.getReplicas();
+  for (auto mark : in.getMarks())
+    out.marks.push_back(text(mark));
   return out;
 }
 
@@ -72,6 +74,7 @@ partition_info read_partition(wire::Partition::Reader in) {
     out.replicas.push_back(id);
   for (auto id : in.getIsr())
     out.isr.push_back(id);
+  out.pinned = in.getPinned();
   return out;
 }
 
@@ -157,6 +160,8 @@ cluster_health read_health(wire::Health::Reader in) {
   out.leaderless = in.getLeaderless();
   out.under_replicated = in.getUnderReplicated();
   out.below_wanted = in.getBelowWanted();
+  for (auto line : in.getNotes())
+    out.notes.push_back(text(line));
   return out;
 }
 

@@ -134,7 +134,9 @@ std::variant<http_request, http_reply> parse_http_request(std::string_view head)
   }
   if (hosts > 1 || (hosts == 0 && version != "HTTP/1.0"))
     return refuse("it needs exactly one Host header (Host: NAME)");
-  return http_request{std::string{method}, std::string{target.substr(0, target.find('?'))}};
+  const auto path = target.substr(0, target.find('?'));
+  return http_request{std::string{method}, std::string{path},
+                      std::string{target.substr(std::min(path.size() + 1, target.size()))}};
 }
 
 std::string to_text(const http_reply& reply, bool head_only) {

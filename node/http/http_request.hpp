@@ -15,8 +15,9 @@ namespace pessoa::node {
 constexpr size_t http_head_bytes_max = 16u << 10;
 
 struct http_request {
-  std::string method; // "GET"
-  std::string path;   // "/metrics"; a query is cut off
+  std::string method;     // "GET"
+  std::string path;       // "/metrics", without the query
+  std::string query = {}; // behind the '?'
 };
 
 struct http_reply {

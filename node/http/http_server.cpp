@@ -21,6 +21,14 @@ constexpr int readiness_retries = 12;
 
 kj::Duration to_kj(duration d) { return d.count() * kj::NANOSECONDS; }
 
+std::vector<std::string> why_not_ready(const http_request& request, const http_handlers& handlers) {
+  auto reasons = handlers.why_not_ready();
+  if (request.query.starts_with("in-sync") && handlers.why_not_in_sync)
+    for (auto& reason : handlers.why_not_in_sync())
+      reasons.push_back(std::move(reason));
+  return reasons;
+}
+
 http_reply list_of(std::vector<std::string> problems, const char* fine) {
   if (problems.empty()) return {200, std::string{fine} + "\n"};
   std::string body;
@@ -118,7 +126,7 @@ http_reply answer_http(const http_request& request, const http_handlers& handler
     return {405, "only GET and HEAD\n", "text/plain; charset=utf-8", "GET, HEAD"};
   try {
     if (request.path == "/livez") return list_of(handlers.why_not_live(), "live");
-    if (request.path == "/readyz") return list_of(handlers.why_not_ready(), "ready");
+    if (request.path == "/readyz") return list_of(why_not_ready(request, handlers), "ready");
     if (request.path == "/metrics") return {200, handlers.metrics(), metrics_registry::content_type};
     if (request.path == "/") return {200, "pessoa: /livez /readyz /metrics\n"};
   } catch (const std::exception& e) {

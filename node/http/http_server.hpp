@@ -17,8 +17,10 @@ namespace pessoa::node {
 struct http_handlers {
   std::function<std::vector<std::string>()> why_not_live = [] { return std::vector<std::string>{}; };
   std::function<std::vector<std::string>()> why_not_ready; // a line each; none: ready
-  std::function<std::string()> metrics;                    // in the form metrics_registry::content_type names
-  std::function<kj::Promise<void>()> before_metrics;       // updates figures before a scrape; may be empty
+  std::function<std::vector<std::string>()>
+      why_not_in_sync;                               // for /readyz?in-sync, beside those; may be empty
+  std::function<std::string()> metrics;              // in the form metrics_registry::content_type names
+  std::function<kj::Promise<void>()> before_metrics; // updates figures before a scrape; may be empty
 };
 
 struct http_server_options {

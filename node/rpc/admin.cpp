@@ -5,6 +5,7 @@
 #include "node/rpc/actors.hpp"
 #include "node/rpc/events.hpp"
 #include "node/rpc/groups.hpp"
+#include "node/rpc/operations.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 
@@ -169,10 +170,23 @@ public:
     return replica_statuses(*caller_, context);
   }
 
+  kj::Promise<void> moves(MovesContext context) override { return report_moves(*caller_, context); }
+  kj::Promise<void> movePartition(MovePartitionContext context) override { return operate(context); }
+  kj::Promise<void> configureMoves(ConfigureMovesContext context) override { return operate(context); }
+  kj::Promise<void> electLeader(ElectLeaderContext context) override { return operate(context); }
+  kj::Promise<void> canStop(CanStopContext context) override { return operate(context); }
+  kj::Promise<void> drainNode(DrainNodeContext context) override { return operate(context); }
+  kj::Promise<void> removeNodes(RemoveNodesContext context) override { return operate(context); }
+
 private:
-  static void write_lines(const std::vector<std::string>& lines, capnp::List<capnp::Text>::Builder out) {
-    for (unsigned i = 0; i < out.size(); ++i)
-      out.set(i, text(lines[i]));
+  template <class Context>
+  kj::Promise<void> operate(Context context) {
+    auto request = read_operator_request(context.getParams());
+    if (!request) return fail(context, request.error());
+    return caller_->to.operate(std::move(*request)).then([context](result<controller_outcome> done) mutable {
+      if (!done) return refuse(context, done.error());
+      write_decision(*done, context.getResults().initDecision());
+    });
   }
 
   static void write_health(const api::health_verdict& verdict, wire::Health::Builder out) {
@@ -186,6 +200,7 @@ private:
     out.setLeaderless(verdict.leaderless);
     out.setUnderReplicated(verdict.under_replicated);
     out.setBelowWanted(verdict.below_wanted);
+    write_lines(verdict.notes, out.initNotes(static_cast<unsigned>(verdict.notes.size())));
   }
 
   static void describe(int32_t index, const actors::partition_route& route,

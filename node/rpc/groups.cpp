@@ -65,6 +65,9 @@ void write(const actors::partition_status& status, wire::ReplicaStatus::Builder 
   out.setPartition(status.key.index.value());
   out.setLogStart(status.log_start.value());
   out.setHighWatermark(status.high_watermark.value());
+  out.setLogEnd(status.log_end.value());
+  out.setBytes(status.bytes);
+  out.setCopiedEnd(status.copied_end.value());
   auto times = out.initTimes(static_cast<unsigned>(status.times.size()));
   for (unsigned i = 0; i < times.size(); ++i)
     times.set(i, status.times[i].value());

@@ -92,6 +92,9 @@ remote_nodes::replica_statuses(node_id node, const api::replica_queries& queries
           status.key = {wire::read<topic_id>(in.getTopic()), partition_id{in.getPartition()}};
           status.log_start = offset{in.getLogStart()};
           status.high_watermark = offset{in.getHighWatermark()};
+          status.log_end = offset{in.getLogEnd()};
+          status.bytes = in.getBytes();
+          status.copied_end = offset{in.getCopiedEnd()};
           for (auto time : in.getTimes())
             status.times.emplace_back(time);
         }

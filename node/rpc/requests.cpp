@@ -308,6 +308,7 @@ result<protocol::create_topic_request> read_create_topic_request(wire::CreateTop
 result<protocol::alter_topic_request> read_alter_topic_request(wire::AlterTopicRequest::Reader in) {
   protocol::alter_topic_request out;
   out.name = text_of(in.getName());
+  out.replicas = in.getReplicas();
   out.partitions = in.getPartitions();
   PESSOA_TRY(out.config, read_settings(in.getConfig()));
   return out;

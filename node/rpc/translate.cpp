@@ -5,19 +5,21 @@
 
 namespace pessoa::node {
 
-namespace {
-
 void write_ids(const std::vector<node_id>& ids, capnp::List<int32_t>::Builder out) {
   for (unsigned i = 0; i < out.size(); ++i)
     out.set(i, ids[i].value());
 }
 
-} // namespace
+void write_lines(const std::vector<std::string>& lines, capnp::List<capnp::Text>::Builder out) {
+  for (unsigned i = 0; i < out.size(); ++i)
+    out.set(i, text(lines[i]));
+}
 
 void write_partition(int32_t index, const actors::partition_route& route, wire::Partition::Builder out) {
   out.setIndex(index);
   out.setLeader(route.leader.value());
   out.setEpoch(route.epoch.value());
+  out.setPinned(route.pinned);
   write_ids(route.replicas, out.initReplicas(static_cast<unsigned>(route.replicas.size())));
   write_ids(route.isr, out.initIsr(static_cast<unsigned>(route.isr.size())));
 }
@@ -64,6 +66,8 @@ void write_nodes(const actors::routing_snapshot& routes, capnp::List<wire::Node>
     entry.setVoter(protocol::contains(routes.voters, id));
     entry.setLeaders(static_cast<uint32_t>(node.load.leaders));
     entry.setReplicas(static_cast<uint32_t>(node.load.replicas));
+    if (auto marks = api::mark_names(node.marks); !marks.empty())
+      write_lines(marks, entry.initMarks(static_cast<unsigned>(marks.size())));
   }
 }
 

@@ -22,6 +22,9 @@ kj::Promise<void> fail(Context& context, const error& why) {
   return kj::READY_NOW;
 }
 
+// Both require a list of the same length.
+void write_ids(const std::vector<node_id>& ids, capnp::List<int32_t>::Builder out);
+void write_lines(const std::vector<std::string>& lines, capnp::List<capnp::Text>::Builder out);
 void write_partition(int32_t index, const actors::partition_route& route, wire::Partition::Builder out);
 void write_topic(const actors::topic_route& topic, wire::Topic::Builder out);
 // About how many bytes write_topic() takes in a message.

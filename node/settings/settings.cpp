@@ -199,6 +199,10 @@ const std::vector<row>& rows() {
         "Time after which a node that is down counts as lost, and its replicas are recreated on other nodes.",
         "5s", "365d"},
        set_duration<&s::node_lost_after, 5 * second_ms, 365 * day_ms>},
+      {{"balance", "switch", "", "on",
+        "Whether this node, as the controller, spreads replicas and leaders evenly. Set it alike on all "
+        "nodes."},
+       set_switch<&s::balance>},
       // -- logs ---
       {{"upkeep-interval", "duration", "10ms to 1d", "30s",
         "How often retention runs, idle files are closed and free disk space is checked.", "200ms", "60s"},
@@ -229,7 +233,7 @@ const std::vector<row>& rows() {
         "Bytes of the metadata log that startup may have to read; a snapshot replaces older records.", "4KiB",
         "1GiB"},
        set_bytes<&s::metadata_snapshot_bytes, 4 << 10, 1ull << 30>},
-      {{"cut-metadata-log", "switch", "", "off",
+      {{"cut-metadata-log", "switch", "", "on",
         "Whether records of the metadata log are removed from the disk when two snapshots replace them.",
         "off", "on"},
        set_switch<&s::cut_metadata_log>},

@@ -65,6 +65,7 @@ struct node_settings {
       10'000; // of a partition; beyond it a fetch is answered at once, with what there is
   duration replica_lag_max = std::chrono::seconds{10}; // Kafka's replica.lag.time.max.ms
   duration node_lost_after = std::chrono::minutes{10}; // its replicas are then made again on others
+  bool balance = true;
 
   // -- logs ---
   duration upkeep_interval = std::chrono::seconds{30};
@@ -76,7 +77,7 @@ struct node_settings {
   uint64_t index_interval_bytes = 64 << 10;
   uint64_t producer_snapshot_bytes = 64 << 10;
   uint64_t metadata_snapshot_bytes = 4 << 20;
-  bool cut_metadata_log = false;
+  bool cut_metadata_log = true;
   uint32_t producers_max = 10'000;
   duration producer_expiry = std::chrono::hours{24};
   friend bool operator==(const node_settings&, const node_settings&) = default;

@@ -34,6 +34,7 @@ public:
   static constexpr duration update_interval = std::chrono::milliseconds{100};
 
   void link_changed(node_id node, bool up, instant now);
+  void forget(node_id removed) { down_since_.erase(removed); }
   // Returns whether current() has changed. `controller` is -1 while none is known.
   // Requires: called every update_interval while any_link_down().
   bool update(node_id controller, const std::vector<node_id>& voters, instant now);

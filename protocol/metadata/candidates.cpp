@@ -86,6 +86,20 @@ std::optional<candidates::choice> candidates::best(const partition_key& key, con
   return choice{best.node, longest.log->tip.last_epoch, std::nullopt};
 }
 
+std::map<node_id, log_tip> candidates::reported(const partition_key& key, const metadata_image& image,
+                                                const std::set<node_id>& linked) const {
+  std::map<node_id, log_tip> out;
+  auto found = open_.find(key);
+  if (found == open_.end()) return out;
+  for (const auto& [node, said] : found->second.reports) {
+    const auto* known = image.find_node(node);
+    if (known != nullptr && linked.contains(node) && !known->fenced && said.life == known->life
+        && said.epoch == image.find(key)->epoch)
+      out[node] = said.tip;
+  }
+  return out;
+}
+
 void candidates::look(const metadata_image& image, instant now, std::set<node_id> connected) {
   now_ = now;
   connected_ = std::move(connected);

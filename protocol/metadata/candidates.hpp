@@ -42,6 +42,9 @@ public:
   [[nodiscard]] std::optional<choice> best(const partition_key& key, const partition_state& partition,
                                            const metadata_image& image,
                                            const std::set<node_id>& linked) const;
+  // The logs that the living replicas have reported in the partition's present epoch.
+  [[nodiscard]] std::map<node_id, log_tip> reported(const partition_key& key, const metadata_image& image,
+                                                    const std::set<node_id>& linked) const;
 
 private:
   struct report {

@@ -1,6 +1,10 @@
 #include "protocol/metadata/controller_rules.hpp"
 
+#include "protocol/metadata/election_rules.hpp"
 #include "protocol/metadata/feature_rules.hpp"
+#include "protocol/metadata/maintenance_rules.hpp"
+#include "protocol/metadata/move_planner.hpp"
+#include "protocol/metadata/move_rules.hpp"
 #include "protocol/metadata/partition_draft.hpp"
 #include "protocol/metadata/placement.hpp"
 #include "protocol/metadata/recovery_rules.hpp"
@@ -23,11 +27,43 @@ decision of(partition_decision decided) {
   return out;
 }
 
+decision of(result<operator_decision> decided) {
+  if (!decided) return {{}, {}, decided.error()};
+  decision out{std::move(decided->records), {}, {}};
+  out.outcome.obstacles = std::move(decided->obstacles);
+  out.outcome.notes = std::move(decided->notes);
+  return out;
+}
+
 struct decider {
   const metadata_image& image;
   random_source& random;
   const std::set<node_id>* linked;
+  const controller_view& view;
 
+  [[nodiscard]] living_nodes living() const { return living_nodes{image, linked}; }
+
+  decision operator()(const move_partition_request& request) const {
+    return of(move_partition(request, image, living()));
+  }
+  decision operator()(const configure_moves_request& request) const {
+    return of(configure_moves(request, image));
+  }
+  decision operator()(const elect_leader_request& request) const {
+    return of(elect_leader(request, image, living(), view.said != nullptr ? *view.said : candidates{}));
+  }
+  decision operator()(const check_stop_request& request) const {
+    return of(check_stop(request.nodes, image, view.quorum));
+  }
+  decision operator()(const drain_node_request& request) const {
+    return of(drain_node(request, image, view.quorum, view.wall));
+  }
+  decision operator()(const remove_nodes_request& request) const { return of(remove_nodes(request, image)); }
+  decision operator()(const describe_controller_request&) const {
+    decision out;
+    out.outcome.quorum = view.quorum;
+    return out;
+  }
   decision operator()(const create_topic_request& request) const {
     auto out = of(create_topic(request, image, random));
     if (!out.records.empty()) out.outcome.topic = std::get<topic_created>(out.records.front()).topic;
@@ -84,8 +120,8 @@ struct decider {
 } // namespace
 
 decision decide(const controller_request& request, const metadata_image& image, random_source& random,
-                const std::set<node_id>* linked) {
-  return std::visit(decider{image, random, linked}, request);
+                const std::set<node_id>* linked, const controller_view& view) {
+  return std::visit(decider{image, random, linked, view}, request);
 }
 
 namespace {
@@ -93,8 +129,9 @@ namespace {
 class caretaker {
 public:
   caretaker(const metadata_image& image, const std::set<node_id>& linked, const candidates& said,
-            const std::set<node_id>& lost)
-      : image_(image), linked_(linked), said_(said), lost_(lost), living_(image, &linked) {
+            const std::set<node_id>& lost, const std::set<node_id>& flapping)
+      : image_(image), linked_(linked), said_(said), lost_(lost), flapping_(flapping),
+        living_(image, &linked) {
     for (auto& [id, topic] : image_.topics())
       for (auto& partition : topic.partitions)
         plans_ += !partition.adding.empty();
@@ -108,12 +145,14 @@ public:
     } else if (drain_full_disks(topic, index)) {
       return;
     } else if (now.leader != preferred && contains(now.isr, preferred) && returns_ < returns_max
-               && !image_.find_node(preferred)->marks.low) {
+               && takes_leaderships(preferred)) {
       partition_draft draft{topic, index, living_};
       if (!draft.elect(preferred)) return;
       ++returns_;
       records.push_back(draft.record());
-    } else {
+    } else if (living_.is_drained(now.leader)) {
+      relieve_drained(topic, index);
+    } else if (image_.feature_level() < feature_level_2) {
       complete_replicas(topic, index);
     }
   }
@@ -121,6 +160,26 @@ public:
   metadata_records records;
 
 private:
+  [[nodiscard]] bool takes_leaderships(node_id node) const {
+    const auto& marks = image_.find_node(node)->marks;
+    return !marks.low && !marks.drained && !flapping_.contains(node);
+  }
+
+  void relieve_drained(const topic_state& topic, size_t index) {
+    std::optional<node_id> successor;
+    for (auto node : topic.partitions[index].isr)
+      if (living_(node) && !living_.is_drained(node) && (!successor || led(node) < led(*successor)))
+        successor = node;
+    if (!successor || returns_ >= returns_max) return;
+    partition_draft draft{topic, index, living_};
+    draft.elect(*successor);
+    ++returns_;
+    ++taken_over_[*successor];
+    records.push_back(draft.record());
+  }
+
+  [[nodiscard]] size_t led(node_id node) { return image_.load(node).leaders + taken_over_[node]; }
+
   void find_leader(const topic_state& topic, size_t index) {
     partition_draft draft{topic, index, living_};
     if (draft.elect_any()) return records.push_back(draft.record());
@@ -146,7 +205,7 @@ private:
     return true;
   }
 
-  // Topics that were made when there were fewer nodes get the replicas that they want, and copies on lost nodes are made again, one
+  // Below feature level 2, topics that were made when there were fewer nodes get the replicas that they want, and copies on lost nodes are made again, one
   // at a time for each partition. The leader ends the plan when the new copy has caught up.
   void complete_replicas(const topic_state& topic, size_t index) {
     auto& now = topic.partitions[index];
@@ -182,6 +241,8 @@ private:
   const std::set<node_id>& linked_;
   const candidates& said_;
   const std::set<node_id>& lost_;
+  const std::set<node_id>& flapping_;
+  std::map<node_id, size_t> taken_over_; // from drained nodes, by these records
   living_nodes living_;
   size_t returns_ = 0, plans_ = 0;
 };
@@ -189,14 +250,17 @@ private:
 } // namespace
 
 metadata_records look_after(const metadata_image& image, const std::set<node_id>& linked, random_source&,
-                            const candidates& said, const std::set<node_id>& lost) {
-  caretaker care{image, linked, said, lost};
+                            const candidates& said, const std::set<node_id>& lost,
+                            const std::set<node_id>& flapping) {
+  caretaker care{image, linked, said, lost, flapping};
   // Nodes may have registered with a controller that was older than they, and older nodes may be lost.
   care.records = raise_feature_level(image, nullptr, lost);
   for (auto& [id, topic] : image.topics())
     for (size_t i = 0; i < topic.partitions.size(); ++i)
       care.look_at(topic, i);
-  return std::move(care.records);
+  if (!care.records.empty() || image.feature_level() < feature_level_2) return std::move(care.records);
+  if (auto marks = mark_lost(image, lost); !marks.empty()) return marks;
+  return plan_moves(image, linked);
 }
 
 } // namespace pessoa::protocol

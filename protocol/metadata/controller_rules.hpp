@@ -25,18 +25,25 @@ struct decision {
   error refused; // ec::none: done. A refusal may carry records too: they are committed before it is answered
 };
 
+// The leading controller's knowledge beyond the image, for the requests of operators.
+struct controller_view {
+  const candidates* said = nullptr;
+  quorum_state quorum;
+  timestamp wall{0};
+};
+
 // Anything that is asked of the controller. A request that only validates gets its records all the same. `linked`: the nodes that
 // the controller hears, itself included, if it knows.
 decision decide(const controller_request& request, const metadata_image& image, random_source& random,
-                const std::set<node_id>* linked = nullptr);
+                const std::set<node_id>* linked = nullptr, const controller_view& view = {});
 
 // Periodic work, in portions, so that requests do not wait for long: elections that had no candidate before, nodes
-// with a full disk out of in-sync sets, leadership back to the preferred replica once it is in sync, and the missing replicas of topics: as nodes
-// join, and in place of those on lost nodes. `linked`: the nodes that the controller hears, itself included. `said`: by replicas whose
-// partition has no leader. `lost`: nodes that were down for so long that others take their place. Looks at every partition, so it is
-// for a tick and not for each record.
+// with a full disk out of in-sync sets, leadership away from drained nodes and back to the preferred replica once it is in sync, and
+// moves (move_planner.hpp). `linked`: the nodes that the controller hears, itself included. `said`: by replicas whose
+// partition has no leader. `lost`: nodes that were down for so long that others take their place. `flapping`: nodes that get no
+// leaderships back yet. Looks at every partition, so it is for a tick and not for each record.
 metadata_records look_after(const metadata_image& image, const std::set<node_id>& linked,
                             random_source& random, const candidates& said = {},
-                            const std::set<node_id>& lost = {});
+                            const std::set<node_id>& lost = {}, const std::set<node_id>& flapping = {});
 
 } // namespace pessoa::protocol

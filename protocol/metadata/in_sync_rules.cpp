@@ -4,6 +4,7 @@
 #include "protocol/metadata/partition_draft.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
+#include "schema/probes.hpp"
 
 #include <algorithm>
 
@@ -60,6 +61,8 @@ std::string wrong_in(const change_in_sync_request& request, const partition_stat
   if (now.adding.empty() && now.removing.empty()) return "no replica is being added or removed";
   for (auto node : now.adding)
     if (!contains(members, node)) return joined("node ", node, " is being added, and not in sync yet");
+  if (now.adding.empty() && members.size() < in_sync_after_removal(now))
+    return "too few would be left in sync";
   return "";
 }
 
@@ -105,9 +108,12 @@ partition_decision change_in_sync(const change_in_sync_request& request, const m
   if (request.swap) {
     auto replicas = now.replicas.size() + now.adding.size() - now.removing.size();
     draft.swap(std::move(isr), effective_min_in_sync(found->topic->settings, replicas));
-    // Partitions that were created on one node are led by it; a node that joins gets its share.
+    if (now.adding.empty()) PESSOA_PROBE("replica_only_removed");
+    // Without balancing, a node that joins gets its share of the partitions that were created on one node.
     for (auto node : now.adding)
-      if (image.load(now.leader).leaders > image.load(node).leaders + 1) draft.prefer(node);
+      if (image.feature_level() < feature_level_2
+          && image.load(now.leader).leaders > image.load(node).leaders + 1)
+        draft.prefer(node);
   } else if (auto first = request.isr.front().node;
              first != now.leader && std::ranges::is_permutation(isr, now.isr)) {
     // The leader reaches too few replicas. Its successor becomes the preferred one, or the partition would return.

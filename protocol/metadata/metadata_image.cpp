@@ -36,19 +36,28 @@ partition_changed record_of(const partition_key& key, const partition_state& sta
   return {key.topic,      key.index,     state.leader,          state.epoch,
           state.replicas, state.isr,     state.partition_epoch, state.min_in_sync,
           state.eligible, state.suspect, state.adding,          state.removing,
-          state.stale};
+          state.stale,    state.target,  state.reason,          state.pinned};
 }
 
 partition_state state_of(const partition_changed& record) {
-  return {record.leader,          record.epoch,       record.replicas, record.isr,
-          record.partition_epoch, record.min_in_sync, record.eligible, record.suspect,
-          record.adding,          record.removing,    record.stale};
+  return {record.leader,      record.epoch,    record.replicas, record.isr,    record.partition_epoch,
+          record.min_in_sync, record.eligible, record.suspect,  record.adding, record.removing,
+          record.stale,       record.target,   record.reason,   record.pinned};
 }
 
 int16_t effective_min_in_sync(const topic_config& settings, size_t replicas) {
   auto said = settings.min_insync_replicas;
   if (said == 0) return replicas <= 2 ? int16_t{1} : majority(replicas);
   return static_cast<int16_t>(std::min<size_t>(static_cast<size_t>(said), std::max<size_t>(replicas, 1)));
+}
+
+size_t in_sync_after_removal(const partition_state& partition) {
+  return std::min(static_cast<size_t>(partition.min_in_sync),
+                  partition.replicas.size() - partition.removing.size());
+}
+
+const std::vector<node_id>& final_replicas(const partition_state& partition) {
+  return partition.target.empty() ? partition.replicas : partition.target;
 }
 
 partition_state first_state(const partition_assignment& assignment, const topic_config& settings) {
@@ -105,7 +114,8 @@ result<void> metadata_image::take(const cluster_created& r, metadata_index) {
 result<void> metadata_image::take(const node_registered& r, metadata_index index) {
   if (r.node < node_id{1}) return wrong("node ", r.node, " is registered");
   if (r.directory.is_nil()) return wrong("node ", r.node, " is registered without a directory");
-  if (contains(recovery_.removed, r.node)) return wrong("node ", r.node, " is registered after its removal");
+  if (contains(recovery_.removed, r.node) || contains(removed_nodes_, r.node))
+    return wrong("node ", r.node, " is registered after its removal");
   // A node is its directory: with another one it would be a voter and a replica that has forgotten everything
   // (failures C22, R22).
   for (auto& [id, known] : nodes_) {
@@ -117,6 +127,7 @@ result<void> metadata_image::take(const node_registered& r, metadata_index index
   }
   auto marks = nodes_[r.node].marks;
   marks.diverged = false; // a node registers only with a leader whose history it has checked
+  marks.lost = false;
   nodes_[r.node] = {.registration = r, .life = incarnation{index.value()}, .marks = marks};
   next_node_id_ = std::max(next_node_id_, node_id{r.node.value() + 1});
   return {};
@@ -132,6 +143,32 @@ result<void> metadata_image::take(const node_marked& r, metadata_index) {
   auto found = nodes_.find(r.node);
   if (found == nodes_.end()) return wrong("node ", r.node, " is marked, and unknown");
   found->second.marks = r.marks;
+  return {};
+}
+
+result<void> metadata_image::take(const node_removed& r, metadata_index) {
+  if (find_node(r.node) == nullptr) return wrong("node ", r.node, " is removed, and unknown");
+  if (load(r.node).replicas > 0) return wrong("node ", r.node, " is removed, and has replicas");
+  for (const auto& [id, topic] : topics_)
+    for (const auto& partition : topic.partitions)
+      if (contains(partition.target, r.node)) return wrong("node ", r.node, " is removed, and in a target");
+  if (nodes_.size() == 1) return wrong("the last node is removed");
+  nodes_.erase(r.node);
+  removed_nodes_.push_back(r.node);
+  return {};
+}
+
+result<void> metadata_image::take(const moves_configured& r, metadata_index) {
+  if (r.bytes_per_second == 0) return wrong("moves get no bytes");
+  move_settings_ = r;
+  return {};
+}
+
+result<void> metadata_image::take(const topic_replicas_changed& r, metadata_index) {
+  auto found = topics_.find(r.topic);
+  if (found == topics_.end()) return wrong("topic ", r.topic, " gets replicas and does not exist");
+  if (r.wanted_replicas < 1) return wrong("topic ", r.topic, " wants ", r.wanted_replicas, " replicas");
+  found->second.wanted_replicas = r.wanted_replicas;
   return {};
 }
 
@@ -164,7 +201,7 @@ result<void> metadata_image::take(const node_fenced& r, metadata_index) {
 
 result<void> metadata_image::take(const node_unfenced& r, metadata_index) {
   PESSOA_TRY(auto* node, present_life(r.node, r.life));
-  node->fenced = node->left = false;
+  node->fenced = node->left = node->marks.lost = false;
   return {};
 }
 
@@ -237,6 +274,11 @@ result<void> metadata_image::check(const partition_state& partition) const {
       return wrong("node ", node, " is to come, and unknown or there");
   for (auto node : partition.removing)
     if (!contains(replicas, node)) return wrong("node ", node, " is to go, and no replica");
+  for (auto node : partition.target)
+    if (!find_node(node)) return wrong("node ", node, " is in the target, and unknown");
+  if (has_repetition(partition.target)) return wrong("a node is in the target twice");
+  if (partition.target.empty() != (partition.reason == move_reason::none))
+    return wrong("it has a target without a reason, or a reason without a target");
   return {};
 }
 
@@ -438,8 +480,11 @@ uint64_t metadata_image::digest() const {
       out.add(*text);
     if (feature_level_ >= feature_level_2) {
       out.add(static_cast<int64_t>(r.starts));
-      for (bool mark : {node.marks.low, node.marks.full, node.marks.diverged})
+      auto& marks = node.marks;
+      for (bool mark : {marks.low, marks.full, marks.diverged, marks.lost, marks.drained, marks.leaving,
+                        marks.lower_replicas})
         out.add(mark ? 1 : 0);
+      out.add(marks.kept_until.value());
     }
   }
   out.add(static_cast<int64_t>(topics_.size()));
@@ -463,6 +508,9 @@ uint64_t metadata_image::digest() const {
       for (auto* nodes : {&partition.eligible, &partition.suspect, &partition.adding, &partition.removing})
         out.add(*nodes);
       if (!partition.stale.empty()) out.add(partition.stale);
+      if (partition.target.empty() && !partition.pinned) continue;
+      out.add(partition.target);
+      out.add(2 * static_cast<int64_t>(partition.reason) + (partition.pinned ? 1 : 0));
     }
   }
   out.add(static_cast<int64_t>(deleted_.size()));
@@ -471,6 +519,11 @@ uint64_t metadata_image::digest() const {
   if (!recovery_.removed.empty()) { // other images keep the digest of earlier releases
     out.add(recovery_.removed);
     out.add(recovery_.acknowledged ? 1 : 0);
+  }
+  if (!removed_nodes_.empty()) out.add(removed_nodes_);
+  if (move_settings_ != moves_configured{}) {
+    out.add(move_settings_.paused ? 1 : 0);
+    out.add(static_cast<int64_t>(move_settings_.bytes_per_second));
   }
   for (auto& term : history_.terms()) {
     out.add(term.index.value());

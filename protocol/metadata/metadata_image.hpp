@@ -36,6 +36,9 @@ struct partition_state {
   std::vector<node_id> suspect;          // eligible, and started since
   std::vector<node_id> adding, removing; // of a move
   std::vector<node_id> stale;            // suspects whose directory went back to an earlier start
+  std::vector<node_id> target;           // the replicas after the move; empty: it does not move
+  move_reason reason = move_reason::none;
+  bool pinned = false; // an operator has chosen the replicas, and balancing leaves them
   friend bool operator==(const partition_state&, const partition_state&) = default;
 };
 
@@ -49,6 +52,12 @@ struct partition_state {
 // most the number of replicas. Without a setting it is 1 for one and two replicas, so that two survive the
 // loss of one, else the majority.
 [[nodiscard]] int16_t effective_min_in_sync(const topic_config& settings, size_t replicas);
+
+// The members that a step which only removes replicas must leave in sync.
+[[nodiscard]] size_t in_sync_after_removal(const partition_state& partition);
+
+// The target, or the replicas of a partition that does not move.
+[[nodiscard]] const std::vector<node_id>& final_replicas(const partition_state& partition);
 
 // As a topic's creation leaves it: the first replica leads epoch 0, and all are in sync.
 [[nodiscard]] partition_state first_state(const partition_assignment& assignment,
@@ -111,6 +120,9 @@ public:
   // votes.
   [[nodiscard]] const voters_changed& voters() const { return voters_; }
   [[nodiscard]] const cluster_recovered& recovery() const { return recovery_; }
+  // By `pessoa node remove`; those that a recovery gave up are in recovery().
+  [[nodiscard]] const std::vector<node_id>& removed_nodes() const { return removed_nodes_; }
+  [[nodiscard]] const moves_configured& move_settings() const { return move_settings_; }
   // Not acknowledged yet; at most losses_max.
   [[nodiscard]] const std::vector<records_lost>& losses() const { return losses_; }
   static constexpr size_t losses_max = 1000;
@@ -153,6 +165,9 @@ private:
   result<void> take(const node_marked& r, metadata_index index);
   result<void> take(const records_lost& r, metadata_index index);
   result<void> take(const losses_acknowledged& r, metadata_index index);
+  result<void> take(const topic_replicas_changed& r, metadata_index index);
+  result<void> take(const node_removed& r, metadata_index index);
+  result<void> take(const moves_configured& r, metadata_index index);
   result<node_state*> present_life(node_id node, incarnation life);
   void count(const std::vector<partition_state>& partitions, bool come);
   void remember_deleted(const topic_id& id);
@@ -173,6 +188,8 @@ private:
   node_id next_node_id_{1};
   voters_changed voters_;
   cluster_recovered recovery_;
+  std::vector<node_id> removed_nodes_;
+  moves_configured move_settings_;
   std::vector<records_lost> losses_;
   term_history history_;
   std::map<node_id, node_state> nodes_;

@@ -40,6 +40,8 @@ std::optional<std::string> metadata_image::check_invariants() const {
       if (auto right = check(partition); !right.ok()) return where + right.error().message;
       for (auto member : partition.isr)
         if (find_node(member)->fenced) return joined(where, "node ", member, " is fenced and in sync");
+      if (partition.pinned && partition.reason == move_reason::balance)
+        return joined(where, "it is pinned, and balancing moves it");
       const bool enough = partition.isr.size() >= static_cast<size_t>(partition.min_in_sync);
       for (auto other : partition.eligible)
         if (enough && (partition.leader != node_id{-1} || !contains(partition.suspect, other)))

@@ -4,6 +4,7 @@
 //   node_registered, then node_fenced or node_unfenced   a node, and the incarnation that it has
 //   topic_created, then partition_changed                a topic, and its partitions that are not as on its first day
 //   topic_deleted                                        a topic that is gone
+//   node_removed                                         a node that is gone
 //   term_began                                           a term of the history, and where it began
 #include "protocol/metadata/metadata_image.hpp"
 
@@ -42,6 +43,9 @@ metadata_records metadata_image::summary() const {
     out.emplace_back(node_id_reserved{last_reserved});
   if (!voters_.voters.empty()) out.emplace_back(voters_);
   if (!recovery_.removed.empty()) out.emplace_back(recovery_);
+  for (auto node : removed_nodes_)
+    out.emplace_back(node_removed{node});
+  if (move_settings_ != moves_configured{}) out.emplace_back(move_settings_);
   if (next_producer_id_ > producer_id{0})
     out.emplace_back(producer_ids_allocated{nodes_.begin()->first, next_producer_id_});
   for (auto& id : deleted_)
@@ -74,6 +78,10 @@ result<void> metadata_image::restore(const metadata_record& record) {
   if (auto* r = std::get_if<node_unfenced>(&record)) give_life(r->node, r->life);
   if (auto* r = std::get_if<topic_deleted>(&record)) {
     remember_deleted(r->topic);
+    return {};
+  }
+  if (auto* r = std::get_if<node_removed>(&record)) {
+    removed_nodes_.push_back(r->node);
     return {};
   }
   if (auto* r = std::get_if<partition_changed>(&record)) {

@@ -38,6 +38,9 @@ result<void> check_registration(const node_registered& r, const metadata_image& 
   if (contains(image.recovery().removed, r.node))
     return refusal(ec::denied, "node ", r.node,
                    " was given up by 'pessoa recover': join with an empty directory");
+  if (contains(image.removed_nodes(), r.node))
+    return refusal(ec::denied, "node ", r.node,
+                   " was removed from the cluster: join with an empty directory");
   for (auto* text : {&r.rpc, &r.peer, &r.kafka, &r.http, &r.rack, &r.version}) {
     if (text->size() > node_address_bytes_max) {
       return refusal(ec::invalid_argument, "node ", r.node, " registers a text of ", text->size(),
@@ -177,13 +180,18 @@ result<metadata_records> mark_disk(const mark_disk_request& request, const metad
   if (known == nullptr || known->life != request.node.life)
     return refusal(ec::fenced_leader_epoch, "incarnation ", request.node.life, " of node ", request.node.node,
                    " is over");
-  return set_marks(*known, {request.low || request.full, request.full, known->marks.diverged}, image);
+  auto marks = known->marks;
+  marks.low = request.low || request.full;
+  marks.full = request.full;
+  return set_marks(*known, marks, image);
 }
 
 result<metadata_records> mark_diverged(node_id node, const metadata_image& image) {
   auto* known = image.find_node(node);
   if (known == nullptr) return refusal(ec::not_found, "node ", node, " is unknown to this cluster");
-  return set_marks(*known, {known->marks.low, known->marks.full, true}, image);
+  auto marks = known->marks;
+  marks.diverged = true;
+  return set_marks(*known, marks, image);
 }
 
 producer_id_block next_producer_ids(const metadata_image& image) {

@@ -26,6 +26,11 @@ bool living_nodes::operator()(node_id node) const {
   return known != nullptr && !known->fenced && (linked_ == nullptr || linked_->count(node) > 0);
 }
 
+bool living_nodes::is_drained(node_id node) const {
+  auto* known = image_->find_node(node);
+  return known != nullptr && known->marks.drained;
+}
+
 // -- the draft ---
 
 partition_draft::partition_draft(const topic_state& topic, size_t index, living_nodes living)
@@ -96,7 +101,20 @@ bool partition_draft::elect_best(node_id candidate, leader_epoch reported) {
   return true;
 }
 
+void partition_draft::elect_unclean(node_id candidate, leader_epoch reported) {
+  PESSOA_ASSERT(next_.leader == node_id{-1} && living_(candidate), topic_, index_, candidate);
+  cancel_move();
+  if (!contains(next_.replicas, candidate)) next_.replicas.front() = candidate;
+  next_.isr = {candidate};
+  next_.eligible = next_.suspect = next_.stale = {};
+  next_.leader = candidate;
+  raise_epoch();
+  next_.epoch = std::max(next_.epoch, reported + 1);
+}
+
 bool partition_draft::elect_any() {
+  for (auto candidate : next_.replicas)
+    if (!living_.is_drained(candidate) && elect(candidate)) return true;
   for (auto candidate : next_.replicas)
     if (elect(candidate)) return true;
   if (next_.leader != node_id{-1}) {
@@ -128,6 +146,7 @@ void partition_draft::swap(std::vector<node_id> isr, int16_t min_in_sync) {
   }
   std::erase_if(next_.replicas, [&](node_id node) { return contains(gone, node); });
   next_.replicas.insert(next_.replicas.end(), come.begin(), come.end());
+  finish_move_if_reached();
   next_.min_in_sync = min_in_sync;
   set_in_sync(std::move(isr), gone);
   std::erase_if(next_.eligible, [&](node_id node) { return !contains(next_.replicas, node); });
@@ -151,6 +170,29 @@ void partition_draft::plan(std::vector<node_id> adding, std::vector<node_id> rem
 void partition_draft::drop_plan() {
   plan({}, {});
   raise_epoch(); // its half-made copy is deleted, and the next one begins empty
+}
+
+void partition_draft::set_target(std::vector<node_id> target, move_reason reason) {
+  auto wanted = [&](node_id node) { return contains(target, node); };
+  const bool too_small = next_.replicas.size() + next_.adding.size() - next_.removing.size()
+                         < std::min(target.size(), next_.replicas.size());
+  if (!std::ranges::all_of(next_.adding, wanted) || std::ranges::any_of(next_.removing, wanted) || too_small)
+    drop_plan();
+  next_.target = std::move(target);
+  next_.reason = reason;
+  finish_move_if_reached();
+}
+
+void partition_draft::cancel_move() {
+  if (!next_.adding.empty() || !next_.removing.empty()) drop_plan();
+  next_.target.clear();
+  next_.reason = move_reason::none;
+}
+
+void partition_draft::finish_move_if_reached() {
+  if (!std::ranges::is_permutation(next_.replicas, next_.target)) return;
+  next_.replicas = std::exchange(next_.target, {});
+  if (std::exchange(next_.reason, move_reason::none) == move_reason::request) next_.pinned = true;
 }
 
 partition_changed partition_draft::record() const {

@@ -24,6 +24,7 @@ public:
 
   [[nodiscard]] bool operator()(node_id node) const;
   [[nodiscard]] bool registers(node_id node) const { return node == arriving_; }
+  [[nodiscard]] bool is_drained(node_id node) const;
 
 private:
   const metadata_image* image_;
@@ -49,8 +50,11 @@ public:
   bool elect(node_id candidate);
   // The same for the replica whose log was found to be the best (candidates.hpp), in an epoch above `reported`.
   bool elect_best(node_id candidate, leader_epoch reported);
-  // Elects the first replica that may lead; without one the partition has no leader, in a new epoch. Returns
-  // whether there is one.
+  // The node leads although its log may lack committed records, and no absent replica can be elected any more. A node that is
+  // no replica takes the place of the first. Requires: the partition has no leader, and the node lives.
+  void elect_unclean(node_id candidate, leader_epoch reported);
+  // Elects the first replica that may lead, on a drained node only if there is no other; without one the partition has no
+  // leader, in a new epoch. Returns whether there is one.
   bool elect_any();
   // A new epoch under the same leader, so that the leader forgets everything about the replicas.
   void raise_epoch();
@@ -61,6 +65,11 @@ public:
   void prefer(node_id replica);
   void plan(std::vector<node_id> adding, std::vector<node_id> removing);
   void drop_plan();
+  // Replaces the target, and drops a step that does not lead there. A target that is reached already only sets the order.
+  void set_target(std::vector<node_id> target, move_reason reason);
+  // Drops the target and the running step. Finished steps stay.
+  void cancel_move();
+  void set_pinned(bool pinned) { next_.pinned = pinned; }
 
   [[nodiscard]] bool changed() const { return next_ != committed_; }
   // With a partition epoch above the committed one, changed or not.
@@ -68,6 +77,7 @@ public:
 
 private:
   void forget_overtaken();
+  void finish_move_if_reached();
 
   topic_id topic_;
   partition_id index_;

@@ -13,6 +13,7 @@ namespace {
 struct place_for_replicas {
   node_id node;
   bool living = false;
+  bool drained = false;
   size_t rack = 0;                       // a node without a rack is one of its own
   size_t leads = 0, holds = 0;           // of all topics
   size_t leads_here = 0, holds_here = 0; // of this topic
@@ -26,11 +27,13 @@ public:
   layout(const metadata_image& image, const std::vector<partition_state>& existing, size_t turn) {
     std::map<std::string, size_t> racks;
     for (auto& [id, node] : image.nodes()) {
+      if (node.marks.leaving) continue;
       auto& name = node.registration.rack;
       auto rack = name.empty() ? image.nodes().size() + places_.size()
                                : racks.emplace(name, racks.size()).first->second;
       auto load = image.load(id);
-      places_.push_back({id, !node.fenced, rack, load.leaders, load.replicas, 0, 0, {}, {}});
+      places_.push_back(
+          {id, !node.fenced, node.marks.drained, rack, load.leaders, load.replicas, 0, 0, {}, {}});
     }
     std::rotate(places_.begin(), places_.begin() + static_cast<ptrdiff_t>(turn % places_.size()),
                 places_.end());
@@ -52,7 +55,7 @@ public:
 
   partition_assignment next(size_t replicas) {
     auto leader = best([](const place_for_replicas& place) {
-      return std::tuple{!place.living, place.leads_here, place.leads, place.holds};
+      return std::tuple{!place.living, place.drained, place.leads_here, place.leads, place.holds};
     });
     std::vector<size_t> chosen{leader};
     ++places_[leader].leads;
@@ -112,9 +115,37 @@ result<void> check_room_on_nodes(const std::vector<partition_assignment>& placed
 
 } // namespace
 
+size_t staying_nodes(const metadata_image& image) {
+  return static_cast<size_t>(
+      std::ranges::count_if(image.nodes(), [](auto& entry) { return !entry.second.marks.leaving; }));
+}
+
+result<void> check_replica_list(const std::vector<node_id>& replicas, const metadata_image& image) {
+  auto refuse = [](const auto&... parts) { return error{ec::invalid_replica_assignment, joined(parts...)}; };
+  if (replicas.empty() || replicas.size() > replicas_per_partition_max)
+    return refuse(replicas.size(), " replicas are named; 1 to ", replicas_per_partition_max, " are allowed");
+  for (auto id : replicas) {
+    const auto* node = image.find_node(id);
+    if (node == nullptr) return refuse("the cluster has no node ", id);
+    if (std::ranges::count(replicas, id) > 1) return refuse("node ", id, " is named twice");
+    if (node->marks.leaving) return refuse("node ", id, " is being removed from the cluster");
+  }
+  return {};
+}
+
+result<void> check_assignment(const std::vector<partition_assignment>& assignment,
+                              const metadata_image& image) {
+  for (const auto& [replicas] : assignment) {
+    PESSOA_CHECK(check_replica_list(replicas, image));
+    if (replicas.size() != assignment.front().replicas.size())
+      return error{ec::invalid_replica_assignment, "all partitions must get the same number of replicas"};
+  }
+  return check_room_on_nodes(assignment, image);
+}
+
 result<std::vector<partition_assignment>> place(const metadata_image& image, size_t replicas, size_t count,
                                                 size_t turn, const std::vector<partition_state>& existing) {
-  PESSOA_ASSERT(replicas >= 1 && replicas <= image.nodes().size(), replicas, image.nodes().size());
+  PESSOA_ASSERT(replicas >= 1 && replicas <= staying_nodes(image), replicas, image.nodes().size());
   layout nodes{image, existing, turn};
   if (!nodes.anybody()) return error{ec::not_enough_replicas, "no node is up that could lead a partition"};
   std::vector<partition_assignment> out;

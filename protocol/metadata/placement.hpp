@@ -7,13 +7,21 @@
 
 namespace pessoa::protocol {
 
+// The nodes that are not being removed. Only these get replicas.
+[[nodiscard]] size_t staying_nodes(const metadata_image& image);
+
+// Both check replicas that an operator has chosen. Errors: invalid_replica_assignment; the second also as place().
+result<void> check_replica_list(const std::vector<node_id>& replicas, const metadata_image& image);
+result<void> check_assignment(const std::vector<partition_assignment>& assignment,
+                              const metadata_image& image);
+
 // Room for `count` partitions more of a topic that has `existing` ones; `turn` decides between equals. Requires: replicas is
-// at least 1 and at most the number of nodes. Errors: not_enough_replicas (no node is up), invalid_partitions (a node would hold more than it can).
+// at least 1 and at most staying_nodes(). Errors: not_enough_replicas (no node is up), invalid_partitions (a node would hold more than it can).
 result<std::vector<partition_assignment>> place(const metadata_image& image, size_t replicas, size_t count,
                                                 size_t turn,
                                                 const std::vector<partition_state>& existing = {});
 
-// The node that takes one replica more of this partition, as place() would choose; nullopt: no living node is free.
+// Below feature level 2: the node that takes one replica more of this partition, as place() would choose; nullopt: no living node is free.
 std::optional<node_id> place_one_more(const metadata_image& image, const partition_state& partition,
                                       const living_nodes& living);
 

@@ -3,6 +3,7 @@
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/placement.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
@@ -59,15 +60,43 @@ result<const topic_state*> existing(std::string_view name, const metadata_image&
 }
 
 // A partition begins with all its replicas in sync; those on nodes that are down leave the set in the same proposal.
-void leave_out_fenced(const topic_state& topic, size_t first, const metadata_image& image,
+void leave_out_fenced(const topic_state& topic, size_t first, bool pinned, const metadata_image& image,
                       metadata_records& out) {
   living_nodes living{image};
   for (size_t i = first; i < topic.partitions.size(); ++i) {
     partition_draft draft{topic, i, living};
     for (auto replica : topic.partitions[i].replicas)
       if (!living(replica)) draft.remove_from_in_sync(replica);
+    if (!living(topic.partitions[i].leader)) draft.elect_any();
+    draft.set_pinned(pinned);
     if (draft.changed()) out.push_back(draft.record());
   }
+}
+
+result<void> check_replication_factor(int64_t replicas, const metadata_image& image) {
+  if (replicas < 1)
+    return refusal(ec::invalid_replication_factor, replicas, " replicas are asked for; at least 1 is needed");
+  auto most = static_cast<int64_t>(staying_nodes(image));
+  if (replicas > most)
+    return refusal(ec::invalid_replication_factor, replicas, " replicas are asked for, and the cluster has ",
+                   most, most == 1 ? " node" : " nodes");
+  if (replicas > static_cast<int64_t>(replicas_per_partition_max))
+    return refusal(ec::invalid_replication_factor, replicas, " replicas are asked for; at most ",
+                   replicas_per_partition_max, " are allowed");
+  return {};
+}
+
+// The operator's assignment if there is one, else the controller's.
+result<std::vector<partition_assignment>> assign(const std::vector<partition_assignment>& chosen,
+                                                 const metadata_image& image, size_t replicas, size_t count,
+                                                 size_t turn, const std::vector<partition_state>& existing) {
+  if (chosen.empty()) return place(image, replicas, count, turn, existing);
+  PESSOA_CHECK(check_level(feature_level_2, "replicas can be assigned", image));
+  if (chosen.size() != count)
+    return refusal(ec::invalid_replica_assignment, chosen.size(), " partitions are assigned, and ", count,
+                   " are new");
+  PESSOA_CHECK(check_assignment(chosen, image));
+  return chosen;
 }
 
 void append_first_states(topic_state& topic, const std::vector<partition_assignment>& placed) {
@@ -82,20 +111,16 @@ result<metadata_records> create_topic(const create_topic_request& request, const
   PESSOA_CHECK(check_topic_name(request.name));
   if (image.find(request.name))
     return refusal(ec::topic_exists, "topic ", quoted(request.name), " exists already");
+  const auto& chosen = request.assignment;
   auto partitions = request.partitions == -1 ? 1 : request.partitions;
+  if (!chosen.empty()) partitions = static_cast<int32_t>(chosen.size());
   PESSOA_CHECK(check_partitions(partitions));
 
   if (image.nodes().empty()) return error{ec::not_enough_replicas, "no node is registered yet"};
-  auto most = static_cast<int64_t>(image.nodes().size());
+  auto most = static_cast<int64_t>(staying_nodes(image));
   int64_t replicas =
       request.replicas == -1 ? std::min<int64_t>(replicas_wanted_default, most) : request.replicas;
-  if (replicas < 1) {
-    return refusal(ec::invalid_replication_factor, replicas, " replicas are asked for; at least 1 is needed");
-  }
-  if (replicas > most) {
-    return refusal(ec::invalid_replication_factor, replicas, " replicas are asked for, and the cluster has ",
-                   most, most == 1 ? " node" : " nodes");
-  }
+  if (chosen.empty()) PESSOA_CHECK(check_replication_factor(replicas, image));
   PESSOA_TRY(auto config, canonical(request.config));
   PESSOA_CHECK(check_settings_readable(config, {}, image));
 
@@ -106,12 +131,13 @@ result<metadata_records> create_topic(const create_topic_request& request, const
   topic.wanted_replicas = request.replicas == -1 ? replicas_wanted_default : static_cast<int16_t>(replicas);
   PESSOA_TRY(topic.settings, topic_config::from(config));
   PESSOA_CHECK(check_compaction_lags(topic.settings, {}));
-  PESSOA_TRY(auto placed, place(image, static_cast<size_t>(replicas), static_cast<size_t>(partitions),
-                                random.below(image.nodes().size())));
+  PESSOA_TRY(auto placed, assign(chosen, image, static_cast<size_t>(replicas),
+                                 static_cast<size_t>(partitions), random.below(image.nodes().size()), {}));
+  if (!chosen.empty()) topic.wanted_replicas = static_cast<int16_t>(chosen.front().replicas.size());
   append_first_states(topic, placed);
   metadata_records out{
       topic_created{topic.id, request.name, topic.wanted_replicas, std::move(config), std::move(placed)}};
-  leave_out_fenced(topic, 0, image, out);
+  leave_out_fenced(topic, 0, !chosen.empty(), image, out);
   return out;
 }
 
@@ -133,14 +159,23 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
   PESSOA_TRY(auto settings, topic_config::from(config));
   PESSOA_CHECK(check_compaction_lags(settings, topic->settings));
   if (config != topic->config) out.push_back(topic_config_changed{topic->id, std::move(config)});
-  for (size_t i = 0; i < topic->partitions.size(); ++i) {
+  const bool resizes = request.replicas != -1;
+  if (resizes) {
+    PESSOA_CHECK(check_level(feature_level_2, "the replication factor can be changed", image));
+    PESSOA_CHECK(check_replication_factor(request.replicas, image));
+  }
+  const auto wanted_replicas = resizes ? static_cast<int16_t>(request.replicas) : topic->wanted_replicas;
+  if (wanted_replicas != topic->wanted_replicas)
+    out.push_back(topic_replicas_changed{topic->id, wanted_replicas});
+  const bool min_changes = settings.min_insync_replicas != topic->settings.min_insync_replicas;
+  for (size_t i = 0; (min_changes || resizes) && i < topic->partitions.size(); ++i) {
     auto& partition = topic->partitions[i];
-    auto count = effective_min_in_sync(settings, partition.replicas.size());
-    if (settings.min_insync_replicas == topic->settings.min_insync_replicas || count == partition.min_in_sync)
-      continue;
     partition_draft draft{*topic, i, living_nodes{image}};
-    draft.set_min_in_sync(count);
-    out.push_back(draft.record());
+    auto count = effective_min_in_sync(settings, partition.replicas.size());
+    if (min_changes && count != partition.min_in_sync) draft.set_min_in_sync(count);
+    if (resizes) draft.set_pinned(false);
+    if (resizes && partition.reason == move_reason::request) draft.cancel_move();
+    if (draft.changed()) out.push_back(draft.record());
   }
 
   if (request.partitions != -1) {
@@ -154,12 +189,13 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
       return refusal(ec::invalid_partitions, "the partitions of ", topic->name,
                      " cannot be added to: consumer groups would lose their offsets");
     if (want > have) {
-      auto replicas = std::min(static_cast<size_t>(topic->wanted_replicas), image.nodes().size());
-      PESSOA_TRY(auto placed, place(image, replicas, want - have, have, topic->partitions));
+      auto replicas = std::min(static_cast<size_t>(wanted_replicas), staying_nodes(image));
+      PESSOA_TRY(auto placed,
+                 assign(request.assignment, image, replicas, want - have, have, topic->partitions));
       topic_state larger{topic->id, {}, topic->wanted_replicas, {}, settings, topic->partitions};
       append_first_states(larger, placed);
       out.push_back(partitions_added{topic->id, std::move(placed)});
-      leave_out_fenced(larger, have, image, out);
+      leave_out_fenced(larger, have, !request.assignment.empty(), image, out);
     }
   }
   return out;

@@ -14,11 +14,12 @@ using pessoa::alter_topic_request;
 using pessoa::create_topic_request;
 
 // Errors: invalid_topic_name, topic_exists, invalid_partitions (too many, also of all topics on one node),
-// invalid_replication_factor (names the number of nodes), invalid_config, not_enough_replicas (no node is up).
+// invalid_replication_factor (names the number of nodes), invalid_config, not_enough_replicas (no node is up),
+// invalid_replica_assignment.
 result<metadata_records> create_topic(const create_topic_request& request, const metadata_image& image,
                                       random_source& random);
 // Partitions are added, never removed; settings are merged with those set before. Errors: unknown_topic,
-// invalid_partitions, invalid_config.
+// invalid_partitions, invalid_config, invalid_replication_factor, invalid_replica_assignment.
 result<metadata_records> alter_topic(const alter_topic_request& request, const metadata_image& image);
 // Errors: unknown_topic, unknown_topic_id.
 result<metadata_records> delete_topic(std::string_view name, const metadata_image& image);

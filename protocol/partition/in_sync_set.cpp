@@ -130,6 +130,7 @@ bool in_sync_set::confirmed(int64_t round) const {
   auto silent = [&](node_id node) { return followers_.at(node).round < round; };
   // A successor comes from the set, unless the set is too small and other replicas are eligible.
   if (enough() && std::none_of(counted_.begin(), counted_.end(), silent)) return true;
+  if (proposal_ && proposal_->swap) return false; // it may have lowered min.insync.replicas
   // A successor commits nothing with fewer than min.insync.replicas, so one slow member delays nobody.
   return std::count_if(followers_.begin(), followers_.end(), [&](auto& entry) { return silent(entry.first); })
          < needed();
@@ -202,6 +203,10 @@ std::vector<node_id> in_sync_set::wanted(offset log_start, offset needed, offset
     if (!has(members_, node) && node != self_ && joins(node)) out.push_back(node);
   // The end of a move: all that were added have caught up, and take the places of those that go.
   swap = !state.adding.empty() && std::all_of(state.adding.begin(), state.adding.end(), joins);
+  if (state.adding.empty() && !state.removing.empty()) {
+    auto staying = std::ranges::count_if(out, [&](node_id node) { return !has(state.removing, node); });
+    swap = static_cast<size_t>(staying) >= in_sync_after_removal(state);
+  }
   if (swap) {
     for (auto node : state.adding)
       if (!has(out, node)) out.push_back(node);

@@ -135,6 +135,8 @@ public:
   [[nodiscard]] offset durable_end() const { return durable_end_; }
   // As far as this log holds it on disk.
   [[nodiscard]] offset high_watermark() const { return high_watermark_; }
+  // As the leader said last; no_offset before that.
+  [[nodiscard]] offset leader_high_watermark() const { return told_; }
   // Every replica has compacted what lies below, as the leader said last.
   [[nodiscard]] offset cleaned_by_all() const { return cleaned_by_all_; }
   [[nodiscard]] bool matched() const { return matched_; } // this log is a part of the leader's

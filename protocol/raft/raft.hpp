@@ -142,8 +142,8 @@ public:
   // Requires: may_propose(), `batch` stamped with log_end() and term(); for one that names voters, may_change_voters().
   raft_effects propose(const bytes& batch, instant now);
   // Transfers leadership to the voter with the longest log. Nothing is proposed until that is done or has
-  // failed. No-op when no other node could lead (3.10).
-  raft_effects hand_over(instant now);
+  // failed. No-op when no other node could lead (3.10), those of `excluded` aside.
+  raft_effects hand_over(instant now, const std::set<node_id>& excluded = {});
   // Asks a majority to confirm that this node still leads. Once confirmed() reaches the returned number,
   // committed state that was read before the call was the newest (6.4).
   std::pair<uint64_t, raft_effects> ask_confirmation(instant now);
@@ -277,7 +277,7 @@ private:
   [[nodiscard]] instant majority_heard() const;
   void check_majority(instant now);
   void check_disk(instant now);
-  void find_heir(instant now);
+  void find_heir(instant now, const std::set<node_id>& excluded = {});
   void tell_heir();
 
   voter self_;

@@ -197,9 +197,9 @@ uint64_t raft::confirmed() const {
 
 // -- handing over ---
 
-raft_effects raft::hand_over(instant now) {
+raft_effects raft::hand_over(instant now, const std::set<node_id>& excluded) {
   if (leads()) {
-    find_heir(now);
+    find_heir(now, excluded);
     tell_heir();
   }
   return finish();
@@ -216,10 +216,11 @@ void raft::check_disk(instant now) {
   tell_heir();
 }
 
-void raft::find_heir(instant now) {
+void raft::find_heir(instant now, const std::set<node_id>& excluded) {
   if (heir_) return;
   for (auto& [node, peer] : peers_) {
     if (!peer.linked || peer.recovering || !contains(log_.voters().voters, identity(node))) continue;
+    if (excluded.contains(node)) continue;
     if (!heir_ || peer.match > peers_[heir_->node].match)
       heir_ = successor{node, now + settings_.election_max};
   }

@@ -18,7 +18,8 @@ struct create_topic_request {
   int32_t partitions = -1; // -1: one
   int32_t replicas = -1;   // -1: min(3, nodes), and 3 are wanted as nodes join
   std::map<std::string, std::string> config;
-  bool validate_only = false; // decided, but not committed
+  bool validate_only = false;                        // decided, but not committed
+  std::vector<partition_assignment> assignment = {}; // instead of the two numbers; it is pinned
   friend bool operator==(const create_topic_request&, const create_topic_request&) = default;
 };
 
@@ -28,6 +29,8 @@ struct alter_topic_request {
   std::map<std::string, std::string> config; // the changes; an empty value restores the default
   bool replaces_config = false; // settings that do not stand in `config` go back to their defaults, too
   bool validate_only = false;   // as above
+  int32_t replicas = -1;        // the new replication factor, which unpins all partitions; -1: as it is
+  std::vector<partition_assignment> assignment = {}; // of the new partitions; it is pinned
   friend bool operator==(const alter_topic_request&, const alter_topic_request&) = default;
 };
 
@@ -127,11 +130,82 @@ struct record_loss_request {
   friend bool operator==(const record_loss_request&, const record_loss_request&) = default;
 };
 
+// -- requests of operators; all need feature level 2 ---
+
+struct move_partition_request {
+  enum class action : uint8_t { move, cancel, unpin };
+  std::string topic;
+  partition_id partition;
+  action what = action::move;
+  std::vector<node_id> target = {}; // of `move`; the first is the preferred leader
+  bool keep_size = false;           // refuse a target with another number of replicas
+  friend bool operator==(const move_partition_request&, const move_partition_request&) = default;
+};
+
+struct configure_moves_request {
+  std::optional<bool> paused;
+  uint64_t bytes_per_second = 0; // 0: as it is
+  friend bool operator==(const configure_moves_request&, const configure_moves_request&) = default;
+};
+
+// Elects the preferred replica; with `unclean`, a replica that may lack committed records.
+struct elect_leader_request {
+  std::string topic;
+  partition_id partition;
+  bool unclean = false;
+  node_id node{-1};           // of an unclean election; -1: the one with the best log
+  bool validate_only = false; // only the notes are wanted
+  friend bool operator==(const elect_leader_request&, const elect_leader_request&) = default;
+};
+
+// Asks whether these nodes can stop without an outage. The answer is in `obstacles`.
+struct check_stop_request {
+  std::vector<node_id> nodes;
+  friend bool operator==(const check_stop_request&, const check_stop_request&) = default;
+};
+
+struct drain_node_request {
+  node_id node;
+  bool drain = true;   // false: undrain
+  bool force = false;  // also if it cannot stop
+  int64_t keep_ms = 0; // the node does not become lost for so long
+  friend bool operator==(const drain_node_request&, const drain_node_request&) = default;
+};
+
+struct remove_nodes_request {
+  std::vector<node_id> nodes;
+  bool lower_replicas = false;
+  bool cancel = false;
+  friend bool operator==(const remove_nodes_request&, const remove_nodes_request&) = default;
+};
+
+// Asks for the controller's own state: `node`, `quorum` and `balancing`.
+struct describe_controller_request {
+  friend bool operator==(const describe_controller_request&, const describe_controller_request&) = default;
+};
+
 using controller_request =
     std::variant<create_topic_request, alter_topic_request, delete_topic_request, register_node_request,
                  allocate_producer_ids_request, reserve_node_id_request, change_in_sync_request,
                  replica_failed_request, leave_request, acknowledge_recovery_request, mark_disk_request,
-                 mark_diverged_request, record_loss_request>;
+                 mark_diverged_request, record_loss_request, move_partition_request, configure_moves_request,
+                 elect_leader_request, check_stop_request, drain_node_request, remove_nodes_request,
+                 describe_controller_request>;
+
+// How far a node has stored the metadata log.
+struct quorum_member {
+  node_id node;
+  directory_id directory;
+  bool voter = false;
+  offset log_end = no_offset; // no_offset: the controller has no link to it
+  friend bool operator==(const quorum_member&, const quorum_member&) = default;
+};
+struct quorum_state {
+  leader_epoch term = no_epoch;
+  offset committed_end{0};
+  std::vector<quorum_member> members;
+  friend bool operator==(const quorum_state&, const quorum_state&) = default;
+};
 
 // The decision. Each request fills its own fields; `index` is that of the newest record behind the answer.
 struct controller_outcome {
@@ -142,6 +216,10 @@ struct controller_outcome {
   node_id node{-1};
   std::optional<partition_changed>
       partition; // the committed record, also beside a refusal that raised its epoch
+  std::vector<std::string> obstacles = {}; // to stopping nodes, one sentence each
+  std::vector<std::string> notes = {};     // for the operator, likewise
+  quorum_state quorum = {};
+  bool balancing = false; // the controller is about to plan moves, or to change preferred leaders
   friend bool operator==(const controller_outcome&, const controller_outcome&) = default;
 };
 

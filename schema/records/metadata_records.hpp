@@ -67,6 +67,23 @@ struct partitions_added {
   friend bool operator==(const partitions_added&, const partitions_added&) = default;
 };
 
+// The replication factor of the topic's partitions that are not pinned.
+struct topic_replicas_changed {
+  topic_id topic;
+  int16_t wanted_replicas = 3;
+  friend bool operator==(const topic_replicas_changed&, const topic_replicas_changed&) = default;
+};
+
+// Why a partition moves, in the order of priority. The numbers are stored.
+enum class move_reason : uint8_t {
+  none,
+  repair,  // a replica is missing, or its node is lost
+  removal, // a node leaves the cluster
+  request, // an operator has named the replicas
+  resize,  // the replication factor was lowered
+  balance,
+};
+
 // The whole state of a partition after a decision about it.
 struct partition_changed {
   topic_id topic;
@@ -82,6 +99,9 @@ struct partition_changed {
   std::vector<node_id> suspect;  // eligible, and started since: elected only as the best log
   std::vector<node_id> adding, removing; // a move that is under way
   std::vector<node_id> stale;            // suspects whose directory went back to an earlier start
+  std::vector<node_id> target;           // the replicas after the move; empty: it does not move
+  move_reason reason = move_reason::none;
+  bool pinned = false; // an operator has chosen the replicas, and balancing leaves them
   friend bool operator==(const partition_changed&, const partition_changed&) = default;
 };
 
@@ -149,15 +169,33 @@ struct cluster_recovered {
 
 // The conditions of a node. Each record replaces the last.
 struct node_marks {
-  bool low = false;      // its disk is nearly full, or was full a short while ago
-  bool full = false;     // less than the reserve is free
-  bool diverged = false; // it has applied metadata that this log lacks, and has ended
+  bool low = false;                    // its disk is nearly full, or was full a short while ago
+  bool full = false;                   // less than the reserve is free
+  bool diverged = false;               // it has applied metadata that this log lacks, and has ended
+  bool lost = false;                   // down for so long that others take its place
+  bool drained = false;                // it leads only what no other node can
+  timestamp kept_until = no_timestamp; // of a drained node: it does not become lost before then
+  bool leaving = false;                // it is removed once it has neither replicas nor a vote
+  bool lower_replicas = false;         // of a leaving node: replicas that no other node can take are dropped
   friend bool operator==(const node_marks&, const node_marks&) = default;
 };
 struct node_marked {
   node_id node;
   node_marks marks;
   friend bool operator==(const node_marked&, const node_marked&) = default;
+};
+
+// The node is no member any more. Its id is never used again.
+struct node_removed {
+  node_id node;
+  friend bool operator==(const node_removed&, const node_removed&) = default;
+};
+
+// The settings of all moves. Each record replaces the last.
+struct moves_configured {
+  bool paused = false;                   // balancing only
+  uint64_t bytes_per_second = 64u << 20; // of one node, in each direction
+  friend bool operator==(const moves_configured&, const moves_configured&) = default;
 };
 
 // Committed records are missing from a partition's log. Health reports it until losses_acknowledged.
@@ -176,6 +214,7 @@ using metadata_record =
     std::variant<cluster_created, node_registered, topic_created, topic_deleted, topic_config_changed,
                  partitions_added, partition_changed, producer_ids_allocated, feature_level_raised,
                  term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
-                 node_marked, records_lost, losses_acknowledged>;
+                 node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
+                 moves_configured>;
 
 } // namespace pessoa

@@ -129,6 +129,7 @@ struct Node {
   voter @7 :Bool;
   leaders @8 :UInt32;
   replicas @9 :UInt32;
+  marks @10 :List(Text);         # "drained", "leaving", "lost", "low", "full", "diverged"; later releases may add more
 }
 
 struct Topic {
@@ -148,6 +149,7 @@ struct Partition {
   epoch @2 :Int32 = -1;
   replicas @3 :List(Int32);
   isr @4 :List(Int32);
+  pinned @5 :Bool;               # an operator has chosen the replicas, and balancing leaves them
 }
 
 # A place in a partition that stays meaningful when leaders change. Clients store it whole.
@@ -288,7 +290,47 @@ interface Admin {
   deleteGroupOffsets @16 (group :Text, topic :Text) -> (error :Error);
   # For the lag of groups: the answering node's in-sync replicas of these partitions. Others are left out.
   replicaStatuses @17 (partitions :List(ReplicaQuery)) -> (statuses :List(ReplicaStatus), error :Error);
+  # The partitions that move or wait to, with their progress.
+  moves @18 () -> (report :MoveReport, error :Error);
+  # `move` begins a move to `target`, whose first node is the preferred leader, and pins the partition at its end.
+  movePartition @19 (topic :Text, partition :Int32, action :MoveAction, target :List(Int32)) -> (decision :Decision, error :Error);
+  # Pauses or resumes balancing, and sets the rate of all moves (0: as it is).
+  configureMoves @20 (pause :Bool, resume :Bool, bytesPerSecond :UInt64) -> (decision :Decision, error :Error);
+  # Elects the preferred replica. With `unclean`, elects the best log (or that of `node`) of a partition without a leader, and may
+  # lose records. With `validateOnly` nothing changes, and the notes say what would.
+  electLeader @21 (topic :Text, partition :Int32, unclean :Bool, node :Int32 = -1, validateOnly :Bool) -> (decision :Decision, error :Error);
+  # The nodes can stop without an outage if there are no obstacles.
+  canStop @22 (nodes :List(Int32)) -> (decision :Decision, error :Error);
+  # Moves the node's leaderships away. node_needed, unless `force`: it cannot stop. For `keepMs` it does not count as lost.
+  drainNode @23 (node :Int32, undrain :Bool, force :Bool, keepMs :Int64) -> (decision :Decision, error :Error);
+  # Begins to remove the nodes, or cancels that. node_needed, unless `lowerReplicas`: a topic would lack nodes.
+  removeNodes @24 (nodes :List(Int32), lowerReplicas :Bool, cancel :Bool) -> (decision :Decision, error :Error);
 }
+
+enum MoveAction { move @0; cancel @1; unpin @2; }
+struct Decision {
+  index @0 :Int64;               # of the metadata log
+  obstacles @1 :List(Text);      # of canStop
+  notes @2 :List(Text);          # for the operator
+}
+struct MoveReport {
+  moves @0 :List(Move);          # running ones first; at most 1,000
+  total @1 :UInt32;              # listed or not
+  paused @2 :Bool;
+  bytesPerSecond @3 :UInt64;
+  balancing @4 :Bool;            # more moves or changes of leaders are about to be planned
+  removals @5 :List(Removal);
+}
+struct Move {
+  at @0 :TopicPartition;
+  replicas @1 :List(Int32);
+  target @2 :List(Int32);
+  reason @3 :Text;               # "repair", "removal", "request", "resize", "balance"
+  waitsFor @4 :Text;             # empty: it copies
+  bytesCopied @5 :Int64 = -1;    # both are estimated from offsets; -1: the leader has not answered
+  bytesLeft @6 :Int64 = -1;
+}
+struct Removal { node @0 :Int32; replicas @1 :UInt32; waitsFor @2 :Text; }
 
 struct ReplicaQuery {
   topic @0 :Uuid;
@@ -301,6 +343,9 @@ struct ReplicaStatus {
   logStart @2 :Int64;
   highWatermark @3 :Int64;       # -1: not known yet
   times @4 :List(Int64);         # of the batches that hold those offsets, -1: unknown; empty: the log cannot be read now
+  logEnd @5 :Int64 = -1;
+  bytes @6 :UInt64;
+  copiedEnd @7 :Int64 = -1;      # from the leader: how far the replica that a move adds has come
 }
 
 struct ActorInfo {
@@ -377,6 +422,7 @@ struct AlterTopicRequest {
   name @0 :Text;
   partitions @1 :Int32 = -1;     # the new total, -1: as it is
   config @2 :List(Setting);      # an empty value goes back to the default
+  replicas @3 :Int16 = -1;       # the new replication factor, which unpins all partitions; -1: as it is
 }
 struct TopicDescription {
   topic @0 :Topic;
@@ -399,4 +445,5 @@ struct Health {
   underReplicated @4 :UInt32;
   belowWanted @5 :UInt32;
   failedCopies @6 :List(Text);   # on the answering node; other nodes do not know them. Part of `reasons`
+  notes @7 :List(Text);          # drained and leaving nodes; these do not make a cluster unhealthy
 }

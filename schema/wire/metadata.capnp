@@ -28,6 +28,9 @@ struct MetadataRecord {
     nodeMarked @16 :NodeMarked;
     recordsLost @17 :RecordsLost;
     lossesAcknowledged @18 :Void;
+    topicReplicasChanged @19 :TopicReplicasChanged;
+    nodeRemoved @20 :NodeRemoved;
+    movesConfigured @21 :MovesConfigured;
   }
 }
 
@@ -71,6 +74,9 @@ struct PartitionChanged {
   adding @10 :List(Int32);
   removing @11 :List(Int32);
   stale @12 :List(Int32);
+  target @13 :List(Int32);
+  reason @14 :UInt8;               # 0 none, 1 repair, 2 removal, 3 request, 4 resize, 5 balance
+  pinned @15 :Bool;
 }
 struct ProducerIdsAllocated { node @0 :Int32; next @1 :Int64; }
 struct FeatureLevelRaised { level @0 :Int32; }
@@ -80,5 +86,18 @@ struct NodeIdReserved { node @0 :Int32; }
 struct Voter { node @0 :Int32; directory @1 :Client.Uuid; }
 struct VotersChanged { voters @0 :List(Voter); leaving @1 :List(Voter); }
 struct ClusterRecovered { removed @0 :List(Int32); acknowledged @1 :Bool; }
-struct NodeMarked { node @0 :Int32; low @1 :Bool; full @2 :Bool; diverged @3 :Bool; }
+struct NodeMarked {
+  node @0 :Int32;
+  low @1 :Bool;
+  full @2 :Bool;
+  diverged @3 :Bool;
+  lost @4 :Bool;
+  drained @5 :Bool;
+  keptUntil @6 :Int64 = -1;
+  leaving @7 :Bool;
+  lowerReplicas @8 :Bool;
+}
+struct NodeRemoved { node @0 :Int32; }
+struct TopicReplicasChanged { topic @0 :Client.Uuid; wantedReplicas @1 :Int16; }
+struct MovesConfigured { paused @0 :Bool; bytesPerSecond @1 :UInt64; }
 struct RecordsLost { topic @0 :Client.Uuid; partition @1 :Int32; from @2 :Int64; end @3 :Int64; keptBy @4 :Int32; }

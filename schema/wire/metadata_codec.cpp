@@ -13,7 +13,7 @@ namespace pessoa::wire {
 namespace {
 
 constexpr uint16_t record_version = 1;
-constexpr uint32_t replicas_max = 64;
+constexpr uint32_t replicas_max = replicas_per_partition_max;
 constexpr uint32_t settings_max = 256;
 
 // -- to bytes ---
@@ -111,6 +111,20 @@ struct writer {
     if (!r.adding.empty()) fill_nodes(r.adding, b.initAdding(static_cast<unsigned>(r.adding.size())));
     if (!r.removing.empty()) fill_nodes(r.removing, b.initRemoving(static_cast<unsigned>(r.removing.size())));
     if (!r.stale.empty()) fill_nodes(r.stale, b.initStale(static_cast<unsigned>(r.stale.size())));
+    if (!r.target.empty()) fill_nodes(r.target, b.initTarget(static_cast<unsigned>(r.target.size())));
+    b.setReason(static_cast<uint8_t>(r.reason));
+    b.setPinned(r.pinned);
+  }
+  void operator()(const topic_replicas_changed& r) {
+    auto b = out.initTopicReplicasChanged();
+    write(r.topic, b.initTopic());
+    b.setWantedReplicas(r.wanted_replicas);
+  }
+  void operator()(const node_removed& r) { out.initNodeRemoved().setNode(r.node.value()); }
+  void operator()(const moves_configured& r) {
+    auto b = out.initMovesConfigured();
+    b.setPaused(r.paused);
+    b.setBytesPerSecond(r.bytes_per_second);
   }
   void operator()(const producer_ids_allocated& r) {
     auto b = out.initProducerIdsAllocated();
@@ -130,6 +144,11 @@ struct writer {
     b.setLow(r.marks.low);
     b.setFull(r.marks.full);
     b.setDiverged(r.marks.diverged);
+    b.setLost(r.marks.lost);
+    b.setDrained(r.marks.drained);
+    b.setKeptUntil(r.marks.kept_until.value());
+    b.setLeaving(r.marks.leaving);
+    b.setLowerReplicas(r.marks.lower_replicas);
   }
   void operator()(const records_lost& r) {
     auto b = out.initRecordsLost();
@@ -220,6 +239,10 @@ result<metadata_record> read_partition_changed(PartitionChanged::Reader in) {
   PESSOA_TRY(r.adding, read_nodes(in.getAdding()));
   PESSOA_TRY(r.removing, read_nodes(in.getRemoving()));
   PESSOA_TRY(r.stale, read_nodes(in.getStale()));
+  PESSOA_TRY(r.target, read_nodes(in.getTarget()));
+  if (in.getReason() > static_cast<uint8_t>(move_reason::balance)) return out_of_range("reason of a move");
+  r.reason = static_cast<move_reason>(in.getReason());
+  r.pinned = in.getPinned();
   return metadata_record{std::move(r)};
 }
 
@@ -300,7 +323,19 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   }
   case MetadataRecord::NODE_MARKED: {
     auto r = in.getNodeMarked();
-    return metadata_record{node_marked{node_id{r.getNode()}, {r.getLow(), r.getFull(), r.getDiverged()}}};
+    return metadata_record{node_marked{node_id{r.getNode()},
+                                       {r.getLow(), r.getFull(), r.getDiverged(), r.getLost(), r.getDrained(),
+                                        timestamp{r.getKeptUntil()}, r.getLeaving(), r.getLowerReplicas()}}};
+  }
+  case MetadataRecord::NODE_REMOVED:
+    return metadata_record{node_removed{node_id{in.getNodeRemoved().getNode()}}};
+  case MetadataRecord::TOPIC_REPLICAS_CHANGED: {
+    auto r = in.getTopicReplicasChanged();
+    return metadata_record{topic_replicas_changed{read<topic_id>(r.getTopic()), r.getWantedReplicas()}};
+  }
+  case MetadataRecord::MOVES_CONFIGURED: {
+    auto r = in.getMovesConfigured();
+    return metadata_record{moves_configured{r.getPaused(), r.getBytesPerSecond()}};
   }
   case MetadataRecord::RECORDS_LOST: {
     auto r = in.getRecordsLost();

@@ -120,6 +120,13 @@ struct AskController {
     markDisk @11 :MarkDisk;
     markDiverged @12 :Int32;       # the node
     recordLoss @13 :Data;          # a RecordsLost as it lies in the metadata log
+    movePartition @14 :MovePartition;
+    configureMoves @15 :ConfigureMoves;
+    electLeader @16 :ElectLeader;
+    checkStop @17 :List(Int32);    # the nodes
+    drainNode @18 :DrainNode;
+    removeNodes @19 :RemoveNodes;
+    describeController @20 :Void;
   }
 }
 struct CreateTopic {
@@ -128,6 +135,7 @@ struct CreateTopic {
   replicas @2 :Int32;
   config @3 :List(Client.Setting);
   validateOnly @4 :Bool;
+  assignment @5 :List(List(Int32));
 }
 struct AlterTopic {
   name @0 :Text;
@@ -135,7 +143,20 @@ struct AlterTopic {
   config @2 :List(Client.Setting);
   replacesConfig @3 :Bool;
   validateOnly @4 :Bool;
+  replicas @5 :Int32 = -1;
+  assignment @6 :List(List(Int32));
 }
+struct MovePartition {
+  topic @0 :Text;
+  partition @1 :Int32;
+  action @2 :UInt8;                # 0 move, 1 cancel, 2 unpin
+  target @3 :List(Int32);
+  keepSize @4 :Bool;
+}
+struct ConfigureMoves { pause @0 :Bool; resume @1 :Bool; bytesPerSecond @2 :UInt64; }
+struct ElectLeader { topic @0 :Text; partition @1 :Int32; unclean @2 :Bool; node @3 :Int32; validateOnly @4 :Bool; }
+struct DrainNode { node @0 :Int32; drain @1 :Bool; force @2 :Bool; keepMs @3 :Int64; }
+struct RemoveNodes { nodes @0 :List(Int32); lowerReplicas @1 :Bool; cancel @2 :Bool; }
 struct DeleteTopic { name @0 :Text; id @1 :Client.Uuid; }
 struct MemberLife { node @0 :Int32; life @1 :Int64; }
 struct PartitionKey { topic @0 :Client.Uuid; index @1 :Int32; }
@@ -163,7 +184,14 @@ struct ControllerAnswered {
   producers @5 :Int64;
   node @6 :Int32;
   partition @7 :Data;              # a PartitionChanged as it lies in the metadata log; empty: none
+  obstacles @8 :List(Text);
+  notes @9 :List(Text);
+  term @10 :Int32 = -1;
+  committedEnd @11 :Int64;
+  members @12 :List(QuorumMember);
+  balancing @13 :Bool;
 }
+struct QuorumMember { node @0 :Int32; directory @1 :Client.Uuid; voter @2 :Bool; logEnd @3 :Int64; }
 
 struct ReplicaFetch {
   key @0 :PartitionKey;

@@ -1,6 +1,7 @@
 // PeerMessage: the messages between actors of different nodes.
 #include "schema/wire/peer_codec.hpp"
 
+#include "schema/limits.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/metadata_codec.hpp"
 #include "schema/wire/peer.capnp.h"
@@ -13,6 +14,7 @@ namespace {
 constexpr uint32_t members_max = 64;
 constexpr uint32_t settings_max = 256;
 constexpr uint32_t terms_max = 100'000;
+constexpr uint32_t listed_max = 10'000; // nodes or sentences
 
 // -- to bytes. Fields are taken apart by name, so that one that is new and not written here does not compile ---
 
@@ -33,14 +35,31 @@ void write(const std::map<std::string, std::string>& config, capnp::List<Setting
     out[i++].setValue(to_wire(value));
   }
 }
+void write(const std::vector<node_id>& nodes, capnp::List<int32_t>::Builder out) {
+  for (unsigned i = 0; i < out.size(); ++i)
+    out.set(i, nodes[i].value());
+}
+void write(const std::vector<partition_assignment>& all, capnp::List<capnp::List<int32_t>>::Builder out) {
+  for (unsigned i = 0; i < out.size(); ++i)
+    write(all[i].replicas, out.init(i, static_cast<unsigned>(all[i].replicas.size())));
+}
+void write(const std::vector<std::string>& lines, capnp::List<capnp::Text>::Builder out) {
+  for (unsigned i = 0; i < out.size(); ++i)
+    out.set(i, to_wire(lines[i]));
+}
+template <class T>
+unsigned length(const std::vector<T>& list) {
+  return static_cast<unsigned>(list.size());
+}
 capnp::Data::Reader as_data(const std::vector<uint8_t>& record) { return {record.data(), record.size()}; }
 
 struct request_writer {
   AskController::What::Builder out;
 
   void operator()(const create_topic_request& r) {
-    auto& [name, partitions, replicas, config, validate_only] = r;
+    auto& [name, partitions, replicas, config, validate_only, assignment] = r;
     auto b = out.initCreateTopic();
+    if (!assignment.empty()) write(assignment, b.initAssignment(length(assignment)));
     b.setName(to_wire(name));
     b.setPartitions(partitions);
     b.setReplicas(replicas);
@@ -48,8 +67,10 @@ struct request_writer {
     b.setValidateOnly(validate_only);
   }
   void operator()(const alter_topic_request& r) {
-    auto& [name, partitions, config, replaces_config, validate_only] = r;
+    auto& [name, partitions, config, replaces_config, validate_only, replicas, assignment] = r;
     auto b = out.initAlterTopic();
+    b.setReplicas(replicas);
+    if (!assignment.empty()) write(assignment, b.initAssignment(length(assignment)));
     b.setName(to_wire(name));
     b.setPartitions(partitions);
     write(config, b.initConfig(static_cast<unsigned>(config.size())));
@@ -115,6 +136,51 @@ struct request_writer {
     auto& [node] = r;
     write(node, out.initLeave());
   }
+  void operator()(const move_partition_request& r) {
+    auto& [topic, partition, what, target, keep_size] = r;
+    auto b = out.initMovePartition();
+    b.setTopic(to_wire(topic));
+    b.setPartition(partition.value());
+    b.setAction(static_cast<uint8_t>(what));
+    write(target, b.initTarget(length(target)));
+    b.setKeepSize(keep_size);
+  }
+  void operator()(const configure_moves_request& r) {
+    auto& [paused, bytes_per_second] = r;
+    auto b = out.initConfigureMoves();
+    b.setPause(paused == true);
+    b.setResume(paused == false);
+    b.setBytesPerSecond(bytes_per_second);
+  }
+  void operator()(const elect_leader_request& r) {
+    auto& [topic, partition, unclean, node, validate_only] = r;
+    auto b = out.initElectLeader();
+    b.setTopic(to_wire(topic));
+    b.setPartition(partition.value());
+    b.setUnclean(unclean);
+    b.setNode(node.value());
+    b.setValidateOnly(validate_only);
+  }
+  void operator()(const check_stop_request& r) {
+    auto& [nodes] = r;
+    write(nodes, out.initCheckStop(length(nodes)));
+  }
+  void operator()(const drain_node_request& r) {
+    auto& [node, drain, force, keep_ms] = r;
+    auto b = out.initDrainNode();
+    b.setNode(node.value());
+    b.setDrain(drain);
+    b.setForce(force);
+    b.setKeepMs(keep_ms);
+  }
+  void operator()(const remove_nodes_request& r) {
+    auto& [nodes, lower_replicas, cancel] = r;
+    auto b = out.initRemoveNodes();
+    write(nodes, b.initNodes(length(nodes)));
+    b.setLowerReplicas(lower_replicas);
+    b.setCancel(cancel);
+  }
+  void operator()(const describe_controller_request&) { out.setDescribeController(); }
 };
 
 struct message_writer {
@@ -205,7 +271,8 @@ struct message_writer {
   }
   void operator()(const peer::controller_answered& m) {
     auto& [id, refused, outcome] = m;
-    auto& [index, topic, first_producer, producers, node, partition] = outcome;
+    auto& [index, topic, first_producer, producers, node, partition, obstacles, notes, quorum, balancing] =
+        outcome;
     auto b = out.initControllerAnswered();
     b.setId(id);
     if (refused.code != ec::none) write_error(refused, b.initRefused());
@@ -215,6 +282,20 @@ struct message_writer {
     b.setProducers(producers);
     b.setNode(node.value());
     if (partition) b.setPartition(as_data(encode_metadata(*partition)));
+    if (!obstacles.empty()) write(obstacles, b.initObstacles(length(obstacles)));
+    if (!notes.empty()) write(notes, b.initNotes(length(notes)));
+    b.setBalancing(balancing);
+    b.setTerm(quorum.term.value());
+    b.setCommittedEnd(quorum.committed_end.value());
+    if (quorum.members.empty()) return;
+    auto members = b.initMembers(length(quorum.members));
+    for (unsigned i = 0; i < members.size(); ++i) {
+      auto& member = quorum.members[i];
+      members[i].setNode(member.node.value());
+      write(member.directory, members[i].initDirectory());
+      members[i].setVoter(member.voter);
+      members[i].setLogEnd(member.log_end.value());
+    }
   }
 
   // The common fields of all messages about a partition.
@@ -303,10 +384,46 @@ result<Record> read_record(capnp::Data::Reader in) {
   return out_of_range("the kind of a metadata record");
 }
 
+result<std::vector<node_id>> read_node_ids(capnp::List<int32_t>::Reader in) {
+  if (in.size() > listed_max) return out_of_range("the list of nodes");
+  std::vector<node_id> nodes;
+  for (auto id : in)
+    nodes.emplace_back(id);
+  return nodes;
+}
+
+result<std::vector<partition_assignment>> read_assignment(capnp::List<capnp::List<int32_t>>::Reader in) {
+  if (in.size() > static_cast<unsigned>(partitions_per_topic_max)) return out_of_range("the assignment");
+  std::vector<partition_assignment> out;
+  for (auto replicas : in) {
+    PESSOA_TRY(out.emplace_back().replicas, read_node_ids(replicas));
+  }
+  return out;
+}
+
+result<std::vector<std::string>> read_lines(capnp::List<capnp::Text>::Reader in) {
+  if (in.size() > listed_max) return out_of_range("the list of notes");
+  std::vector<std::string> lines;
+  for (auto line : in)
+    lines.push_back(from_wire(line));
+  return lines;
+}
+
 result<controller_request> read_create_topic(CreateTopic::Reader in) {
   PESSOA_TRY(auto config, read_config(in.getConfig()));
+  PESSOA_TRY(auto assignment, read_assignment(in.getAssignment()));
   return controller_request{create_topic_request{from_wire(in.getName()), in.getPartitions(),
-                                                 in.getReplicas(), std::move(config), in.getValidateOnly()}};
+                                                 in.getReplicas(), std::move(config), in.getValidateOnly(),
+                                                 std::move(assignment)}};
+}
+
+result<controller_request> read_move_partition(MovePartition::Reader in) {
+  using action = move_partition_request::action;
+  if (in.getAction() > static_cast<uint8_t>(action::unpin)) return out_of_range("the action of a move");
+  PESSOA_TRY(auto target, read_node_ids(in.getTarget()));
+  return controller_request{move_partition_request{from_wire(in.getTopic()), partition_id{in.getPartition()},
+                                                   static_cast<action>(in.getAction()), std::move(target),
+                                                   in.getKeepSize()}};
 }
 
 result<controller_request> read_change_in_sync(ChangeInSync::Reader in) {
@@ -333,10 +450,40 @@ result<controller_request> read_request(AskController::What::Reader in) {
   case what::ALTER_TOPIC: {
     auto r = in.getAlterTopic();
     PESSOA_TRY(auto config, read_config(r.getConfig()));
-    return controller_request{alter_topic_request{from_wire(r.getName()), r.getPartitions(),
-                                                  std::move(config), r.getReplacesConfig(),
-                                                  r.getValidateOnly()}};
+    PESSOA_TRY(auto assignment, read_assignment(r.getAssignment()));
+    return controller_request{alter_topic_request{
+        from_wire(r.getName()), r.getPartitions(), std::move(config), r.getReplacesConfig(),
+        r.getValidateOnly(), r.getReplicas(), std::move(assignment)}};
   }
+  case what::MOVE_PARTITION:
+    return read_move_partition(in.getMovePartition());
+  case what::CONFIGURE_MOVES: {
+    auto r = in.getConfigureMoves();
+    auto paused = r.getPause() || r.getResume() ? std::optional{r.getPause()} : std::nullopt;
+    return controller_request{configure_moves_request{paused, r.getBytesPerSecond()}};
+  }
+  case what::ELECT_LEADER: {
+    auto r = in.getElectLeader();
+    return controller_request{elect_leader_request{from_wire(r.getTopic()), partition_id{r.getPartition()},
+                                                   r.getUnclean(), node_id{r.getNode()},
+                                                   r.getValidateOnly()}};
+  }
+  case what::CHECK_STOP: {
+    PESSOA_TRY(auto nodes, read_node_ids(in.getCheckStop()));
+    return controller_request{check_stop_request{std::move(nodes)}};
+  }
+  case what::DRAIN_NODE: {
+    auto r = in.getDrainNode();
+    return controller_request{
+        drain_node_request{node_id{r.getNode()}, r.getDrain(), r.getForce(), r.getKeepMs()}};
+  }
+  case what::REMOVE_NODES: {
+    auto r = in.getRemoveNodes();
+    PESSOA_TRY(auto nodes, read_node_ids(r.getNodes()));
+    return controller_request{remove_nodes_request{std::move(nodes), r.getLowerReplicas(), r.getCancel()}};
+  }
+  case what::DESCRIBE_CONTROLLER:
+    return controller_request{describe_controller_request{}};
   case what::DELETE_TOPIC: {
     auto r = in.getDeleteTopic();
     return controller_request{
@@ -389,6 +536,14 @@ result<peer::message> read_answered(ControllerAnswered::Reader in) {
   if (in.getPartition().size() > 0) {
     PESSOA_TRY(m.outcome.partition, read_record<partition_changed>(in.getPartition()));
   }
+  PESSOA_TRY(m.outcome.obstacles, read_lines(in.getObstacles()));
+  PESSOA_TRY(m.outcome.notes, read_lines(in.getNotes()));
+  m.outcome.balancing = in.getBalancing();
+  m.outcome.quorum = {leader_epoch{in.getTerm()}, offset{in.getCommittedEnd()}, {}};
+  if (in.getMembers().size() > listed_max) return out_of_range("the quorum");
+  for (auto member : in.getMembers())
+    m.outcome.quorum.members.push_back({node_id{member.getNode()}, read<directory_id>(member.getDirectory()),
+                                        member.getVoter(), offset{member.getLogEnd()}});
   return peer::message{std::move(m)};
 }
 

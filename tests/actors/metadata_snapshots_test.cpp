@@ -199,7 +199,7 @@ SNAPSHOT_TEST("an installation that a crash interrupted is finished by the next 
 }
 
 // As docs/operating.md says.
-SNAPSHOT_TEST("a partition with three replicas takes 200 bytes of it") {
+SNAPSHOT_TEST("a partition with three replicas takes 210 bytes of it") {
   begin(3);
   create_topic_request wanted;
   wanted.name = "orders";
@@ -210,5 +210,5 @@ SNAPSHOT_TEST("a partition with three replicas takes 200 bytes of it") {
   until([&] { return at(1).told.find_node(node_id{3})->fenced; });
   auto size = encode_state(at(1).told, leader_epoch{0}).size();
   CHECK(size > 1000 * 150);
-  CHECK(size < 1000 * 200 + 4000);
+  CHECK(size < 1000 * 210 + 4000);
 }

@@ -1,6 +1,7 @@
 pessoa_test(protocol
   SOURCES
     append_checks_test.cpp
+    balance_test.cpp
     compaction_test.cpp
     controller_rules_test.cpp
     epoch_rules_test.cpp
@@ -13,10 +14,12 @@ pessoa_test(protocol
     idle_groups_test.cpp
     hosted_replicas_test.cpp
     in_sync_rules_test.cpp
+    maintenance_rules_test.cpp
     metadata_image_test.cpp
     metadata_random_test.cpp
     metadata_summary_test.cpp
     mixed_group_test.cpp
+    move_rules_test.cpp
     node_liveness_test.cpp
     partition_fetch_test.cpp
     partition_model_test.cpp

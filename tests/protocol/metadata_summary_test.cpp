@@ -54,6 +54,11 @@ struct any_records : metadata_fixture {
     }
     if (draw(4) == 0) r.adding = {any_node()};
     if (draw(4) == 0) r.removing = {r.replicas.back()};
+    if (draw(4) == 0) {
+      r.target = some_nodes(1);
+      r.reason = move_reason::request;
+    }
+    r.pinned = draw(4) == 0;
     return r;
   }
   voters_changed any_voters() {
@@ -70,7 +75,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(18)) {
+    switch (draw(22)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test"};
     case 1:
@@ -106,6 +111,14 @@ struct any_records : metadata_fixture {
           {known_topic(), partition_id{small(3)}}, offset{small(5)}, offset{5 + small(5)}, node};
     case 16:
       return losses_acknowledged{};
+    case 17:
+      return topic_replicas_changed{known_topic(), static_cast<int16_t>(1 + draw(5))};
+    case 18:
+      return moves_configured{draw(2) == 0, 1 + draw(1000)};
+    case 19: // beyond any_node(), so that it gets no replicas and can be removed
+      return node_record(std::max(6, image.next_node_id().value()));
+    case 20:
+      return node_removed{node_id{std::max(6, image.next_node_id().value() - 1)}};
     default:
       return any_change();
     }
@@ -121,7 +134,7 @@ TEST_CASE_METHOD(any_records, "metadata: an image restored from its summary is e
   random = seeded_random{static_cast<uint64_t>(seed)};
   metadata_image twin;
   std::map<size_t, int> taken;
-  for (int i = 0; i < 3000; ++i) {
+  for (int i = 0; i < 4000; ++i) {
     auto record = any();
     auto index = image.last() + 1;
     bool fits = image.apply(record, index).ok();
@@ -136,7 +149,10 @@ TEST_CASE_METHOD(any_records, "metadata: an image restored from its summary is e
     REQUIRE(restored->digest() == image.digest());
     twin = std::move(*restored);
   }
-  CHECK(taken.size() == std::variant_size_v<metadata_record>);
+  for (size_t kind = 0; kind < std::variant_size_v<metadata_record>; ++kind) {
+    CAPTURE(kind);
+    CHECK(taken.contains(kind));
+  }
   CHECK(twin == image);
 }
 

@@ -18,6 +18,7 @@ struct stale_fixture : in_sync_fixture {
     for (int32_t id : {1, 2, 3})
       start(id, 5);
     auto record = topic_record(1, "log", {{nodes_of({1, 2, 3})}});
+    record.wanted_replicas = 3;
     must(record);
     key = {record.topic, partition_id{0}};
   }

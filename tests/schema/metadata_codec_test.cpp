@@ -33,7 +33,10 @@ std::vector<metadata_record> one_of_each() {
                         {node_id{3}},
                         {node_id{4}},
                         {node_id{5}},
-                        {node_id{6}}},
+                        {node_id{6}},
+                        {node_id{7}, node_id{1}},
+                        move_reason::balance,
+                        true},
       producer_ids_allocated{node_id{1}, producer_id{2000}},
       feature_level_raised{2},
       term_began{node_id{3}, 77, metadata_index{12}},
@@ -43,9 +46,12 @@ std::vector<metadata_record> one_of_each() {
       voters_changed{{{node_id{1}, directory_id{id()}}, {node_id{2}, directory_id{id()}}},
                      {{node_id{1}, directory_id{id()}}}},
       cluster_recovered{{node_id{2}, node_id{3}}, true},
-      node_marked{node_id{2}, {true, true, true}},
+      node_marked{node_id{2}, {true, true, true, true, true, timestamp{1'700'000'000'000}, true, true}},
       records_lost{{topic, partition_id{1}}, offset{300}, offset{600}, node_id{2}},
       losses_acknowledged{},
+      topic_replicas_changed{topic, 5},
+      node_removed{node_id{4}},
+      moves_configured{true, 1U << 20U},
   };
 }
 

@@ -34,6 +34,7 @@ struct topic_change {
   std::string name;
   std::optional<int32_t> partitions;         // the new total
   std::map<std::string, std::string> config; // an empty value goes back to the default
+  std::optional<int32_t> replicas = {};      // the new replication factor; all partitions are unpinned
 };
 
 struct partition_description {
@@ -118,6 +119,48 @@ struct actor_info {
   uint32_t count = 1;                // the members of a group have one entry
 };
 
+// The answer to a request about moves or nodes, as sentences for people.
+struct decision {
+  std::vector<std::string> obstacles; // of can_stop(); empty: the nodes can stop
+  std::vector<std::string> notes;
+};
+
+struct move_info {
+  topic_partition at;
+  std::vector<int32_t> replicas, target;
+  std::string reason;                         // "repair", "removal", "request", "resize", "balance"
+  std::string waits_for;                      // empty: it runs
+  int64_t bytes_copied = -1, bytes_left = -1; // estimates; -1: the leader has not answered
+};
+struct removal_info {
+  int32_t node = -1;
+  uint32_t replicas = 0; // that it still has
+  std::string waits_for; // empty: only for its moves
+};
+struct move_report {
+  std::vector<move_info> moves; // running ones first; at most 1,000
+  uint32_t total = 0;
+  std::vector<removal_info> removals;
+  bool paused = false;
+  uint64_t bytes_per_second = 0;
+  bool balancing = false; // more moves or changes of leaders are about to be planned
+
+  [[nodiscard]] bool settled() const { return total == 0 && removals.empty() && !balancing; }
+};
+
+struct move_settings {
+  std::optional<bool> paused = {};               // of balancing
+  std::optional<uint64_t> bytes_per_second = {}; // of one node, in each direction
+};
+struct unclean_election {
+  std::optional<int32_t> node = {}; // none: the one with the best log
+  bool validate_only = false;       // nothing changes, and the notes say what would
+};
+struct drain_options {
+  bool force = false;                  // also if the node cannot stop
+  std::chrono::milliseconds keep = {}; // the node does not count as lost for so long
+};
+
 class admin {
 public:
   explicit admin(cluster on) : cluster_(std::move(on)) {}
@@ -149,6 +192,29 @@ public:
   result<void> delete_group_offsets(std::string_view id, std::string_view topic) const;
   // Lets the group go on at these offsets. Errors: invalid_argument (it has members), unknown_partition.
   result<void> seek_group(std::string_view id, const std::map<topic_partition, int64_t>& offsets) const;
+
+  // -- moves and nodes. Error of all: unsupported_version, while a node runs an earlier release ---
+  result<move_report> moves() const;
+  result<decision> configure_moves(const move_settings& settings) const;
+  // Begins the move, and replaces an earlier one. The first node becomes the preferred leader, and the partition is
+  // pinned at the end. Errors: unknown_topic, unknown_partition, invalid_replica_assignment.
+  result<decision> move_partition(const topic_partition& at, const std::vector<int32_t>& target) const;
+  // Finished steps stay. Error also: no_move_in_progress.
+  result<decision> cancel_move(const topic_partition& at) const;
+  result<decision> unpin(const topic_partition& at) const;
+  // Errors: election_not_needed, preferred_leader_not_available.
+  result<decision> elect_preferred(const topic_partition& at) const;
+  // Gives a partition without a leader one that may lack acknowledged records. Errors: election_not_needed,
+  // eligible_leader_not_available.
+  result<decision> elect_unclean(const topic_partition& at, const unclean_election& election = {}) const;
+  // Error of these five: unknown_node.
+  result<decision> can_stop(const std::vector<int32_t>& nodes) const;
+  // Error: node_needed, if it cannot stop.
+  result<decision> drain(int32_t node, const drain_options& options = {}) const;
+  result<decision> undrain(int32_t node) const;
+  // Begins the removal; moves() shows its progress. Error: node_needed, if a topic would lack nodes.
+  result<decision> remove_nodes(const std::vector<int32_t>& nodes, bool lower_replicas = false) const;
+  result<decision> cancel_removal(const std::vector<int32_t>& nodes) const;
 
   result<cluster_info> info() const { return cluster_.info(); }
   result<cluster_health> health() const { return cluster_.health(); }

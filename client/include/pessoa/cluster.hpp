@@ -37,6 +37,7 @@ struct node_info {
   bool voter = false;
   uint32_t leaders = 0;
   uint32_t replicas = 0;
+  std::vector<std::string> marks = {}; // "drained", "leaving", "lost", "low", "full", "diverged"
 };
 
 struct cluster_info {
@@ -52,6 +53,7 @@ struct cluster_health {
   uint32_t leaderless = 0;
   uint32_t under_replicated = 0;
   uint32_t below_wanted = 0;
+  std::vector<std::string> notes = {}; // about drained and leaving nodes, which are healthy
 };
 
 struct partition_info {
@@ -60,6 +62,7 @@ struct partition_info {
   int32_t epoch = -1;
   std::vector<int32_t> replicas;
   std::vector<int32_t> isr;
+  bool pinned = false; // an operator has chosen the replicas, and balancing leaves them
 };
 
 struct topic_info {

@@ -1,0 +1,198 @@
+// The calls of an admin that move partitions, and stop or remove nodes.
+#include "client/cluster_state.hpp"
+#include "client/rpc/wire_words.hpp"
+#include "pessoa/admin.hpp"
+
+namespace pessoa::client {
+
+namespace {
+
+using admin_client = wire::Admin::Client;
+
+std::string copy_of(capnp::Text::Reader in) { return {in.cStr(), in.size()}; }
+
+std::vector<std::string> lines_of(capnp::List<capnp::Text>::Reader in) {
+  std::vector<std::string> out;
+  for (auto line : in)
+    out.push_back(copy_of(line));
+  return out;
+}
+
+std::vector<int32_t> ids_of(capnp::List<int32_t>::Reader in) {
+  std::vector<int32_t> out;
+  for (auto id : in)
+    out.push_back(id);
+  return out;
+}
+
+kj::ArrayPtr<const int32_t> as_list(const std::vector<int32_t>& ids) { return {ids.data(), ids.size()}; }
+
+move_report read_move_report(wire::MoveReport::Reader in) {
+  move_report out{{}, in.getTotal(), {}, in.getPaused(), in.getBytesPerSecond(), in.getBalancing()};
+  for (auto move : in.getMoves())
+    out.moves.push_back({{copy_of(move.getAt().getTopic()), move.getAt().getPartition()},
+                         ids_of(move.getReplicas()),
+                         ids_of(move.getTarget()),
+                         copy_of(move.getReason()),
+                         copy_of(move.getWaitsFor()),
+                         move.getBytesCopied(),
+                         move.getBytesLeft()});
+  for (auto removal : in.getRemovals())
+    out.removals.push_back({removal.getNode(), removal.getReplicas(), copy_of(removal.getWaitsFor())});
+  return out;
+}
+
+// `build` makes the request; `read` takes the value from an answer without an error.
+template <class T, class Build, class Read>
+result<T> call_admin(const cluster::state& state, const std::string& what, engine::repeat mode, Build build,
+                     Read read) {
+  return state.wait<T>([=](engine& core) {
+    return core.ask<T>(what, mode, [=, &core](link& at) -> kj::Promise<result<T>> {
+      if (at.admin_refused()) return result<T>{*at.admin_refused()};
+      return build(at.admin())
+          .send()
+          .then(
+              [read, &core](auto&& answer) -> kj::Promise<result<T>> {
+                if (answer.hasError()) return result<T>{error_of(answer.getError())};
+                return result<T>{read(core, answer)};
+              },
+              [](kj::Exception&& e) -> kj::Promise<result<T>> {
+                if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) return kj::mv(e);
+                return result<T>{ec::unsupported_version,
+                                 "the node runs a release that does not know this request"};
+              });
+    });
+  });
+}
+
+template <class Build>
+result<decision> ask_decision(const cluster::state& state, const std::string& what, engine::repeat mode,
+                              Build build) {
+  return call_admin<decision>(state, what, mode, std::move(build), [](engine& core, auto& answer) {
+    auto in = answer.getDecision();
+    core.metadata().at_least(metadata_index{in.getIndex()}); // later calls see the change
+    core.refresh(true);
+    return decision{lines_of(in.getObstacles()), lines_of(in.getNotes())};
+  });
+}
+
+result<decision> ask_move(const cluster::state& state, const topic_partition& at, wire::MoveAction action,
+                          const std::vector<int32_t>& target) {
+  const auto mode =
+      action == wire::MoveAction::CANCEL ? engine::repeat::when_certain : engine::repeat::always;
+  return ask_decision(state, "moving " + to_string(at), mode, [=](admin_client& to) {
+    auto out = to.movePartitionRequest();
+    out.setTopic(text(at.topic));
+    out.setPartition(at.partition);
+    out.setAction(action);
+    out.setTarget(as_list(target));
+    return out;
+  });
+}
+
+result<decision> ask_election(const cluster::state& state, const topic_partition& at,
+                              const std::optional<unclean_election>& unclean) {
+  return ask_decision(state, "electing a leader of " + to_string(at), engine::repeat::when_certain,
+                      [=](admin_client& to) {
+                        auto out = to.electLeaderRequest();
+                        out.setTopic(text(at.topic));
+                        out.setPartition(at.partition);
+                        out.setUnclean(unclean.has_value());
+                        out.setNode(unclean ? unclean->node.value_or(-1) : -1);
+                        out.setValidateOnly(unclean && unclean->validate_only);
+                        return out;
+                      });
+}
+
+result<decision> ask_drain(const cluster::state& state, int32_t node,
+                           const std::optional<drain_options>& drain) {
+  return ask_decision(state, "draining node " + std::to_string(node), engine::repeat::always,
+                      [=](admin_client& to) {
+                        auto out = to.drainNodeRequest();
+                        out.setNode(node);
+                        out.setUndrain(!drain);
+                        out.setForce(drain && drain->force);
+                        out.setKeepMs(drain ? drain->keep.count() : 0);
+                        return out;
+                      });
+}
+
+result<decision> ask_removal(const cluster::state& state, const std::vector<int32_t>& nodes,
+                             bool lower_replicas, bool cancel) {
+  return ask_decision(state, "removing nodes", engine::repeat::always, [=](admin_client& to) {
+    auto out = to.removeNodesRequest();
+    out.setNodes(as_list(nodes));
+    out.setLowerReplicas(lower_replicas);
+    out.setCancel(cancel);
+    return out;
+  });
+}
+
+} // namespace
+
+result<move_report> admin::moves() const {
+  return call_admin<move_report>(
+      *cluster_.internals(), "listing the moves", engine::repeat::always,
+      [](admin_client& to) { return to.movesRequest(); },
+      [](engine&, auto& answer) { return read_move_report(answer.getReport()); });
+}
+
+result<decision> admin::configure_moves(const move_settings& settings) const {
+  if (settings.bytes_per_second == uint64_t{0})
+    return error{ec::invalid_argument, "a rate of 0 would stop repairs; pause balancing instead"};
+  return ask_decision(*cluster_.internals(), "configuring moves", engine::repeat::always,
+                      [settings](admin_client& to) {
+                        auto out = to.configureMovesRequest();
+                        out.setPause(settings.paused == true);
+                        out.setResume(settings.paused == false);
+                        out.setBytesPerSecond(settings.bytes_per_second.value_or(0));
+                        return out;
+                      });
+}
+
+result<decision> admin::move_partition(const topic_partition& at, const std::vector<int32_t>& target) const {
+  return ask_move(*cluster_.internals(), at, wire::MoveAction::MOVE, target);
+}
+
+result<decision> admin::cancel_move(const topic_partition& at) const {
+  return ask_move(*cluster_.internals(), at, wire::MoveAction::CANCEL, {});
+}
+
+result<decision> admin::unpin(const topic_partition& at) const {
+  return ask_move(*cluster_.internals(), at, wire::MoveAction::UNPIN, {});
+}
+
+result<decision> admin::elect_preferred(const topic_partition& at) const {
+  return ask_election(*cluster_.internals(), at, std::nullopt);
+}
+
+result<decision> admin::elect_unclean(const topic_partition& at, const unclean_election& election) const {
+  return ask_election(*cluster_.internals(), at, election);
+}
+
+result<decision> admin::can_stop(const std::vector<int32_t>& nodes) const {
+  return ask_decision(*cluster_.internals(), "asking whether nodes can stop", engine::repeat::always,
+                      [nodes](admin_client& to) {
+                        auto out = to.canStopRequest();
+                        out.setNodes(as_list(nodes));
+                        return out;
+                      });
+}
+
+result<decision> admin::drain(int32_t node, const drain_options& options) const {
+  return ask_drain(*cluster_.internals(), node, options);
+}
+
+result<decision> admin::undrain(int32_t node) const {
+  return ask_drain(*cluster_.internals(), node, std::nullopt);
+}
+
+result<decision> admin::remove_nodes(const std::vector<int32_t>& nodes, bool lower_replicas) const {
+  return ask_removal(*cluster_.internals(), nodes, lower_replicas, false);
+}
+
+result<decision> admin::cancel_removal(const std::vector<int32_t>& nodes) const {
+  return ask_removal(*cluster_.internals(), nodes, false, true);
+}
+
+} // namespace pessoa::client

@@ -1,0 +1,24 @@
+// Spreads replicas and preferred leaders evenly over the nodes. It counts them, and never looks at traffic.
+//
+// The measure is the sum of squared counts on three levels: the racks of each partition, the nodes of each topic, the nodes
+// of all topics. Every change lowers it on one level and raises none before that. Running moves count as done. So balancing
+// ends, and cannot flap. Pinned partitions, and those that are not fully in sync, are counted and left alone.
+// docs/protocols/moves.md.
+#pragma once
+
+#include "protocol/metadata/metadata_image.hpp"
+
+#include <set>
+
+namespace pessoa::protocol {
+
+// Both return the next portion of records, and none when nothing can be improved. `linked`: the nodes that the controller
+// hears. Require: feature level 2.
+
+// Sets targets (move_planner.hpp).
+metadata_records balance_replicas(const metadata_image& image, const std::set<node_id>& linked);
+// Reorders replica lists, along a chain of nodes if need be. The nodes of `unreliable` take no part.
+metadata_records balance_leaders(const metadata_image& image, const std::set<node_id>& linked,
+                                 const std::set<node_id>& unreliable);
+
+} // namespace pessoa::protocol

@@ -1,0 +1,99 @@
+#include "protocol/metadata/election_rules.hpp"
+
+#include "protocol/metadata/feature_rules.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
+
+#include <algorithm>
+
+namespace pessoa::protocol {
+
+namespace {
+
+using reported_logs = std::map<node_id, log_tip>;
+
+result<operator_decision> elect_preferred(const topic_state& topic, size_t index,
+                                          const living_nodes& living) {
+  const auto& now = topic.partitions[index];
+  const auto preferred = now.replicas.front();
+  const auto name = partition_name(topic, index);
+  if (now.leader == preferred)
+    return error{ec::election_not_needed, joined(name, " is led by its preferred replica, node ", preferred)};
+  partition_draft draft{topic, index, living};
+  if (living.is_drained(preferred) || !draft.elect(preferred))
+    return error{ec::preferred_leader_not_available,
+                 joined("node ", preferred, ", the preferred replica of ", name, ", is ",
+                        living.is_drained(preferred) ? "drained" : "not in sync")};
+  return operator_decision{{draft.record()}, {}, {}};
+}
+
+// A node without a replica may lead only when every replica is down.
+result<node_id> choose_unclean(node_id named, const std::string& name, const partition_state& now,
+                               const reported_logs& logs, const living_nodes& living) {
+  auto refuse = [](const auto&... why) { return error{ec::eligible_leader_not_available, joined(why...)}; };
+  for (auto node : now.replicas)
+    if (living(node) && !logs.contains(node) && (named == node || named == node_id{-1}))
+      return refuse("node ", node, " has not reported its log of ", name,
+                    " yet: try again in a moment, or name another node with --node");
+  if (named == node_id{-1}) {
+    if (logs.empty())
+      return refuse("no replica of ", name,
+                    " is up; to begin the partition again without its records, name a "
+                    "node with --node");
+    return std::ranges::max_element(logs, {}, [](auto& entry) { return entry.second; })->first;
+  }
+  if (!living(named)) return refuse("node ", named, " is down");
+  if (!logs.contains(named) && !logs.empty())
+    return refuse("node ", named, " has no replica of ", name, ", and node ", logs.begin()->first,
+                  " has one");
+  return named;
+}
+
+std::vector<std::string> describe_logs(const partition_state& now, const reported_logs& logs) {
+  std::vector<std::string> out;
+  for (const auto& [node, tip] : logs)
+    out.push_back(joined("node ", node, ": its log ends at offset ", tip.end, ", in epoch ", tip.last_epoch));
+  for (auto node : now.replicas)
+    if (!logs.contains(node))
+      out.push_back(joined("node ", node, ": its log is unknown",
+                           contains(now.eligible, node) ? ", and had all committed records" : ""));
+  return out;
+}
+
+} // namespace
+
+result<operator_decision> elect_leader(const elect_leader_request& request, const metadata_image& image,
+                                       const living_nodes& living, const candidates& said) {
+  PESSOA_CHECK(check_level(feature_level_2, "leaders can be elected on request", image));
+  PESSOA_TRY(const auto* topic, topic_with(request.topic, request.partition, image));
+  const auto index = static_cast<size_t>(request.partition.value());
+  if (!request.unclean) return elect_preferred(*topic, index, living);
+
+  const auto& now = topic->partitions[index];
+  const auto name = partition_name(*topic, index);
+  if (now.leader != node_id{-1})
+    return error{ec::election_not_needed, joined(name, " has a leader, node ", now.leader)};
+  if (request.node != node_id{-1} && image.find_node(request.node) == nullptr)
+    return error{ec::unknown_node, joined("the cluster has no node ", request.node)};
+  partition_draft draft{*topic, index, living};
+  if (draft.elect_any())
+    return operator_decision{{draft.record()}, {}, {"a replica with all records can lead"}};
+
+  std::set<node_id> up;
+  for (const auto& [id, node] : image.nodes())
+    if (living(id)) up.insert(id);
+  const partition_key key{topic->id, request.partition};
+  const auto logs = said.reported(key, image, up);
+  PESSOA_TRY(const auto leader, choose_unclean(request.node, name, now, logs, living));
+  auto newest = no_epoch;
+  for (const auto& [node, tip] : logs)
+    newest = std::max(newest, tip.last_epoch);
+  const auto end = logs.contains(leader) ? logs.at(leader).end : offset{0};
+  draft.elect_unclean(leader, newest);
+  operator_decision out{{draft.record(), records_lost{key, end}}, {}, describe_logs(now, logs)};
+  out.notes.push_back(joined("with node ", leader, " as the leader of ", name, ", records from offset ", end,
+                             " on may be lost; a replica that returns sets them aside"));
+  return out;
+}
+
+} // namespace pessoa::protocol

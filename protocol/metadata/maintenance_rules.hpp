@@ -1,0 +1,30 @@
+// The controller's decisions about stopping, draining, losing and removing nodes. They set marks; the moves and the
+// changes of voters follow from those. docs/protocols/moves.md.
+#pragma once
+
+#include "protocol/metadata/operator_decision.hpp"
+#include "schema/records/controller_requests.hpp"
+
+#include <set>
+
+namespace pessoa::protocol {
+
+// The obstacles to stopping these nodes. Drained nodes count as stopped. Partitions with a single replica are notes.
+// Errors of these three: unknown_node, invalid_argument, unsupported_version.
+result<operator_decision> check_stop(const std::vector<node_id>& nodes, const metadata_image& image,
+                                     const quorum_state& quorum);
+// Checks and marks in one decision, so two operators cannot both pass. Error also: node_needed.
+result<operator_decision> drain_node(const drain_node_request& request, const metadata_image& image,
+                                     const quorum_state& quorum, timestamp now);
+// Error also: node_needed.
+result<operator_decision> remove_nodes(const remove_nodes_request& request, const metadata_image& image);
+
+// Marks the nodes of `overdue` as lost, and each node that is down while a newer one has its peer address.
+metadata_records mark_lost(const metadata_image& image, const std::set<node_id>& overdue);
+// Whether `newer` has joined at the peer address of `older`.
+[[nodiscard]] bool replaces(const node_state& newer, const node_state& older);
+
+// Removes those of `emptied` that are leaving, and have neither a replica nor a vote.
+metadata_records release_nodes(const metadata_image& image, const std::set<node_id>& emptied);
+
+} // namespace pessoa::protocol

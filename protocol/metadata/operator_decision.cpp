@@ -1,0 +1,28 @@
+#include "protocol/metadata/operator_decision.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
+
+namespace pessoa::protocol {
+
+result<const topic_state*> topic_with(const std::string& name, partition_id partition,
+                                      const metadata_image& image) {
+  const auto* topic = image.find(name);
+  if (topic == nullptr) return error{ec::unknown_topic, joined("topic ", quoted(name), " does not exist")};
+  if (image.find(partition_key{topic->id, partition}) == nullptr)
+    return error{ec::unknown_partition, joined("topic ", quoted(name), " has no partition ", partition)};
+  return topic;
+}
+
+std::string partition_name(const topic_state& topic, size_t index) {
+  return joined(topic.name, "[", index, "]");
+}
+
+std::string node_names(const std::vector<node_id>& nodes) {
+  std::string out = nodes.size() == 1 ? "node " : "nodes ";
+  for (size_t i = 0; i < nodes.size(); ++i)
+    out += joined(i > 0 ? ", " : "", nodes[i]);
+  return out;
+}
+
+} // namespace pessoa::protocol
