@@ -46,6 +46,7 @@ pessoa_library(pessoa_kafka
   SOURCES
     errors.cpp
     handlers/alter_configs.cpp
+    handlers/alter_partition_reassignments.cpp
     handlers/api_versions.cpp
     handlers/config_changes.cpp
     handlers/consumer_group_describe.cpp
@@ -59,6 +60,9 @@ pessoa_library(pessoa_kafka
     handlers/describe_configs.cpp
     handlers/describe_groups.cpp
     handlers/describe_log_dirs.cpp
+    handlers/describe_quorum.cpp
+    handlers/describe_topic_partitions.cpp
+    handlers/elect_leaders.cpp
     handlers/fetch.cpp
     handlers/fetch_reads.cpp
     handlers/fetched_batches.cpp
@@ -70,17 +74,21 @@ pessoa_library(pessoa_kafka
     handlers/join_group.cpp
     handlers/leader_hints.cpp
     handlers/leave_group.cpp
+    handlers/list_config_resources.cpp
     handlers/list_groups.cpp
     handlers/list_offsets.cpp
+    handlers/list_partition_reassignments.cpp
     handlers/metadata.cpp
     handlers/offset_commit.cpp
     handlers/offset_delete.cpp
     handlers/offset_fetch.cpp
     handlers/offset_for_leader_epoch.cpp
+    handlers/operator_calls.cpp
     handlers/produce.cpp
     handlers/sliced_reply.cpp
     handlers/sync_group.cpp
     handlers/topic_settings.cpp
+    handlers/unregister_broker.cpp
     server.cpp
     service.cpp
   LINK pessoa_kafka_codec pessoa_api)

@@ -73,6 +73,10 @@ int16_t ask_another(api_key asked) {
   case api_key::create_partitions:
   case api_key::alter_configs:
   case api_key::incremental_alter_configs:
+  case api_key::alter_partition_reassignments:
+  case api_key::list_partition_reassignments:
+  case api_key::elect_leaders:
+  case api_key::unregister_broker:
     return not_controller;
   case api_key::init_producer_id:
     return +number::coordinator_load_in_progress;
@@ -162,6 +166,12 @@ std::optional<std::string_view> hint_for_kafka(ec code) {
     return "retry; if it persists, a broker that has a replica is down";
   case ec::offset_out_of_range:
     return "read from the beginning or the end (auto.offset.reset), or from an offset between them";
+  case ec::invalid_replica_assignment:
+    return "name each broker once, and only brokers of this cluster";
+  case ec::no_move_in_progress:
+  case ec::election_not_needed:
+  case ec::node_needed:
+  case ec::unknown_node:
   case ec::denied: // the message says what is not there
   case ec::wrong_protocol:
   case ec::wrong_cluster:

@@ -48,13 +48,20 @@ inline constexpr std::array api_promises{
     api_promise{api_key::describe_log_dirs, {0, 4}},
     api_promise{api_key::create_partitions, {0, 3}},
     api_promise{api_key::delete_groups, {0, 2}},
+    api_promise{api_key::elect_leaders, {0, 2}},
     api_promise{api_key::incremental_alter_configs, {0, 1}},
+    api_promise{api_key::alter_partition_reassignments, {0, 1}},
+    api_promise{api_key::list_partition_reassignments, {0, 0}},
     api_promise{api_key::offset_delete, {0, 0}},
+    api_promise{api_key::describe_quorum, {0, 2}},
     // Goes with Metadata 11 and 12: clients that find no cluster's operations there ask here.
     api_promise{api_key::describe_cluster, {0, 1}},
+    api_promise{api_key::unregister_broker, {0, 0}},
     // To 1: librdkafka and franz-go speak no other one.
     api_promise{api_key::consumer_group_heartbeat, {0, 1}},
     api_promise{api_key::consumer_group_describe, {0, 1}},
+    api_promise{api_key::list_config_resources, {0, 1}},
+    api_promise{api_key::describe_topic_partitions, {0, 0}},
 };
 
 // Fetch names topics by id only from this version on, and a client learns the ids from Metadata.

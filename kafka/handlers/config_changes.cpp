@@ -79,6 +79,16 @@ result<void> add(const config_change& in, const actors::topic_route& topic, int3
   return {};
 }
 
+// Kafka's reassignment tool sets and clears these around every move. Moves have one budget here.
+bool changes_only_throttles(const resource_change& in) {
+  auto is_throttle = [](auto& change) {
+    return change.name == "leader.replication.throttled.rate"
+           || change.name == "follower.replication.throttled.rate"
+           || change.name == "replica.alter.log.dirs.io.max.bytes.per.second";
+  };
+  return in.type == broker_resource && !in.configs.empty() && std::ranges::all_of(in.configs, is_throttle);
+}
+
 result<alteration> read(const open_changes& r, const resource_change& in) {
   if (r.twice.contains({in.type, in.name}))
     return error{ec::invalid_argument, quoted(in.name) + " is in the request twice"};
@@ -105,6 +115,10 @@ result<alteration> read(const open_changes& r, const resource_change& in) {
 
 kj::Promise<void> change_next(const std::shared_ptr<open_changes>& r) {
   while (r->outcomes.size() < r->asked->resources.size()) {
+    if (changes_only_throttles(r->asked->resources[r->outcomes.size()])) {
+      r->outcomes.emplace_back();
+      continue;
+    }
     auto wanted = read(*r, r->asked->resources[r->outcomes.size()]);
     if (wanted)
       return r->x.to().alter_topic(std::move(*wanted)).then([r](result<controller_outcome> done) {

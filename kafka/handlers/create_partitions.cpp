@@ -1,7 +1,8 @@
-// CreatePartitions: one topic after the other, as topics are created. An assignment by hand is honoured where there is nothing
-// to choose, on a cluster of one node.
+// CreatePartitions: one topic after the other, as topics are created. An assignment by hand is honoured, and pinned.
 #include "kafka/handlers/handlers.hpp"
+#include "kafka/handlers/operator_calls.hpp"
 #include "kafka/handlers/topic_changes.hpp"
+#include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::kafka {
@@ -12,20 +13,20 @@ using topic_question = create_partitions_request::topic;
 using outcome = result<controller_outcome>;
 using open_request = topic_changes<create_partitions_request, create_partitions_response>;
 
-std::optional<refusal> refuse_assignment(const topic_question& in, size_t have,
-                                         const actors::routing_snapshot& routes) {
+std::optional<refusal> refuse_assignment(const topic_question& in, const actors::topic_route& topic) {
   if (!in.assignments) return std::nullopt;
   auto refuse = [](std::string why) {
-    return refusal{+number::invalid_replica_assignment, {ec::invalid_argument, std::move(why)}};
+    return refusal{+number::invalid_replica_assignment, {ec::invalid_replica_assignment, std::move(why)}};
   };
-  if (routes.nodes.size() != 1)
-    return refuse("replicas are placed by the cluster: give a number, not an assignment");
-  if (in.assignments->size() != static_cast<size_t>(in.count) - have)
+  const auto added = static_cast<size_t>(in.count) - topic.partitions.size();
+  if (in.assignments->size() != added || added > static_cast<size_t>(partitions_per_topic_max))
     return refuse(std::to_string(in.assignments->size()) + " partitions are assigned, and "
-                  + std::to_string(static_cast<size_t>(in.count) - have) + " are new");
+                  + std::to_string(added) + " are new");
+  const auto replicas = topic.partitions.front().replicas.size();
   for (auto& assigned : *in.assignments)
-    if (assigned.broker_ids != std::vector<int32_t>{routes.nodes.begin()->first.value()})
-      return refuse("a partition is assigned to replicas other than the cluster's only node");
+    if (assigned.broker_ids.size() != replicas)
+      return refuse("a new partition has " + std::to_string(assigned.broker_ids.size())
+                    + " replicas, and the first has " + std::to_string(replicas));
   return std::nullopt;
 }
 
@@ -45,7 +46,7 @@ std::optional<refusal> refuse(const open_request& r, const topic_question& in) {
   if (in.count > 0 && static_cast<size_t>(in.count) == have)
     return because(ec::invalid_partitions,
                    "topic " + quoted(in.name) + " has " + std::to_string(have) + " partitions already");
-  if (in.count > 0 && static_cast<size_t>(in.count) > have) return refuse_assignment(in, have, *routes);
+  if (in.count > 0 && static_cast<size_t>(in.count) > have) return refuse_assignment(in, **topic);
   return std::nullopt;
 }
 
@@ -68,6 +69,10 @@ kj::Promise<void> add_next(const std::shared_ptr<open_request>& r) {
     request.name = in.name;
     request.partitions = in.count == -1 ? 0 : in.count; // -1 would mean as many as there are
     request.validate_only = r->asked.validate_only;
+    // With fewer partitions than there are, the controller refuses the number.
+    if (in.assignments && in.assignments->size() <= static_cast<size_t>(partitions_per_topic_max))
+      for (auto& assigned : *in.assignments)
+        if (auto replicas = replica_list(assigned.broker_ids)) request.assignment.push_back({*replicas});
     return r->x.to().alter_topic(std::move(request)).then([r](const outcome& done) {
       if (!done) fill(*r, r->out.results.back(), done.error());
       return add_next(r);

@@ -1,10 +1,10 @@
 // CreateTopics. With validate_only the controller decides and commits nothing.
-//
-// Replicas are placed by the controller. An assignment by hand is honoured where there is nothing to choose, on a cluster of
-// one node, and refused elsewhere.
+// An assignment by hand is honoured, and pinned.
 #include "kafka/handlers/handlers.hpp"
+#include "kafka/handlers/operator_calls.hpp"
 #include "kafka/handlers/topic_changes.hpp"
 #include "kafka/handlers/topic_settings.hpp"
+#include "schema/limits.hpp"
 
 #include <set>
 
@@ -18,23 +18,21 @@ using open_request = topic_changes<create_topics_request, create_topics_response
 
 constexpr int32_t by_default = -1;
 
-// Partitions 0 to n-1, each on the only node there is. Errors: in words.
-result<int32_t> partitions_of(const std::vector<topic_question::assignment>& by_hand,
-                              const actors::routing_snapshot& routes) {
-  if (routes.nodes.size() != 1)
-    return error{ec::invalid_argument, "replicas are placed by the cluster: give numbers, not an assignment"};
+// In the order of the partitions, which must be 0 to n-1. Errors: invalid_replica_assignment, invalid_partitions.
+result<std::vector<partition_assignment>>
+assignment_of(const std::vector<topic_question::assignment>& by_hand) {
+  if (by_hand.size() > static_cast<size_t>(partitions_per_topic_max))
+    return error{ec::invalid_partitions, std::to_string(by_hand.size()) + " partitions are assigned"};
+  std::vector<partition_assignment> out(by_hand.size());
   std::set<int32_t> seen;
   for (auto& a : by_hand) {
-    seen.insert(a.partition_index);
-    if (a.broker_ids != std::vector<int32_t>{routes.nodes.begin()->first.value()})
-      return error{ec::invalid_argument, "partition " + std::to_string(a.partition_index)
-                                             + " is assigned to replicas other than the cluster's only node"};
+    if (a.partition_index < 0 || a.partition_index >= std::ssize(out)
+        || !seen.insert(a.partition_index).second)
+      return error{ec::invalid_replica_assignment,
+                   "the assigned partitions are not 0 to " + std::to_string(out.size() - 1) + ", each once"};
+    PESSOA_TRY(out[static_cast<size_t>(a.partition_index)].replicas, replica_list(a.broker_ids));
   }
-  auto count = static_cast<int32_t>(by_hand.size());
-  if (seen.size() != by_hand.size() || *seen.begin() != 0 || *seen.rbegin() != count - 1)
-    return error{ec::invalid_argument,
-                 "the assigned partitions are not 0 to " + std::to_string(count - 1) + ", each once"};
-  return count;
+  return out;
 }
 
 std::variant<create_topic_request, refusal> read(const open_request& r, const topic_question& in) {
@@ -52,10 +50,11 @@ std::variant<create_topic_request, refusal> read(const open_request& r, const to
     if (in.num_partitions != by_default || in.replication_factor != by_default)
       return refuse(ec::invalid_argument,
                     "with an assignment, the numbers of partitions and replicas must be -1");
-    auto count = partitions_of(in.assignments, *r.x.to().routes());
-    if (!count) return refusal{+number::invalid_replica_assignment, count.error()};
-    out.partitions = *count;
-    out.replicas = 1;
+    auto assignment = assignment_of(in.assignments);
+    if (!assignment) return refuse(assignment.error().code, assignment.error().message);
+    out.assignment = std::move(*assignment);
+    out.partitions = static_cast<int32_t>(out.assignment.size());
+    out.replicas = static_cast<int32_t>(out.assignment.front().replicas.size());
   } // Defaults came with version 4 (KIP-464), but Kafka takes them in every version, and kafkajs sends them in 3.
   for (auto& setting : in.configs) {
     if (!setting.value) return refuse(ec::invalid_config, quoted(setting.name) + " has no value");

@@ -64,8 +64,7 @@ answer describe(const open_request& r, kj::ArrayPtr<const outcome> statuses) {
     for (auto index : copies.partitions) {
       auto& status = statuses[i++];
       if (!status) continue; // it has been closed meanwhile
-      auto behind = std::max<int64_t>(0, status->high_watermark - status->log_end);
-      topic.partitions.push_back({index, static_cast<int64_t>(status->bytes), behind, false});
+      topic.partitions.push_back({index, static_cast<int64_t>(status->bytes), status->lag, false});
     }
     if (!topic.partitions.empty()) directory.topics.push_back(std::move(topic));
   }

@@ -35,6 +35,13 @@ using offset_delete_handler = handler<offset_delete_request, 0, 0>;
 using describe_cluster_handler = handler<describe_cluster_request, 0, 1>;
 using consumer_group_heartbeat_handler = handler<consumer_group_heartbeat_request, 0, 1>;
 using consumer_group_describe_handler = handler<consumer_group_describe_request, 0, 1>;
+using elect_leaders_handler = handler<elect_leaders_request, 0, 2>;
+using alter_partition_reassignments_handler = handler<alter_partition_reassignments_request, 0, 1>;
+using list_partition_reassignments_handler = handler<list_partition_reassignments_request, 0, 0>;
+using describe_quorum_handler = handler<describe_quorum_request, 0, 2>;
+using unregister_broker_handler = handler<unregister_broker_request, 0, 0>;
+using list_config_resources_handler = handler<list_config_resources_request, 0, 1>;
+using describe_topic_partitions_handler = handler<describe_topic_partitions_request, 0, 0>;
 
 // Produce has no promise, but an answer_listener. An exception is a bug: answers after it are dropped.
 void serve_produce(exchange x, produce_request asked, const std::shared_ptr<answer_listener>& to);
@@ -99,6 +106,23 @@ kj::Promise<answer> consumer_group_heartbeat_handler::handle(exchange x,
 template <>
 kj::Promise<answer> consumer_group_describe_handler::handle(exchange x,
                                                             consumer_group_describe_request asked);
+template <>
+kj::Promise<answer> elect_leaders_handler::handle(exchange x, elect_leaders_request asked);
+template <>
+kj::Promise<answer>
+alter_partition_reassignments_handler::handle(exchange x, alter_partition_reassignments_request asked);
+template <>
+kj::Promise<answer> list_partition_reassignments_handler::handle(exchange x,
+                                                                 list_partition_reassignments_request asked);
+template <>
+kj::Promise<answer> describe_quorum_handler::handle(exchange x, describe_quorum_request asked);
+template <>
+kj::Promise<answer> unregister_broker_handler::handle(exchange x, unregister_broker_request asked);
+template <>
+kj::Promise<answer> list_config_resources_handler::handle(exchange x, list_config_resources_request asked);
+template <>
+kj::Promise<answer> describe_topic_partitions_handler::handle(exchange x,
+                                                              describe_topic_partitions_request asked);
 
 // The answer to an ApiVersions request of a version that we do not have (KIP-511).
 answer unknown_api_versions(const exchange& x);

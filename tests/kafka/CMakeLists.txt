@@ -21,6 +21,7 @@ pessoa_test(kafka CAF
     leader_hints_test.cpp
     list_offsets_test.cpp
     metadata_test.cpp
+    operations_test.cpp
     produce_test.cpp
     producer_id_test.cpp
     scripted_test.cpp

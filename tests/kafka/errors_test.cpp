@@ -57,7 +57,14 @@ TEST_CASE("kafka: a fetch is answered only with numbers that every consumer surv
                               ec::wrong_cluster,
                               ec::wrong_protocol,
                               ec::address_in_use,
-                              ec::denied};
+                              ec::denied,
+                              ec::invalid_replica_assignment,
+                              ec::no_move_in_progress,
+                              ec::election_not_needed,
+                              ec::preferred_leader_not_available,
+                              ec::eligible_leader_not_available,
+                              ec::unknown_node,
+                              ec::node_needed};
   for (auto& info : all_errors()) {
     CAPTURE(info.name);
     if (!never.contains(info.code)) CHECK(known.contains(kafka_number(info.code, api_key::fetch, 12)));
