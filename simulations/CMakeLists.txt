@@ -47,6 +47,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     run/faults_of_processes.cpp
     run/injector.cpp
     run/knobs.cpp
+    run/operator_actions.cpp
     run/restores.cpp
     run/run.cpp
     run/targets.cpp

@@ -49,6 +49,10 @@ void cluster_checks::learn(const protocol::metadata_image& image) {
                                                    + std::to_string(image.feature_level()) + ", and node "
                                                    + std::to_string(id.value()) + " only "
                                                    + std::to_string(node.registration.feature_level));
+  for (auto& who : image.voters().voters)
+    if (protocol::contains(image.removed_nodes(), who.node))
+      world_.fail("the_removed_have_no_vote",
+                  "node " + std::to_string(who.node.value()) + " is removed, and a voter");
   if (disks_.size() == 1) return; // an election has no choice
   for (auto& [id, node] : image.nodes()) {
     auto at = parse_host_port(node.registration.rpc);
@@ -87,6 +91,12 @@ void cluster_checks::look_at_move(const partition_key& key, partition& known,
   if (moved && known.replicas_since == now.epoch)
     world_.fail("a_move_begins_an_epoch",
                 to_string(key) + " has other replicas, and is still in epoch " + text(now.epoch));
+  const bool shrank =
+      now.partition_epoch == known.partition_epoch + 1 && replicas.size() < known.replicas.size();
+  if (shrank && now.isr.size() < static_cast<size_t>(now.min_in_sync))
+    world_.fail("a_removal_leaves_enough",
+                to_string(key) + " has lost a replica, and too few are left in sync");
+  known.partition_epoch = now.partition_epoch;
   known.replicas = std::move(replicas);
   known.replicas_since = now.epoch;
 }
@@ -206,7 +216,8 @@ std::optional<std::string> cluster_checks::difference() const {
 
 std::optional<std::string> cluster_checks::trouble() const {
   for (auto& node : world_.nodes())
-    if (auto why = trouble(node)) return "node " + node.on().address() + ": " + *why;
+    if (auto why = node.retired() ? std::nullopt : trouble(node))
+      return "node " + node.on().address() + ": " + *why;
   return std::nullopt;
 }
 
@@ -214,22 +225,25 @@ std::optional<std::string> cluster_checks::trouble(const node_place& node) const
   if (!node.ready()) return "it is not up";
   auto& env = *node.life()->service()->env;
   auto routes = env.routes->load();
-  if (routes->nodes.size() != disks_.size())
-    return "it knows " + std::to_string(routes->nodes.size()) + " nodes";
+  const auto members = static_cast<size_t>(std::ranges::count(world_.nodes(), false, &node_place::retired));
+  if (routes->nodes.size() != members) return "it knows " + std::to_string(routes->nodes.size()) + " nodes";
   auto level = newest_feature_level;
   for (auto& each : world_.nodes())
     level = std::min(level, each.feature_level());
   if (routes->feature_level != level)
     return "it knows feature level " + std::to_string(routes->feature_level) + " of the cluster";
-  if (env.metadata_leader.load() != world_.nodes().front().life()->service()->env->metadata_leader.load())
+  const auto& first = *std::ranges::find(world_.nodes(), false, &node_place::retired);
+  if (env.metadata_leader.load() != first.environment()->metadata_leader.load())
     return "it takes another node for the controller than others do";
   auto health = api::judge_health(node::view_of(env));
   if (!health.reasons.empty()) return health.reasons.front();
   for (auto& [id, topic] : routes->topics)
-    for (auto& partition : topic->partitions)
-      if (partition.replicas.size() != std::min(replicas_wanted, disks_.size()))
+    for (auto& partition : topic->partitions) {
+      if (partition.move != nullptr) return "a partition of " + topic->name + " still moves";
+      if (partition.replicas.size() != std::min(replicas_wanted, members))
         return "a partition of " + topic->name + " has " + std::to_string(partition.replicas.size())
                + " replicas";
+    }
   return std::nullopt;
 }
 

@@ -62,6 +62,7 @@ private:
     bool proposed = false;         // its leader waits for an answer of the controller
     std::vector<node_id> replicas;
     leader_epoch replicas_since = no_epoch; // the epoch in which they were seen
+    int32_t partition_epoch = -1;
   };
 
   bool compare(const partition_key& key, const partition& all, leader_epoch number, const epoch& one);

@@ -39,6 +39,7 @@ node_checks::node_checks(world& of, node_place& node, cluster_checks& together,
 }
 
 bool node_checks::all_online() const {
+  if (node_.retired()) return true;
   auto* services = node_.life() != nullptr ? node_.life()->service() : nullptr;
   return services != nullptr && services->env != nullptr
          && api::judge_health(node::view_of(*services->env)).leaderless == 0;
@@ -188,6 +189,7 @@ void node_checks::look_at_reserve(const partition_key& key) {
 }
 
 std::optional<std::string> node_checks::leftover() const {
+  if (node_.retired()) return std::nullopt;
   auto* services = node_.life() != nullptr ? node_.life()->service() : nullptr;
   if (services == nullptr || services->env == nullptr || !node_.ready()) return "the node is not ready";
   auto routes = services->env->routes->load();

@@ -138,9 +138,9 @@ std::string to_toml(const scenario& what) {
     return value == 0 ? "" : fmt::format("{} = {}, ", name, value);
   };
   auto of_nodes = what.nodes == 1 ? ""
-                                  : fmt::format("nodes = {}, {}{}struck = {}, ", what.nodes,
+                                  : fmt::format("nodes = {}, {}{}{}struck = {}, ", what.nodes,
                                                 given("joining", what.joining), given("older", what.older),
-                                                what.struck_max());
+                                                given("leaving", what.leaving), what.struck_max());
   std::string workload;
   for (auto& clients : client_counts())
     workload += fmt::format("{}{} = {}", workload.empty() ? "" : ", ", clients.name, what.*clients.count);

@@ -207,6 +207,7 @@ node_place& faults::any_node(random_source& random) {
 }
 
 bool faults::in_trouble(const node_place& node) const {
+  if (node.retired()) return false;
   auto known = struck_.find(&node);
   return !node.ready() || (known != struck_.end() && known->second > world_.now());
 }

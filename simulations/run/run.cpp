@@ -11,6 +11,7 @@
 #include "simulations/run/clients.hpp"
 #include "simulations/run/faults.hpp"
 #include "simulations/run/knobs.hpp"
+#include "simulations/run/operator_actions.hpp"
 #include "simulations/storage/storage_run.hpp"
 
 #include <algorithm>
@@ -80,6 +81,7 @@ private:
   std::vector<std::unique_ptr<resources>> resources_;
   std::vector<std::unique_ptr<survival>> survivals_;
   std::unique_ptr<faults> faults_;
+  std::optional<operator_actions> operator_;
   clients clients_; // after all that they may touch
   std::set<const node_place*> restarting_;
   double load_seconds_ = 0;
@@ -184,6 +186,7 @@ void run::work() {
       [this](const std::string& path, damage how) { damaged(path, how); }, *together_);
   faults_->provoke = [this] { clients_.change_names(); };
   together_->happened = [this](moment what, const node_place& where) { faults_->happened(what, where); };
+  if (what_.operators > 0 || what_.leaving > 0) operator_.emplace(world_, what_).begin(calm_begins);
   world_.run_until(calm_begins);
 }
 
@@ -230,7 +233,8 @@ void run::restart_what_failed() {
 
 void run::rest() {
   clients_.end();
-  if (what_.nodes > 1) become_whole("the_cluster_heals", "after the work was over");
+  if (operator_) operator_->check_settled();
+  if (what_.nodes > 1 && !world_.failed()) become_whole("the_cluster_heals", "after the work was over");
   if (!world_.failed()) resources::watch_rest(world_, resources_);
   // Only what was acknowledged in the last moment may be on no disk (flush.ms).
   if (!world_.failed() && what_.topic.count("flush.messages") > 0) world_.run_until(world_.now() + second);

@@ -247,6 +247,7 @@ const std::vector<client_count>& client_counts() {
       {"kafka_readers", &scenario::kafka_readers, 100},
       {"kafka_writers", &scenario::kafka_writers, 100},
       {"compacted_topics", &scenario::compacted_topics, 100},
+      {"operators", &scenario::operators, 1},
       {"resizers", &scenario::resizers, 1},
       {"removers", &scenario::removers, 1},
       {"administrators", &scenario::administrators, 1},
@@ -279,6 +280,7 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
                                 {{"nodes", 1, nodes_max, into(out.nodes)},
                                  {"joining", 1, nodes_max - 1, into(out.joining)},
                                  {"older", 1, nodes_max, into(out.older)},
+                                 {"leaving", 1, nodes_max - 1, into(out.leaving)},
                                  {"struck", 1, nodes_max, into(out.struck)},
                                  {"seconds", 4, seconds_max, into(out.seconds)},
                                  {"topics", 1, 1000, into(out.topics)},
@@ -324,6 +326,8 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
   if (out.joining >= out.nodes)
     return wrong(name, parsed.table().source(),
                  "the first node of a cluster joins nobody: joining is less than nodes");
+  if (out.leaving >= out.nodes)
+    return wrong(name, parsed.table().source(), "one node has to stay: leaving is less than nodes");
   if (out.directories > 0 && parsed.table().size() > (parsed.table().contains("title") ? 2u : 1u))
     return wrong(name, parsed.table().source(),
                  "directories draw their own sizes and faults: beside workload there may be a title only");

@@ -40,12 +40,14 @@ struct scenario {
   int32_t nodes = 1;    // of the cluster
   int32_t joining = 0;  // of them, those that come when topics are there and clients at work
   int32_t older = 0;    // of them, those of an earlier release, which are upgraded one after the other
+  int32_t leaving = 0;  // of them, those that are removed while clients work
   int32_t struck = 0;   // nodes that may be in trouble at a time; 0: as many as leave a majority
   int32_t topics = 2, partitions = 3;
   int32_t writers = 2, plain_writers = 1, readers = 2; // plain: without idempotence
   int32_t administrators = 0, churning_topics = 0; // clients that change topics, and topics that come and go
   // Of the administrators: change what a batch may weigh, and remove records, again and again.
   int32_t resizers = 0, removers = 0;
+  int32_t operators = 0; // moves partitions, drains nodes and changes replication factors
   int32_t kafka_writers = 0, kafka_readers = 0;       // clients that speak Kafka's protocol
   int32_t hostile = 0;                                // clients that mean no good
   int32_t group_members = 0, group_kafka_members = 0; // of one consumer group, which come and go

@@ -26,7 +26,7 @@ const actors::environment* node_place::environment() const {
 }
 
 void node_place::start() {
-  if (life_ || stranger_ || !powered_ || world_.now() < held_until_) return;
+  if (life_ || stranger_ || retired_ || !powered_ || world_.now() < held_until_) return;
   ++lives_;
   troubles_before_ = disk_.troubles();
   events_read_ = 0;
@@ -125,6 +125,10 @@ void node_place::look_after() {
   if (auto& why = life_->fatal()) return end_by_itself(" ends its process: ", *why);
   if (auto why = life_->failed_start()) {
     PESSOA_PROBE("start_failed");
+    if (why->message.find(" was removed from ") != std::string::npos) {
+      world_.say(name() + " refuses to start: " + why->message);
+      return retire();
+    }
     return end_by_itself(" could not start: ", to_string(*why));
   }
   if (auto& stopped = life_->stopped()) {

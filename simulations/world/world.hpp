@@ -52,6 +52,12 @@ public:
   // No process starts before then.
   void hold_until(world_time when) { held_until_ = when; }
   [[nodiscard]] world_time held_until() const { return held_until_; }
+  // The machine is switched off for good.
+  void retire() {
+    retired_ = true;
+    kill(false);
+  }
+  [[nodiscard]] bool retired() const { return retired_; }
 
   // -1 until it has joined. Nodes join in any order, so the id need not match the address.
   [[nodiscard]] node_id id() const { return id_; }
@@ -105,6 +111,7 @@ private:
   std::unique_ptr<sim_disk> strange_disk_;
   std::unique_ptr<node_process> stranger_;
   bool powered_ = true;
+  bool retired_ = false;
   node_id id_{-1};
   uint64_t events_read_ = 0; // of this process
   world_time held_until_ = 0;
