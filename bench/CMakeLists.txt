@@ -20,6 +20,7 @@ pessoa_bench(failover SOURCES failover.cpp support/failover_producer.cpp support
 pessoa_bench(scale SOURCES scale.cpp support/cluster.cpp support/processes.cpp LINK pessoa_client)
 pessoa_bench(many_groups SOURCES many_groups.cpp support/cluster.cpp support/processes.cpp LINK pessoa_client pessoa_schema)
 pessoa_bench(latency SOURCES latency.cpp support/cluster.cpp support/processes.cpp)
+pessoa_bench(moves SOURCES moves.cpp support/cluster.cpp support/processes.cpp)
 pessoa_bench(rebalance SOURCES rebalance.cpp support/group_members.cpp support/group_witness.cpp support/cluster.cpp support/processes.cpp)
 pessoa_bench(restart SOURCES restart.cpp support/log_doubt.cpp support/processes.cpp)
 pessoa_bench(compaction SOURCES compaction.cpp support/processes.cpp LINK pessoa_client)

@@ -18,7 +18,8 @@ set(stale_disks one_stale one_stale_snapshot one_stale_under_load two_stale thre
   metadata_removed deleted_keys copy_beside_original late_node_sets_aside late_node_refuses stale_and_absent_voter)
 set(damage leader_bit_flip leader_cut_short stopped_leader_cut_short follower_scrub follower_verify last_copy
   metadata_bit_flip sole_metadata_bit_flip)
-foreach(kind stale_disks damage)
+set(scaling grow_and_shrink interrupted_moves rolling_restart unclean_election bad_requests)
+foreach(kind stale_disks damage scaling)
   foreach(scenario ${${kind}})
     add_test(NAME "chaos: ${kind} ${scenario}" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py ${scenario})
     set_tests_properties("chaos: ${kind} ${scenario}" PROPERTIES

@@ -178,6 +178,7 @@ class Node:
 class Cluster:
     def __init__(self, root: str, places: Sequence[Place], extra: Sequence[str] = (), binary: str = BINARY) -> None:
         self.root = root
+        self.client = BINARY
         self.nodes: list[Node] = []
         try:
             for number, place in enumerate(places, 1):
@@ -193,7 +194,7 @@ class Cluster:
         return ",".join(node.address() for node in self.nodes)
 
     def command(self, *arguments: str) -> list[str]:
-        return [BINARY, *arguments, "-b", self.bootstrap]
+        return [self.client, *arguments, "-b", self.bootstrap]
 
     def ask(self, *arguments: str, stdin: str = "") -> tuple[int, str, str]:
         """Runs a command to its end: status, stdout, stderr."""
