@@ -22,7 +22,7 @@ class Topic(World):
         self.assertEqual(found["id"], created.json()["id"])
         self.assertEqual([p["index"] for p in found["partitions"]], [0, 1, 2])
         for partition in found["partitions"]:
-            self.assertEqual(set(partition), {"index", "leader", "epoch", "replicas", "isr", "logStart", "highWatermark", "logEnd"})
+            self.assertEqual(set(partition), {"index", "leader", "epoch", "replicas", "isr", "logStart", "highWatermark", "logEnd", "pinned"})
             self.assertEqual((partition["leader"], partition["replicas"], partition["isr"]), (1, [1], [1]))
             self.assertEqual((partition["logStart"], partition["highWatermark"], partition["logEnd"]), (0, 0, 0))
         self.ok("topic", "alter", "orders", "--partitions", "4", "-c", "retention.ms=-1")
@@ -116,11 +116,11 @@ class Topic(World):
         self.assertEqual(set(info), {"clusterId", "controller", "nodes", "stale"})
         self.assertFalse(info["stale"])
         self.assertEqual(len(info["nodes"]), 1)
-        self.assertEqual(set(info["nodes"][0]), {"id", "state", "rpc", "kafka", "rack", "voter", "leaders", "replicas"})
+        self.assertEqual(set(info["nodes"][0]), {"id", "state", "rpc", "kafka", "rack", "voter", "leaders", "replicas", "marks"})
         self.assertEqual((info["nodes"][0]["state"], info["nodes"][0]["kafka"]), ("up", self.nodes[0].kafka))
         health = self.ok("cluster", "health", "-e", "--output", "json").json()
         self.assertEqual(health, {"healthy": True, "reasons": [], "nodesDown": [], "leaderless": 0, "underReplicated": 0,
-                                  "belowWanted": 0})
+                                  "belowWanted": 0, "notes": []})
 
     def test_where_to_connect(self):
         self.env.pop("PESSOA_BOOTSTRAP")
