@@ -22,7 +22,7 @@ void node_timers::look(const metadata_image& image, instant now) {
   for (const auto& [id, node] : image.nodes()) {
     if (id > newest_) {
       newest_ = id;
-      balance_from_ = now + join_wait;
+      balance_from_ = std::max(balance_from_, now + join_wait);
     }
     if (auto found = flapping_until_.find(id);
         node.fenced && found != flapping_until_.end() && now < found->second)
@@ -46,10 +46,13 @@ void node_timers::note_proposal(const change_in_sync_request& proposal, const me
                                 instant now) {
   const auto* partition = image.find(proposal.key);
   if (partition == nullptr || proposal.swap || proposal.isr.empty()) return;
-  if (proposal.isr.front().node != proposal.leader.node && proposal.isr.size() == partition->isr.size()
-      && std::ranges::all_of(proposal.isr,
-                             [&](auto& member) { return contains(partition->isr, member.node); }))
-    cut_off_until_[proposal.leader.node] = now + flap_window;
+  auto is_in_sync = [&](const member_life& member) { return contains(partition->isr, member.node); };
+  if (proposal.isr.front().node == proposal.leader.node || proposal.isr.size() != partition->isr.size()
+      || !std::ranges::all_of(proposal.isr, is_in_sync))
+    return;
+  cut_off_until_[proposal.leader.node] = now + flap_window;
+  // The node at the other end of the cut must not get the partition either. It will hand over its own in this time.
+  balance_from_ = std::max(balance_from_, now + std::chrono::seconds{5});
 }
 
 std::set<node_id> node_timers::flapping(instant now) const { return not_expired(flapping_until_, now); }

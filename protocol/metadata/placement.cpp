@@ -83,7 +83,43 @@ public:
     return out;
   }
 
+  // next() spreads each leader's followers, which may leave the counts uneven. This exchanges followers by the measure
+  // of balance.hpp, which saves it the moves; the last of each list goes first, and racks stay as they are spread.
+  void even_out(std::vector<partition_assignment>& placed) {
+    for (bool improved = true; std::exchange(improved, false);)
+      for (auto position = placed.front().replicas.size() - 1; position > 0 && !improved; --position)
+        for (auto& partition : placed)
+          if (exchange_follower(partition.replicas, position)) improved = true;
+  }
+
 private:
+  place_for_replicas& place_of(node_id node) {
+    return *std::ranges::find(places_, node, &place_for_replicas::node);
+  }
+
+  bool exchange_follower(std::vector<node_id>& replicas, size_t position) {
+    auto& from = place_of(replicas[position]);
+    auto neighbours = [&](const place_for_replicas& place) {
+      return std::ranges::count_if(
+          replicas, [&](node_id node) { return node != from.node && place_of(node).rack == place.rack; });
+    };
+    place_for_replicas* to = nullptr;
+    auto counts = [](const place_for_replicas& place) { return std::pair{place.holds_here, place.holds}; };
+    for (auto& place : places_) {
+      const bool gains = std::pair{place.holds_here + 1, place.holds + 1} < counts(from);
+      if (gains && place.living && !contains(replicas, place.node) && neighbours(place) <= neighbours(from)
+          && (to == nullptr || counts(place) < counts(*to)))
+        to = &place;
+    }
+    if (to == nullptr) return false;
+    replicas[position] = to->node;
+    --from.holds;
+    --from.holds_here;
+    ++to->holds;
+    ++to->holds_here;
+    return true;
+  }
+
   template <class Rank>
   size_t best(Rank rank) const {
     size_t found = 0;
@@ -152,6 +188,7 @@ result<std::vector<partition_assignment>> place(const metadata_image& image, siz
   out.reserve(count);
   while (out.size() < count)
     out.push_back(nodes.next(replicas));
+  if (!out.empty()) nodes.even_out(out);
   PESSOA_CHECK(check_room_on_nodes(out, image));
   return out;
 }

@@ -47,6 +47,8 @@ class KafkaWitness:
         expect(status == 0 and not self.errors, f"librdkafka ended with {status}, after {self.errors[:3]}: {self.log.read_text()[-2000:]}")
         stored = self.run.must("consume", self.topic, "-e", "-f", "%p %o %v\\n")
         self.evidence.stored = [parse(line.encode()) for line in stored.splitlines()]
+        places = {value: at for at, value in self.evidence.stored}
+        self.evidence.acknowledged = [(places.get(value, at) if at[1] < 0 else at, value) for at, value in self.evidence.acknowledged]
         # A group delivers at least once: after a rebalance it reads again from its last commit.
         self.evidence.followed = list(dict.fromkeys(self.evidence.followed))
         verdict = judge(self.evidence)

@@ -20,7 +20,11 @@ def main() -> None:
     unread: set[bytes] = set()
 
     def report(kind: str, error: Any, message: Any) -> None:
-        print(f"error {error}" if error else f"{kind} {message.partition()} {message.offset()} {message.value().decode()}", flush=True)
+        if error:
+            print(f"error {error}", flush=True)
+        else:  # a batch whose answer was lost, and that the answer to a later one has confirmed, has no offset
+            offset = -1 if message.offset() is None else message.offset()
+            print(kind, message.partition(), offset, message.value().decode(), flush=True)
 
     def read() -> None:
         for message in consumer.consume(1000, 0.01):

@@ -217,6 +217,7 @@ def play(name: str, kinds: list[str], measure: bool) -> list[str]:
             stack.callback(clients[-1].stop)
         for client in clients:
             client.await_progress("before the fault", PATIENCE)
+        cluster.ask("cluster", "moves", "-w")  # balancing changes leaders too
         before = settled_epochs(cluster, [*topics, OFFSETS])
 
         begin = time.monotonic()

@@ -47,6 +47,17 @@ TEST_CASE("balance: random layouts converge, and then no record is written", "[p
   }
 }
 
+TEST_CASE("balance: new topics are placed so that hardly a replica has to move", "[protocol][moves]") {
+  for (int32_t nodes = 2; nodes <= 9; ++nodes) {
+    moves_fixture f{nodes};
+    for (const int32_t partitions : {1, 5, 5, 8, 3, 12, 1, 7, 50}) {
+      INFO(nodes << " nodes, " << partitions << " partitions");
+      f.create("t" + std::to_string(f.image.topics().size()), partitions);
+      CHECK(f.settle() <= (partitions == 1 ? 1U : 0U)); // a sole leader is chosen by the count of leaders
+    }
+  }
+}
+
 TEST_CASE("balance: racks come before counts", "[protocol][moves]") {
   moves_fixture f{4, {"a", "a", "a", "b"}};
   auto record = topic_record(1, "orders", {{nodes_of({1, 2})}, {nodes_of({2, 3})}, {nodes_of({3, 1})}});
