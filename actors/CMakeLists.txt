@@ -48,4 +48,4 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
   LINK pessoa_routing pessoa_protocol pessoa_persistence pessoa_wire pessoa_caf)
 
 # The routing snapshot, for readers that do without CAF.
-pessoa_library(pessoa_routing SOURCES routing.cpp LINK pessoa_protocol)
+pessoa_library(pessoa_routing PLANTED SOURCES routing.cpp LINK pessoa_protocol)

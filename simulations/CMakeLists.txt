@@ -83,7 +83,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     world/story.cpp
     world/world.cpp
   LINK
-    $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted,pessoa_actors_planted,pessoa_client_planted>
+    $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted,pessoa_actors_planted,pessoa_routing_planted,pessoa_client_planted>
     pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_client)
 target_compile_definitions(pessoa_sim_world PRIVATE PESSOA_PROBES) # it has probes of its own
 
