@@ -78,6 +78,8 @@ struct replica_fixture : test::deterministic_system {
   }
 
   ~replica_fixture() {
+    for (auto& one : leading) // a replica that is killed does not end them
+      caf::anon_send_exit(one->partition, caf::exit_reason::kill);
     leading.clear();
     caf::anon_send_exit(subject, caf::exit_reason::kill);
     caf::anon_send_exit(broker, caf::exit_reason::kill);

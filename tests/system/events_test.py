@@ -40,7 +40,8 @@ class Events(World):
         since = events[[event["kind"] for event in events].index("link_down"):]
         steps = [(event["kind"], event["node"] == self.leader) for event in since
                  if event["kind"] in ("fenced", "elected", "first_ack", "in_sync")]
-        self.assertEqual(steps, [("fenced", True), ("elected", False), ("first_ack", False), ("in_sync", True)])
+        self.assertEqual(steps[:4], [("fenced", True), ("elected", False), ("first_ack", False), ("in_sync", True)])
+        self.assertIn(steps[4:], ([], [("elected", True)]))  # it gets its partition back a moment later
         self.assertEqual({event["recordedBy"] for event in events}, {1, 2, 3})
         self.assertEqual({event["recordedBy"] for event in self.events("--node", "2")}, {2})
         self.assertRegex(self.ok("cluster", "events").out.decode(), re.compile(r"^20\S+Z  node \d leads orders/0, epoch 1$", re.M))
