@@ -173,7 +173,8 @@ class InAGroup(OneNode):
         self.fill("kept", 1, numbers(0, 10))
         self.fill("t", 1, numbers(0, 10))
         member = self.consumer("kept", "t", "-g", "g", stdout=subprocess.PIPE)
-        member.stdout.readline()
+        for _ in range(20):  # records that stay in the pipe for 2 s are not committed
+            member.stdout.readline()
         self.ok("topic", "delete", "t", "--yes")
         member.communicate(timeout=PATIENCE)
         self.assertEqual(member.returncode, 4)
