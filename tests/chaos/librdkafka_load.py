@@ -35,7 +35,7 @@ def main() -> None:
         if error.fatal():
             report("", error, None)
 
-    common = {"bootstrap.servers": bootstrap, "error_cb": report_fatal}
+    common: dict[str, Any] = {"bootstrap.servers": bootstrap, "error_cb": report_fatal}
     consumer = Consumer({**common, "group.id": topic, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 100})
     consumer.subscribe([topic])
     producer = Producer({**common, "enable.idempotence": True})

@@ -217,7 +217,9 @@ def play(name: str, kinds: list[str], measure: bool) -> list[str]:
             stack.callback(clients[-1].stop)
         for client in clients:
             client.await_progress("before the fault", PATIENCE)
-        cluster.ask("cluster", "moves", "-w")  # balancing changes leaders too
+        # Only the fault's changes of leaders are counted; balancing adds its own, before the fault and after it.
+        cluster.ask("cluster", "moves", "-w")
+        cluster.ask("cluster", "moves", "--pause")
         before = settled_epochs(cluster, [*topics, OFFSETS])
 
         begin = time.monotonic()

@@ -33,8 +33,10 @@ class Operations(Java):
 
     def test_reassign_partitions(self) -> None:
         topics = self.file({"version": 1, "topics": [{"topic": "t"}]})
-        self.assertIn("Proposed partition", self.tool(REASSIGN, "--generate", "--topics-to-move-json-file", topics, "--broker-list", "2,3,4"))
-        plan = ("--reassignment-json-file", self.file({"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [4, 2, 3]}]}))
+        proposed = self.tool(REASSIGN, "--generate", "--topics-to-move-json-file", topics, "--broker-list", "2,3,4")
+        self.assertIn("Proposed partition", proposed)
+        move = {"topic": "t", "partition": 0, "replicas": [4, 2, 3]}
+        plan = ("--reassignment-json-file", self.file({"version": 1, "partitions": [move]}))
         self.ok("cluster", "moves", "--rate", "16KiB")
         self.assertIn("Successfully started", self.tool(REASSIGN, "--execute", *plan))
         self.assertIn("t-0: replicas: 4,2,3,1. adding: 4. removing: 1.", self.tool(REASSIGN, "--list"))

@@ -22,7 +22,8 @@ class Topic(World):
         self.assertEqual(found["id"], created.json()["id"])
         self.assertEqual([p["index"] for p in found["partitions"]], [0, 1, 2])
         for partition in found["partitions"]:
-            self.assertEqual(set(partition), {"index", "leader", "epoch", "replicas", "isr", "logStart", "highWatermark", "logEnd", "pinned"})
+            self.assertEqual(set(partition),
+                             {"index", "leader", "epoch", "replicas", "isr", "logStart", "highWatermark", "logEnd", "pinned"})
             self.assertEqual((partition["leader"], partition["replicas"], partition["isr"]), (1, [1], [1]))
             self.assertEqual((partition["logStart"], partition["highWatermark"], partition["logEnd"]), (0, 0, 0))
         self.ok("topic", "alter", "orders", "--partitions", "4", "-c", "retention.ms=-1")
