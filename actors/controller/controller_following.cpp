@@ -36,8 +36,13 @@ void controller_state::ask(const controller_command& command) {
   if (closed_) return; // the caller's responder answers
   if (waiting_.size() + sent_.size() >= waiting_max)
     return command.reply->answer(error{ec::overloaded, "too many changes of metadata wait"});
-  auto answer = [reply = command.reply](const error& refused, const controller_outcome& outcome) {
-    if (refused.code != ec::none) return reply->answer(refused);
+  const auto* change = std::get_if<change_in_sync_request>(&command.what);
+  auto epoch = change != nullptr && !change->candidate ? std::optional{change->epoch} : std::nullopt;
+  auto answer = [reply = command.reply, epoch](const error& refused, const controller_outcome& outcome) {
+    // A leader whose disk hangs stores no metadata, so only this record tells it of its successor.
+    const bool deposed = refused.code == ec::fenced_leader_epoch && epoch && outcome.partition
+                         && outcome.partition->epoch > *epoch;
+    if (refused.code != ec::none && !deposed) return reply->answer(refused);
     reply->answer(outcome);
   };
   waiting_.push_back({command.what, std::move(answer), std::nullopt, now() + patience_for(command.what)});

@@ -114,16 +114,15 @@ effects partition_leader::proposal_answered(const std::optional<partition_change
   asking_ = false;
   effects out;
   if (ended_) return out;
-  if (hands_over_ && committed) {
-    // This node cannot store the record about its successor, so the answer has to send the clients on.
-    if (committed->epoch > epoch_) return end();
-    // Each refusal is a record, and a controller of an earlier release always refuses.
-    disk_waits_since_ = now;
-  }
   auto& proposal = in_sync_.outstanding();
+  // This node may be unable to store the record about its successor, so the answer has to send the clients on.
+  if (committed && committed->epoch > epoch_ && (hands_over_ || committed->leader != in_sync_.self()))
+    return end();
+  // Each refusal is a record, and a controller of an earlier release always refuses.
+  if (hands_over_ && committed) disk_waits_since_ = now;
   const bool accepted =
       !proposal
-      || (committed && proposal->isr.size() == committed->isr.size()
+      || (committed && committed->epoch == epoch_ && proposal->isr.size() == committed->isr.size()
           && std::all_of(proposal->isr.begin(), proposal->isr.end(), [&](auto& member) {
                return std::count(committed->isr.begin(), committed->isr.end(), member.node) > 0;
              }));

@@ -2,7 +2,7 @@
 find_program(PESSOA_PYTHON python3 REQUIRED)
 add_test(NAME "chaos: judge" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/judge_test.py)
 set_tests_properties("chaos: judge" PROPERTIES TIMEOUT 60 LABELS chaos)
-foreach(scenario kill power pause roll cuts disk broken_disk hung_disk)
+foreach(scenario kill power pause roll cuts disk broken_disk hung_disk fenced_disk)
   add_test(NAME "chaos: ${scenario}" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/chaos_test.py ${scenario})
   set_tests_properties("chaos: ${scenario}" PROPERTIES
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS chaos)

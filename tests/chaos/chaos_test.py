@@ -203,6 +203,27 @@ def hung_disk(run: Run) -> None:
         run.cluster.await_health(PROBES)
 
 
+def fenced_disk(run: Run) -> None:
+    """A node whose disk hangs is fenced while one of its partitions is idle. It never stores that, and must still send writers on."""
+    run.cluster.create_topic(PROBES, PARTITIONS)
+    run.cluster.await_health(PROBES)
+    node = run.cluster.leader(PROBES)
+    run.say(f"the disk of {names([node])} hangs")
+    switch = hang_file(run.cluster.root, node.place)
+    switch.touch()
+    others = run.cluster.others(node)
+    # A metadata record that the node cannot store.
+    subprocess.run([BINARY, "topic", "create", "unstored", "-b", others[0].address()], capture_output=True, check=False, env=environment())
+    until(lambda: any(f"node {node.id} stores no metadata" in other.log() for other in others), f"node {node.id} is fenced")
+    done = subprocess.run([BINARY, "produce", PROBES, "-p", "0", "--delivery-timeout", f"{PATIENCE:.0f}s", "-b", node.address()],
+                          input="probe\n", capture_output=True, text=True, check=False, env=environment())
+    if done.returncode != 0:
+        raise Trouble(f"a client that begins at the fenced node {node.id} gets no acknowledgement: {done.stderr}")
+    run.progress(f"while the disk of node {node.id} hangs")
+    switch.unlink()
+    run.cluster.await_health(PROBES)
+
+
 def hang_file(root: str, place: Place) -> Path:
     return Path(root, f"hang-{place.port}")
 
@@ -253,6 +274,7 @@ SCENARIOS: dict[str, Scenario] = {  # what it does, where its nodes live, the na
     "disk": (disk, on_small_disks, "mount"),
     "broken_disk": (broken_disk, with_failing_writes, ""),
     "hung_disk": (hung_disk, with_hanging_syncs, ""),
+    "fenced_disk": (fenced_disk, with_hanging_syncs, ""),
 }
 
 
