@@ -42,7 +42,10 @@ int start(console& term, start_flags& o) {
 void add_start(command root, invocation& inv) {
   auto app = root.add_subcommand("start", "Run a node in the foreground");
   app.footer(
-      "An empty data directory needs --new (create a cluster) or --join HOST:PORT (join one).\n"
+      "An empty data directory needs --new (create a cluster) or --join HOST:PORT (join one). With both, "
+      "every node has the\n"
+      "same command line: --new --join a:18881,b:18881,c:18881 joins that cluster, or founds it when all "
+      "three are empty.\n"
       "Each setting may also be given in the environment (--peer-listen is PESSOA_PEER_LISTEN) or, under the "
       "flag's\n"
       "name, in the TOML file of --config; a flag wins over the environment, the environment over the file.");

@@ -171,6 +171,8 @@ std::optional<std::string_view> hint_for_kafka(ec code) {
   case ec::no_move_in_progress:
   case ec::election_not_needed:
   case ec::node_needed:
+  case ec::node_removed:
+  case ec::cluster_exists:
   case ec::unknown_node:
   case ec::denied: // the message says what is not there
   case ec::wrong_protocol:

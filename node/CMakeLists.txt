@@ -61,12 +61,15 @@ pessoa_library(pessoa_node_rpc
 # The links to the other nodes.
 pessoa_library(pessoa_node_peer
   SOURCES
+    peer/address_search.cpp
     peer/credit_ledger.cpp
+    peer/form_cluster.cpp
     peer/frame.cpp
     peer/frame_stream.cpp
     peer/handshake.cpp
     peer/incoming_lane.cpp
     peer/join_cluster.cpp
+    peer/join_request.cpp
     peer/link_room.cpp
     peer/node_link.cpp
     peer/outgoing_lane.cpp
@@ -88,6 +91,7 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     recover.cpp
     set_aside_reader.cpp
     wiring.cpp
+    wiring_forming.cpp
   LINK pessoa_node_settings pessoa_node_io pessoa_node_kafka pessoa_node_rpc pessoa_node_peer pessoa_actors
   PRIVATE_LINK spdlog::spdlog)
 target_compile_definitions(pessoa_node PRIVATE PESSOA_VERSION="${PROJECT_VERSION}")

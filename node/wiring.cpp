@@ -22,7 +22,6 @@
 #include "node/rpc/session.hpp"
 #include "protocol/metadata/node_rules.hpp"
 
-#include <caf/logger.hpp>
 #include <caf/send.hpp>
 
 #include <algorithm>
@@ -46,14 +45,6 @@ persistence::log_settings log_settings_of(const node_settings& settings) {
 
 connection_limits connection_limits_of(const node_settings& settings) {
   return {settings.connections_max, settings.connections_per_address_max};
-}
-
-join_request join_request_of(const node_settings& settings, uint64_t process) {
-  join_request out;
-  for (auto& address : settings.join)
-    out.addresses.push_back({address.host, address.port});
-  out.process = process;
-  return out;
 }
 
 bool names_a_node(const actors::metadata_log& log) {
@@ -121,10 +112,7 @@ result<void> running_node::open() {
   make_actor_system();
   if (directory_->is_fresh()) return {}; // join() goes on
   PESSOA_CHECK(open_stores());
-  PESSOA_CHECK(start_actors());
-  if (!knows_a_node_ && !settings_.join.empty() && (env_.self != node_id{1} || recovering_))
-    ask_for_addresses();
-  return {};
+  return start_actors();
 }
 
 // -- the data directory ---
@@ -140,62 +128,14 @@ result<void> running_node::lock_directory() {
                                            + settings_.data
                                            + " --new', or join one with 'pessoa start --data "
                                            + settings_.data + " --join HOST:PORT'"};
-  if (kind != directory_kind::known && settings_.begin_new && !settings_.join.empty())
-    return error{ec::invalid_argument, "--new creates a cluster and --join joins one: give one of them"};
 
   persistence::data_directory_options options;
   options.reserve_bytes = settings_.disk_reserve_bytes;
   options.boot = seams_.boot;
   PESSOA_TRY(directory_, data_directory::open(*seams_.disk, settings_.data, options));
-  if (directory_->is_fresh() && settings_.join.empty())
+  if (directory_->is_fresh() && settings_.join.empty() && listen_first() == duration{0})
     PESSOA_CHECK(directory_->initialise(persistence::directory_identity::draw(
         cluster_id{draw_uuid(*seams_.random)}, node_id{1}, *seams_.random)));
-  return {};
-}
-
-// An empty directory becomes one of the cluster's when a node of it has given it an id.
-void running_node::join(std::function<void(result<void>)> on_ready) {
-  seams_.log->info("node",
-                   "asking " + to_string(settings_.join.front()) + " to let this node join its cluster");
-  joining_ = join_cluster(*peer_loop_, *seams_.random, join_request_of(settings_, process_),
-                          [this, on_ready](result<cluster_entry> entry) {
-                            if (!entry) return on_ready(entry.error());
-                            read_pool_->post([this, on_ready, entry = std::move(*entry)] {
-                              if (auto entered = enter(entry); !entered) return on_ready(entered.error());
-                              register_self(on_ready);
-                            });
-                          });
-}
-
-// A node that was killed just after it got its id knows no address, and no other node knows its own. It asks
-// again; the id that comes with the addresses stays unused.
-void running_node::ask_for_addresses() {
-  joining_ = join_cluster(
-      *peer_loop_, *seams_.random, join_request_of(settings_, process_), [this](result<cluster_entry> entry) {
-        std::lock_guard life{life_mutex_};
-        if (stopping_) return;
-        if (!entry)
-          return seams_.log->warn("node", "no other node is known, and --join led to none: "
-                                              + to_string(entry.error()));
-        // The handshake refuses the nodes of another cluster, and says so.
-        for (auto& [node, address] : entry->peers)
-          peers_->set_address(node, address);
-      });
-}
-
-result<void> running_node::enter(const cluster_entry& entry) {
-  std::lock_guard life{life_mutex_};
-  if (stopping_) return error{ec::shutting_down, "the node was stopped before it had joined"};
-  PESSOA_CHECK(directory_->initialise(
-      persistence::directory_identity::draw(entry.cluster, entry.node, *seams_.random)));
-  seams_.log->info("node", "joined cluster " + to_string(entry.cluster) + " as node "
-                               + std::to_string(entry.node.value()));
-  PESSOA_CHECK(open_stores());
-  PESSOA_CHECK(start_actors());
-  // Spawning has left the system's logger with this thread of the pool, which outlives the system; the system waits for it.
-  caf::logger::set_current_actor_system(nullptr);
-  for (auto& [node, address] : entry.peers)
-    peers_->set_address(node, address);
   return {};
 }
 
@@ -360,7 +300,7 @@ result<void> running_node::bind_peers() {
   peer_address_ = peer_socket_->address();
   peer_advertised_ = advertised(settings_.peer_advertise, *peer_socket_);
   // The first node may stay alone; the controller refuses it when it has not (protocol/metadata/node_rules.hpp).
-  if (!directory_->is_fresh() && directory_->identity().node == node_id{1}) return {};
+  if (directory_->is_fresh() ? settings_.join.empty() : directory_->identity().node == node_id{1}) return {};
   return protocol::check_peer_address(peer_advertised_);
 }
 
@@ -408,13 +348,14 @@ result<void> running_node::start_actors() {
                               env_, *directory_,
                               {settings_.metadata_snapshot_bytes, settings_.cut_metadata_log}, may_join));
   if (removes(opened, env_.self))
-    return error{ec::directory_foreign, "node " + std::to_string(env_.self.value())
-                                            + " was removed from its cluster: empty " + settings_.data
-                                            + ", and it joins as a new node with --join"};
-  recovering_ = opened.recovering;
-  link_peers();
-  knows_a_node_ = names_a_node(opened);
-  auto first = std::make_shared<cluster_created>(cluster_created{directory_->identity().cluster, ""});
+    return error{ec::node_removed, "node " + std::to_string(env_.self.value())
+                                       + " was removed from its cluster: empty " + settings_.data
+                                       + ", and it joins as a new node with --join"};
+  // A node that was killed just after it got its id knows no address, and no other node knows its own.
+  link_peers(!names_a_node(opened) && (env_.self != node_id{1} || opened.recovering));
+  const auto founders = settings_.begin_new ? static_cast<int32_t>(settings_.join.size()) : 0;
+  auto first =
+      std::make_shared<cluster_created>(cluster_created{directory_->identity().cluster, "", founders});
   auto box = std::make_shared<actors::metadata_log>(std::move(opened));
   services_.env = &env_;
   services_.replies = replies_;
@@ -457,8 +398,10 @@ result<void> running_node::start_actors() {
   return {};
 }
 
-void running_node::link_peers() {
+void running_node::link_peers(bool lacks_addresses) {
   peer_links_setup setup;
+  setup.join_list = settings_.join;
+  setup.lacks_addresses = lacks_addresses;
   setup.socket = std::move(peer_socket_);
   setup.loop = peer_loop_;
   auto& identity = directory_->identity();

@@ -90,13 +90,14 @@ private:
   result<void> bind_peers();
   void make_actor_system();
   void join(std::function<void(result<void>)> on_ready);
-  void ask_for_addresses();
+  // How long --new listens for members of an existing cluster before it founds one.
+  [[nodiscard]] duration listen_first() const;
   result<void> enter(const cluster_entry& cluster);
   result<void> open_stores();
   void wire_small_files();
   void change_directory(std::function<result<void>()> change);
   result<void> start_actors();
-  void link_peers();
+  void link_peers(bool lacks_addresses);
   void register_self(std::function<void(result<void>)> on_ready);
   void when_registered(std::function<void(result<void>)> on_ready);
   void note_boot();
@@ -150,8 +151,6 @@ private:
   caf::actor_system_config actor_config_;
   std::unique_ptr<caf::actor_system> system_;
   std::unique_ptr<peer_links> peers_;
-  bool knows_a_node_ = false;     // from the metadata log at the start
-  bool recovering_ = false;       // that log was lost
   std::shared_ptr<void> joining_; // the attempt, until this node ends
   services services_;
   metrics_registry metrics_;

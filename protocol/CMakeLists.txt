@@ -2,6 +2,8 @@
 pessoa_library(pessoa_protocol PLANTED
   SOURCES
     coordinator/log_shortening.cpp
+    forming/founding.cpp
+    forming/join_list.cpp
     group/classic_members.cpp
     group/classic_metadata.cpp
     group/committed_offsets.cpp

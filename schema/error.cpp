@@ -67,6 +67,8 @@ constexpr error_info table[] = {
   {ec::eligible_leader_not_available, "eligible_leader_not_available", 83, c::request, "start a node that has a replica"},
   {ec::unknown_node, "unknown_node", 102, c::request, "'pessoa cluster info' lists the nodes"},
   {ec::node_needed, "node_needed", 44, c::request, "'pessoa cluster info' lists the nodes and their marks"},
+  {ec::node_removed, "node_removed", 56, c::environment, "empty the data directory; with --join it becomes a new node"},
+  {ec::cluster_exists, "cluster_exists", 42, c::environment, "start this node with --join, or give a separate cluster another port with --peer-listen"},
 };
 // clang-format on
 

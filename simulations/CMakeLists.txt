@@ -45,6 +45,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     run/faults.cpp
     run/faults_of_disks.cpp
     run/faults_of_processes.cpp
+    run/forming_run.cpp
     run/injector.cpp
     run/knobs.cpp
     run/operator_actions.cpp

@@ -406,6 +406,7 @@ void broker_state::check_ready() {
   // Callers use the routes as soon as they are told that all is ready, so the routes are published first
   // (publish() calls this again).
   if (publish_pending_ || ready_waits_.empty() || !hosting_->ready()) return;
+  if (!image_.is_formed()) return;
   ready_replicas ready{hosting_->all().size(), hosting_->failures()};
   for (auto& wait : std::exchange(ready_waits_, {}))
     wait->reply->answer(ready);

@@ -67,7 +67,7 @@ void incoming_lane::accept(incoming_owner& owner, const wire::link_hello& hello,
   frames_.push(welcome);
 }
 
-void incoming_lane::answer_join(const wire::link_joined& answer) {
+void incoming_lane::answer_join(const wire::link_signal& answer) {
   if (ended_) return;
   frames_.push(answer);
   ended_ = true;

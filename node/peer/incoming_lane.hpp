@@ -40,7 +40,7 @@ public:
   ~incoming_lane() noexcept(false) override;
 
   void accept(incoming_owner& owner, const wire::link_hello& hello, const wire::link_welcome& welcome);
-  void answer_join(const wire::link_joined& answer);
+  void answer_join(const wire::link_signal& answer); // link_joined or link_empty
   // Sends the reason as a refusal, and ends. The owner is not told.
   void dismiss(const error& why);
   // It waits for an answer that takes longer than a handshake.

@@ -1,21 +1,14 @@
 // How an empty directory enters a cluster: it asks any node of it for an id.
 #pragma once
 
-#include "node/peer/peer_links.hpp"
+#include "node/peer/join_request.hpp"
 
 namespace pessoa::node {
-
-struct join_request {
-  std::vector<host_port> addresses; // of peer listeners, of which any may answer; not empty
-  uint64_t process = 0;             // as in peer_self: a node that was given its own address finds out
-  duration patience = std::chrono::seconds{30}; // while no node answers or the cluster has no controller
-  peer_limits limits;
-};
 
 // Asks one address after the other, again and again, until one has answered, as long as the handle is kept.
 // `done` is called at most once, on the loop, which must outlive the handle; it may drop the handle. An id
 // that was reserved and not used is never used again. Errors: timed_out, with the last answer of each
-// address; the first address's refusal if all refuse for good.
+// address; the first address's refusal if all refuse for good. Requires: an address.
 [[nodiscard]] std::shared_ptr<void> join_cluster(io_loop& loop, random_source& random, join_request request,
                                                  std::function<void(result<cluster_entry>)> done);
 

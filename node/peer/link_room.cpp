@@ -31,6 +31,10 @@ private:
 
 } // namespace
 
+std::shared_ptr<stream_protocol> make_peer_protocol(std::shared_ptr<link_shared> shared) {
+  return std::make_shared<peer_protocol>(std::move(shared));
+}
+
 link_room::link_room(const peer_links_setup& setup, std::shared_ptr<link_shared> shared,
                      peer_links_hooks hooks, post_function post)
     : setup_(setup), shared_(std::move(shared)), hooks_(std::move(hooks)),
@@ -50,7 +54,10 @@ link_room::link_room(const peer_links_setup& setup, std::shared_ptr<link_shared>
                                          buried_.push_back(std::move(lane));
                                        },
                                        [this] { ++shared_->renewals; },
-                                       [this] { ++shared_->dropped; }} {
+                                       [this] { ++shared_->dropped; }},
+      search_(context_, setup.join_list, [this](node_id node, const std::string& address) {
+        if (node != setup_.self.node && !removed_.contains(node)) link_to(node).set_address(address);
+      }) {
   shared_->door = this;
   beating_ = beat().eagerlyEvaluate(nullptr);
 }
@@ -68,8 +75,8 @@ void link_room::listen(std::shared_ptr<listening_socket> socket) {
     if (shared->door != nullptr) shared->door->turned_away(peer, why);
   };
   hooks.stopped_accepting = [log = setup_.log](const error& why) { log->fail("peer", to_string(why)); };
-  listener_ = stream_listener::start(std::move(socket), {setup_.loop},
-                                     std::make_shared<peer_protocol>(shared_), options, std::move(hooks));
+  listener_ = stream_listener::start(std::move(socket), {setup_.loop}, make_peer_protocol(shared_), options,
+                                     std::move(hooks));
 }
 
 // -- the other nodes ---
@@ -94,7 +101,11 @@ void link_room::set_address(node_id node, const std::string& address) {
   if (is_everywhere(address)) return; // it says itself where it is, when it connects
   // Metadata repeats the same address; the node itself may have told a newer one.
   if (std::exchange(registered_[node], address) == address) return;
-  link_to(node).set_address(address);
+  // A node that is up has said where it is, and this record may be of an earlier start.
+  if (auto& link = link_to(node); link.is_up())
+    link.hint_address(address);
+  else
+    link.set_address(address);
 }
 
 void link_room::send(node_id to, const peer::message& what) {
@@ -127,8 +138,20 @@ kj::Promise<void> link_room::beat() {
           up += link->is_up();
         }
         shared_->up = up;
+        search_missing(up);
         return beat();
       });
+}
+
+void link_room::search_missing(size_t up) {
+  const bool misses_a_node = up < links_.size() || (links_.empty() && setup_.lacks_addresses);
+  std::set<std::string> linked;
+  if (misses_a_node) {
+    linked.insert(setup_.self.address);
+    for (auto& [node, link] : links_)
+      if (link->is_up()) linked.insert(link->address());
+  }
+  search_.beat(misses_a_node, linked);
 }
 
 // -- incoming connections ---
@@ -201,13 +224,14 @@ void link_room::answer_join(uint64_t who, const result<node_id>& id) {
   joining_.erase(found);
   if (!id) return refuse(caller, id.error());
   setup_.log->info("peer", caller.peer() + " joins as node " + std::to_string(id->value()));
-  caller.answer_join({setup_.self.cluster, *id, known()});
+  caller.answer_join(wire::link_joined{setup_.self.cluster, *id, known()});
 }
 
 // -- the end ---
 
 void link_room::stop(std::function<void()> done) {
   beating_ = nullptr;
+  search_.stop();
   for (auto& [node, link] : links_)
     link->leave();
   if (!listener_) return done();

@@ -1,6 +1,7 @@
 // The part of peer_links on its loop: the links to all other nodes, the handshakes, and the heartbeat.
 #pragma once
 
+#include "node/peer/address_search.hpp"
 #include "node/peer/node_link.hpp"
 
 #include <atomic>
@@ -16,6 +17,9 @@ struct link_shared {
   std::atomic<size_t> known{0}, up{0};
   doorkeeper* door = nullptr; // on the loop; null when the room has gone
 };
+
+// Makes an incoming_lane of each connection, whose handshake goes to `shared->door`.
+std::shared_ptr<stream_protocol> make_peer_protocol(std::shared_ptr<link_shared> shared);
 
 class link_room final : public doorkeeper {
 public:
@@ -45,12 +49,14 @@ private:
   [[nodiscard]] wire::peer_addresses known() const;
   void learn(const wire::peer_addresses& told);
   kj::Promise<void> beat();
+  void search_missing(size_t up);
 
   const peer_links_setup& setup_;
   const std::shared_ptr<link_shared> shared_;
   const peer_links_hooks hooks_;
   const post_function post_;
   link_context context_;
+  address_search search_;
   std::vector<std::unique_ptr<outgoing_lane>> buried_;
 
   std::map<node_id, std::unique_ptr<node_link>> links_;

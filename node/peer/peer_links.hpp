@@ -42,6 +42,8 @@ struct peer_links_setup {
   random_source* random = nullptr;
   log_sink* log = nullptr;
   peer_limits limits;
+  std::vector<host_port> join_list = {}; // dialled while a node is missing
+  bool lacks_addresses = false;          // other nodes exist, and the metadata on this disk names none
 };
 
 // The answer to a directory that joins the cluster.

@@ -82,7 +82,9 @@ result<void> set_kafka_api_max(node_settings& s, std::string_view text) {
   return {};
 }
 result<void> set_join(node_settings& s, std::string_view text) {
+  constexpr size_t addresses_max = 1000;
   PESSOA_TRY(s.join, parse_addresses(text));
+  if (s.join.size() > addresses_max) return error{ec::invalid_argument, "more than 1000 addresses"};
   return {};
 }
 result<void> set_log_level(node_settings& s, std::string_view text) {
@@ -100,11 +102,16 @@ using s = node_settings;
 const std::vector<row>& rows() {
   static const std::vector<row> table = {
       {{"data", "path", "", "", "The data directory. Without --new or --join it must exist."}, set_data},
-      {{"new", "switch", "", "off", "Create a cluster if the directory is empty."},
+      {{"new", "switch", "", "off",
+        "Create a cluster if the directory is empty; with --join, only if all those nodes are empty too."},
        set_switch<&s::begin_new>},
       {{"join", "host:port list", "", "",
         "Join the cluster of one of these nodes if the directory is empty."},
        set_join},
+      {{"new-wait", "duration", "0s to 1m", "1s",
+        "How long --new listens for an existing cluster that expects a member at the peer address, if that "
+        "address was set."},
+       set_duration<&s::new_wait, 0, minute_ms>},
       {{"host", "host", "", "127.0.0.1", "The default bind address of all listeners."}, set_host},
       {{"advertise", "host[:port]", "", "",
         "The address that others use for this node; by default the one that they reached. The port is for "
@@ -372,6 +379,9 @@ result<loaded_settings> load_settings(const settings_sources& sources) {
   if (by_default("http-listen")) out.http_listen->host = out.host;
   // Several single-node clusters on one machine should start without --peer-listen, as no other node connects to them.
   out.peer_port_may_differ = by_default("peer-listen");
+  out.peer_address_chosen = out.peer_listen.port != 0
+                            && !(by_default("peer-listen") && by_default("peer-advertise")
+                                 && by_default("host") && by_default("advertise"));
   // A file is checked as for a start: what is said about it must hold at the next one.
   if (out.data.empty() && (file || !sources.without_data))
     return error{ec::invalid_argument, "no data directory: --data DIR says where the node keeps its records"};

@@ -19,10 +19,12 @@
 namespace pessoa::node {
 
 struct node_settings {
-  std::string data;               // --data, required
-  bool begin_new = false;         // --new: begin a cluster in an empty directory
-  std::vector<host_port> join;    // enter the cluster of one of these nodes
-  std::string host = "127.0.0.1"; // of all listeners without a host of their own
+  std::string data;            // --data, required
+  bool begin_new = false;      // --new: begin a cluster in an empty directory
+  std::vector<host_port> join; // enter the cluster of one of these nodes
+  duration new_wait = std::chrono::seconds{1};
+  bool peer_address_chosen = false; // by the operator, so an existing cluster may expect a member there
+  std::string host = "127.0.0.1";   // of all listeners without a host of their own
   // The address that is given to clients. No host: the address that the client reached; port 0: the one that is
   // listened on. The other three are for one listener each; without a host they have this one.
   host_port advertise;

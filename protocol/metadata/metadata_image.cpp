@@ -1,5 +1,6 @@
 #include "protocol/metadata/metadata_image.hpp"
 
+#include "protocol/forming/founding.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
@@ -77,6 +78,7 @@ result<void> metadata_image::apply(const metadata_record& record, metadata_index
   auto taken = std::visit([&](auto& r) { return take(r, index); }, record);
   if (!taken.ok()) return refuse(taken.error());
   last_ = index;
+  if (founders_ != 0 && has_formed(static_cast<size_t>(founders_), nodes_.size(), voters_)) founders_ = 0;
   return {};
 }
 
@@ -106,7 +108,9 @@ const partition_state* metadata_image::find(const partition_key& key) const {
 result<void> metadata_image::take(const cluster_created& r, metadata_index) {
   if (!cluster_.is_nil()) return wrong("cluster ", cluster_, " is created a second time, as ", r.id);
   if (r.id.is_nil()) return wrong("the cluster has no id");
+  if (r.founders < 0) return wrong("the cluster has ", r.founders, " founders");
   cluster_ = r.id;
+  founders_ = r.founders;
   cluster_name_ = r.name;
   return {};
 }
@@ -226,6 +230,7 @@ result<void> metadata_image::take(const cluster_recovered& r, metadata_index) {
   if (std::all_of(nodes_.begin(), nodes_.end(), removed)) return wrong("a recovery leaves no node");
   std::erase_if(nodes_, removed);
   recovery_ = r;
+  founders_ = 0;
   return {};
 }
 
@@ -457,6 +462,7 @@ uint64_t metadata_image::digest() const {
   out.add(last_.value());
   out.add(cluster_);
   out.add(cluster_name_);
+  if (founders_ != 0) out.add(founders_);
   out.add(feature_level_);
   out.add(next_producer_id_.value());
   out.add(next_node_id_.value());

@@ -105,6 +105,8 @@ public:
   } // of the last record applied; -1 when there is none
   [[nodiscard]] const cluster_id& cluster() const { return cluster_; } // nil before cluster_created
   [[nodiscard]] const std::string& cluster_name() const { return cluster_name_; }
+  // False until the founders have registered and the voters are complete; true for good afterwards.
+  [[nodiscard]] bool is_formed() const { return founders_ == 0; }
   [[nodiscard]] int32_t feature_level() const { return feature_level_; }
   // Ids below this one have been handed out and never will be again (failures T8).
   [[nodiscard]] producer_id next_producer_id() const { return next_producer_id_; }
@@ -183,6 +185,7 @@ private:
   metadata_index last_{-1};
   cluster_id cluster_;
   std::string cluster_name_;
+  int32_t founders_ = 0; // 0 once it is formed
   int32_t feature_level_ = 0;
   producer_id next_producer_id_{0};
   node_id next_node_id_{1};

@@ -28,7 +28,7 @@ void add_topic(const topic_state& topic, metadata_records& out) {
 
 metadata_records metadata_image::summary() const {
   if (cluster_.is_nil()) return {};
-  metadata_records out{cluster_created{cluster_, cluster_name_}};
+  metadata_records out{cluster_created{cluster_, cluster_name_, founders_}};
   if (feature_level_ > 0) out.emplace_back(feature_level_raised{feature_level_});
   for (auto& [id, node] : nodes_) {
     out.emplace_back(node.registration);

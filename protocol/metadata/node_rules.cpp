@@ -39,7 +39,7 @@ result<void> check_registration(const node_registered& r, const metadata_image& 
     return refusal(ec::denied, "node ", r.node,
                    " was given up by 'pessoa recover': join with an empty directory");
   if (contains(image.removed_nodes(), r.node))
-    return refusal(ec::denied, "node ", r.node,
+    return refusal(ec::node_removed, "node ", r.node,
                    " was removed from the cluster: join with an empty directory");
   for (auto* text : {&r.rpc, &r.peer, &r.kafka, &r.http, &r.rack, &r.version}) {
     if (text->size() > node_address_bytes_max) {

@@ -16,6 +16,7 @@ namespace pessoa {
 struct cluster_created {
   cluster_id id;
   std::string name;
+  int32_t founders = 0; // clients are served once so many nodes have registered and the voters are complete
   friend bool operator==(const cluster_created&, const cluster_created&) = default;
 };
 

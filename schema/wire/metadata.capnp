@@ -34,7 +34,7 @@ struct MetadataRecord {
   }
 }
 
-struct ClusterCreated { id @0 :Client.Uuid; name @1 :Text; }
+struct ClusterCreated { id @0 :Client.Uuid; name @1 :Text; founders @2 :Int32; }
 struct NodeRegistered {
   node @0 :Int32;
   directory @1 :Client.Uuid;

@@ -59,6 +59,7 @@ struct writer {
   void operator()(const cluster_created& r) {
     auto b = out.initClusterCreated();
     write(r.id, b.initId());
+    b.setFounders(r.founders);
     b.setName(text(r.name));
   }
   void operator()(const node_registered& r) {
@@ -297,7 +298,8 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   switch (in.which()) {
   case MetadataRecord::CLUSTER_CREATED: {
     auto r = in.getClusterCreated();
-    return metadata_record{cluster_created{read<cluster_id>(r.getId()), to_text(r.getName())}};
+    return metadata_record{
+        cluster_created{read<cluster_id>(r.getId()), to_text(r.getName()), r.getFounders()}};
   }
   case MetadataRecord::NODE_REGISTERED:
     return read_node_registered(in.getNodeRegistered());

@@ -19,6 +19,7 @@ struct PeerSignal {
     heartbeat @4 :UInt64;          # answered at once with the same number
     heartbeatAnswer @5 :UInt64;
     credit @6 :UInt64;             # bytes of this connection that the receiver has let go of, since its beginning
+    empty @7 :PeerEmpty;           # the answer of a directory without a cluster to a hello with `forming`
   }
 }
 
@@ -34,7 +35,10 @@ struct PeerHello {
   generation @8 :UInt64;           # of the caller's link; both lanes of a link have the same
   address @9 :Text;                # where the caller is reached
   known @10 :List(PeerAddress);
+  forming @11 :Bool;               # an empty directory with --new and --join
+  founder @12 :Bool;               # ... that is the first of its list, and may found a cluster on the answer
 }
+struct PeerEmpty { process @0 :UInt64; list @1 :List(Text); }
 struct PeerWelcome {
   version @0 :UInt16;              # the one in use from now on
   node @1 :Int32;

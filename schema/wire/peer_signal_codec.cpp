@@ -26,9 +26,11 @@ struct signal_writer {
   PeerSignal::Builder out;
 
   void operator()(const link_hello& s) {
-    auto& [version_min, version_max, cluster, node, directory, process, to, lane, generation, address,
-           known] = s;
+    auto& [version_min, version_max, cluster, node, directory, process, to, lane, generation, address, known,
+           forming, founder] = s;
     auto b = out.initHello();
+    b.setForming(forming);
+    b.setFounder(founder);
     b.setVersionMin(version_min);
     b.setVersionMax(version_max);
     write(cluster, b.initCluster());
@@ -60,6 +62,14 @@ struct signal_writer {
     b.setNode(node.value());
     fill(known, b.initKnown(told(known)));
   }
+  void operator()(const link_empty& s) {
+    auto& [process, list] = s;
+    auto b = out.initEmpty();
+    b.setProcess(process);
+    auto addresses = b.initList(static_cast<unsigned>(list.size()));
+    for (unsigned i = 0; i < addresses.size(); ++i)
+      addresses.set(i, to_wire(list[i]));
+  }
   void operator()(const link_heartbeat& s) { out.setHeartbeat(s.number); }
   void operator()(const link_heartbeat_answer& s) { out.setHeartbeatAnswer(s.number); }
   void operator()(const link_credit& s) { out.setCredit(s.released); }
@@ -86,6 +96,8 @@ result<link_signal> read_hello(PeerHello::Reader in) {
   s.lane = static_cast<peer::lane>(in.getLane());
   s.generation = in.getGeneration();
   s.address = from_wire(in.getAddress());
+  s.forming = in.getForming();
+  s.founder = in.getFounder();
   PESSOA_TRY(s.known, read_known(in.getKnown()));
   return link_signal{std::move(s)};
 }
@@ -110,6 +122,14 @@ result<link_signal> read_joined(PeerJoined::Reader in) {
   return link_signal{std::move(s)};
 }
 
+result<link_signal> read_empty(PeerEmpty::Reader in) {
+  if (in.getList().size() > peers_known_max) return out_of_range("the list of addresses");
+  link_empty s{in.getProcess(), {}};
+  for (auto address : in.getList())
+    s.list.push_back(from_wire(address));
+  return link_signal{std::move(s)};
+}
+
 result<link_signal> read_signal(PeerSignal::Reader in) {
   switch (in.which()) {
   case PeerSignal::HELLO:
@@ -120,6 +140,8 @@ result<link_signal> read_signal(PeerSignal::Reader in) {
     return link_signal{link_refused{read_error(in.getRefused())}};
   case PeerSignal::JOINED:
     return read_joined(in.getJoined());
+  case PeerSignal::EMPTY:
+    return read_empty(in.getEmpty());
   case PeerSignal::HEARTBEAT:
     return link_signal{link_heartbeat{in.getHeartbeat()}};
   case PeerSignal::HEARTBEAT_ANSWER:

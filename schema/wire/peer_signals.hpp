@@ -8,6 +8,7 @@
 #include <map>
 #include <string>
 #include <variant>
+#include <vector>
 
 namespace pessoa::wire {
 
@@ -28,6 +29,8 @@ struct link_hello {
   uint64_t generation = 0; // of the caller's link
   std::string address;     // at which the caller is reached
   peer_addresses known;
+  bool forming = false; // an empty directory with --new and --join
+  bool founder = false; // ... that is the first of its list, and may found a cluster on the answer
   friend bool operator==(const link_hello&, const link_hello&) = default;
 };
 struct link_welcome {
@@ -51,6 +54,12 @@ struct link_joined {
   peer_addresses known;
   friend bool operator==(const link_joined&, const link_joined&) = default;
 };
+// The answer of an empty directory to a `forming` one.
+struct link_empty {
+  uint64_t process = 0;
+  std::vector<std::string> list; // of its --join
+  friend bool operator==(const link_empty&, const link_empty&) = default;
+};
 struct link_heartbeat {
   uint64_t number = 0;
   friend bool operator==(const link_heartbeat&, const link_heartbeat&) = default;
@@ -66,6 +75,6 @@ struct link_credit {
 };
 
 using link_signal = std::variant<link_hello, link_welcome, link_refused, link_joined, link_heartbeat,
-                                 link_heartbeat_answer, link_credit>;
+                                 link_heartbeat_answer, link_credit, link_empty>;
 
 } // namespace pessoa::wire

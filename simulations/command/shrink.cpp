@@ -16,7 +16,7 @@ namespace {
 
 // Every kind by name, so that one can be left out.
 scenario spelled_out(scenario what) {
-  if (what.directories == 0 && std::exchange(what.all_faults, false))
+  if (what.directories == 0 && what.founders == 0 && std::exchange(what.all_faults, false))
     for (auto& kind : fault_kinds())
       what.faults.push_back({kind.name, kind.percent});
   return what;
@@ -64,6 +64,7 @@ std::optional<shrunk> shrink(const batch_options& options, uint64_t seed) {
   auto whole = spelled_out(scenario_of(options, seed));
   auto first = run_seed(whole, seed);
   if (first.verdict != verdict::failed) return std::nullopt;
+  if (whole.founders > 0) return shrunk{whole, std::move(first), 1};
   if (whole.directories > 0) {
     whole.first_directory = *first.failed_directory;
     whole.directories = 1;
@@ -134,6 +135,9 @@ std::string to_toml(const scenario& what) {
   if (what.directories > 0)
     return fmt::format("title = \"{}\"\nworkload = {{ directories = {}, first_directory = {} }}\n",
                        what.title, what.directories, what.first_directory);
+  if (what.founders > 0)
+    return fmt::format("title = \"{}\"\ncluster = {{ nodes = {}, founders = {}, seconds = {} }}\n",
+                       what.title, what.nodes, what.founders, what.seconds);
   auto given = [](const char* name, int32_t value) {
     return value == 0 ? "" : fmt::format("{} = {}, ", name, value);
   };

@@ -141,7 +141,7 @@ std::string failure_text(const outcome& of, const std::string& replay, bool whol
 
 std::string totals_text(const outcome& of) {
   auto text = fmt::format("passed: {} acknowledged", grouped(of.acknowledged));
-  if (of.addresses.empty()) return text + "\n"; // data directories have no clients
+  if (of.addresses.empty()) return text + "\n"; // data directories and forming have no clients
   if (of.all_read_back)
     text += fmt::format(", 0 lost, {} doubled", grouped(of.doubled));
   else

@@ -10,6 +10,7 @@
 #include "simulations/check/survival.hpp"
 #include "simulations/run/clients.hpp"
 #include "simulations/run/faults.hpp"
+#include "simulations/run/forming_run.hpp"
 #include "simulations/run/knobs.hpp"
 #include "simulations/run/operator_actions.hpp"
 #include "simulations/storage/storage_run.hpp"
@@ -357,6 +358,7 @@ outcome run::summarize() {
 outcome run_seed(const scenario& what, uint64_t seed) {
   passed_probes().clear();
   if (what.directories > 0) return run_directories(what, seed);
+  if (what.founders > 0) return run_forming(what, seed);
   run one{what, seed};
   return one.go();
 }

@@ -281,6 +281,7 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
                                  {"joining", 1, nodes_max - 1, into(out.joining)},
                                  {"older", 1, nodes_max, into(out.older)},
                                  {"leaving", 1, nodes_max - 1, into(out.leaving)},
+                                 {"founders", 1, nodes_max, into(out.founders)},
                                  {"struck", 1, nodes_max, into(out.struck)},
                                  {"seconds", 4, seconds_max, into(out.seconds)},
                                  {"topics", 1, 1000, into(out.topics)},
@@ -328,6 +329,13 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
                  "the first node of a cluster joins nobody: joining is less than nodes");
   if (out.leaving >= out.nodes)
     return wrong(name, parsed.table().source(), "one node has to stay: leaving is less than nodes");
+  if (out.founders > 0 && (out.nodes < std::max(out.founders, 3) || out.founders == 2))
+    return wrong(name, parsed.table().source(),
+                 "founders is 1, or from 3 to nodes, and needs at least 3 nodes");
+  if (out.founders > 0 && parsed.table().size() > (parsed.table().contains("title") ? 2u : 1u))
+    return wrong(name, parsed.table().source(),
+                 "a scenario with founders has no clients and draws its own faults: beside cluster there may "
+                 "be a title only");
   if (out.directories > 0 && parsed.table().size() > (parsed.table().contains("title") ? 2u : 1u))
     return wrong(name, parsed.table().source(),
                  "directories draw their own sizes and faults: beside workload there may be a title only");

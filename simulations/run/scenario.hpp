@@ -41,6 +41,7 @@ struct scenario {
   int32_t joining = 0;  // of them, those that come when topics are there and clients at work
   int32_t older = 0;    // of them, those of an earlier release, which are upgraded one after the other
   int32_t leaving = 0;  // of them, those that are removed while clients work
+  int32_t founders = 0; // of them, those in the --join list of all; not 0: only forming is simulated
   int32_t struck = 0;   // nodes that may be in trouble at a time; 0: as many as leave a majority
   int32_t topics = 2, partitions = 3;
   int32_t writers = 2, plain_writers = 1, readers = 2; // plain: without idempotence

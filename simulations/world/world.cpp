@@ -92,6 +92,12 @@ void node_place::kill(bool power) {
   if (power && std::exchange(powered_, false)) world_.net().set_power(on_.address(), false);
 }
 
+void node_place::wipe() {
+  kill(false);
+  disk_.remove(settings_.data);
+  id_ = node_id{-1};
+}
+
 void node_place::power_on() {
   if (!std::exchange(powered_, true)) world_.net().set_power(on_.address(), true);
 }
@@ -125,7 +131,7 @@ void node_place::look_after() {
   if (auto& why = life_->fatal()) return end_by_itself(" ends its process: ", *why);
   if (auto why = life_->failed_start()) {
     PESSOA_PROBE("start_failed");
-    if (why->message.find(" was removed from ") != std::string::npos) {
+    if (why->code == ec::node_removed) {
       world_.say(name() + " refuses to start: " + why->message);
       return retire();
     }

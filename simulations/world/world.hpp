@@ -47,6 +47,10 @@ public:
   // Until then a node of another cluster has the address, and this one has no life.
   void lend(world_time until);
   void take_back(); // no-op when it is not lent
+  // Kills the node, and removes its data directory.
+  void wipe();
+  // For its next process.
+  void configure(node::node_settings settings) { settings_ = std::move(settings); }
   // Power came back. No-op when it is there.
   void power_on();
   // No process starts before then.

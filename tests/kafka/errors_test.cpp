@@ -64,7 +64,9 @@ TEST_CASE("kafka: a fetch is answered only with numbers that every consumer surv
                               ec::preferred_leader_not_available,
                               ec::eligible_leader_not_available,
                               ec::unknown_node,
-                              ec::node_needed};
+                              ec::node_needed,
+                              ec::node_removed,
+                              ec::cluster_exists};
   for (auto& info : all_errors()) {
     CAPTURE(info.name);
     if (!never.contains(info.code)) CHECK(known.contains(kafka_number(info.code, api_key::fetch, 12)));

@@ -68,13 +68,6 @@ class Start(World):
         again = self.start(self.path("second"), new=False)
         self.assertEqual(again.at["node"], "2")
 
-    def test_a_node_that_finds_no_cluster_says_who_did_not_answer(self):
-        alone = self.start()
-        self.assertEqual(alone.end(), 0)
-        ended = self.run_command("start", "--data", self.path("d"), "--join", alone.rpc, "--new")
-        self.assertEqual(ended.status, 2, ended)
-        self.assertIn(b"--join", ended.err)
-
     def test_a_directory_in_use_is_refused_untouched(self):
         self.start()
         before = sorted(os.listdir(self.path("data")))
