@@ -41,6 +41,7 @@ struct service_options {
   log_sink* log = nullptr;
   // The address of this node for clients; nullopt: the one that the client connected to.
   std::optional<host_port> advertised;
+  std::string listener;        // the name of the one that it serves; empty: the default one
   counters* counted = nullptr; // may be null; outlives the service
 
   void count_refused() const {

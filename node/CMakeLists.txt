@@ -1,6 +1,7 @@
 # The process: settings, wiring, listeners, life cycle.
 pessoa_library(pessoa_node_settings
   SOURCES
+    settings/listener_urls.cpp
     settings/settings.cpp
     settings/settings_file.cpp
     settings/settings_values.cpp
@@ -92,6 +93,7 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     set_aside_reader.cpp
     wiring.cpp
     wiring_forming.cpp
+    wiring_kafka.cpp
   LINK pessoa_node_settings pessoa_node_io pessoa_node_kafka pessoa_node_rpc pessoa_node_peer pessoa_actors
   PRIVATE_LINK spdlog::spdlog)
 target_compile_definitions(pessoa_node PRIVATE PESSOA_VERSION="${PROJECT_VERSION}")

@@ -9,7 +9,6 @@
 #include "actors/type_ids.hpp"
 #include "node/front.hpp"
 #include "node/http/http_server.hpp"
-#include "node/kafka/kafka_listener.hpp"
 #include "node/member_registry.hpp"
 #include "node/metrics/group_lag.hpp"
 #include "node/node_view.hpp"
@@ -43,10 +42,6 @@ persistence::log_settings log_settings_of(const node_settings& settings) {
   return out;
 }
 
-connection_limits connection_limits_of(const node_settings& settings) {
-  return {settings.connections_max, settings.connections_per_address_max};
-}
-
 bool names_a_node(const actors::metadata_log& log) {
   return !log.state.image.nodes().empty()
          || std::any_of(log.records.begin(), log.records.end(),
@@ -69,7 +64,7 @@ running_node::~running_node() {
   // Listeners, actors, pending answers, loops: in this order.
   http_.reset();
   metric_handles_.clear();
-  kafka_.reset();
+  kafka_.clear();
   rpc_.reset();
   services_ = {};
   routes_.clear();
@@ -270,10 +265,7 @@ result<void> running_node::bind() {
   replies_ = byte_budget::make(std::max<size_t>(settings_.memory_budget_bytes / 2, connection_bytes_budget));
   PESSOA_TRY(rpc_socket_, listen_on(settings_.listen, "listen"));
   rpc_address_ = rpc_socket_->address();
-  if (settings_.kafka_listen) {
-    PESSOA_TRY(kafka_socket_, listen_on(*settings_.kafka_listen, "kafka-listen"));
-    kafka_address_ = kafka_socket_->address();
-  }
+  PESSOA_CHECK(bind_kafka());
   if (settings_.http_listen) {
     PESSOA_TRY(http_socket_, listen_on(*settings_.http_listen, "http-listen"));
     http_address_ = http_socket_->address();
@@ -325,8 +317,11 @@ std::string running_node::advertised(const host_port& told, const listening_sock
 
 std::string running_node::ready_line() const {
   auto or_off = [](const std::string& address) { return address.empty() ? "off" : address; };
+  std::string named;
+  for (auto& endpoint : kafka_)
+    if (!endpoint.settings.name.empty()) named += " kafka." + endpoint.settings.name + "=" + endpoint.address;
   return "ready node=" + std::to_string(env_.self.value()) + " rpc=" + rpc_address_ + " peer=" + peer_address_
-         + " kafka=" + or_off(kafka_address_) + " http=" + or_off(http_address_);
+         + " kafka=" + or_off(kafka_address_) + " http=" + or_off(http_address_) + named;
 }
 
 // -- actors ---
@@ -420,7 +415,7 @@ void running_node::register_self(std::function<void(result<void>)> on_ready) {
   registration.node = env_.self;
   registration.directory = directory_->identity().directory;
   registration.rpc = advertised(settings_.advertise, *rpc_socket_);
-  if (kafka_socket_) registration.kafka = advertised(settings_.kafka_advertise, *kafka_socket_);
+  add_kafka_addresses(registration);
   if (http_socket_) registration.http = advertised(settings_.http_advertise, *http_socket_);
   registration.peer = peer_advertised_;
   registration.process = process_;
@@ -482,7 +477,7 @@ void running_node::serve(std::function<void(result<void>)> on_ready) {
     return on_ready(error{ec::shutting_down, "the node was stopped before it was ready"});
   }
   serve_rpc();
-  if (kafka_socket_) serve_kafka();
+  serve_kafka();
   serve_http();
   life.unlock();
   on_ready({});
@@ -496,7 +491,7 @@ void running_node::serve_rpc() {
   options.connection.filter.peer_refusal = wrong_port_refusal("the port for clients", peer_address_);
   options.connection.filter.http_hint =
       http_address_.empty() ? std::string{"HTTP is off"} : "HTTP is served on " + http_address_;
-  options.connections = connection_limits_of(settings_);
+  options.connections = {settings_.connections_max, settings_.connections_per_address_max};
   options.connection.slow_reader_deadline = settings_.slow_reader_deadline;
   rpc_listener_hooks hooks;
   hooks.refused = [this](const std::string& peer, const error& why) {
@@ -518,42 +513,6 @@ void running_node::serve_rpc() {
                              std::move(hooks));
 }
 
-void running_node::serve_kafka() {
-  kafka::service_options service;
-  auto apis = kafka::advertised_apis::limited(settings_.kafka_api_max);
-  PESSOA_ASSERT(apis.ok(), settings_.kafka_api_max); // the settings have read it
-  service.apis = std::move(*apis);
-  service.version = services_.version;
-  service.replica_lag_max = settings_.replica_lag_max;
-  service.log = seams_.log;
-  service.counted = &kafka_counters_;
-  service.advertised = advertised_by(settings_.kafka_advertise, *kafka_socket_);
-  kafka_listener_options options;
-  options.connections = connection_limits_of(settings_);
-  options.connection.slow_reader_deadline = settings_.slow_reader_deadline;
-  options.connection.idle_deadline = settings_.idle_deadline;
-  options.connection.rpc_hint = "pessoa speaks to " + std::to_string(rpc_->port());
-  options.connection.peer_refusal = wrong_port_refusal("the port for Kafka's clients", peer_address_);
-  options.connection.http_hint =
-      http_address_.empty() ? std::string{"HTTP is off"} : "HTTP is served on " + http_address_;
-  stream_listener_hooks hooks;
-  hooks.refused = [this](const std::string& peer, const error& why) {
-    seams_.log->info("kafka", "refused a connection from " + peer + ": " + to_string(why));
-  };
-  hooks.stopped_accepting = [this](const error& why) {
-    listener_ended_ = true;
-    seams_.log->fail("kafka", to_string(why));
-  };
-  auto make_front = [this](io_loop& loop, api::caller who) -> std::unique_ptr<api::front> {
-    return std::make_unique<front>(services_, loop, std::move(who),
-                                   byte_budget::make(connection_bytes_budget, services_.replies),
-                                   ++kafka_connections_);
-  };
-  kafka_ = node::serve_kafka(std::move(kafka_socket_), loops_, kafka_listener_budgets::of(budget_),
-                             kafka::make_service(std::move(service)), std::move(make_front),
-                             std::move(options), std::move(hooks));
-}
-
 void running_node::serve_http() {
   auto keep = [this](metric_handles made) {
     metric_handles_.insert(metric_handles_.end(), made.begin(), made.end());
@@ -562,8 +521,11 @@ void running_node::serve_http() {
   keep(budget_metrics(metrics_, "requests", budget_));
   keep(budget_metrics(metrics_, "replies", replies_));
   keep(rpc_listener_metrics(metrics_, *rpc_));
-  if (kafka_) {
-    keep(kafka_listener_metrics(metrics_, *kafka_));
+  if (!kafka_.empty()) {
+    std::vector<const stream_listener*> listeners;
+    for (auto& endpoint : kafka_)
+      listeners.push_back(endpoint.listener.get());
+    keep(kafka_listener_metrics(metrics_, std::move(listeners)));
     keep(counter_metrics(metrics_, kafka_counters_));
   }
   keep(counter_metrics(metrics_, counters_));
@@ -639,13 +601,14 @@ void running_node::stop_clients(std::function<void()> done) {
   after_clients_.push_back(std::move(done));
   if (std::exchange(clients_, stage::stopping) == stage::stopping) return;
   life.unlock();
-  auto left = std::make_shared<std::atomic<int>>((rpc_ ? 1 : 0) + (kafka_ ? 1 : 0));
-  if (*left == 0) return clients_stopped();
+  if (!rpc_) return clients_stopped(); // all listeners start together
+  auto left = std::make_shared<std::atomic<size_t>>(1 + kafka_.size());
   auto one_ended = [this, left] {
     if (--*left == 0) clients_stopped();
   };
-  if (kafka_) kafka_->stop(one_ended);
-  if (rpc_) rpc_->stop(one_ended);
+  for (auto& endpoint : kafka_)
+    endpoint.listener->stop(one_ended);
+  rpc_->stop(one_ended);
 }
 
 void running_node::clients_stopped() {

@@ -36,6 +36,7 @@ class http_server;
 class peer_links;
 class rpc_listener;
 struct cluster_entry;
+struct kafka_listener_budgets;
 class stream_listener;
 
 struct node_seams {
@@ -75,7 +76,7 @@ public:
   // the next start recovers as after a crash. Call once; also before the node is ready, and when it cannot be.
   void stop(std::function<void(result<void>)> on_stopped);
 
-  // `ready node=ID rpc=H:P peer=H:P kafka=H:P http=H:P`, `off` for what is off
+  // `ready node=ID rpc=H:P peer=H:P kafka=H:P http=H:P`, `off` for what is off; then `kafka.NAME=H:P` for each named listener
   [[nodiscard]] std::string ready_line() const;
   // There as soon as start() has returned, before the first actor.
   [[nodiscard]] caf::actor_system& actor_system() { return *system_; }
@@ -103,7 +104,11 @@ private:
   void note_boot();
   void serve(std::function<void(result<void>)> on_ready);
   void serve_rpc();
+  struct kafka_endpoint;
+  result<void> bind_kafka();
+  void add_kafka_addresses(node_registered& registration) const;
   void serve_kafka();
+  void serve_kafka(kafka_endpoint& endpoint, const kafka_listener_budgets& budgets);
   void serve_http();
   result<void> delete_partition(const partition_key& key);
   result<void> free_deleted();
@@ -140,12 +145,11 @@ private:
   actors::environment env_;
   std::shared_ptr<byte_budget> budget_, replies_; // of requests, of what is read for consumers
 
-  std::shared_ptr<listening_socket> rpc_socket_, kafka_socket_,
-      http_socket_;                                        // until their listeners take them
-  std::string rpc_address_, kafka_address_, http_address_; // empty: off
-  std::shared_ptr<listening_socket> peer_socket_;          // until the links take it
-  std::string peer_address_, peer_advertised_;             // where it listens; the address for others
-  uint64_t process_ = 0;                                   // drawn: this life, for the other nodes
+  std::shared_ptr<listening_socket> rpc_socket_, http_socket_; // until their listeners take them
+  std::string rpc_address_, kafka_address_, http_address_;     // empty: off
+  std::shared_ptr<listening_socket> peer_socket_;              // until the links take it
+  std::string peer_address_, peer_advertised_;                 // where it listens; the address for others
+  uint64_t process_ = 0;                                       // drawn: this life, for the other nodes
   std::vector<std::shared_ptr<io_loop>> loops_;
   std::shared_ptr<io_loop> http_loop_, peer_loop_;
   caf::actor_system_config actor_config_;
@@ -156,7 +160,13 @@ private:
   metrics_registry metrics_;
   metric_handles metric_handles_; // what they read is above
   std::unique_ptr<rpc_listener> rpc_;
-  std::unique_ptr<stream_listener> kafka_;
+  struct kafka_endpoint {
+    named_listener settings;                  // the default one has no name
+    std::shared_ptr<listening_socket> socket; // until the listener takes it
+    std::string address;
+    std::unique_ptr<stream_listener> listener;
+  };
+  std::vector<kafka_endpoint> kafka_;
   std::atomic<uint64_t> kafka_connections_{0}; // so far
   std::unique_ptr<http_server> http_;
   std::mutex life_mutex_; // serve() against stop()

@@ -76,8 +76,9 @@ void describe(const exchange& x, const describe_configs_request& asked, const re
   auto id = std::to_string(known.node.value());
   for (auto& address : addresses)
     if (address.node == known.node)
-      add("advertised.listeners", "PLAINTEXT://" + to_string(address.at), s::broker, t::string,
-          "the addresses that clients use for this node");
+      add("advertised.listeners",
+          (x.options->listener.empty() ? "PLAINTEXT" : x.options->listener) + "://" + to_string(address.at),
+          s::broker, t::string, "the addresses that clients use for this node");
   if (known.node == x.to().self())
     add("auto.create.topics.enable", x.to().auto_create() ? "true" : "false", s::broker, t::boolean,
         "whether writing to an unknown topic creates it");

@@ -44,6 +44,17 @@ std::optional<partition_key> partition_of(const actors::topic_route* topic, int3
   return partition_key{topic->id, partition_id{index}};
 }
 
+std::optional<host_port> listener_address(const exchange& x, const node_registered& node) {
+  std::string_view address = node.kafka;
+  if (const auto& name = x.options->listener; !name.empty()) {
+    const auto found = node.kafka_listeners.find(name);
+    if (found == node.kafka_listeners.end()) return std::nullopt;
+    address = found->second;
+  }
+  auto parsed = parse_host_port(address);
+  return parsed ? std::optional{std::move(*parsed)} : std::nullopt;
+}
+
 std::vector<broker_address> broker_addresses(const exchange& x, const actors::routing_snapshot& routes) {
   std::vector<broker_address> out;
   for (auto& [id, node] : routes.nodes) {
@@ -53,7 +64,7 @@ std::vector<broker_address> broker_addresses(const exchange& x, const actors::ro
       out.push_back({id, x.options->advertised.value_or(x.from->reached), known.rack});
     } else if (node.fenced) {
       continue; // tools that ask every broker, as for all groups, would wait for it in vain
-    } else if (auto at = parse_host_port(known.kafka); at.ok()) {
+    } else if (auto at = listener_address(x, known)) {
       out.push_back({id, std::move(*at), known.rack});
     }
   }

@@ -85,7 +85,10 @@ void answer_each(const Topics& topics, Entries& out, Tell tell) {
 // nullopt: the topic has no such partition, or (null) there is no such topic.
 std::optional<partition_key> partition_of(const actors::topic_route* topic, int32_t index);
 
-// Where the client finds the brokers of the cluster: those with a listener for Kafka that are not down, and this node where
+// The node's address for the listener that this client has reached; nullopt: it has no listener of that name.
+std::optional<host_port> listener_address(const exchange& x, const node_registered& node);
+
+// Where the client finds the brokers of the cluster: those with that listener that are not down, and this node where
 // it was reached.
 struct broker_address {
   node_id node;

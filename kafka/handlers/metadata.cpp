@@ -82,14 +82,15 @@ bool fails_over(const api::front& to, const metadata_question& q) {
 }
 
 // Nodes that were fenced a moment ago. Tools that go on to ask every broker name no topics, and are not told of them.
-std::vector<broker_address> departing_brokers(const api::front& to, const metadata_question& q,
+std::vector<broker_address> departing_brokers(const exchange& x, const metadata_question& q,
                                               const actors::routing_snapshot& routes) {
   std::vector<broker_address> out;
   if (q.topics.empty()) return out;
+  auto& to = x.to();
   auto broken = links_broken_within(to, fenced_listing_max);
   for (auto& [id, node] : routes.nodes) {
     if (id == to.self() || !node.fenced || !(broken.contains(id) || (node.left && node.linked))) continue;
-    if (auto at = parse_host_port(node.registration.kafka); at.ok())
+    if (auto at = listener_address(x, node.registration))
       out.push_back({id, std::move(*at), node.registration.rack});
   }
   return out;
@@ -106,7 +107,7 @@ public:
   metadata_response build() {
     metadata_response out;
     auto listed = brokers_;
-    for (auto& broker : departing_brokers(exchange_.to(), q_, *routes_))
+    for (auto& broker : departing_brokers(exchange_, q_, *routes_))
       listed.push_back(std::move(broker));
     for (auto& broker : listed) {
       auto& entry = out.brokers.emplace_back();

@@ -119,14 +119,28 @@ metric_handles rpc_listener_metrics(metrics_registry& registry, const rpc_listen
   return out;
 }
 
-metric_handles kafka_listener_metrics(metrics_registry& registry, const stream_listener& listener) {
-  auto out =
-      listener_metrics(registry, "pessoa_kafka", "Kafka clients", [&listener] { return listener.now(); });
+metric_handles kafka_listener_metrics(metrics_registry& registry,
+                                      std::vector<const stream_listener*> listeners) {
+  auto total = [listeners = std::move(listeners)] {
+    stream_listener_figures sum;
+    for (const auto* listener : listeners) {
+      const auto one = listener->now();
+      sum.connections += one.connections;
+      sum.accepted += one.accepted;
+      sum.refused += one.refused;
+      sum.bytes_read += one.bytes_read;
+      sum.bytes_written += one.bytes_written;
+      sum.messages_read += one.messages_read;
+      sum.unanswered += one.unanswered;
+    }
+    return sum;
+  };
+  auto out = listener_metrics(registry, "pessoa_kafka", "Kafka clients", total);
   out.push_back(registry.counter("pessoa_kafka_requests_total", "Requests read from Kafka clients.", {},
-                                 [&listener] { return static_cast<double>(listener.now().messages_read); }));
+                                 [total] { return static_cast<double>(total().messages_read); }));
   out.push_back(registry.gauge("pessoa_kafka_requests_open",
                                "Requests of Kafka clients whose response is not written yet.", {},
-                               [&listener] { return static_cast<double>(listener.now().unanswered); }));
+                               [total] { return static_cast<double>(total().unanswered); }));
   return out;
 }
 

@@ -24,8 +24,9 @@ metric_handles budget_metrics(metrics_registry& registry, const std::string& que
 // pessoa_rpc_...
 metric_handles rpc_listener_metrics(metrics_registry& registry, const rpc_listener& listener);
 
-// pessoa_kafka_...
-metric_handles kafka_listener_metrics(metrics_registry& registry, const stream_listener& listener);
+// pessoa_kafka_..., of all these listeners together
+metric_handles kafka_listener_metrics(metrics_registry& registry,
+                                      std::vector<const stream_listener*> listeners);
 
 // Of this process, from the kernel; 0 where it does not say.
 uint64_t resident_bytes();

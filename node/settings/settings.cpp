@@ -1,6 +1,7 @@
 #include "node/settings/settings.hpp"
 
 #include "kafka/codec/advertised.hpp"
+#include "node/settings/listener_urls.hpp"
 #include "node/settings/settings_values.hpp"
 #include "schema/topic_config.hpp"
 
@@ -81,6 +82,10 @@ result<void> set_kafka_api_max(node_settings& s, std::string_view text) {
   s.kafka_api_max = std::string{text};
   return {};
 }
+result<void> set_kafka_listeners(node_settings& s, std::string_view text) {
+  PESSOA_TRY(s.kafka_listeners, parse_listener_urls(text));
+  return {};
+}
 result<void> set_join(node_settings& s, std::string_view text) {
   constexpr size_t addresses_max = 1000;
   PESSOA_TRY(s.join, parse_addresses(text));
@@ -126,6 +131,9 @@ const std::vector<row>& rows() {
        set_address_or_off<&s::kafka_listen>},
       {{"kafka-advertise", "host[:port]", "", "", "The address that Kafka clients use, if it differs."},
        set_advertised<&s::kafka_advertise>},
+      {{"kafka-listeners", "name://host:port list", "each with an optional ?advertise=host[:port]", "",
+        "More listeners for Kafka clients. A client gets the addresses of the listener that it reached."},
+       set_kafka_listeners},
       {{"kafka-api-max", "api=version list", "or api=off", "",
         "Highest API versions offered to Kafka clients, for those that fail with newer ones: "
         "Fetch=11,Produce=7."},

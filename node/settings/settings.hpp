@@ -18,6 +18,14 @@
 
 namespace pessoa::node {
 
+// A listener for Kafka's clients beside the default one.
+struct named_listener {
+  std::string name; // in lower case
+  host_port listen;
+  host_port advertise; // as node_settings::kafka_advertise
+  friend bool operator==(const named_listener&, const named_listener&) = default;
+};
+
 struct node_settings {
   std::string data;            // --data, required
   bool begin_new = false;      // --new: begin a cluster in an empty directory
@@ -36,6 +44,7 @@ struct node_settings {
   host_port peer_listen{"127.0.0.1", 18881}; // other nodes
   bool peer_port_may_differ = false; // peer_listen is the default: when its port is in use, any free one does
   std::optional<host_port> kafka_listen = host_port{"127.0.0.1", 9092}; // nullopt: off
+  std::vector<named_listener> kafka_listeners;
   std::string kafka_api_max; // as kafka::advertised_apis::limited() reads it, and has read it
   std::optional<host_port> http_listen = host_port{"127.0.0.1", 18882}; // nullopt: off
   std::string rack;

@@ -484,6 +484,10 @@ uint64_t metadata_image::digest() const {
     out.add(r.directory);
     for (auto* text : {&r.rpc, &r.peer, &r.kafka, &r.http, &r.rack, &r.version})
       out.add(*text);
+    for (auto& [name, address] : r.kafka_listeners) {
+      out.add(name);
+      out.add(address);
+    }
     if (feature_level_ >= feature_level_2) {
       out.add(static_cast<int64_t>(r.starts));
       auto& marks = node.marks;

@@ -47,6 +47,10 @@ result<void> check_registration(const node_registered& r, const metadata_image& 
                      " bytes, more than ", node_address_bytes_max);
     }
   }
+  for (auto& [name, address] : r.kafka_listeners)
+    if (std::max(name.size(), address.size()) > node_address_bytes_max)
+      return refusal(ec::invalid_argument, "node ", r.node, " registers a listener of more than ",
+                     node_address_bytes_max, " bytes");
   // A node whose disk was replaced is a new node (failures C22).
   for (auto& [id, known] : image.nodes()) {
     auto same_node = id == r.node, same_directory = known.registration.directory == r.directory;
@@ -151,6 +155,9 @@ result<metadata_records> register_node(const node_registered& registration, cons
   });
   auto raised = raise_feature_level(image, &registration);
   out.insert(out.end(), raised.begin(), raised.end());
+  // Nodes of earlier releases would leave them out of their snapshots.
+  auto level = raised.empty() ? image.feature_level() : std::get<feature_level_raised>(raised.back()).level;
+  if (level < feature_level_2) std::get<node_registered>(out.front()).kafka_listeners.clear();
   return out;
 }
 

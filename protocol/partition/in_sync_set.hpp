@@ -75,8 +75,8 @@ public:
   // After hear(): it followed this epoch when that round reached it.
   void confirms(node_id node, int64_t round);
 
-  [[nodiscard]] node_id self() const { return self_; }
   // -- what follows ---
+  [[nodiscard]] node_id self() const { return self_; }
   // Whether the followers' answers prove that no later epoch had committed a record when this round began.
   [[nodiscard]] bool confirmed(int64_t round) const;
   // Has the committed set enough members for acks=all?

@@ -34,6 +34,8 @@ struct node_registered {
   bool page_cache_lost = false;
   int32_t feature_level = 0; // the highest that this software knows
   uint64_t starts = 0;       // of its directory, this one included; 0: not counted
+  std::map<std::string, std::string> kafka_listeners =
+      {}; // HOST:PORT by name; `kafka` is the one called "default"
   friend bool operator==(const node_registered&, const node_registered&) = default;
 };
 

@@ -48,6 +48,7 @@ struct NodeRegistered {
   pageCacheLost @9 :Bool;
   featureLevel @10 :Int32;
   starts @11 :UInt64;
+  kafkaListeners @12 :List(Client.Setting);  # name and HOST:PORT
 }
 struct Assignment { replicas @0 :List(Int32); }
 struct TopicCreated {

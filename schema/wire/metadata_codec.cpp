@@ -20,15 +20,18 @@ constexpr uint32_t settings_max = 256;
 
 kj::StringPtr text(const std::string& s) { return {s.c_str(), s.size()}; }
 
-template <class Builder>
-void fill_config(const std::map<std::string, std::string>& config, Builder parent) {
-  auto out = parent.initConfig(static_cast<unsigned>(config.size()));
+void fill_pairs(const std::map<std::string, std::string>& config, capnp::List<Setting>::Builder out) {
   unsigned i = 0;
   for (auto& [key, value] : config) {
     out[i].setKey(text(key));
     out[i].setValue(text(value));
     ++i;
   }
+}
+
+template <class Builder>
+void fill_config(const std::map<std::string, std::string>& config, Builder parent) {
+  fill_pairs(config, parent.initConfig(static_cast<unsigned>(config.size())));
 }
 
 void fill_nodes(const std::vector<node_id>& nodes, capnp::List<int32_t>::Builder out) {
@@ -76,6 +79,8 @@ struct writer {
     b.setPageCacheLost(r.page_cache_lost);
     b.setFeatureLevel(r.feature_level);
     b.setStarts(r.starts);
+    if (!r.kafka_listeners.empty())
+      fill_pairs(r.kafka_listeners, b.initKafkaListeners(static_cast<unsigned>(r.kafka_listeners.size())));
   }
   void operator()(const topic_created& r) {
     auto b = out.initTopicCreated();
@@ -261,13 +266,13 @@ result<metadata_record> read_partitions_added(PartitionsAdded::Reader in) {
   return metadata_record{std::move(r)};
 }
 
-metadata_record read_node_registered(NodeRegistered::Reader in) {
-  return node_registered{node_id{in.getNode()},  read<directory_id>(in.getDirectory()),
-                         to_text(in.getRpc()),   to_text(in.getPeer()),
-                         to_text(in.getKafka()), to_text(in.getHttp()),
-                         to_text(in.getRack()),  to_text(in.getVersion()),
-                         in.getProcess(),        in.getPageCacheLost(),
-                         in.getFeatureLevel(),   in.getStarts()};
+result<metadata_record> read_node_registered(NodeRegistered::Reader in) {
+  PESSOA_TRY(auto listeners, read_config(in.getKafkaListeners()));
+  return metadata_record{node_registered{node_id{in.getNode()}, read<directory_id>(in.getDirectory()),
+                                         to_text(in.getRpc()), to_text(in.getPeer()), to_text(in.getKafka()),
+                                         to_text(in.getHttp()), to_text(in.getRack()),
+                                         to_text(in.getVersion()), in.getProcess(), in.getPageCacheLost(),
+                                         in.getFeatureLevel(), in.getStarts(), std::move(listeners)}};
 }
 
 result<std::vector<voter>> read_voters(capnp::List<Voter>::Reader in) {
