@@ -58,6 +58,7 @@ struct topic_route {
   topic_config config;
   std::map<std::string, std::string> chosen;   // of it, what was set and is no default
   snapshot_vector<partition_route> partitions; // by index
+  restore_mark restore = {};
 
   // Null for an index that it does not have, a negative one included.
   [[nodiscard]] const partition_route* find(partition_id index) const;

@@ -4,6 +4,7 @@ pessoa_library(pessoa_api
     actor_tree.cpp
     caller.cpp
     front.cpp
+    front_restore.cpp
     groups.cpp
     health.cpp
     moves.cpp

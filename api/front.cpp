@@ -80,6 +80,10 @@ error no_topic_with_id(const topic_id& id) {
   return {ec::unknown_topic_id, "there is no topic with the id " + pessoa::to_string(id)};
 }
 
+error still_restoring(const actors::topic_route& topic) {
+  return {ec::topic_restoring, "topic " + pessoa::quoted(topic.name) + " is being restored"};
+}
+
 void front::identify(client_protocol protocol, std::string client_id) {
   who_.protocol = protocol;
   who_.client_id = std::move(client_id);
@@ -107,6 +111,7 @@ admission front::produce(produce_request request, actors::responder_ptr<protocol
   admission out;
   auto snapshot = routes();
   auto topic = writable_topic(*snapshot, request.to.topic);
+  if (topic && (*topic)->restore.running) topic = still_restoring(**topic);
   if (!topic) {
     reply->answer(topic.error());
     return out;
@@ -193,6 +198,11 @@ kj::Promise<result<void>> front::ensure_offsets_topic() {
 // -- the cluster ---
 
 kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request request) {
+  if (request.restore_source != 0) { // with all the settings that the topic had, Kafka's too
+    if (auto level = check_upgraded(*routes()); !level) return result<controller_outcome>{level.error()};
+    auto action = "began to restore topic " + pessoa::quoted(request.name);
+    return logged(action, send_to_controller(std::move(request)));
+  }
   if (auto checked = refuse_kafka_only_settings(who_, request.config); !checked)
     return result<controller_outcome>{checked.error()};
   if (auto level = check_upgraded(*routes()); !level && !request.assignment.empty())
@@ -208,10 +218,11 @@ kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request r
   if (auto checked = refuse_kafka_only_settings(who_, request.config); !checked)
     return result<controller_outcome>{checked.error()};
   if (auto level = check_upgraded(*routes());
-      !level && (!request.assignment.empty() || request.replicas != -1))
+      !level && (!request.assignment.empty() || request.replicas != -1 || request.restore_source != 0))
     return result<controller_outcome>{level.error()};
   if (request.validate_only) return send_to_controller(std::move(request));
-  auto action = "altered topic " + pessoa::quoted(request.name);
+  auto action =
+      (request.restore_source != 0 ? "restored topic " : "altered topic ") + pessoa::quoted(request.name);
   return logged(action, send_to_controller(std::move(request)));
 }
 

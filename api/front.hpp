@@ -118,6 +118,11 @@ public:
   admission produce(produce_request request, actors::responder_ptr<protocol::produced> reply);
   // The same with a promise, which costs more.
   kj::Promise<result<protocol::produced>> produce(produce_request request);
+  // Appends batches from a backup at their own offsets; those that are there already are skipped. Returns the end of the last,
+  // once all are committed. Errors also: denied (the topic is not being restored), offset_out_of_range (a hole), those of
+  // schema/batch/stored_batches.hpp.
+  kj::Promise<result<offset>> restore_batches(const partition_key& to, byte_view batches,
+                                              std::shared_ptr<void> charge, instant deadline);
   // Dropping it abandons a parked fetch.
   virtual kj::Promise<result<actors::fetched>> fetch(const topic_id& topic, partition_id partition,
                                                      std::shared_ptr<actors::fetch_command> command) = 0;
@@ -209,5 +214,6 @@ private:
 };
 
 error no_topic_with_id(const topic_id& id);
+error still_restoring(const actors::topic_route& topic);
 
 } // namespace pessoa::api

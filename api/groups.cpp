@@ -53,7 +53,6 @@ result<void> resolve_offsets(std::vector<protocol::offset_to_commit>& offsets,
     offset.topic = topic->name;
     // An epoch that does not exist yet would keep every later reader away.
     offset.epoch = std::min(offset.epoch, partition->epoch);
-    offset.metadata = native_mark;
   }
   return {};
 }

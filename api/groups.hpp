@@ -14,10 +14,7 @@ struct group_partition {
 std::optional<group_partition> find_group_partition(const actors::routing_snapshot& routes,
                                                     std::string_view group);
 
-// The metadata of offsets that native members commit. They also commit where they begin. So if some
-// partitions of a topic have an offset with this mark, one without an offset was added later.
-inline constexpr std::string_view native_mark = "pessoa";
-// Finds the partitions by their topic's id, or by its name if there is no id, and marks the offsets.
+// Finds the partitions by their topic's id, or by its name if there is no id.
 // Error: unknown_partition.
 result<void> resolve_offsets(std::vector<protocol::offset_to_commit>& offsets,
                              const actors::routing_snapshot& routes);

@@ -114,6 +114,13 @@ void add_notes(const actors::routing_snapshot& routes, std::vector<std::string>&
     if (node.marks.leaving)
       notes.push_back(names_of({id}) + " is being removed: 'pessoa cluster moves' shows the progress");
   }
+  std::vector<std::string> restoring;
+  for (auto& [id, topic] : routes.topics)
+    if (topic->restore.running) restoring.push_back(topic->name);
+  if (restoring.empty()) return;
+  auto others = restoring.size() > 1 ? " and " + std::to_string(restoring.size() - 1) + " more are" : " is";
+  notes.push_back("topic " + restoring.front() + others
+                  + " being restored, and closed to clients until 'pessoa restore' has finished");
 }
 
 void add_losses(const actors::routing_snapshot& routes, std::vector<std::string>& reasons) {

@@ -31,6 +31,14 @@ pessoa_precompiled(pessoa_cli_headers PRIVATE_LINK nlohmann_json::nlohmann_json 
   HEADERS ${PESSOA_COMMON_HEADERS} <nlohmann/json.hpp> <fmt/format.h>)
 pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
   SOURCES
+    backup/backup.cpp
+    backup/backup_directory.cpp
+    backup/batch_file.cpp
+    backup/manifest.cpp
+    backup/partition_backup.cpp
+    backup/partition_restore.cpp
+    backup/report.cpp
+    backup/restore.cpp
     bench/bench.cpp
     bench/bench_consume.cpp
     bench/bench_end_to_end.cpp

@@ -3,6 +3,7 @@ pessoa_library(pessoa_client PLANTED
   SOURCES
     admin.cpp
     admin_operations.cpp
+    backup_access.cpp
     cluster.cpp
     consumer.cpp
     consumer_group.cpp

@@ -89,8 +89,11 @@ result<void> admin::delete_group_offsets(std::string_view id, std::string_view t
 }
 
 result<void> admin::seek_group(std::string_view id, const std::map<topic_partition, int64_t>& offsets) const {
+  std::vector<sought_offset> wanted;
+  for (auto& [at, next] : offsets)
+    wanted.push_back({at, next, {}});
   auto done = cluster_.internals()->wait<bool>(
-      [id = std::string{id}, offsets](engine& core) { return client::seek_group(core, id, offsets); });
+      [id = std::string{id}, wanted](engine& core) { return client::seek_group(core, id, wanted); });
   if (!done.ok()) return done.error();
   return {};
 }

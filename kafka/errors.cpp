@@ -162,6 +162,8 @@ std::optional<std::string_view> hint_for_kafka(ec code) {
     return "choose another name, or use the topic as it is";
   case ec::leader_not_available:
     return "retry; if it persists, the broker's log gives the reason";
+  case ec::topic_restoring:
+    return "retry when the restore has finished";
   case ec::not_enough_replicas:
     return "retry; if it persists, a broker that has a replica is down";
   case ec::offset_out_of_range:
@@ -194,6 +196,7 @@ int16_t kafka_number(ec code, api_key asked, int16_t version) {
     // A client that asked by name does not know the id.
     return names_topics_by_id(asked, version) ? unknown_topic_id : +number::unknown_topic_or_partition;
   case ec::leader_not_available:
+  case ec::topic_restoring:
     return wait_for_leader(asked, version);
   case ec::not_leader:
   case ec::shutting_down:

@@ -55,6 +55,7 @@ pessoa_library(pessoa_node_rpc
     rpc/producer.cpp
     rpc/relayed_membership.cpp
     rpc/remote_nodes.cpp
+    rpc/restore.cpp
     rpc/session.cpp
     rpc/translate.cpp
   LINK pessoa_node_io pessoa_api pessoa_actors) # the latter for actors/events.cpp

@@ -82,6 +82,7 @@ result<leader_actor> front::local_leader(const topic_id& topic, partition_id ind
   auto routes = node_.env->routes->load();
   auto* route = routes->find(topic);
   if (route == nullptr) return api::no_topic_with_id(topic);
+  if (route->restore.running) return api::still_restoring(*route);
   return local_leader(*route, index);
 }
 
@@ -187,7 +188,11 @@ kj::Promise<result<protocol::epoch_end>> front::find_epoch_end(const topic_id& t
 
 kj::Promise<result<offset>> front::send_deletion(const topic_id& topic, partition_id partition,
                                                  offset before) {
-  auto leader = local_leader(topic, partition);
+  // Also during a restore, which moves the start of the log this way.
+  auto snapshot = routes();
+  auto* route = snapshot->find(topic);
+  if (route == nullptr) return result<offset>{api::no_topic_with_id(topic)};
+  auto leader = local_leader(*route, partition);
   if (!leader) return result<offset>{leader.error()};
   auto made = bridge<offset>(loop_, leader_ended);
   caf::anon_send(*leader, std::make_shared<actors::delete_records_command>(

@@ -41,6 +41,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/partition_draft.cpp
     metadata/placement.cpp
     metadata/recovery_rules.cpp
+    metadata/restore_rules.cpp
     metadata/term_history.cpp
     metadata/topic_rules.cpp
     partition/append_checks.cpp
@@ -56,6 +57,7 @@ pessoa_library(pessoa_protocol PLANTED
     partition/partition_leader.cpp
     partition/partition_leader_followers.cpp
     partition/partition_leader_invariants.cpp
+    partition/partition_leader_restore.cpp
     partition/producer_rules.cpp
     partition/replica_roles.cpp
     partition/waiting_produces.cpp

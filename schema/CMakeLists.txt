@@ -23,6 +23,7 @@ pessoa_library(pessoa_schema
     batch/record_batch_reader.cpp
     batch/record_batch_validate.cpp
     batch/record_page.cpp
+    batch/stored_batches.cpp
     seams/process_posix.cpp
     seams/seams_posix.cpp
     topic_config.cpp

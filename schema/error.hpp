@@ -66,10 +66,11 @@ enum class ec : uint16_t {
   preferred_leader_not_available,
   eligible_leader_not_available,
   unknown_node,
-  node_needed,    // the cluster cannot do without it
-  node_removed,   // the directory belongs to a node that is no member any more
-  cluster_exists, // --new at an address where a running cluster expects a member
-  end_of_list_,   // keep last: the number of entries
+  node_needed,     // the cluster cannot do without it
+  node_removed,    // the directory belongs to a node that is no member any more
+  cluster_exists,  // --new at an address where a running cluster expects a member
+  topic_restoring, // a restore has not finished
+  end_of_list_,    // keep last: the number of entries
 };
 
 // How a caller can react.

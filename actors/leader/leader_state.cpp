@@ -83,7 +83,8 @@ void leader_state::produce(const ptr<produce_command>& first) {
   for (auto command = first; command != nullptr;) {
     auto next = std::exchange(command->next, nullptr);
     auto id = next_id_++;
-    produce_input input{id, command->facts, command->level, command->deadline, command->known_epoch};
+    produce_input input{
+        id, command->facts, command->level, command->deadline, command->known_epoch, command->restored};
     open_.emplace(id, open_request{std::move(command)});
     perform(leader_->produce(input, env_->time->now(), env_->time->wall()));
     command = std::move(next);

@@ -26,6 +26,8 @@ void add_commands(command root, invocation& inv) {
   add_group(root, inv);
   add_cluster(root, inv);
   add_node(root, inv);
+  add_backup(root, inv);
+  add_restore(root, inv);
   add_recover(root, inv);
   add_set_aside(root, inv);
   add_bench(root, inv);

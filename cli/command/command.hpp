@@ -21,6 +21,8 @@ struct invocation {
   std::function<int()> run;
 };
 
+void add_backup(command root, invocation& inv);
+void add_restore(command root, invocation& inv);
 void add_bench(command root, invocation& inv);
 void add_recover(command root, invocation& inv);
 void add_cluster(command root, invocation& inv);

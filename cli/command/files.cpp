@@ -9,9 +9,7 @@
 
 namespace pessoa::cli {
 
-namespace {
-
-error failed(const std::string& what, const std::string& path, int number) {
+error file_error(const std::string& what, const std::string& path, int number) {
   auto code = ec::storage_failed;
   if (number == ENOENT) code = ec::not_found;
   if (number == EACCES || number == EPERM || number == EROFS) code = ec::denied;
@@ -19,15 +17,13 @@ error failed(const std::string& what, const std::string& path, int number) {
   return {code, what + " " + path + ": " + std::strerror(number)};
 }
 
-} // namespace
-
 result<std::string> read_file(const std::string& path, size_t offset) {
   int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (descriptor < 0) return failed("cannot open", path, errno);
+  if (descriptor < 0) return file_error("cannot open", path, errno);
   if (offset > 0 && ::lseek(descriptor, static_cast<off_t>(offset), SEEK_SET) < 0) {
     int number = errno;
     ::close(descriptor);
-    return failed("cannot read", path, number);
+    return file_error("cannot read", path, number);
   }
   std::string out;
   char piece[16384];
@@ -41,7 +37,7 @@ result<std::string> read_file(const std::string& path, size_t offset) {
     } else if (errno != EINTR) {
       int number = errno;
       ::close(descriptor);
-      return failed("cannot read", path, number);
+      return file_error("cannot read", path, number);
     }
   }
 }
@@ -54,7 +50,7 @@ result<void> make_directories(const std::string& path) {
     int number = errno;
     std::error_code ignored; // a directory above may be one where nothing can be made, and be there
     if (!std::filesystem::is_directory(made, ignored))
-      return failed("cannot create the directory", made, number);
+      return file_error("cannot create the directory", made, number);
   }
   return {};
 }
@@ -64,7 +60,7 @@ result<void> write_file(const std::string& path, std::string_view text) {
   if (!directory.empty()) PESSOA_CHECK(make_directories(directory));
   std::string neighbour = path + ".new." + std::to_string(::getpid());
   int descriptor = ::open(neighbour.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (descriptor < 0) return failed("cannot create", neighbour, errno);
+  if (descriptor < 0) return file_error("cannot create", neighbour, errno);
   // Some file systems tell only at the sync, or at the close, that a write has failed.
   int number = write_all(descriptor, text);
   if (number == 0 && ::fsync(descriptor) != 0) number = errno;
@@ -72,7 +68,7 @@ result<void> write_file(const std::string& path, std::string_view text) {
   if (number == 0 && ::rename(neighbour.c_str(), path.c_str()) != 0) number = errno;
   if (number != 0) {
     ::unlink(neighbour.c_str());
-    return failed("cannot write", path, number);
+    return file_error("cannot write", path, number);
   }
   // The new name lasts once the directory is synced; readers of the old file still see a whole one.
   if (int at = ::open(directory.empty() ? "." : directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -7,6 +7,9 @@
 
 namespace pessoa::cli {
 
+// "WHAT PATH: REASON", with the code that fits the errno.
+error file_error(const std::string& what, const std::string& path, int number);
+
 // Errors of both, with the reason: not_found, denied, disk_full, storage_failed.
 result<std::string> read_file(const std::string& path, size_t offset = 0); // from `offset` on
 // Makes the directories that are missing, for their owner only: other users must not read them.

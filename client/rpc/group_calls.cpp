@@ -145,7 +145,7 @@ kj::Promise<result<bool>> delete_group_offsets(engine& core, const std::string& 
 
 namespace {
 
-using places = std::map<topic_partition, int64_t>;
+using places = std::vector<sought_offset>;
 
 kj::Promise<result<bool>> seek_call(link& at, const std::string& id, const places& offsets) {
   if (at.admin_refused()) return result<bool>{*at.admin_refused()};
@@ -153,12 +153,13 @@ kj::Promise<result<bool>> seek_call(link& at, const std::string& id, const place
   out.setGroup(text(id));
   auto list = out.initOffsets(static_cast<capnp::uint>(offsets.size()));
   capnp::uint i = 0;
-  for (auto& [where, offset] : offsets) {
+  for (auto& [where, offset, metadata] : offsets) {
     auto entry = list[i++];
     auto to = entry.initAt();
     to.setTopic(text(where.topic));
     to.setPartition(where.partition);
     entry.setOffset(offset);
+    if (metadata) entry.setMetadata(text(*metadata));
   }
   return out.send().then([](capnp::Response<wire::Admin::SeekGroupResults>&& r) -> result<bool> {
     if (r.hasError()) return error_of(r.getError());

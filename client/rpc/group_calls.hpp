@@ -10,7 +10,12 @@ kj::Promise<result<std::vector<group_info>>> list_groups(engine& core);
 kj::Promise<result<group_description>> describe_group(engine& core, const std::string& id);
 kj::Promise<result<bool>> delete_group(engine& core, const std::string& id);
 kj::Promise<result<bool>> delete_group_offsets(engine& core, const std::string& id, const std::string& topic);
+struct sought_offset {
+  topic_partition at;
+  int64_t offset = 0;
+  std::optional<std::string> metadata; // none: the node marks the offset as a native client's
+};
 kj::Promise<result<bool>> seek_group(engine& core, const std::string& id,
-                                     const std::map<topic_partition, int64_t>& offsets);
+                                     const std::vector<sought_offset>& offsets);
 
 } // namespace pessoa::client

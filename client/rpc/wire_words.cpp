@@ -86,6 +86,8 @@ known_topic read_topic(wire::Topic::Reader in) {
   out.info.name = text(in.getName());
   out.info.id = pessoa::to_string(out.id);
   out.info.wanted_replicas = in.getWantedReplicas();
+  out.info.restore_source = in.getRestoreSource();
+  out.info.restoring = in.getRestoring();
   // Partition i lies at place i, whatever the order on the wire; one the node left out has no leader.
   for (auto partition : in.getPartitions()) {
     auto read = read_partition(partition);
@@ -126,6 +128,11 @@ metadata_answer read_metadata(wire::Metadata::Reader in, bool all_topics) {
 topic_description read_description(wire::TopicDescription::Reader in) {
   topic_description out;
   out.topic = read_topic(in.getTopic()).info;
+  if (in.hasChosen()) {
+    out.chosen_config.emplace();
+    for (auto setting : in.getChosen())
+      out.chosen_config->insert_or_assign(text(setting.getKey()), text(setting.getValue()));
+  }
   for (auto p : in.getPartitions()) {
     partition_description d;
     d.partition = read_partition(p.getPartition());

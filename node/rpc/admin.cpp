@@ -7,6 +7,7 @@
 #include "node/rpc/groups.hpp"
 #include "node/rpc/operations.hpp"
 #include "node/rpc/requests.hpp"
+#include "node/rpc/restore.hpp"
 #include "node/rpc/translate.hpp"
 
 namespace pessoa::node {
@@ -19,16 +20,17 @@ class admin final : public wire::Admin::Server {
 public:
   explicit admin(std::shared_ptr<rpc_caller> caller) : caller_(std::move(caller)) {}
 
-  kj::Promise<void> createTopic(CreateTopicContext context) override {
-    auto asked = read_create_topic_request(context.getParams().getRequest());
-    if (!asked) return fail(context, asked.error());
-    return caller_->to.create_topic(std::move(*asked))
-        .then([this, context](result<controller_outcome> done) mutable {
-          if (!done) return fail(context, done.error());
-          // The caller may produce at once, so wait until this node's partitions are led.
-          return caller_->to.all_ready().then(
-              [this, context, done = *done]() mutable { answer_topic(context, done, *done.topic); });
-        });
+  kj::Promise<void> createTopic(CreateTopicContext context) override { return create(context, 0); }
+
+  kj::Promise<void> beginRestore(BeginRestoreContext context) override {
+    auto source = read_restore_source(context.getParams().getSource());
+    return source ? create(context, *source) : fail(context, source.error());
+  }
+  kj::Promise<void> restoreBatches(RestoreBatchesContext context) override {
+    return restore_batches(*caller_, context);
+  }
+  kj::Promise<void> finishRestore(FinishRestoreContext context) override {
+    return finish_restore(*caller_, context);
   }
 
   kj::Promise<void> deleteTopic(DeleteTopicContext context) override {
@@ -64,6 +66,8 @@ public:
           if (!found) return refuse(context, found.error());
           auto out = context.getResults().initDescription();
           write_topic(*found->topic, out.initTopic());
+          write_settings(found->topic->chosen,
+                         out.initChosen(static_cast<unsigned>(found->topic->chosen.size())));
           auto partitions = out.initPartitions(static_cast<unsigned>(found->partitions.size()));
           for (unsigned i = 0; i < partitions.size(); ++i)
             describe(static_cast<int32_t>(i), found->topic->partitions[i], found->partitions[i],
@@ -179,6 +183,20 @@ public:
   kj::Promise<void> removeNodes(RemoveNodesContext context) override { return operate(context); }
 
 private:
+  template <class Context>
+  kj::Promise<void> create(Context context, uint64_t restore_source) {
+    auto asked = read_create_topic_request(context.getParams().getRequest());
+    if (!asked) return fail(context, asked.error());
+    asked->restore_source = restore_source;
+    return caller_->to.create_topic(std::move(*asked))
+        .then([this, context](result<controller_outcome> done) mutable {
+          if (!done) return fail(context, done.error());
+          // The caller may produce at once, so wait until this node's partitions are led.
+          return caller_->to.all_ready().then(
+              [this, context, done = *done]() mutable { answer_topic(context, done, *done.topic); });
+        });
+  }
+
   template <class Context>
   kj::Promise<void> operate(Context context) {
     auto request = read_operator_request(context.getParams());

@@ -217,7 +217,7 @@ private:
     std::set<topic_id> read; // by native members
     for (auto& each : committed.offsets) {
       known[each.partition] = &each;
-      if (each.metadata == api::native_mark) read.insert(each.partition.topic);
+      if (each.metadata == native_mark) read.insert(each.partition.topic);
     }
     auto call = listener_.assignRequest();
     call.setMemberId(text(member_.id()));

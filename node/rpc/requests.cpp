@@ -291,7 +291,7 @@ read_group_positions(capnp::List<wire::GroupPosition>::Reader in) {
                    text_of(at.getTopic()),
                    offset{position.getOffset()},
                    leader_epoch{position.getEpoch()},
-                   {}});
+                   position.hasMetadata() ? text_of(position.getMetadata()) : std::string{native_mark}});
   }
   return out;
 }

@@ -114,6 +114,10 @@ struct join_group_request {
 result<join_group_request> read_join_group_request(wire::JoinGroupRequest::Reader in);
 result<std::vector<std::string>> read_topics(capnp::List<capnp::Text>::Reader in);
 // Error: invalid_argument (an offset below 0).
+// The metadata of offsets that native members commit. They also commit where they begin. So if some
+// partitions of a topic have an offset with this mark, one without an offset was added later.
+inline constexpr std::string_view native_mark = "pessoa";
+// Offsets without metadata get that mark.
 result<std::vector<protocol::offset_to_commit>>
 read_group_positions(capnp::List<wire::GroupPosition>::Reader in);
 

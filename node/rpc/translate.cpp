@@ -24,6 +24,15 @@ void write_partition(int32_t index, const actors::partition_route& route, wire::
   write_ids(route.isr, out.initIsr(static_cast<unsigned>(route.isr.size())));
 }
 
+void write_settings(const std::map<std::string, std::string>& settings,
+                    capnp::List<wire::Setting>::Builder out) {
+  unsigned i = 0;
+  for (auto& [key, value] : settings) {
+    out[i].setKey(text(key));
+    out[i++].setValue(text(value));
+  }
+}
+
 void write_topic(const actors::topic_route& topic, wire::Topic::Builder out) {
   out.setName(text(topic.name));
   wire::write(topic.id, out.initId());
@@ -32,17 +41,13 @@ void write_topic(const actors::topic_route& topic, wire::Topic::Builder out) {
   for (unsigned i = 0; i < partitions.size(); ++i)
     write_partition(static_cast<int32_t>(i), topic.partitions[i], partitions[i]);
   auto entries = topic.config.entries();
-  auto config = out.initConfig(static_cast<unsigned>(entries.size()));
-  unsigned i = 0;
-  for (auto& [key, value] : entries) {
-    config[i].setKey(text(key));
-    config[i].setValue(text(value));
-    ++i;
-  }
+  write_settings(entries, out.initConfig(static_cast<unsigned>(entries.size())));
+  out.setRestoreSource(topic.restore.source);
+  out.setRestoring(topic.restore.running);
 }
 
 size_t wire_bytes(const actors::topic_route& topic) {
-  constexpr size_t topic_bytes = 128, setting_bytes = 32, partition_bytes = 48, word = 8;
+  constexpr size_t topic_bytes = 144, setting_bytes = 32, partition_bytes = 48, word = 8;
   size_t bytes = topic_bytes + topic.name.size();
   for (auto& [key, value] : topic.config.entries())
     bytes += setting_bytes + key.size() + value.size();

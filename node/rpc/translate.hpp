@@ -26,6 +26,8 @@ kj::Promise<void> fail(Context& context, const error& why) {
 void write_ids(const std::vector<node_id>& ids, capnp::List<int32_t>::Builder out);
 void write_lines(const std::vector<std::string>& lines, capnp::List<capnp::Text>::Builder out);
 void write_partition(int32_t index, const actors::partition_route& route, wire::Partition::Builder out);
+void write_settings(const std::map<std::string, std::string>& settings,
+                    capnp::List<wire::Setting>::Builder out);
 void write_topic(const actors::topic_route& topic, wire::Topic::Builder out);
 // About how many bytes write_topic() takes in a message.
 size_t wire_bytes(const actors::topic_route& topic);

@@ -13,6 +13,7 @@ void metadata_changes::note(const metadata_record& record) {
   if (auto* r = std::get_if<partitions_added>(&record)) topics.insert(r->topic);
   if (auto* r = std::get_if<topic_config_changed>(&record)) settings.insert(r->topic);
   if (auto* r = std::get_if<topic_replicas_changed>(&record)) settings.insert(r->topic);
+  if (auto* r = std::get_if<topic_restored>(&record)) settings.insert(r->topic);
   if (auto* r = std::get_if<partition_changed>(&record)) partitions.insert({r->topic, r->partition});
   if (auto* r = std::get_if<node_registered>(&record)) nodes.insert(r->node);
   if (auto* r = std::get_if<node_fenced>(&record)) nodes.insert(r->node);

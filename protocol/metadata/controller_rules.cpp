@@ -8,6 +8,7 @@
 #include "protocol/metadata/partition_draft.hpp"
 #include "protocol/metadata/placement.hpp"
 #include "protocol/metadata/recovery_rules.hpp"
+#include "protocol/metadata/restore_rules.hpp"
 #include "schema/feature_level.hpp"
 
 #include <algorithm>
@@ -65,12 +66,15 @@ struct decider {
     return out;
   }
   decision operator()(const create_topic_request& request) const {
-    auto out = of(create_topic(request, image, random));
+    auto out = of(request.restore_source != 0 ? begin_restore(request, image, random)
+                                              : create_topic(request, image, random));
+    if (auto* topic = image.find(request.name); topic != nullptr && out.refused.code == ec::none)
+      out.outcome.topic = topic->id;
     if (!out.records.empty()) out.outcome.topic = std::get<topic_created>(out.records.front()).topic;
     return out;
   }
   decision operator()(const alter_topic_request& request) const {
-    auto out = of(alter_topic(request, image));
+    auto out = of(request.restore_source != 0 ? finish_restore(request, image) : alter_topic(request, image));
     if (auto* topic = image.find(request.name)) out.outcome.topic = topic->id;
     return out;
   }

@@ -331,9 +331,16 @@ result<void> metadata_image::take(const topic_created& r, metadata_index) {
   PESSOA_TRY(auto settings, topic_config::from(effective_config(r.name, r.config)));
   PESSOA_TRY(auto partitions, first_states(r.partitions, settings));
   count(partitions, true);
-  topics_.emplace(r.topic,
-                  topic_state{r.topic, r.name, r.wanted_replicas, r.config, settings, std::move(partitions)});
+  topics_.emplace(r.topic, topic_state{r.topic, r.name, r.wanted_replicas, r.config, settings,
+                                       std::move(partitions), r.restore});
   names_.emplace(r.name, r.topic);
+  return {};
+}
+
+result<void> metadata_image::take(const topic_restored& r, metadata_index) {
+  auto found = topics_.find(r.topic);
+  if (found == topics_.end()) return wrong("topic ", r.topic, " is restored and does not exist");
+  found->second.restore.running = false;
   return {};
 }
 
@@ -502,6 +509,10 @@ uint64_t metadata_image::digest() const {
     out.add(id);
     out.add(topic.name);
     out.add(topic.wanted_replicas);
+    if (topic.restore.source != 0) {
+      out.add(static_cast<int64_t>(topic.restore.source));
+      out.add(topic.restore.running ? 1 : 0);
+    }
     out.add(static_cast<int64_t>(topic.config.size()));
     for (auto& [key, value] : topic.config) {
       out.add(key);

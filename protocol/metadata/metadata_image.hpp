@@ -70,6 +70,7 @@ struct topic_state {
   std::map<std::string, std::string> config; // what was set explicitly
   topic_config settings;                     // that, with defaults
   std::vector<partition_state> partitions;   // by index
+  restore_mark restore = {};
   friend bool operator==(const topic_state&, const topic_state&) = default;
 };
 
@@ -152,6 +153,7 @@ private:
   result<void> take(const cluster_created& r, metadata_index index);
   result<void> take(const node_registered& r, metadata_index index);
   result<void> take(const topic_created& r, metadata_index index);
+  result<void> take(const topic_restored& r, metadata_index index);
   result<void> take(const topic_deleted& r, metadata_index index);
   result<void> take(const topic_config_changed& r, metadata_index index);
   result<void> take(const partitions_added& r, metadata_index index);

@@ -15,7 +15,7 @@ namespace pessoa::protocol {
 namespace {
 
 void add_topic(const topic_state& topic, metadata_records& out) {
-  topic_created created{topic.id, topic.name, topic.wanted_replicas, topic.config, {}};
+  topic_created created{topic.id, topic.name, topic.wanted_replicas, topic.config, {}, topic.restore};
   for (auto& partition : topic.partitions)
     created.partitions.push_back({partition.replicas});
   out.emplace_back(created);

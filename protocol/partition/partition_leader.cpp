@@ -93,6 +93,7 @@ effects partition_leader::produce(const produce_input& input, instant now, times
   expire_producers(now, wall);
   auto refuse = [&](const error& why) { return effects{answer_produce{input.id, why}}; };
 
+  if (input.restored) return restore(input, wall);
   auto& header = input.facts.header;
   PESSOA_ASSERT(header.record_count > 0 && header.last_offset_delta == header.record_count - 1,
                 header.record_count, header.last_offset_delta);
@@ -123,13 +124,14 @@ effects partition_leader::produce(const produce_input& input, instant now, times
 }
 
 effects partition_leader::append(const produce_input& input, timestamp wall) {
-  auto stamp = stamping_for(input.facts, settings_.config);
+  auto stamp = input.restored ? stamping{} : stamping_for(input.facts, settings_.config);
   auto header = input.facts.header;
   PESSOA_ASSERT(log_end_.value() <= std::numeric_limits<int64_t>::max() - header.record_count, log_end_);
   header.base_offset = log_end_;
   header.epoch = epoch_;
-  header.attributes =
-      static_cast<int16_t>(stamp.append_time ? header.attributes | 0x08 : header.attributes & ~0x08);
+  if (!input.restored)
+    header.attributes =
+        static_cast<int16_t>(stamp.append_time ? header.attributes | 0x08 : header.attributes & ~0x08);
   header.max_timestamp = stamp.append_time ? wall : input.facts.max_timestamp;
 
   producers_.apply(header, wall);

@@ -76,6 +76,7 @@ struct produce_input {
   acks level = acks::all;
   instant deadline; // answered timed_out (it may still happen) when not acknowledged by then
   std::optional<leader_epoch> known_epoch; // of the client's metadata; checked when given
+  bool restored = false; // from a backup: it belongs at its own base offset, and may lack records
 };
 
 struct fetch_input {
@@ -281,6 +282,7 @@ public:
 
 private:
   effects append(const produce_input& input, timestamp wall);
+  effects restore(const produce_input& input, timestamp wall);
   effects repeat(const produce_input& input, const producer_batch& original);
   [[nodiscard]] result<void> check_not_cut_off() const;
   // Answers the requests that wait for a commit that cannot come.

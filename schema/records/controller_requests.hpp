@@ -20,6 +20,7 @@ struct create_topic_request {
   std::map<std::string, std::string> config;
   bool validate_only = false;                        // decided, but not committed
   std::vector<partition_assignment> assignment = {}; // instead of the two numbers; it is pinned
+  uint64_t restore_source = 0; // not 0: begins a restore, or finds it begun (restore_mark)
   friend bool operator==(const create_topic_request&, const create_topic_request&) = default;
 };
 
@@ -31,6 +32,7 @@ struct alter_topic_request {
   bool validate_only = false;   // as above
   int32_t replicas = -1;        // the new replication factor, which unpins all partitions; -1: as it is
   std::vector<partition_assignment> assignment = {}; // of the new partitions; it is pinned
+  uint64_t restore_source = 0; // not 0: finishes the restore from this source, and does nothing else
   friend bool operator==(const alter_topic_request&, const alter_topic_request&) = default;
 };
 

@@ -44,13 +44,27 @@ struct partition_assignment {
   friend bool operator==(const partition_assignment&, const partition_assignment&) = default;
 };
 
+// Of a topic that a restore has created.
+struct restore_mark {
+  uint64_t source = 0;  // identifies the topic's content in the backup; 0: the topic was not restored
+  bool running = false; // clients are refused
+  friend bool operator==(const restore_mark&, const restore_mark&) = default;
+};
+
 struct topic_created {
   topic_id topic;
   std::string name;
   int16_t wanted_replicas = 3;
   std::map<std::string, std::string> config;    // only what was set explicitly
   std::vector<partition_assignment> partitions; // leader: the first replica, epoch 0, in-sync: all of them
+  restore_mark restore = {};
   friend bool operator==(const topic_created&, const topic_created&) = default;
+};
+
+// The restore of the topic has finished.
+struct topic_restored {
+  topic_id topic;
+  friend bool operator==(const topic_restored&, const topic_restored&) = default;
 };
 
 struct topic_deleted {
@@ -218,6 +232,6 @@ using metadata_record =
                  partitions_added, partition_changed, producer_ids_allocated, feature_level_raised,
                  term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
                  node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
-                 moves_configured>;
+                 moves_configured, topic_restored>;
 
 } // namespace pessoa

@@ -96,6 +96,7 @@ struct GroupPosition {
   offset @2 :Int64 = -1;         # the next record; -1: the group has none, and its member decides
   fromStart @3 :Bool;            # with -1: a partition that was added to a topic which the group reads already
   epoch @4 :Int32 = -1;          # leader epoch of the last record that was read, -1: unknown
+  metadata @5 :Text;             # stored with the offset, and returned by describeGroup; if left out, "pessoa"
 }
 
 struct MetadataRequest {
@@ -139,6 +140,8 @@ struct Topic {
   config @3 :List(Setting);      # every key with its value in force
   wantedReplicas @4 :Int16;
   error @5 :Error;
+  restoreSource @6 :UInt64;      # of beginRestore; 0: it was not restored
+  restoring @7 :Bool;            # until finishRestore
 }
 
 struct Setting { key @0 :Text; value @1 :Text; }
@@ -305,6 +308,13 @@ interface Admin {
   drainNode @23 (node :Int32, undrain :Bool, force :Bool, keepMs :Int64) -> (decision :Decision, error :Error);
   # Begins to remove the nodes, or cancels that. node_needed, unless `lowerReplicas`: a topic would lack nodes.
   removeNodes @24 (nodes :List(Int32), lowerReplicas :Bool, cancel :Bool) -> (decision :Decision, error :Error);
+  # The three calls of a restore; each may be repeated. The first creates a topic that refuses other clients, or returns the one
+  # that has this `source`: any number but 0 that identifies the content. With fewer nodes than replicas, the rest is added later.
+  beginRestore @25 (request :CreateTopicRequest, source :UInt64) -> (topic :Topic, index :Int64, error :Error);
+  # Appends up to 4,096 batches, as fetch returns them, at their own offsets. They must leave no hole, from offset 0 on; those that
+  # are there already are skipped. `end` is committed.
+  restoreBatches @26 (topic :Uuid, partition :Int32, batches :Data, atLeast :Int64 = -1) -> (end :Int64, error :Error);
+  finishRestore @27 (name :Text, source :UInt64) -> (index :Int64, error :Error);
 }
 
 enum MoveAction { move @0; cancel @1; unpin @2; }
@@ -427,6 +437,7 @@ struct AlterTopicRequest {
 struct TopicDescription {
   topic @0 :Topic;
   partitions @1 :List(PartitionDescription);
+  chosen @2 :List(Setting);      # the settings that were set explicitly, as they were given
 }
 struct PartitionDescription {
   partition @0 :Partition;

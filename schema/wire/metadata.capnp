@@ -31,6 +31,7 @@ struct MetadataRecord {
     topicReplicasChanged @19 :TopicReplicasChanged;
     nodeRemoved @20 :NodeRemoved;
     movesConfigured @21 :MovesConfigured;
+    topicRestored @22 :Client.Uuid;
   }
 }
 
@@ -57,6 +58,8 @@ struct TopicCreated {
   wantedReplicas @2 :Int16;
   config @3 :List(Client.Setting);
   partitions @4 :List(Assignment);
+  restoreSource @5 :UInt64;
+  restoring @6 :Bool;
 }
 struct TopicDeleted { topic @0 :Client.Uuid; }
 struct TopicConfigChanged { topic @0 :Client.Uuid; config @1 :List(Client.Setting); }

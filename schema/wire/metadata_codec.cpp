@@ -84,12 +84,15 @@ struct writer {
   }
   void operator()(const topic_created& r) {
     auto b = out.initTopicCreated();
+    b.setRestoreSource(r.restore.source);
+    b.setRestoring(r.restore.running);
     write(r.topic, b.initTopic());
     b.setName(text(r.name));
     b.setWantedReplicas(r.wanted_replicas);
     fill_config(r.config, b);
     fill_assignments(r.partitions, b.initPartitions(static_cast<unsigned>(r.partitions.size())));
   }
+  void operator()(const topic_restored& r) { write(r.topic, out.initTopicRestored()); }
   void operator()(const topic_deleted& r) { write(r.topic, out.initTopicDeleted().initTopic()); }
   void operator()(const topic_config_changed& r) {
     auto b = out.initTopicConfigChanged();
@@ -225,6 +228,7 @@ result<metadata_record> read_topic_created(TopicCreated::Reader in) {
   r.topic = read<topic_id>(in.getTopic());
   r.name = to_text(in.getName());
   r.wanted_replicas = in.getWantedReplicas();
+  r.restore = {in.getRestoreSource(), in.getRestoring()};
   PESSOA_TRY(r.config, read_config(in.getConfig()));
   PESSOA_TRY(r.partitions, read_assignments(in.getPartitions()));
   return metadata_record{std::move(r)};
@@ -310,6 +314,8 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
     return read_node_registered(in.getNodeRegistered());
   case MetadataRecord::TOPIC_CREATED:
     return read_topic_created(in.getTopicCreated());
+  case MetadataRecord::TOPIC_RESTORED:
+    return metadata_record{topic_restored{read<topic_id>(in.getTopicRestored())}};
   case MetadataRecord::TOPIC_DELETED:
     return metadata_record{topic_deleted{read<topic_id>(in.getTopicDeleted().getTopic())}};
   case MetadataRecord::TOPIC_CONFIG_CHANGED:

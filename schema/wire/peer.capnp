@@ -140,6 +140,7 @@ struct CreateTopic {
   config @3 :List(Client.Setting);
   validateOnly @4 :Bool;
   assignment @5 :List(List(Int32));
+  restoreSource @6 :UInt64;
 }
 struct AlterTopic {
   name @0 :Text;
@@ -149,6 +150,7 @@ struct AlterTopic {
   validateOnly @4 :Bool;
   replicas @5 :Int32 = -1;
   assignment @6 :List(List(Int32));
+  restoreSource @7 :UInt64;
 }
 struct MovePartition {
   topic @0 :Text;

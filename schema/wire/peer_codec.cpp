@@ -57,8 +57,9 @@ struct request_writer {
   AskController::What::Builder out;
 
   void operator()(const create_topic_request& r) {
-    auto& [name, partitions, replicas, config, validate_only, assignment] = r;
+    auto& [name, partitions, replicas, config, validate_only, assignment, restore_source] = r;
     auto b = out.initCreateTopic();
+    b.setRestoreSource(restore_source);
     if (!assignment.empty()) write(assignment, b.initAssignment(length(assignment)));
     b.setName(to_wire(name));
     b.setPartitions(partitions);
@@ -67,8 +68,10 @@ struct request_writer {
     b.setValidateOnly(validate_only);
   }
   void operator()(const alter_topic_request& r) {
-    auto& [name, partitions, config, replaces_config, validate_only, replicas, assignment] = r;
+    auto& [name, partitions, config, replaces_config, validate_only, replicas, assignment, restore_source] =
+        r;
     auto b = out.initAlterTopic();
+    b.setRestoreSource(restore_source);
     b.setReplicas(replicas);
     if (!assignment.empty()) write(assignment, b.initAssignment(length(assignment)));
     b.setName(to_wire(name));
@@ -414,7 +417,7 @@ result<controller_request> read_create_topic(CreateTopic::Reader in) {
   PESSOA_TRY(auto assignment, read_assignment(in.getAssignment()));
   return controller_request{create_topic_request{from_wire(in.getName()), in.getPartitions(),
                                                  in.getReplicas(), std::move(config), in.getValidateOnly(),
-                                                 std::move(assignment)}};
+                                                 std::move(assignment), in.getRestoreSource()}};
 }
 
 result<controller_request> read_move_partition(MovePartition::Reader in) {
@@ -453,7 +456,7 @@ result<controller_request> read_request(AskController::What::Reader in) {
     PESSOA_TRY(auto assignment, read_assignment(r.getAssignment()));
     return controller_request{alter_topic_request{
         from_wire(r.getName()), r.getPartitions(), std::move(config), r.getReplacesConfig(),
-        r.getValidateOnly(), r.getReplicas(), std::move(assignment)}};
+        r.getValidateOnly(), r.getReplicas(), std::move(assignment), r.getRestoreSource()}};
   }
   case what::MOVE_PARTITION:
     return read_move_partition(in.getMovePartition());

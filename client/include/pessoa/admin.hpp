@@ -49,6 +49,8 @@ struct partition_description {
 struct topic_description {
   topic_info topic;
   std::vector<partition_description> partitions;
+  // The settings that were set explicitly; none from a node of an earlier release.
+  std::optional<std::map<std::string, std::string>> chosen_config = {};
 };
 
 struct group_info {

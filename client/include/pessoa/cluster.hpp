@@ -71,6 +71,8 @@ struct topic_info {
   int32_t wanted_replicas = -1;
   std::vector<partition_info> partitions;    // in order of index
   std::map<std::string, std::string> config; // every key with its value in force
+  uint64_t restore_source = 0;               // identifies the backup that it was restored from; 0: none
+  bool restoring = false;                    // it refuses clients until that restore has finished
 };
 
 class cluster {

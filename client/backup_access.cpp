@@ -1,0 +1,165 @@
+#include "client/backup_access.hpp"
+
+#include "client/call_admin.hpp"
+#include "client/rpc/group_calls.hpp"
+#include "client/rpc/place_questions.hpp"
+#include "schema/limits.hpp"
+#include "schema/wire/convert.hpp"
+
+namespace pessoa::client {
+
+namespace {
+
+using batch_bytes = std::vector<uint8_t>;
+
+error replaced(const std::string& name) {
+  error out{ec::not_found, "topic " + name + " was deleted and created again meanwhile"};
+  out.hint = "run the command again";
+  return out;
+}
+
+struct batch_read {
+  topic_id topic;
+  int32_t partition = 0;
+  int64_t from = 0;
+  uint32_t bytes_max = 0;
+  batch_bytes data = {};
+};
+
+// A batch that is larger than a reply comes in parts.
+kj::Promise<result<batch_bytes>> fetch_parts(link& at, const std::shared_ptr<batch_read>& read) {
+  auto call = at.consumer().fetchRequest();
+  auto request = call.initRequest();
+  auto position = request.initPosition();
+  wire::write(read->topic, position.initTopic());
+  position.setPartition(read->partition);
+  position.setOffset(read->from);
+  request.setBytesMax(read->bytes_max);
+  request.setPartAt(static_cast<int64_t>(read->data.size()));
+  return call.send().then(
+      [&at, read](capnp::Response<wire::Consumer::FetchResults>&& r) -> kj::Promise<result<batch_bytes>> {
+        if (r.hasError()) return result<batch_bytes>{error_of(r.getError())};
+        const auto part = r.getResult().getBatches();
+        const size_t whole = r.getResult().getBatchBytes();
+        if (part.size() == 0)
+          return result<batch_bytes>{ec::leader_not_available, "the leader has not confirmed its end yet"};
+        if (whole > message_bytes_max)
+          return result<batch_bytes>{ec::malformed_message, "the node sent parts that do not form a batch"};
+        if (whole == 0) read->data.clear();
+        read->data.insert(read->data.end(), part.begin(), part.end());
+        if (read->data.size() < whole) return fetch_parts(at, read);
+        return result<batch_bytes>{std::move(read->data)};
+      });
+}
+
+kj::Promise<result<bool>> send_batches(link& at, const partition_key& to, const bytes& batches,
+                                       metadata_index at_least) {
+  if (at.admin_refused()) return result<bool>{*at.admin_refused()};
+  auto call = at.admin().restoreBatchesRequest();
+  wire::write(to.topic, call.initTopic());
+  call.setPartition(to.index.value());
+  call.setBatches(kj::arrayPtr(batches.data(), batches.size()));
+  call.setAtLeast(at_least.value());
+  return call.send().then([](capnp::Response<wire::Admin::RestoreBatchesResults>&& r) -> result<bool> {
+    if (r.hasError()) return error_of(r.getError());
+    return true;
+  });
+}
+
+void see_change(engine& core, int64_t index) {
+  core.metadata().at_least(metadata_index{index});
+  core.refresh(true);
+}
+
+} // namespace
+
+result<std::vector<offset_range>> backup_access::ranges(const topic_info& topic) const {
+  auto find = [&](const place_to_find& place) {
+    std::vector<place_question> asked;
+    for (const auto& partition : topic.partitions)
+      asked.push_back({{topic.name, partition.index}, place});
+    return cluster_.internals()->wait<std::vector<place_found>>(
+        [asked](engine& core) { return find_places(core, asked); });
+  };
+  // Starts first, so that none is above its end.
+  PESSOA_TRY(const auto starts, find(at_start{}));
+  PESSOA_TRY(const auto ends, find(at_end{}));
+  PESSOA_TRY(const auto now, cluster_.topic(topic.name));
+  if (now.id != topic.id) return replaced(topic.name);
+  std::vector<offset_range> out;
+  for (size_t i = 0; i < starts.size(); ++i)
+    out.push_back({starts[i].offset.value_or(0), ends[i].offset.value_or(0)});
+  return out;
+}
+
+result<batch_bytes> backup_access::read(const topic_info& topic, int32_t partition, int64_t from,
+                                        uint32_t bytes_max) const {
+  auto ask = [id = topic.id, partition, from,
+              bytes_max](link& at, const known_topic& known) -> kj::Promise<result<batch_bytes>> {
+    if (known.info.id != id) return result<batch_bytes>{replaced(known.info.name)};
+    return fetch_parts(at, std::make_shared<batch_read>(batch_read{known.id, partition, from, bytes_max}));
+  };
+  return cluster_.internals()->wait<batch_bytes>(
+      [ask, at = topic_partition{topic.name, partition}](engine& core) {
+        return core.ask_leader<batch_bytes>("reading " + to_string(at), link_role::consume, at, ask);
+      });
+}
+
+result<topic_info> backup_access::begin_restore(const new_topic& topic, uint64_t source) const {
+  return call_admin<topic_info>(
+      *cluster_.internals(), "creating topic " + topic.name, engine::repeat::always,
+      [topic, source](wire::Admin::Client& to) {
+        auto out = to.beginRestoreRequest();
+        out.setSource(source);
+        auto request = out.initRequest();
+        request.setName(text(topic.name));
+        request.setPartitions(topic.partitions.value_or(-1));
+        request.setReplicas(static_cast<int16_t>(topic.replicas.value_or(-1)));
+        write_config(topic.config, request.initConfig(static_cast<capnp::uint>(topic.config.size())));
+        return out;
+      },
+      [](engine& core, auto& answer) {
+        see_change(core, answer.getIndex());
+        return read_topic(answer.getTopic()).info;
+      });
+}
+
+result<void> backup_access::restore_batches(const topic_info& topic, int32_t partition, bytes batches) const {
+  PESSOA_CHECK(cluster_.internals()->wait<bool>(
+      [id = topic.id, at = topic_partition{topic.name, partition}, batches](engine& core) {
+        auto ask = [id, at, batches, &core](link& to, const known_topic& known) -> kj::Promise<result<bool>> {
+          if (known.info.id != id) return result<bool>{replaced(at.topic)};
+          return send_batches(to, {known.id, partition_id{at.partition}}, batches, core.metadata().index());
+        };
+        return core.ask_leader<bool>("restoring " + to_string(at), link_role::control, at, ask);
+      }));
+  return {};
+}
+
+result<void> backup_access::finish_restore(const topic_info& topic) const {
+  PESSOA_CHECK(call_admin<bool>(
+      *cluster_.internals(), "finishing the restore of topic " + topic.name, engine::repeat::always,
+      [name = topic.name, source = topic.restore_source](wire::Admin::Client& to) {
+        auto out = to.finishRestoreRequest();
+        out.setName(text(name));
+        out.setSource(source);
+        return out;
+      },
+      [](engine& core, auto& answer) {
+        see_change(core, answer.getIndex());
+        return true;
+      }));
+  return {};
+}
+
+result<void> backup_access::restore_group(const std::string& group,
+                                          const std::vector<group_offset>& offsets) const {
+  std::vector<sought_offset> wanted;
+  for (const auto& [at, committed, metadata] : offsets)
+    wanted.push_back({at, committed, metadata});
+  PESSOA_CHECK(cluster_.internals()->wait<bool>(
+      [group, wanted](engine& core) { return seek_group(core, group, wanted); }));
+  return {};
+}
+
+} // namespace pessoa::client
