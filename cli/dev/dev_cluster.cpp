@@ -151,7 +151,7 @@ std::vector<std::string> start_arguments(const std::string& data, const node_add
                                "--peer-listen",  at.peer.value_or("127.0.0.1:0"),
                                "--kafka-listen", at.kafka.value_or("off"),
                                "--http-listen",  at.http.value_or("off")};
-  if (join.empty()) out.insert(out.end(), {"--new", "--new-wait", "0s"});
+  if (join.empty()) out.insert(out.end(), {"--new", "--listen-first", "off"});
   for (auto& peer : join) {
     out.emplace_back("--join");
     out.push_back(peer);

@@ -17,14 +17,7 @@ void address_search::beat(bool misses_a_node, const std::set<std::string>& linke
 
 void address_search::dial(size_t index) {
   // Generation 0 is below that of every link, so a node that has a link with this one refuses, and keeps the link.
-  wire::link_hello hello;
-  hello.version_min = link_version_min;
-  hello.version_max = context_.self.version_max;
-  hello.cluster = context_.self.cluster;
-  hello.node = context_.self.node;
-  hello.directory = context_.self.directory;
-  hello.process = context_.self.process;
-  hello.address = context_.self.address;
+  const auto hello = hello_from(context_.self);
   outgoing_lane::callbacks to;
   to.heard = [] {};
   to.ready = [this, index](const wire::link_welcome& welcome) {

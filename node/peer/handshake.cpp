@@ -4,6 +4,18 @@
 
 namespace pessoa::node {
 
+wire::link_hello hello_from(const peer_self& self) {
+  wire::link_hello hello;
+  hello.version_min = link_version_min;
+  hello.version_max = self.version_max;
+  hello.cluster = self.cluster;
+  hello.node = self.node;
+  hello.directory = self.directory;
+  hello.process = self.process;
+  hello.address = self.address;
+  return hello;
+}
+
 result<uint16_t> common_version(const wire::link_hello& hello, uint16_t own_max) {
   auto version = std::min(hello.version_max, own_max);
   if (version >= hello.version_min && version >= link_version_min) return version;

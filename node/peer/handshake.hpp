@@ -10,6 +10,9 @@ namespace pessoa::node {
 // Of the protocol behind the handshake. Releases one apart work together.
 inline constexpr uint16_t link_version_min = peer::version_min, link_version_max = peer::version_max;
 
+// The part of a hello that says who calls.
+wire::link_hello hello_from(const peer_self& self);
+
 // The version that both speak; this node at most `own_max`.
 // Error: unsupported_version, with both ranges.
 result<uint16_t> common_version(const wire::link_hello& hello, uint16_t own_max);

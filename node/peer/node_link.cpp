@@ -77,16 +77,9 @@ void node_link::dial() {
   auto address = parse_host_port(address_);
   if (!address) return warn_once(name() + " cannot be reached: " + address.error().message);
   drop_out();
-  wire::link_hello hello;
-  hello.version_min = link_version_min;
-  hello.version_max = context_.self.version_max;
-  hello.cluster = context_.self.cluster;
-  hello.node = context_.self.node;
-  hello.directory = context_.self.directory;
-  hello.process = context_.self.process;
+  auto hello = hello_from(context_.self);
   hello.to = id_;
   hello.generation = ++generation_;
-  hello.address = context_.self.address;
   hello.known = context_.known();
   for (size_t i = 0; i < lanes; ++i) {
     hello.lane = static_cast<peer::lane>(i);

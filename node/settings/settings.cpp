@@ -86,6 +86,11 @@ result<void> set_kafka_listeners(node_settings& s, std::string_view text) {
   PESSOA_TRY(s.kafka_listeners, parse_listener_urls(text));
   return {};
 }
+result<void> set_listen_first(node_settings& s, std::string_view text) {
+  PESSOA_TRY(bool on, parse_switch(text));
+  s.new_wait = on ? node_settings{}.new_wait : duration{0};
+  return {};
+}
 result<void> set_join(node_settings& s, std::string_view text) {
   constexpr size_t addresses_max = 1000;
   PESSOA_TRY(s.join, parse_addresses(text));
@@ -113,10 +118,10 @@ const std::vector<row>& rows() {
       {{"join", "host:port list", "", "",
         "Join the cluster of one of these nodes if the directory is empty."},
        set_join},
-      {{"new-wait", "duration", "0s to 1m", "1s",
-        "How long --new listens for an existing cluster that expects a member at the peer address, if that "
-        "address was set."},
-       set_duration<&s::new_wait, 0, minute_ms>},
+      {{"listen-first", "switch", "", "on",
+        "Whether --new first listens for 1 s, in case a cluster expects a member at the peer address that "
+        "was set."},
+       set_listen_first},
       {{"host", "host", "", "127.0.0.1", "The default bind address of all listeners."}, set_host},
       {{"advertise", "host[:port]", "", "",
         "The address that others use for this node; by default the one that they reached. The port is for "

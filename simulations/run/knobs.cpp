@@ -52,7 +52,7 @@ node::node_settings knobs::of_node(const std::string& address, const std::string
   for (auto& [name, value] : what_.node)
     flags[name] = value;
   note("node " + address, flags);
-  if (what_.founders == 0) flags.emplace("new-wait", "0s");
+  if (what_.founders == 0) flags.emplace("listen-first", "off");
   auto loaded = node::load_settings({flags, {}, std::nullopt});
   PESSOA_ASSERT(loaded.ok(), loaded.error());
   return std::move(loaded->settings);

@@ -58,6 +58,7 @@ TEST_CASE("settings: every default in the table is what an empty configuration m
   auto spelled = load_settings({flags, {}, {}}).value().settings;
   auto silent = load_settings({{{"data", "d"}}, {}, {}}).value().settings;
   silent.peer_port_may_differ = false; // who names the port means it
+  silent.peer_address_chosen = true;
   CHECK(spelled == silent);
 }
 
@@ -221,5 +222,6 @@ TEST_CASE("settings: a written file says what was given, and explains the rest",
   text_file file{defaults};
   auto all = load_settings({{}, {}, file.path}).value().settings;
   all.peer_port_may_differ = true;
+  all.peer_address_chosen = false;
   CHECK(all == load_settings({{{"data", "d"}}, {}, {}}).value().settings);
 }
