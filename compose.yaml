@@ -1,34 +1,33 @@
-# Three nodes that find each other: scripts/package && podman compose up -d
-# Kafka's clients on this machine begin at localhost:9092; the command runs in any node: podman compose exec node-1 pessoa cluster info
+# Three nodes with one command line: scripts/package && podman compose up -d
+# Kafka's clients begin at localhost:9092 on this machine, and at node-1:9092 in other containers of this network.
+# The command runs in any node: podman compose exec node-1 pessoa cluster info
 services:
   node-1: &node
     build: {context: ., dockerfile: Containerfile}
     image: pessoa
     restart: unless-stopped
     stop_grace_period: 5m
-    command: [start, --new]
+    command: [start, --new, --join, "node-1:18881,node-2:18881,node-3:18881"]
     environment:
       PESSOA_ADVERTISE: node-1
-      PESSOA_KAFKA_ADVERTISE: localhost:9092
-    ports: ["127.0.0.1:9092:9092"]
+      PESSOA_KAFKA_LISTENERS: outside://0.0.0.0:9094?advertise=localhost:9092
+    ports: ["127.0.0.1:9092:9094"]
     volumes: ["node-1:/var/lib/pessoa"]
 
   node-2:
     <<: *node
-    command: [start, --join, "node-1:18881"]
     environment:
       PESSOA_ADVERTISE: node-2
-      PESSOA_KAFKA_ADVERTISE: localhost:9093
-    ports: ["127.0.0.1:9093:9092"]
+      PESSOA_KAFKA_LISTENERS: outside://0.0.0.0:9094?advertise=localhost:9093
+    ports: ["127.0.0.1:9093:9094"]
     volumes: ["node-2:/var/lib/pessoa"]
 
   node-3:
     <<: *node
-    command: [start, --join, "node-1:18881"]
     environment:
       PESSOA_ADVERTISE: node-3
-      PESSOA_KAFKA_ADVERTISE: localhost:9094
-    ports: ["127.0.0.1:9094:9092"]
+      PESSOA_KAFKA_LISTENERS: outside://0.0.0.0:9094?advertise=localhost:9094
+    ports: ["127.0.0.1:9094:9094"]
     volumes: ["node-3:/var/lib/pessoa"]
 
 volumes:

@@ -76,12 +76,12 @@ def run(context: str, image: Image, step: str) -> None:
         os.rmdir(at)
 
 
-def publish(port: int, host: str) -> socketserver.TCPServer:
+def publish(port: int, host: str, inner_port: int) -> socketserver.TCPServer:
     """The port of this machine becomes that of the container at `host`, as an engine does it: bytes are handed on. The caller ends it."""
 
     class Connection(socketserver.BaseRequestHandler):
         def handle(self) -> None:
-            with socket.create_connection((host, port)) as inner:
+            with socket.create_connection((host, inner_port)) as inner:
                 ends = {self.request: inner, inner: self.request}
                 while True:
                     for end in select.select(list(ends), [], [])[0]:

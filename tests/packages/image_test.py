@@ -5,6 +5,7 @@ image_test.py ROOT.tar BUILD
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 import unittest
@@ -60,6 +61,11 @@ class Images(unittest.TestCase):
         self.addCleanup(lambda: subprocess.run(["umount", "--lazy", at], check=True))
         return os.path.join(at, name)
 
+    def publish(self, port: int, host: str, inner_port: int) -> None:
+        published = containers.publish(port, host, inner_port)
+        self.addCleanup(published.server_close)
+        self.addCleanup(published.shutdown)
+
     def test_one_container_begins_a_cluster(self) -> None:
         node = containers.Container(self.image, self.places[0].inside, {}, {self.volume("data"): self.image.volumes[0]})
         self.start(node, [])
@@ -68,9 +74,7 @@ class Images(unittest.TestCase):
         self.ok(node, "pessoa", "produce", "first", stdin=b"record\n")
         # The machine that runs the container: the command's own defaults, and a Kafka client.
         for port in (18880, 9092):
-            published = containers.publish(port, self.places[0].host)
-            self.addCleanup(published.server_close)
-            self.addCleanup(published.shutdown)
+            self.publish(port, self.places[0].host, port)
         self.assertEqual(self.image.root.ok("pessoa", "consume", "first", "-e"), "record\n")
         kcat = subprocess.run(["kcat", "-b", "localhost:9092", "-C", "-t", "first", "-o", "beginning", "-e", "-q"], capture_output=True,
                               timeout=debian_root.PATIENCE, check=False)
@@ -86,9 +90,11 @@ class Images(unittest.TestCase):
         nodes = []
         for service, place in zip(services.values(), self.places, strict=True):
             self.assertEqual(service["image"], "pessoa")
-            # Kafka's clients get the published address.
+            # Kafka's clients outside get the published address.
             [published] = service["ports"]
-            self.assertEqual(published, f"127.0.0.1:{service['environment']['PESSOA_KAFKA_ADVERTISE'].removeprefix('localhost:')}:9092")
+            _, outer, inner = published.split(":")
+            self.assertEqual(service["environment"]["PESSOA_KAFKA_LISTENERS"], f"outside://0.0.0.0:{inner}?advertise=localhost:{outer}")
+            self.publish(int(outer), place.host, int(inner))
             [mount] = service["volumes"]
             volume, path = mount.split(":")
             self.assertIn(volume, compose["volumes"])
@@ -100,6 +106,11 @@ class Images(unittest.TestCase):
         self.ok(nodes[0], "pessoa", "topic", "create", "first", "-r", "3")
         self.ok(nodes[1], "pessoa", "produce", "first", stdin=b"record\n")
         self.assertEqual(self.ok(nodes[2], "pessoa", "consume", "first", "-e"), "record\n")
+        for inside, bootstrap in (((), "localhost:9093"), (self.places[0].inside, f"{self.places[1].host}:9092")):
+            listed = subprocess.run([*inside, "kcat", "-b", bootstrap, "-L"], capture_output=True, text=True,
+                                    timeout=debian_root.PATIENCE, check=True).stdout
+            wanted = [f"node-{n}:9092" for n in (1, 2, 3)] if inside else [f"localhost:{port}" for port in (9092, 9093, 9094)]
+            self.assertEqual(sorted(re.findall(r"broker \d+ at (\S+)", listed)), wanted)
 
         self.assertEqual(self.stop(nodes[1]), 0)
         self.start(nodes[1], services["node-2"]["command"])
