@@ -19,7 +19,8 @@ set(stale_disks one_stale one_stale_snapshot one_stale_under_load two_stale thre
 set(damage leader_bit_flip leader_cut_short stopped_leader_cut_short follower_scrub follower_verify last_copy
   metadata_bit_flip sole_metadata_bit_flip)
 set(scaling grow_and_shrink interrupted_moves rolling_restart unclean_election bad_requests)
-foreach(kind stale_disks damage scaling)
+set(backup other_sizes interrupted repeated kafka_details bad_backups)
+foreach(kind stale_disks damage scaling backup)
   foreach(scenario ${${kind}})
     add_test(NAME "chaos: ${kind} ${scenario}" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py ${scenario})
     set_tests_properties("chaos: ${kind} ${scenario}" PROPERTIES
@@ -30,4 +31,8 @@ add_test(NAME "chaos: actors" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE
 set_tests_properties("chaos: actors" PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 300 LABELS chaos)
 add_test(NAME "chaos: upgrade" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
 set_tests_properties("chaos: upgrade" PROPERTIES
+  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)
+add_test(NAME "chaos: forming" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/forming_test.py)
+add_test(NAME "chaos: kubernetes" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_test.py) # Debian's has yaml
+set_tests_properties("chaos: forming" "chaos: kubernetes" PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)

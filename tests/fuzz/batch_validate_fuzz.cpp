@@ -7,6 +7,7 @@
 #include "schema/base/varint.hpp"
 #include "schema/batch/compression.hpp"
 #include "schema/batch/record_batch.hpp"
+#include "schema/batch/stored_batches.hpp"
 #include "tests/fuzz/byte_source.hpp"
 
 using namespace pessoa;
@@ -88,6 +89,12 @@ void check_stamps(raw batch, const batch_facts& facts) {
 
 result<batch_facts> check(const raw& batch) {
   auto facts = validate_batch(batch, limits);
+  // A restore expands under a larger limit than is good for this fuzzer.
+  if (batch_reader::open(batch, limits.decompressed_bytes_max).ok()) {
+    auto restored = batch;
+    if (auto prepared = prepare_for_restore(restored); prepared.ok())
+      PESSOA_ASSERT(!prepared->header.idempotent() && split_stored_batches(restored).value().size() == 1);
+  }
   if (facts.ok()) {
     check_readable(batch, *facts);
     check_stamps(batch, *facts);

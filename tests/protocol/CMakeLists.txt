@@ -6,7 +6,9 @@ pessoa_test(protocol
     controller_rules_test.cpp
     epoch_rules_test.cpp
     feature_rules_test.cpp
+    forming_test.cpp
     recovery_rules_test.cpp
+    restore_rules_test.cpp
     group_member_test.cpp
     group_members_test.cpp
     group_offsets_test.cpp

@@ -75,13 +75,14 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(22)) {
+    switch (draw(23)) {
     case 0:
-      return cluster_created{cluster_id{raw_id(9)}, "test"};
+      return cluster_created{cluster_id{raw_id(9)}, "test", small(6)};
     case 1:
       return node_record(node.value());
     case 2:
-      return topic_created{any_topic(), "t" + std::to_string(draw(30)), 3, some_config(), some_partitions()};
+      return topic_created{any_topic(),       "t" + std::to_string(draw(30)), 3, some_config(),
+                           some_partitions(), {draw(3), draw(2) == 0}};
     case 3:
       return topic_deleted{known_topic()};
     case 4:
@@ -119,6 +120,8 @@ struct any_records : metadata_fixture {
       return node_record(std::max(6, image.next_node_id().value()));
     case 20:
       return node_removed{node_id{std::max(6, image.next_node_id().value() - 1)}};
+    case 21:
+      return topic_restored{known_topic()};
     default:
       return any_change();
     }

@@ -77,6 +77,14 @@ struct partition_fixture {
     note(leader->produce({id, facts, level, now + std::chrono::milliseconds{timeout_ms}, known}, now, wall));
     return id;
   }
+  request_id restore(int64_t base, batch_facts facts) {
+    auto id = next_id_++;
+    facts.header.base_offset = offset{base};
+    asked_[id] = facts;
+    note(leader->produce({id, facts, acks::all, now + std::chrono::seconds{30}, std::nullopt, true}, now,
+                         wall));
+    return id;
+  }
   request_id fetch(int64_t from, size_t bytes_min = 1, int64_t wait_ms = 500, size_t bytes_max = 1 << 20,
                    std::optional<leader_epoch> known = std::nullopt, leader_epoch before = no_epoch) {
     auto id = next_id_++;

@@ -475,6 +475,43 @@ TEST_CASE_METHOD(replicated_fixture, "replication: a leader whose disk stands st
   }
 }
 
+TEST_CASE_METHOD(replicated_fixture, "replication: any answer that names a successor ends the epoch",
+                 "[protocol][replication]") {
+  join_all();
+  auto waiting = produce(plain_batch());
+  commit_all();
+  report(2, 1);
+  note(leader->tick(now += settings.replica_lag_max + 1s, wall));
+  REQUIRE(proposals.size() == 1);
+  REQUIRE_FALSE(leader->hands_over());
+  partition_changed answer;
+  answer.leader = node_id{2};
+  answer.epoch = leader_epoch{4};
+  note(leader->proposal_answered(answer, now));
+  CHECK(error_of(waiting) == ec::unknown_result);
+  CHECK(error_of(produce(plain_batch())) == ec::not_leader);
+}
+
+TEST_CASE_METHOD(replicated_fixture, "restore: a batch is stored once, at its own offset, and leaves no hole",
+                 "[protocol][restore]") {
+  join_all();
+  auto gap = plain_batch(5);
+  gap.header.record_count = 0;
+  auto first = restore(0, gap), repeated = restore(0, gap), second = restore(5, plain_batch(2));
+  CHECK(error_of(restore(8, plain_batch())) == ec::offset_out_of_range);
+  CHECK(error_of(restore(6, plain_batch(2))) == ec::offset_out_of_range);
+  CHECK(leader->log_end() == offset{7});
+  commit_all();
+  report(2, 7);
+  CHECK_FALSE(answered(repeated));
+  report(3, 7);
+  CHECK_FALSE(answer_of(first).duplicate);
+  CHECK(answer_of(repeated).duplicate);
+  CHECK(answer_of(second).base == offset{5});
+  CHECK(answer_of(restore(5, plain_batch(2))).duplicate);
+  CHECK(leader->log_end() == offset{7});
+}
+
 // -- links that are down ---
 
 namespace {

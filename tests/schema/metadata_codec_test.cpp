@@ -13,11 +13,26 @@ std::vector<metadata_record> one_of_each() {
   auto id = [&] { return draw_uuid(random); };
   topic_id topic{id()};
   return {
-      cluster_created{cluster_id{id()}, "prod"},
-      node_registered{node_id{1}, directory_id{id()}, "127.0.0.1:18880", "", "[::1]:9092", "h:1", "r1",
-                      "0.1.0"},
-      topic_created{
-          topic, "orders", 3, {{"retention.ms", "-1"}}, {{{node_id{1}, node_id{2}}}, {{node_id{2}}}}},
+      cluster_created{cluster_id{id()}, "prod", 3},
+      node_registered{node_id{1},
+                      directory_id{id()},
+                      "127.0.0.1:18880",
+                      "",
+                      "[::1]:9092",
+                      "h:1",
+                      "r1",
+                      "0.1.0",
+                      5,
+                      true,
+                      2,
+                      7,
+                      {{"outside", "k1:9094"}}},
+      topic_created{topic,
+                    "orders",
+                    3,
+                    {{"retention.ms", "-1"}},
+                    {{{node_id{1}, node_id{2}}}, {{node_id{2}}}},
+                    {99, true}},
       topic_deleted{topic},
       topic_config_changed{topic, {{"segment.bytes", "1048576"}, {"retention.ms", "1"}}},
       partitions_added{topic, {{{node_id{3}}}}},
@@ -52,6 +67,7 @@ std::vector<metadata_record> one_of_each() {
       topic_replicas_changed{topic, 5},
       node_removed{node_id{4}},
       moves_configured{true, 1U << 20U},
+      topic_restored{topic},
   };
 }
 

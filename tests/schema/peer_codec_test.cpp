@@ -19,14 +19,15 @@ std::vector<controller_request> one_of_each_request() {
   node_registered registration{
       node_id{4}, directory_id{topic.raw()}, "h:1", "h:2", "h:3", "h:4", "rack", "1.2.3", 77, true, 5, 12};
   return {
-      create_topic_request{"orders", 12, 3, {{"retention.ms", "-1"}}, true, {{{node_id{2}, node_id{1}}}}},
+      create_topic_request{"orders", 12, 3, {{"retention.ms", "-1"}}, true, {{{node_id{2}, node_id{1}}}}, 98},
       alter_topic_request{"orders",
                           24,
                           {{"retention.ms", ""}, {"segment.bytes", "1048576"}},
                           true,
                           true,
                           5,
-                          {{{node_id{3}}}}},
+                          {{{node_id{3}}}},
+                          99},
       delete_topic_request{"orders", topic},
       register_node_request{registration},
       allocate_producer_ids_request{node_id{2}},
@@ -114,13 +115,14 @@ std::vector<wire::link_signal> one_of_each_signal() {
   directory_id directory{topic.raw()};
   return {
       wire::link_hello{2, 4, cluster, node_id{3}, directory, 99, node_id{5}, peer::lane::data, 6, "h:1",
-                       known},
+                       known, true, true},
       wire::link_welcome{3, node_id{3}, directory, 99, 1 << 20, known, 7},
       wire::link_refused{{ec::wrong_cluster, "another one"}},
       wire::link_joined{cluster, node_id{4}, known},
       wire::link_heartbeat{12},
       wire::link_heartbeat_answer{12},
       wire::link_credit{1ull << 40},
+      wire::link_empty{99, {"a:1", "b:2"}},
   };
 }
 

@@ -1,0 +1,38 @@
+#include "schema/internal_topics.hpp"
+#include "tests/protocol/moves_fixture.hpp"
+
+using namespace pessoa;
+using namespace pessoa::protocol;
+
+TEST_CASE("restore: a topic is created with its mark, and only its own source continues it",
+          "[protocol][restore]") {
+  moves_fixture cluster{2};
+  auto begin = [&](const std::string& name, uint64_t source) {
+    return cluster.operate(create_topic_request{
+        .name = name, .partitions = 2, .replicas = 5, .config = {}, .restore_source = source});
+  };
+  auto finish = [&](uint64_t source) {
+    return cluster.operate(alter_topic_request{.name = "orders", .config = {}, .restore_source = source});
+  };
+  CHECK(finish(7).refused.code == ec::unknown_topic);
+  const auto first = begin("orders", 7);
+  const auto& topic = *cluster.image.find("orders");
+  CHECK(topic.restore == restore_mark{7, true});
+  CHECK(topic.wanted_replicas == 5);
+  CHECK(topic.partitions.at(1).replicas.size() == 2);
+
+  const auto again = begin("orders", 7);
+  CHECK(again.records.empty());
+  CHECK(again.outcome.topic == first.outcome.topic);
+  CHECK(begin("orders", 8).refused.code == ec::topic_exists);
+  CHECK(finish(8).refused.code == ec::topic_exists);
+
+  CHECK(finish(7).records.size() == 1);
+  CHECK(finish(7).records.empty());
+  CHECK(begin("orders", 7).records.empty());
+  CHECK(cluster.image.find("orders")->restore == restore_mark{7, false});
+
+  cluster.place({1});
+  CHECK(begin("log", 7).refused.code == ec::topic_exists);
+  CHECK(begin(std::string{offsets_topic}, 7).refused.code == ec::denied);
+}
