@@ -1,5 +1,6 @@
 #include "simulations/check/durability.hpp"
 
+#include "actors/controller/metadata_log.hpp"
 #include "persistence/commit/journal_format.hpp"
 #include "persistence/log/frame.hpp"
 #include "persistence/log/log_files.hpp"
@@ -11,7 +12,7 @@ namespace pessoa::sim {
 using namespace pessoa::persistence;
 
 std::optional<std::string> durability_check::look(const partition_key& key, offset end) {
-  auto directory = data_ + "/topics/" + to_string(key);
+  auto directory = data_ + (key == actors::metadata_key() ? "/metadata" : "/topics/" + to_string(key));
   std::vector<offset> bases; // of the segments, listed when they are needed
   auto list = [&] {
     if (!bases.empty()) return;

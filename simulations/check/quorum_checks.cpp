@@ -1,7 +1,9 @@
 #include "simulations/check/quorum_checks.hpp"
 
+#include "actors/controller/metadata_log.hpp"
 #include "persistence/vote_file.hpp"
 #include "schema/seams/io_loop.hpp"
+#include "simulations/check/durability.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -110,7 +112,16 @@ void quorum_checks::look_at_commit(const protocol::raft& raft, const node_place&
   committed_ = raft.committed_end();
   // A joint change may have been proposed in the same step.
   const auto& voters = raft.voters().leaving.empty() ? raft.voters().voters : raft.voters().leaving;
-  if (!protocol::is_majority(voters, [&](const voter& who) { return synced_[who.node] >= committed_; }))
+  auto was_seen = [&](const voter& who) { return synced_[who.node] >= committed_; };
+  // A controller that stops may sync, answer and end in one step, after which only its disk can tell.
+  auto has_synced = [&](const voter& who) {
+    return was_seen(who) || std::ranges::any_of(world_.nodes(), [&](const node_place& node) {
+             return node.id() == who.node
+                    && !durability_check{node.disk(), node.settings().data}.look(actors::metadata_key(),
+                                                                                 committed_);
+           });
+  };
+  if (!protocol::is_majority(voters, was_seen) && !protocol::is_majority(voters, has_synced))
     world_.fail("committed_metadata_is_synced", "the metadata log is committed up to "
                                                     + std::to_string(committed_.value())
                                                     + ", and no majority of the voters has synced it");
