@@ -103,15 +103,17 @@ private:
   }
 
   client::result<void> take(const stored_batch& batch) {
-    const offset next{position()};
     const auto& header = batch.header;
+    // A fetch leaves out the gaps before its first record.
+    PESSOA_CHECK(fill_up_to(header.base_offset.value(), header.epoch));
+    const offset next{position()};
     if (header.base_offset == next || (header.base_offset < next && !file_->extent().last)) {
       PESSOA_CHECK(file_->append(batch));
       return {};
     }
     // Compaction has joined gaps since the last batch was copied.
     if (is_gap(header) && header.base_offset < next && next < header.next_offset())
-      return append_gap(header.next_offset(), header.epoch);
+      return fill_up_to(header.next_offset().value(), header.epoch);
     return with_hint(
         {ec::corrupt_message, joined(job_.topic.name, "[", job_.index, "] has changed: a batch at offset ",
                                      next, " was expected, and one at ", header.base_offset, " came")},
@@ -125,14 +127,15 @@ private:
     if (start <= position())
       return with_hint(why, "the log has lost records meanwhile: run the backup again");
     range_.start = start;
-    while (position() < start)
-      PESSOA_CHECK(append_gap(offset{std::min(start, position() + gap_offsets_max)}, no_epoch));
-    return {};
+    return fill_up_to(start, no_epoch);
   }
 
-  client::result<void> append_gap(offset end, leader_epoch epoch) {
-    const auto gap = make_gap(offset{position()}, end, epoch);
-    PESSOA_CHECK(file_->append({parse_batch_header(gap).value(), gap}));
+  client::result<void> fill_up_to(int64_t end, leader_epoch epoch) {
+    while (position() < end) {
+      const auto gap =
+          make_gap(offset{position()}, offset{std::min(end, position() + gap_offsets_max)}, epoch);
+      PESSOA_CHECK(file_->append({parse_batch_header(gap).value(), gap}));
+    }
     return {};
   }
 

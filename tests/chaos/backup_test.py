@@ -89,8 +89,8 @@ def kill_when(process, holds, what):
 def add_unusual_topics(run):
     run.create(COMPACTED, 1, 3, "cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0.01")
     for turn in range(12):
-        run.produce(COMPACTED, [(0, f"key-{i % 20}" if i else f"once-{turn}", "v" * 100) for i in range(60)])
-    run.wait(lambda: len(run.served(COMPACTED)) < 400, "compaction has left holes")
+        run.produce(COMPACTED, [(0, f"key-{i % 20}" if i or turn % 4 != 3 else f"once-{turn}", "v" * 100) for i in range(60)])
+    run.wait(lambda: len(served := run.served(COMPACTED)) < 400 and served[0].offset == 180, "compaction has left gaps, also at the start")
     run.create("stamped", 2, 1, "message.timestamp.type=LogAppendTime", "max.message.bytes=16000000")
     run.must("produce", "stamped", "-p", "0", "-z", "zstd", stdin="".join(f"line {i}\n" for i in range(100)))
     run.must("produce", "stamped", "-p", "1", stdin="x" * 9_000_000 + "\n")
