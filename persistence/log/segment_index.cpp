@@ -2,6 +2,7 @@
 
 #include "persistence/log/frame.hpp"
 #include "persistence/log/open_segments.hpp"
+#include "persistence/log/segment_tail.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/endian.hpp"
 #include "schema/probes.hpp"
@@ -17,6 +18,13 @@ constexpr uint16_t index_version = 1;
 constexpr size_t header_size = 64;
 constexpr size_t mark_at = 48;
 constexpr size_t entry_size = 40;
+
+// A power loss may expose old sectors when the file grows again. An old entry there could fit the offset and the position
+// of a new frame, and would hide records from a search by time.
+bool cut_entries(segment_file& file, uint64_t from) {
+  auto size = file.size();
+  return size.ok() && (*size <= from || wipe_and_cut(file, from, *size).ok());
+}
 
 } // namespace
 
@@ -120,7 +128,7 @@ segment_file* segment_index::file_to_write() {
   if (headless_)
     ready = f->truncate(0).ok() && f->write_at(0, byte_view{header_}).ok();
   else if (stale_)
-    ready = f->truncate(header_size + in_file_ * entry_size).ok();
+    ready = cut_entries(*f, header_size + in_file_ * entry_size);
   headless_ = stale_ = false;
   if (ready) return f;
   broken_ = true;

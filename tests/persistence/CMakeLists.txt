@@ -8,6 +8,7 @@ pessoa_test(persistence
     log_disk_test.cpp
     log_loss_test.cpp
     log_recovery_test.cpp
+    stale_index_test.cpp
     log_rewrite_test.cpp
     partition_log_test.cpp
     set_aside_test.cpp
