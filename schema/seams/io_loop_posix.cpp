@@ -261,6 +261,7 @@ private:
       unrun.swap(tasks_);
     }
     unrun.clear();
+    io.waitScope.cancelAllDetached(); // RPC calls that have outlived their connections
     end_ = nullptr;
   }
 

@@ -119,7 +119,7 @@ def interrupted_moves(run: Run) -> None:
     run.track("bulk")
     run.must("topic", "move", "bulk", "-p", "0", "--to", "1,2,3")
     await_balance(run, 3)
-    run.produce("bulk", [(0, None, f"{number} " + "x" * 4000) for number in range(3000)])
+    run.produce("bulk", [(0, None, f"{number} " + "x" * 4000) for number in range(10_000)])
     run.must("cluster", "moves", "--pause", "--rate", "1MiB")
     witness = Witness(run.cluster, TOPIC, rate=200)
     run.must("topic", "move", "bulk", "-p", "0", "--to", "4,2,3")

@@ -208,6 +208,7 @@ TEST_CASE("io_loop: a lookup that fails after its caller and its loop have gone 
           "[io_loop]") {
   system_network_under_test t;
   auto threads = [] { return std::distance(std::filesystem::directory_iterator{"/proc/self/task"}, {}); };
+  std::thread{[] {}}.join(); // ThreadSanitizer starts a thread of its own with the first one
   const auto threads_before = threads();
   std::unique_ptr<FILE, int (*)(FILE*)> printed{std::tmpfile(), std::fclose};
   REQUIRE(printed);
@@ -223,6 +224,23 @@ TEST_CASE("io_loop: a lookup that fails after its caller and its loop have gone 
   CHECK(t.run_until([&] { return threads() <= threads_before; }));
   REQUIRE(::dup2(before.get(), STDERR_FILENO) >= 0);
   CHECK(::lseek(::fileno(printed.get()), 0, SEEK_END) == 0);
+}
+
+TEST_CASE("io_loop: a detached task may use its loop while it is destroyed", "[io_loop]") {
+  system_network_under_test t;
+  auto usable = std::make_shared<std::atomic<int>>(-1);
+  {
+    auto loop = t.net().make_loop("detached");
+    t.on(*loop, [usable] {
+      auto at_end = kj::defer([usable] {
+        *usable = kj::runCatchingExceptions([] { auto task = kj::evalLater([] {}).eagerlyEvaluate(nullptr); })
+                  == nullptr;
+      });
+      kj::Promise<void>{kj::NEVER_DONE}.attach(kj::mv(at_end)).detach([](kj::Exception&&) {});
+    });
+  }
+  REQUIRE(t.run_until([&] { return *usable >= 0; }));
+  CHECK(*usable == 1);
 }
 
 TEST_CASE("io_loop: a connect that nobody answers ends at its timeout", "[io_loop]") {
