@@ -31,6 +31,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     leader/leader_followers.cpp
     leader/leader_state.cpp
     leader/leader_state_invariants.cpp
+    leader/leader_transactions.cpp
     leader/newest_record.cpp
     leader/tail_cache.cpp
     member/member.cpp
@@ -45,6 +46,9 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     replica/replica_table.cpp
     replica/setting_aside.cpp
     supervisor/supervisor.cpp
+    transaction/delivery.cpp
+    transaction/transaction_coordinator.cpp
+    transaction/transaction_watch.cpp
   LINK pessoa_routing pessoa_protocol pessoa_persistence pessoa_wire pessoa_caf)
 
 # The routing snapshot, for readers that do without CAF.

@@ -25,7 +25,8 @@ struct produce_command {
   responder_ptr<protocol::produced> reply;
   // Another batch of the same partition that came at the same moment: one message for all of them.
   std::shared_ptr<produce_command> next;
-  bool restored = false; // as in protocol::produce_input
+  bool restored = false;       // as in protocol::produce_input
+  bool adds_partition = false; // likewise
 };
 
 struct fetched {
@@ -33,8 +34,12 @@ struct fetched {
   offset next{0};
   offset high_watermark{0};
   offset log_start{0};
-  std::shared_ptr<void> charge;     // the batches' place in a budget; let go of with them
-  persistence::stored_extent there; // what lay there to be read
+  std::shared_ptr<void> charge;            // the batches' place in a budget; let go of with them
+  persistence::stored_extent there;        // what lay there to be read
+  offset last_stable = no_offset;          // -1: the high watermark
+  std::vector<aborted_range> aborted = {}; // of a committed fetch: those that overlap the batches
+
+  [[nodiscard]] offset stable_end() const { return last_stable == no_offset ? high_watermark : last_stable; }
 };
 
 struct fetch_command {
@@ -51,6 +56,7 @@ struct fetch_command {
   std::function<std::shared_ptr<void>(size_t bytes)> reserve;
   responder_ptr<fetched> reply;
   protocol::request_id id = 0; // the partition's own
+  bool committed = false;      // reads below the last stable offset only
 };
 // The caller of a parked fetch has gone.
 struct fetch_abandoned {
@@ -62,6 +68,7 @@ struct offset_query {
   timestamp time = no_timestamp;
   std::optional<leader_epoch> known_epoch;
   responder_ptr<struct offset_answer> reply;
+  bool committed = false; // the end is the last stable offset
 };
 struct offset_answer {
   offset at = no_offset; // -1: no record is that young
@@ -87,15 +94,17 @@ struct partition_status {
   std::vector<timestamp> times = {}; // see status_query; empty while the log is in other hands
   offset copied_end = no_offset;     // from a leader: the durable end of the replica that a move adds
   int64_t lag = 0;                   // from a follower: the committed records that it lacks
+  std::shared_ptr<const producer_table> producers = nullptr; // from a leader, if asked for
 };
 struct status_query {
   responder_ptr<partition_status> reply;
   std::vector<offset> unread = {}; // also answers when the batches with these offsets begin; -1: not known
   bool confirmed = false;          // the high watermark is -1 unless the followers confirm the leader
+  bool with_producers = false;
 };
 
 struct delete_records_command {
-  offset before{-1}; // -1: the high watermark
+  offset before{-1}; // -1: the last stable offset
   responder_ptr<offset> reply;
 };
 

@@ -3,11 +3,13 @@
 #pragma once
 
 #include "actors/direct_delivery.hpp"
+#include "actors/transaction/transaction_watch.hpp"
 #include "persistence/commit/commit_service.hpp"
 #include "persistence/env/storage_env.hpp"
 #include "persistence/log/partition_log.hpp"
 #include "protocol/group/group_settings.hpp"
 #include "protocol/partition/move_pacer.hpp"
+#include "protocol/transaction/requests.hpp"
 #include "schema/base/counters.hpp"
 #include "schema/ids.hpp"
 #include "schema/seams/clock.hpp"
@@ -63,6 +65,15 @@ struct actor_counters : counter_list {
       "Offsets that were not stored because their partition had moved to another member."};
   counter tables_rebuilt{*this, "pessoa_tables_rebuilt_total",
                          "Tables that were damaged or did not match their log, and were rebuilt from it."};
+  counter transactions_committed{*this, "pessoa_transactions_committed_total",
+                                 "Transactions that this node has decided to commit."};
+  counter transactions_aborted{*this, "pessoa_transactions_aborted_total",
+                               "Transactions that this node has decided to abort."};
+  counter transactions_timed_out{*this, "pessoa_transactions_timed_out_total",
+                                 "Of the aborted transactions, those that timed out."};
+  counter transactions_lost{
+      *this, "pessoa_transactions_lost_total",
+      "Open transactions that were aborted because their coordinator did not know them."};
 
 private:
   static constexpr const char* errors = "pessoa_request_errors_total";
@@ -114,7 +125,10 @@ struct environment {
   protocol::move_budget moves_in, moves_out;           // the broker sets their rate
 
   protocol::group_settings groups;
-  int64_t coordinator_log_records = 10'000; // in a coordinator's partition, before it may be shortened
+  protocol::transaction_settings transactions;
+  transaction_watch open_transactions;
+  std::atomic<uint64_t> kafka_connections{0}; // so far: each has its number
+  int64_t coordinator_log_records = 10'000;   // in a coordinator's partition, before it may be shortened
 
   // The data directory's partitions (persistence/data_directory.hpp); blocking, safe from several storage threads.
   std::function<result<std::string>(const partition_key&)> create_partition; // its path; ok when it is there

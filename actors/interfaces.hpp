@@ -24,9 +24,10 @@ using upkeep_atom = caf::atom_constant<caf::atom("upkeep")>; // retention, idle 
 using compact_atom = caf::atom_constant<caf::atom("compact")>; // INTERNAL: compaction goes on after a pause
 using fold_atom = caf::atom_constant<caf::atom("fold")>; // INTERNAL: committed records are due for the table
 using log_used_atom = caf::atom_constant<caf::atom("log_used")>; // files of the log may be open
-using scrub_atom = caf::atom_constant<caf::atom("scrub")>; // INTERNAL: the next log is due for the scrub
-using disk_atom = caf::atom_constant<caf::atom("disk")>;   // free space may have changed
-using poll_atom = caf::atom_constant<caf::atom("poll")>;   // INTERNAL: look at the free space again
+using scrub_atom = caf::atom_constant<caf::atom("scrub")>;   // INTERNAL: the next log is due for the scrub
+using disk_atom = caf::atom_constant<caf::atom("disk")>;     // free space may have changed
+using poll_atom = caf::atom_constant<caf::atom("poll")>;     // INTERNAL: look at the free space again
+using routes_atom = caf::atom_constant<caf::atom("routes")>; // leaders, links or coordinators have changed
 using rebalance_atom = caf::atom_constant<caf::atom("rebalance")>; // the group of a member rebalances
 
 /// The PEER: stands for one process of another node while that is reachable. Controller and broker monitor it.
@@ -82,6 +83,9 @@ using leader_actor = caf::typed_actor<
   caf::reacts_to<ptr<role_command>>,
   // Which nodes this one cannot reach.
   caf::reacts_to<ptr<links_changed>>,
+  // From a transaction coordinator; one of them has moved.
+  caf::reacts_to<ptr<transaction_message>>,
+  caf::reacts_to<routes_atom>,
   // Answers all waiting requests, returns the log and ends.
   caf::reacts_to<retire_atom>,
   // INTERNAL
@@ -186,11 +190,30 @@ using controller_actor = caf::typed_actor<
 using group_coordinator_actor = caf::typed_actor<
   // Any request about a group; answered when the decision is in the log.
   caf::reacts_to<ptr<group_command>>,
+  // As for the leader.
+  caf::reacts_to<ptr<transaction_message>>,
+  caf::reacts_to<routes_atom>,
   // The epoch is over: waiting requests are answered, and it ends.
   caf::reacts_to<retire_atom>,
   caf::reacts_to<upkeep_atom>,
   // INTERNAL
   caf::reacts_to<ptr<coordinator_log_event>>,
+  caf::reacts_to<tick_atom>>;
+
+/// The TRANSACTION COORDINATOR: looks after the transactional ids whose records lie in one partition of the transactions
+/// topic, on that partition's leader, for one epoch.
+using transaction_coordinator_actor = caf::typed_actor<
+  // A request of a producer or an operator.
+  caf::reacts_to<ptr<transaction_command>>,
+  // From a participant.
+  caf::reacts_to<ptr<transaction_message>>,
+  // The broker has published new routes.
+  caf::reacts_to<routes_atom>,
+  caf::reacts_to<retire_atom>,
+  caf::reacts_to<upkeep_atom>,
+  // INTERNAL
+  caf::reacts_to<ptr<coordinator_log_event>>,
+  caf::reacts_to<ptr<producer_ids_arrived>>,
   caf::reacts_to<tick_atom>>;
 
 /// The GATEWAY: hands out producer ids.

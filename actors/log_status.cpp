@@ -2,11 +2,37 @@
 
 namespace pessoa::actors {
 
+namespace {
+
+constexpr size_t skipped_bytes_max = 64U << 10;
+
+// The first offset from `from` on that is neither a marker nor aborted, as far as one small read shows.
+offset first_readable(const persistence::partition_log& log, offset from, offset end) {
+  if (!log.has_transactions()) return from;
+  const auto read = log.read_with_aborted(from, end, skipped_bytes_max);
+  if (!read) return from;
+  const aborted_batches aborted{read->aborted};
+  for (byte_view rest = read->data; !rest.empty();) {
+    const auto header = parse_batch_header(rest).value();
+    if (!header.control() && header.record_count > 0 && !aborted.contains(header)) break;
+    from = header.next_offset();
+    rest = rest.subspan(header.size());
+  }
+  return from;
+}
+
+} // namespace
+
 void answer_status(const ptr<status_query>& query, partition_status status, log_loan log,
                    thread_pool& reads) {
   if (query->unread.empty() || log == nullptr) return query->reply->answer(std::move(status));
   reads.post([query, status = std::move(status), log = std::move(log)]() mutable {
     for (auto at : query->unread) {
+      at = first_readable(*log, at, status.high_watermark);
+      if (at == status.high_watermark) {
+        status.times.push_back(no_record_follows);
+        continue;
+      }
       auto there = log->measure(at, status.high_watermark);
       status.times.push_back(there ? there->first_time : no_timestamp);
     }

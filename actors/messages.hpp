@@ -16,6 +16,7 @@
 #include "protocol/partition/epoch_rules.hpp"
 #include "protocol/partition/partition_leader.hpp"
 #include "protocol/partition/replica_roles.hpp"
+#include "protocol/transaction/requests.hpp"
 #include "schema/records/metadata_records.hpp"
 #include "schema/records/table_view.hpp"
 
@@ -194,7 +195,15 @@ struct metadata_snapshot_written { // INTERNAL: a snapshot of the metadata is on
   result<bytes> content;
 };
 
-// -- to the coordinator of consumer groups ---
+// -- to coordinators ---
+
+struct transaction_command {
+  protocol::transaction_request what;
+  uint64_t connection = 0; // as in group_command
+  responder_ptr<protocol::transaction_answer> reply;
+};
+// From a transaction coordinator to a participant, or back.
+using transaction_message = peer::transaction_message;
 
 // INTERNAL: an answer to the coordinator's log, and the attempt that has asked for it.
 struct coordinator_log_event {

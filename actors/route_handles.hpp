@@ -16,6 +16,9 @@ struct replica_handle {
 struct coordinator_handle {
   group_coordinator_actor actor;
 };
+struct transaction_coordinator_handle {
+  transaction_coordinator_actor actor;
+};
 
 // Null for a null actor.
 template <class Handle>

@@ -25,6 +25,7 @@ namespace pessoa::actors {
 struct leader_handle;
 struct replica_handle;
 struct coordinator_handle;
+struct transaction_coordinator_handle;
 
 struct partition_move {
   std::vector<node_id> target;
@@ -49,6 +50,12 @@ struct partition_route {
   std::shared_ptr<const coordinator_handle> coordinator;
   bool pinned = false;
   std::shared_ptr<const partition_move> move = nullptr; // null: it does not move
+  // When `local` leads a partition of the transactions topic.
+  std::shared_ptr<const transaction_coordinator_handle> transaction_coordinator = nullptr;
+
+  [[nodiscard]] bool is_coordinated_here() const {
+    return coordinator != nullptr || transaction_coordinator != nullptr;
+  }
 };
 
 struct topic_route {

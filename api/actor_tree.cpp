@@ -23,8 +23,8 @@ void add_partition_actors(std::vector<actor_entry>& out, const actors::topic_rou
   const partition_id partition{static_cast<int32_t>(index)};
   out.push_back({"replica", 2, topic.name, partition, route.epoch, unless_self(route.leader, self)});
   if (route.local != nullptr) out.push_back({"leader", 3, topic.name, partition, route.epoch});
+  if (route.is_coordinated_here()) out.push_back({"coordinator", 2, topic.name, partition, route.epoch});
   if (route.coordinator == nullptr) return;
-  out.push_back({"coordinator", 2, topic.name, partition, route.epoch});
   for (const auto& [group, count] : members)
     if (partition_of_group(group, topic.partitions.size()) == partition)
       out.push_back({.role = "member", .depth = 3, .group = group, .count = count});

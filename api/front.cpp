@@ -2,6 +2,7 @@
 
 #include "api/bridge.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/kafka_topic_config.hpp"
 
@@ -42,10 +43,10 @@ result<void> refuse_kafka_only_settings(const caller& who, const std::map<std::s
 }
 
 // The settings are stored too, because a node of an earlier release goes by the stored ones.
-create_topic_request as_offsets_topic(create_topic_request request, int32_t partitions) {
-  request.name = offsets_topic;
-  if (request.partitions == -1) request.partitions = partitions;
-  request.config = effective_config(offsets_topic, std::move(request.config));
+create_topic_request as_internal_topic(create_topic_request request, int32_t offsets_partitions) {
+  if (request.partitions == -1)
+    request.partitions = request.name == offsets_topic ? offsets_partitions : transactions_topic_partitions;
+  request.config = effective_config(request.name, std::move(request.config));
   return request;
 }
 
@@ -122,6 +123,11 @@ admission front::produce(produce_request request, actors::responder_ptr<protocol
     reply->answer(command.error());
     return out;
   }
+  if (auto level = (*command)->facts.header.transactional() ? check_upgraded(*snapshot) : result<void>{};
+      !level) {
+    reply->answer(level.error());
+    return out;
+  }
   (*command)->reply = std::move(reply);
   send_batch(*snapshot, **topic, partition, std::move(*command));
   out.accepted = true;
@@ -184,15 +190,40 @@ kj::Promise<result<protocol::groups_listed>> front::list_groups() {
   });
 }
 
-kj::Promise<result<void>> front::ensure_offsets_topic() {
-  if (routes()->find(offsets_topic) != nullptr) return result<void>{};
+kj::Promise<result<void>> front::ensure_internal_topic(std::string_view name) {
+  if (auto level = name == transactions_topic ? check_upgraded(*routes()) : result<void>{}; !level)
+    return level;
+  if (routes()->find(name) != nullptr) return result<void>{};
+  create_topic_request request;
+  request.name = name;
   // The node creates it for itself, so it is not the caller's change.
-  return send_to_controller(as_offsets_topic({}, offsets_partitions()))
+  return send_to_controller(as_internal_topic(std::move(request), offsets_partitions()))
       .then([this](result<controller_outcome> made) -> kj::Promise<result<void>> {
         // Another node may have been faster.
         if (!made && made.error().code != ec::topic_exists) return result<void>{made.error()};
         return all_ready().then([] { return result<void>{}; });
       });
+}
+
+// -- transactions ---
+
+kj::Promise<result<protocol::transaction_answer>>
+front::ask_transaction(protocol::transaction_request request) {
+  using outcome = result<protocol::transaction_answer>;
+  const auto id = *protocol::transactional_id_of(request);
+  const auto snapshot = routes();
+  const auto* topic = snapshot->find(transactions_topic);
+  if (topic == nullptr || snapshot->feature_level < feature_level_2)
+    return outcome{ec::not_leader, "there is no transaction coordinator yet"};
+  const bool aborts = std::holds_alternative<protocol::force_abort>(request);
+  auto sent = send_to_transactions(partition_of_group(id, topic->partitions.size()), std::move(request));
+  return aborts ? logged("aborted the transaction of " + pessoa::quoted(id), kj::mv(sent)) : kj::mv(sent);
+}
+
+void front::request_abort(const partition_key& key, const producer_identity& producer) {
+  log().info("admin",
+             joined(to_string(who_), " asked to abort the transaction of producer ", producer.producer));
+  send_abort(key, producer);
 }
 
 // -- the cluster ---
@@ -207,7 +238,7 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
     return result<controller_outcome>{checked.error()};
   if (auto level = check_upgraded(*routes()); !level && !request.assignment.empty())
     return result<controller_outcome>{level.error()};
-  if (request.name == offsets_topic) request = as_offsets_topic(std::move(request), offsets_partitions());
+  if (is_internal_topic(request.name)) request = as_internal_topic(std::move(request), offsets_partitions());
   if (request.partitions == -1) request.partitions = default_partitions();
   if (request.validate_only) return send_to_controller(std::move(request));
   auto action = "created topic " + pessoa::quoted(request.name);

@@ -17,6 +17,7 @@
 #include "api/produce_request.hpp"
 #include "protocol/group/requests.hpp"
 #include "protocol/metadata/topic_rules.hpp"
+#include "protocol/transaction/requests.hpp"
 #include "schema/batch/record_page.hpp"
 #include "schema/seams/io_loop.hpp"
 #include "schema/seams/log_sink.hpp"
@@ -64,6 +65,7 @@ struct fetched_records {
   record_page page;
   offset high_watermark{0}, log_start{0};
   std::shared_ptr<void> charge; // the page's share of the memory for replies
+  offset last_stable{0};
 };
 
 class front {
@@ -170,8 +172,21 @@ public:
   virtual kj::Promise<result<protocol::groups_listed>> groups_of(partition_id partition) = 0;
   // All groups that this node coordinates. Errors: overloaded.
   kj::Promise<result<protocol::groups_listed>> list_groups();
-  // Creates the offsets topic unless it exists.
-  kj::Promise<result<void>> ensure_offsets_topic();
+  // Creates the offsets topic or the transactions topic unless it exists. Error also: unsupported_version.
+  kj::Promise<result<void>> ensure_internal_topic(std::string_view name);
+
+  // -- transactions ---
+  // Asks the coordinator of the request's transactional id, if it is here. Errors: not_leader, and those of
+  // protocol::transaction_coordinator::handle. Requires: the request names an id.
+  kj::Promise<result<protocol::transaction_answer>> ask_transaction(protocol::transaction_request request);
+  // The ids in one partition of the transactions topic. Errors: not_leader, overloaded.
+  kj::Promise<result<protocol::transaction_answer>> transactions_of(partition_id partition) {
+    return send_to_transactions(partition, protocol::list_transactions{});
+  }
+  // The producers and open transactions of a partition that this node leads.
+  virtual kj::Promise<result<std::shared_ptr<const producer_table>>> producers(const partition_key& key) = 0;
+  // Asks the producer's coordinator to abort what is open in that partition. There is no answer.
+  void request_abort(const partition_key& key, const producer_identity& producer);
 
   // -- the cluster ---
   // Decided by the controller and applied on this node. Errors: the controller's; unknown_result when it was, or may have
@@ -204,6 +219,9 @@ private:
                                                     offset before) = 0;
   virtual kj::Promise<result<protocol::group_answer>> send_to_group(const std::string& group,
                                                                     protocol::group_request request) = 0;
+  virtual kj::Promise<result<protocol::transaction_answer>>
+  send_to_transactions(partition_id partition, protocol::transaction_request request) = 0;
+  virtual void send_abort(const partition_key& key, const producer_identity& producer) = 0;
   virtual kj::Promise<result<controller_outcome>> send_to_controller(controller_request request) = 0;
 
   // Logs "CALLER ACTION" once `done` has succeeded.

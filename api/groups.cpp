@@ -33,8 +33,8 @@ result<void> check_deletion(const protocol::offsets_deleted& done, const std::st
 } // namespace
 
 std::optional<group_partition> find_group_partition(const actors::routing_snapshot& routes,
-                                                    std::string_view group) {
-  auto* topic = routes.find(offsets_topic);
+                                                    std::string_view group, std::string_view internal_topic) {
+  auto* topic = routes.find(internal_topic);
   if (topic == nullptr) return std::nullopt;
   auto index = partition_of_group(group, topic->partitions.size());
   return group_partition{{topic->id, index}, topic->find(index)};

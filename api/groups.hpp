@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/front.hpp"
+#include "schema/internal_topics.hpp"
 
 namespace pessoa::api {
 
@@ -10,9 +11,10 @@ struct group_partition {
   partition_key key;
   const actors::partition_route* route; // in the snapshot; its leader is the coordinator
 };
-// nullopt: the cluster has never had a group.
+// nullopt: the cluster has never had a group. With the transactions topic, the same for a transactional id.
 std::optional<group_partition> find_group_partition(const actors::routing_snapshot& routes,
-                                                    std::string_view group);
+                                                    std::string_view group,
+                                                    std::string_view internal_topic = offsets_topic);
 
 // Finds the partitions by their topic's id, or by its name if there is no id.
 // Error: unknown_partition.

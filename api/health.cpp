@@ -123,6 +123,23 @@ void add_notes(const actors::routing_snapshot& routes, std::vector<std::string>&
                   + " being restored, and closed to clients until 'pessoa restore' has finished");
 }
 
+void add_transactions(const node_view& view, std::vector<std::string>& notes) {
+  constexpr int64_t old_ms = 60'000, lost_shown_ms = 24 * 3'600'000;
+  partition_reasons lines{notes, "partitions with old open transactions"};
+  auto add = [&](const actors::open_transaction& about, const std::string& what) {
+    if (const auto* topic = view.routes->find(about.partition.topic))
+      lines.add(*topic, static_cast<size_t>(about.partition.index.value()),
+                "the transaction of producer " + std::to_string(about.producer.value()) + what);
+  };
+  if (const auto& lost = view.lost_transaction; lost && view.wall - lost->since < lost_shown_ms)
+    add(*lost, " was aborted, because its coordinator has lost it: check whether it was committed elsewhere");
+  for (const auto& open : view.open_transactions)
+    if (const auto age = view.wall - open.since; age >= old_ms)
+      add(open, " has been open for " + std::to_string(age / 1000)
+                    + " s, and readers wait for it: 'pessoa txn list' names it");
+  lines.end();
+}
+
 void add_losses(const actors::routing_snapshot& routes, std::vector<std::string>& reasons) {
   partition_reasons lost{reasons, "losses"};
   for (auto& loss : routes.losses) {
@@ -199,6 +216,9 @@ health_verdict judge_health(const node_view& view) {
   add_losses(*routes, verdict.reasons);
   add_marks(*routes, verdict.reasons);
   add_notes(*routes, verdict.notes);
+  add_transactions(view, verdict.transaction_notes);
+  verdict.notes.insert(verdict.notes.end(), verdict.transaction_notes.begin(),
+                       verdict.transaction_notes.end());
   add_nodes(*routes, view.self, verdict);
   // With two nodes there is one voter: with two voters the loss of either would stop the cluster.
   size_t up = 0;

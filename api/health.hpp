@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/routing.hpp"
+#include "actors/transaction/transaction_watch.hpp"
 
 #include <string>
 #include <vector>
@@ -13,7 +14,10 @@ struct node_view {
   std::shared_ptr<const actors::routing_snapshot> routes;
   node_id self;
   node_id metadata_leader{-1};
-  std::optional<error> refuses_writes; // its disk is full or has failed
+  std::optional<error> refuses_writes;                          // its disk is full or has failed
+  std::vector<actors::open_transaction> open_transactions = {}; // the oldest of each partition that it leads
+  std::optional<actors::open_transaction> lost_transaction = {};
+  timestamp wall = no_timestamp;
 };
 
 struct health_verdict {
@@ -26,7 +30,8 @@ struct health_verdict {
   uint32_t below_wanted = 0; // fewer replicas than wanted because there are fewer nodes: told, not a reason
   // Copies on this node whose log has failed, while another node leads. Part of `reasons`; other nodes do not know them.
   std::vector<std::string> failed_copies;
-  std::vector<std::string> notes; // about drained and leaving nodes; no reasons
+  std::vector<std::string> notes;             // about drained and leaving nodes; no reasons
+  std::vector<std::string> transaction_notes; // of partitions that this node leads. Part of `notes`
 };
 
 // The cluster, as this node knows it.

@@ -17,10 +17,14 @@ namespace pessoa::api {
 // Partitions, each with the offsets whose times are wanted (actors::status_query).
 using replica_queries = std::map<partition_key, std::vector<offset>>;
 
+// The parts of health_verdict that only the answering node knows.
+struct local_health {
+  std::vector<std::string> failed_copies, transaction_notes;
+};
+
 class other_nodes {
 public:
-  // health_verdict::failed_copies of that node.
-  virtual kj::Promise<result<std::vector<std::string>>> failed_replicas(node_id node) = 0;
+  virtual kj::Promise<result<local_health>> health(node_id node) = 0;
   // By partition index. The node knows the offsets of the partitions that it leads, and the failures of its replicas.
   virtual kj::Promise<result<std::vector<actors::partition_status>>>
   partition_statuses(node_id node, const std::string& topic) = 0;

@@ -28,8 +28,6 @@ result<batch_facts> check_batch(const produce_request& request, const topic_conf
   if (request.kafka_checks && facts.header.base_offset != offset{0})
     return error{ec::invalid_record, "a producer's batch begins at offset 0, this one at "
                                          + std::to_string(facts.header.base_offset.value())};
-  if (facts.header.transactional())
-    return error{ec::invalid_record, "the batch is transactional, and transactions are not supported yet"};
   return facts;
 }
 
@@ -41,6 +39,8 @@ make_produce_command(produce_request request, const topic_config& config, int32_
   if (request.acks < -1 || request.acks > 1)
     return error{ec::invalid_required_acks,
                  "acks " + std::to_string(request.acks) + " is not one of -1 (all), 1 and 0"};
+  if (facts.header.transactional() && request.acks != -1)
+    return error{ec::invalid_required_acks, "a transaction needs acks=all"};
   auto command = std::make_shared<actors::produce_command>();
   command->facts = facts;
   command->batch = std::move(request.batch);
@@ -48,6 +48,7 @@ make_produce_command(produce_request request, const topic_config& config, int32_
   command->level = static_cast<protocol::acks>(request.acks);
   command->deadline = request.deadline;
   command->known_epoch = request.known_epoch;
+  command->adds_partition = request.adds_partition;
   return command;
 }
 

@@ -15,8 +15,9 @@ struct produce_request {
   int16_t acks = -1;            // as the client sent it
   instant deadline;
   std::optional<leader_epoch> known_epoch;
-  bool kafka_checks = false; // Kafka's errors for a malformed batch, and its demand for base offset 0
-  bool zstd_allowed = true;  // old versions of Kafka's protocol do not know it
+  bool kafka_checks = false;   // Kafka's errors for a malformed batch, and its demand for base offset 0
+  bool zstd_allowed = true;    // old versions of Kafka's protocol do not know it
+  bool adds_partition = false; // a transactional batch adds its partition to the transaction (KIP-890)
 };
 
 // Checks in Kafka's order (docs/formats/record-batch.md): the batch's form, codec, size, checksum and records, then

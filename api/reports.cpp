@@ -1,5 +1,7 @@
 #include "api/reports.hpp"
 
+#include "schema/internal_topics.hpp"
+
 #include <kj/vector.h>
 
 namespace pessoa::api {
@@ -86,15 +88,18 @@ void add_remote_statuses(topic_description& out, const remote_statuses& answers,
 kj::Promise<health_verdict> gather_health(front& node, other_nodes& others) {
   auto view = node.view();
   auto verdict = judge_health(view);
-  if (verdict.under_replicated == 0) return verdict;
-  using failures = result<std::vector<std::string>>;
+  if (verdict.under_replicated == 0 && view.routes->find(transactions_topic) == nullptr) return verdict;
+  using failures = result<local_health>;
   kj::Vector<kj::Promise<failures>> asked;
   for (auto& [id, other] : view.routes->nodes)
-    if (id != view.self && !other.fenced) asked.add(others.failed_replicas(id));
+    if (id != view.self && !other.fenced) asked.add(others.health(id));
   return kj::joinPromises(asked.releaseAsArray())
       .then([verdict = std::move(verdict)](kj::Array<failures> answers) mutable {
-        for (auto& answer : answers) // without an answer, a partition still counts as under-replicated
-          if (answer) verdict.reasons.insert(verdict.reasons.end(), answer->begin(), answer->end());
+        for (auto& answer : answers) {
+          if (!answer) continue; // a partition still counts as under-replicated
+          std::ranges::move(answer->failed_copies, std::back_inserter(verdict.reasons));
+          std::ranges::move(answer->transaction_notes, std::back_inserter(verdict.notes));
+        }
         return std::move(verdict);
       });
 }

@@ -88,6 +88,8 @@ pessoa_library(pessoa_kafka
     handlers/sliced_reply.cpp
     handlers/sync_group.cpp
     handlers/topic_settings.cpp
+    handlers/transaction_admin.cpp
+    handlers/transactions.cpp
     handlers/unregister_broker.cpp
     server.cpp
     service.cpp

@@ -19,13 +19,15 @@ bool is_for_a_partition(api_key asked) {
   case api_key::list_offsets:
   case api_key::offset_for_leader_epoch:
   case api_key::delete_records:
+  case api_key::describe_producers:
+  case api_key::write_txn_markers:
     return true;
   default:
     return false;
   }
 }
 
-// The requests that go to the coordinator of a group. Members end at any number that does not speak of coordinators.
+// The requests that go to the coordinator of a group or a transaction. Clients end at any number that does not speak of coordinators.
 bool is_for_a_coordinator(api_key asked) {
   switch (asked) {
   case api_key::offset_commit:
@@ -40,6 +42,12 @@ bool is_for_a_coordinator(api_key asked) {
   case api_key::offset_delete:
   case api_key::consumer_group_heartbeat:
   case api_key::consumer_group_describe:
+  case api_key::add_partitions_to_txn:
+  case api_key::add_offsets_to_txn:
+  case api_key::end_txn:
+  case api_key::txn_offset_commit:
+  case api_key::describe_transactions:
+  case api_key::list_transactions:
     return true;
   default:
     return false;
@@ -146,6 +154,19 @@ int16_t disk_trouble(api_key asked, int16_t version) {
   return asked == api_key::fetch && version <= 5 ? not_leader_or_follower : storage_error;
 }
 
+// Older versions know no number for a fenced producer but that of a stale epoch.
+int16_t fenced_number(api_key asked, int16_t version) {
+  const bool knows = asked == api_key::init_producer_id
+                         ? version >= 4
+                         : asked != api_key::produce && asked != api_key::txn_offset_commit && version >= 2;
+  return describe(knows ? ec::producer_fenced : ec::invalid_producer_epoch).kafka_number;
+}
+
+int16_t abortable_number(api_key asked, int16_t version) {
+  const bool knows = version >= (asked == api_key::produce ? 11 : 4);
+  return describe(knows ? ec::transaction_aborted : ec::invalid_transaction_state).kafka_number;
+}
+
 // Hints for users of Kafka's clients, who know its settings and tools. Other errors keep their general hint.
 std::optional<std::string_view> hint_for_kafka(ec code) {
   switch (code) {
@@ -215,6 +236,10 @@ int16_t kafka_number(ec code, api_key asked, int16_t version) {
   case ec::denied: // these two are denied only on internal topics, for which Kafka has this number
     return asked == api_key::produce || asked == api_key::delete_records ? invalid_topic
                                                                          : describe(code).kafka_number;
+  case ec::producer_fenced:
+    return fenced_number(asked, version);
+  case ec::transaction_aborted:
+    return abortable_number(asked, version);
   case ec::disk_full:
   case ec::storage_failed:
     return disk_trouble(asked, version);

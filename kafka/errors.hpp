@@ -24,10 +24,11 @@ enum class number : int16_t {
   invalid_request = 42,
   unsupported_for_message_format = 43,
   policy_violation = 44,
-  transactional_id_authorization_failed = 53,
+  operation_not_attempted = 55,
   fetch_session_id_not_found = 70,
   listener_not_found = 72,
   offset_not_available = 78,
+  transactional_id_not_found = 105,
   mismatched_endpoint_type = 114,
   unsupported_endpoint_type = 115,
 };

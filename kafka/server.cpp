@@ -64,6 +64,14 @@ constexpr std::array rows{
     row_of<describe_log_dirs_handler>(),
     row_of<consumer_group_heartbeat_handler>(),
     row_of<consumer_group_describe_handler>(),
+    row_of<add_partitions_to_txn_handler>(),
+    row_of<add_offsets_to_txn_handler>(),
+    row_of<end_txn_handler>(),
+    row_of<write_txn_markers_handler>(),
+    row_of<txn_offset_commit_handler>(),
+    row_of<describe_producers_handler>(),
+    row_of<describe_transactions_handler>(),
+    row_of<list_transactions_handler>(),
 };
 static_assert(rows.size() == api_promises.size(), "what is promised has a handler");
 

@@ -57,6 +57,7 @@ pessoa_library(pessoa_node_rpc
     rpc/remote_nodes.cpp
     rpc/restore.cpp
     rpc/session.cpp
+    rpc/transactions.cpp
     rpc/translate.cpp
   LINK pessoa_node_io pessoa_api pessoa_actors) # the latter for actors/events.cpp
 
@@ -83,6 +84,7 @@ find_package(spdlog REQUIRED)
 pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
   SOURCES
     front.cpp
+    front_transactions.cpp
     log_stderr.cpp
     member_registry.cpp
     metrics/group_lag.cpp

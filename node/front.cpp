@@ -149,10 +149,11 @@ kj::Promise<result<fetched_records>> front::fetch_records(const topic_id& topic,
                                                           const page_limits& limits) {
   auto decode = [replies = replies_, from = command->from,
                  limits](const actors::fetched& read) -> result<fetched_records> {
-    PESSOA_TRY(auto page, read_record_page(read.batches, from, limits));
+    PESSOA_TRY(auto page, read_record_page(without_aborted(read.batches, read.aborted), from, limits));
     auto charge = reserve(*replies, page.bytes);
     if (!charge) return error{ec::overloaded, "replies that are not sent yet fill the memory for replies"};
-    return fetched_records{std::move(page), read.high_watermark, read.log_start, std::move(charge)};
+    return fetched_records{std::move(page), read.high_watermark, read.log_start, std::move(charge),
+                           read.stable_end()};
   };
   return fetch(topic, partition, std::move(command))
       .then([this, decode](result<actors::fetched> read) -> kj::Promise<result<fetched_records>> {
@@ -238,7 +239,8 @@ namespace {
 
 // Requests of a member, whose order matters.
 bool speaks_as_member(const protocol::group_request& request) {
-  if (auto* commit = std::get_if<protocol::commit_offsets>(&request)) return commit->generation >= 0;
+  if (auto* commit = std::get_if<protocol::commit_offsets>(&request))
+    return commit->generation >= 0 && !commit->transaction;
   return std::holds_alternative<protocol::join_group>(request)
          || std::holds_alternative<protocol::sync_group>(request)
          || std::holds_alternative<protocol::group_heartbeat>(request)

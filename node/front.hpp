@@ -70,6 +70,8 @@ public:
   void end_members() override;
   [[nodiscard]] std::map<std::string, size_t> members_by_group() const override;
 
+  kj::Promise<result<std::shared_ptr<const producer_table>>> producers(const partition_key& key) override;
+
   kj::Promise<void> all_ready() override;
   kj::Promise<result<metadata_index>> applied(metadata_index index, uint32_t timeout_ms) override;
   kj::Promise<result<producer_id>> new_producer_id() override;
@@ -81,6 +83,9 @@ private:
                                             offset before) override;
   kj::Promise<result<protocol::group_answer>> send_to_group(const std::string& group,
                                                             protocol::group_request request) override;
+  kj::Promise<result<protocol::transaction_answer>>
+  send_to_transactions(partition_id partition, protocol::transaction_request request) override;
+  void send_abort(const partition_key& key, const producer_identity& producer) override;
   kj::Promise<result<controller_outcome>> send_to_controller(controller_request request) override;
 
   // The partition a request is for, on this node.

@@ -7,7 +7,13 @@
 namespace pessoa::node {
 
 inline api::node_view view_of(const actors::environment& env) {
-  return {env.routes->load(), env.self, env.metadata_leader.load(), env.commits->refusing()};
+  return {env.routes->load(),
+          env.self,
+          env.metadata_leader.load(),
+          env.commits->refusing(),
+          env.open_transactions.oldest(),
+          env.open_transactions.last_lost(),
+          env.time->wall()};
 }
 
 } // namespace pessoa::node

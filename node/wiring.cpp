@@ -177,6 +177,9 @@ result<void> running_node::open_stores() {
   env_.removed = [this] { read_pool_->post([this] { stop_clients([] {}); }); };
   env_.coordinator_log_records = settings_.coordinator_log_records;
   env_.groups.offsets_retention = settings_.offsets_retention;
+  env_.groups.producers_max = settings_.producers_max;
+  env_.groups.producer_expiry = settings_.producer_expiry;
+  env_.transactions.timeout_max = settings_.transaction_timeout_max;
   env_.groups.consumer_session = settings_.group_session;
   // Opening the log makes its directory, and durably. Made here, one after the other, thousands of partitions would wait.
   env_.create_partition = [this](const partition_key& key) { return directory_->partition_path(key); };

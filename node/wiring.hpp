@@ -167,7 +167,6 @@ private:
     std::unique_ptr<stream_listener> listener;
   };
   std::vector<kafka_endpoint> kafka_;
-  std::atomic<uint64_t> kafka_connections_{0}; // so far
   std::unique_ptr<http_server> http_;
   std::mutex life_mutex_; // serve() against stop()
   bool stopping_ = false; // under it

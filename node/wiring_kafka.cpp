@@ -73,7 +73,7 @@ void running_node::serve_kafka(kafka_endpoint& endpoint, const kafka_listener_bu
   auto make_front = [this](io_loop& loop, api::caller who) -> std::unique_ptr<api::front> {
     return std::make_unique<front>(services_, loop, std::move(who),
                                    byte_budget::make(connection_bytes_budget, services_.replies),
-                                   ++kafka_connections_);
+                                   ++env_.kafka_connections);
   };
   endpoint.listener =
       node::serve_kafka(std::move(endpoint.socket), loops_, budgets, kafka::make_service(std::move(service)),

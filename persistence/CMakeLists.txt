@@ -43,6 +43,7 @@ pessoa_library(pessoa_persistence PLANTED
     log/segmented_log.cpp
     log/set_aside.cpp
     log/shared_log.cpp
+    log/transaction_index.cpp
     table/folded_table.cpp
     table/table.cpp
     table/table_head.cpp

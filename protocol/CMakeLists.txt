@@ -2,6 +2,7 @@
 pessoa_library(pessoa_protocol PLANTED
   SOURCES
     coordinator/log_shortening.cpp
+    coordinator/record_queue.cpp
     forming/founding.cpp
     forming/join_list.cpp
     group/classic_members.cpp
@@ -10,6 +11,8 @@ pessoa_library(pessoa_protocol PLANTED
     group/consumer_group.cpp
     group/decision_queue.cpp
     group/group_coordinator.cpp
+    group/group_coordinator_transactions.cpp
+    group/pending_offsets.cpp
     group/group_member.cpp
     group/idle_groups.cpp
     group/partition_shares.cpp
@@ -58,6 +61,7 @@ pessoa_library(pessoa_protocol PLANTED
     partition/partition_leader_followers.cpp
     partition/partition_leader_invariants.cpp
     partition/partition_leader_restore.cpp
+    partition/partition_leader_transactions.cpp
     partition/producer_rules.cpp
     partition/replica_roles.cpp
     partition/waiting_produces.cpp
@@ -69,5 +73,10 @@ pessoa_library(pessoa_protocol PLANTED
     raft/raft_log.cpp
     raft/raft_snapshots.cpp
     raft/voter_choice.cpp
+    transaction/participant.cpp
+    transaction/transaction_coordinator.cpp
+    transaction/transaction_coordinator_markers.cpp
+    transaction/transaction_coordinator_requests.cpp
+    transaction/transaction_state.cpp
   LINK pessoa_schema
   PRIVATE_LINK pessoa_re2)

@@ -6,6 +6,7 @@ pessoa_library(pessoa_schema
     batch/compression.cpp
     batch/compression_gzip.cpp
     batch/compression_lz4.cpp
+    batch/marker.cpp
     batch/compression_snappy.cpp
     batch/compression_zstd.cpp
     records/consumer_assignment.cpp
@@ -18,6 +19,8 @@ pessoa_library(pessoa_schema
     kafka_topic_config.cpp
     base/murmur2.cpp
     records/producer_table.cpp
+    records/transaction_records.cpp
+    records/transaction_table.cpp
     batch/record_batch_builder.cpp
     batch/record_batch_header.cpp
     batch/record_batch_reader.cpp
@@ -47,5 +50,6 @@ pessoa_library(pessoa_wire
     wire/metadata_snapshot.cpp
     wire/peer_codec.cpp
     wire/peer_signal_codec.cpp
+    wire/peer_transaction_codec.cpp
   LINK pessoa_schema CapnProto::capnp-rpc CapnProto::capnp CapnProto::kj-async CapnProto::kj)
 target_include_directories(pessoa_wire PUBLIC $<BUILD_INTERFACE:${CAPNPC_OUTPUT_DIR}>)

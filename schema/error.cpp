@@ -70,6 +70,11 @@ constexpr error_info table[] = {
   {ec::node_removed, "node_removed", 56, c::environment, "empty the data directory; with --join it becomes a new node"},
   {ec::cluster_exists, "cluster_exists", 42, c::environment, "start this node with --join, or give a separate cluster another port with --peer-listen"},
   {ec::topic_restoring, "topic_restoring", 5, c::retriable, "wait for 'pessoa restore', or run it again if it was interrupted"},
+  {ec::producer_fenced, "producer_fenced", 90, c::fatal, "close this producer; give each running instance a transactional.id of its own"},
+  {ec::invalid_transaction_state, "invalid_transaction_state", 48, c::request, "begin a transaction, send, then commit or abort it"},
+  {ec::transaction_aborted, "transaction_aborted", 120, c::request, "nothing of it is visible: repeat it in a new transaction"},
+  {ec::unknown_producer, "unknown_producer", 49, c::fatal, "close this producer, and create a new one"},
+  {ec::invalid_transaction_timeout, "invalid_transaction_timeout", 50, c::request, "lower transaction.timeout.ms, or raise the nodes' transaction-timeout-max"},
 };
 // clang-format on
 

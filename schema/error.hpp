@@ -70,7 +70,13 @@ enum class ec : uint16_t {
   node_removed,    // the directory belongs to a node that is no member any more
   cluster_exists,  // --new at an address where a running cluster expects a member
   topic_restoring, // a restore has not finished
-  end_of_list_,    // keep last: the number of entries
+  // -- transactions ---
+  producer_fenced,           // a newer instance, a timeout or an operator has ended this epoch
+  invalid_transaction_state, // the request does not fit the state of the transaction
+  transaction_aborted,       // it is aborted, or has to be; the producer can go on
+  unknown_producer,          // the transactional id has expired, or has another producer id
+  invalid_transaction_timeout,
+  end_of_list_, // keep last: the number of entries
 };
 
 // How a caller can react.

@@ -7,20 +7,29 @@
 
 namespace pessoa {
 
+namespace {
+
+// No retention: coordinators remove replaced records themselves, in whole segments. Batches are large,
+// because one decision about all members of a group is one batch.
+internal_topic coordinator_topic(std::string_view name, std::string_view owner) {
+  return {name,
+          owner,
+          {{"retention.ms", "-1"},
+           {"segment.bytes", std::to_string(16 << 20)},
+           {"max.message.bytes", std::to_string(message_bytes_max)}},
+          {{"cleanup.policy", "delete"},
+           {"retention.bytes", "-1"},
+           {"retention.ms", "-1"},
+           {"max.message.bytes", std::to_string(message_bytes_max)}}};
+}
+
+} // namespace
+
 const internal_topic* find_internal_topic(std::string_view name) {
   // Never destroyed: a client's thread may outlive main().
   static const auto& table = *new std::vector<internal_topic>{
-      // No retention: coordinators remove replaced records themselves, in whole segments. Batches are large,
-      // because one decision about all members of a group is one batch.
-      {offsets_topic,
-       "group coordinators",
-       {{"retention.ms", "-1"},
-        {"segment.bytes", std::to_string(16 << 20)},
-        {"max.message.bytes", std::to_string(message_bytes_max)}},
-       {{"cleanup.policy", "delete"},
-        {"retention.bytes", "-1"},
-        {"retention.ms", "-1"},
-        {"max.message.bytes", std::to_string(message_bytes_max)}}},
+      coordinator_topic(offsets_topic, "group coordinators"),
+      coordinator_topic(transactions_topic, "transaction coordinators"),
   };
   for (auto& topic : table)
     if (topic.name == name) return &topic;
@@ -35,6 +44,14 @@ std::map<std::string, std::string> effective_config(std::string_view topic,
   out.merge(stored);
   out.insert(internal->config.begin(), internal->config.end());
   return out;
+}
+
+result<topic_config> settings_in_force(std::string_view topic,
+                                       const std::map<std::string, std::string>& stored) {
+  PESSOA_TRY(auto settings, topic_config::from(effective_config(topic, stored)));
+  if (is_internal_topic(topic)) settings.flush_messages = 1;
+  settings.may_use_reserve = topic == transactions_topic;
+  return settings;
 }
 
 partition_id partition_of_group(std::string_view group, size_t partition_count) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "schema/ids.hpp"
+#include "schema/topic_config.hpp"
 
 #include <map>
 #include <string>
@@ -12,6 +13,9 @@ namespace pessoa {
 
 // Holds the consumer groups. Kafka's name, which its tools know.
 inline constexpr std::string_view offsets_topic = "__consumer_offsets";
+// Holds the transactional ids.
+inline constexpr std::string_view transactions_topic = "__transaction_state";
+inline constexpr int32_t transactions_topic_partitions = 8;
 
 struct internal_topic {
   std::string_view name;
@@ -31,7 +35,11 @@ struct internal_topic {
 [[nodiscard]] std::map<std::string, std::string> effective_config(std::string_view topic,
                                                                   std::map<std::string, std::string> stored);
 
-// The partition of the offsets topic that holds a group. Its leader is the group's coordinator.
+// The same, parsed. Internal topics always sync. Error: invalid_config.
+result<topic_config> settings_in_force(std::string_view topic,
+                                       const std::map<std::string, std::string>& stored);
+
+// The partition of its internal topic that holds a group or a transactional id. Its leader is the coordinator.
 // Requires: partition_count > 0.
 [[nodiscard]] partition_id partition_of_group(std::string_view group, size_t partition_count);
 

@@ -39,6 +39,8 @@ struct topic_config {
   int64_t min_compaction_lag_ms = 0;         // younger records stay
   // A record without a value stays that long after compaction has first seen it.
   int64_t delete_retention_ms = 24ll * 3600 * 1000;
+  // Not a setting. Transactions must end on a full disk, because retention waits for them.
+  bool may_use_reserve = false;
 
   [[nodiscard]] bool compacts() const {
     return cleanup == cleanup_policy::compact || cleanup == cleanup_policy::compact_and_remove;

@@ -5,6 +5,7 @@
 #include "actors/replica/replica.hpp"
 #include "actors/replica/setting_aside.hpp"
 #include "actors/supervision.hpp"
+#include "actors/transaction/transaction_coordinator.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
@@ -91,7 +92,7 @@ void broker_state::carry_out(const protocol::hosting_effects& effects) {
     auto& local = local_.at(role.key);
     if (local.coordinates != no_epoch && local.coordinates != role.state.epoch) end_coordinator(role.key);
     auto* topic = image_.find(role.key.topic);
-    const bool has_table = topic != nullptr && topic->name == offsets_topic;
+    const bool has_table = topic != nullptr && is_internal_topic(topic->name);
     self->send(local.replica,
                std::make_shared<role_command>(role_command{role.state, role.lives, has_table}));
   }
@@ -200,27 +201,32 @@ void broker_state::leading(const partition_leading& message) {
   if (!hosting_->leading(message.key, message.epoch)) return;
   local_.at(message.key).leader = message.partition;
   if (!links_.current().unreachable.empty()) send_links(message.key);
-  if (auto* topic = image_.find(message.key.topic); topic != nullptr && topic->name == offsets_topic)
-    coordinate(message);
+  if (auto* topic = image_.find(message.key.topic); topic != nullptr && is_internal_topic(topic->name))
+    coordinate(message, *topic);
   book_.changed(message.key);
   changed();
 }
 
-// -- consumer groups: their coordinator lives as long as the epoch of the partition that holds their records ---
+// -- a coordinator lives as long as the epoch of the partition that holds its records ---
 
-void broker_state::coordinate(const partition_leading& message) {
+void broker_state::coordinate(const partition_leading& message, const protocol::topic_state& topic) {
   end_coordinator(message.key);
   auto& local = local_.at(message.key);
-  local.coordinator = self->spawn<caf::monitored>(
-      group_coordinator,
-      group_coordinator_options{env_, message.key, message.epoch, message.partition, local.replica});
+  coordinator_log_options options{env_, message.key, message.epoch, message.partition, local.replica};
+  if (topic.name == offsets_topic)
+    local.coordinator = self->spawn<caf::monitored>(group_coordinator, std::move(options));
+  else
+    local.transaction_coordinator = self->spawn<caf::monitored>(
+        transaction_coordinator, std::move(options), static_cast<int32_t>(topic.partitions.size()));
   local.coordinates = message.epoch;
 }
 
 void broker_state::end_coordinator(const partition_key& key) {
   auto& local = local_.at(key);
   if (local.coordinator != nullptr) self->send(local.coordinator, retire_atom::value);
+  if (local.transaction_coordinator != nullptr) self->send(local.transaction_coordinator, retire_atom::value);
   local.coordinator = nullptr;
+  local.transaction_coordinator = nullptr;
   local.coordinates = no_epoch;
 }
 
@@ -281,7 +287,7 @@ void broker_state::gone(const replica_gone& message) {
 // Replicas and coordinators end without an error, and only when they are asked to.
 void broker_state::on_down(const caf::down_msg& down) {
   if (!peers_.watches(down.source)) {
-    if (down.reason) report_lost_child(*env_, "a replica or group coordinator", down);
+    if (down.reason) report_lost_child(*env_, "a replica or coordinator", down);
   } else if (auto lost = peers_.on_down(down)) {
     link_changed(*lost);
   }
@@ -358,6 +364,7 @@ void broker_state::publish() {
       if (auto* hosted = hosting_->find(key);
           local.leader != nullptr && hosted->leads != no_epoch && hosted->leads == hosted->to_lead)
         send_links(key);
+  announce_routes();
 
   std::vector<ptr<index_wait>> still;
   for (auto& wait : index_waits_) {
@@ -368,6 +375,23 @@ void broker_state::publish() {
   }
   index_waits_ = std::move(still);
   check_ready();
+}
+
+void broker_state::announce_routes() {
+  const auto* topic = image_.find(transactions_topic);
+  if (topic == nullptr) return;
+  for (auto each = local_.lower_bound({topic->id, partition_id{0}});
+       each != local_.end() && each->first.topic == topic->id; ++each)
+    if (each->second.transaction_coordinator != nullptr)
+      self->send(each->second.transaction_coordinator, routes_atom::value);
+  std::vector<leader_epoch> epochs;
+  for (const auto& partition : topic->partitions)
+    epochs.push_back(partition.epoch);
+  if (std::exchange(transaction_epochs_, epochs) == epochs) return;
+  for (const auto& [key, local] : local_) {
+    if (local.coordinator != nullptr) self->send(local.coordinator, routes_atom::value);
+    if (local.leader != nullptr) caf::anon_send(local.leader, routes_atom::value);
+  }
 }
 
 bool broker_state::update_links() {
@@ -431,6 +455,8 @@ void broker_state::upkeep() {
     auto& [key, local] = *next;
     if (hosting_->find(key)->stage == replica_stage::open) self->send(local.replica, upkeep_atom::value);
     if (local.coordinator != nullptr) self->send(local.coordinator, upkeep_atom::value);
+    if (local.transaction_coordinator != nullptr)
+      self->send(local.transaction_coordinator, upkeep_atom::value);
     looked_after_ = key;
   }
   if (next == local_.end()) looked_after_.reset();

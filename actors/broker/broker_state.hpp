@@ -68,7 +68,9 @@ private:
   void remove_old_journal();
   void end_replica(const partition_key& key, bool remove, bool set_aside = false);
   void expire_set_aside();
-  void coordinate(const partition_leading& message);
+  void coordinate(const partition_leading& message, const protocol::topic_state& topic);
+  // Tells transaction coordinators and their participants of the new routes.
+  void announce_routes();
   void end_coordinator(const partition_key& key);
   void list_leftovers();
   void look_after_node();
@@ -91,6 +93,7 @@ private:
 
   route_book book_;
   bool publish_pending_ = false;
+  std::vector<leader_epoch> transaction_epochs_; // of the transactions topic, as last announced
   peer_monitor peers_;
   protocol::reachability_tracker links_;
   bool links_tick_pending_ = false;

@@ -32,6 +32,8 @@ partition_route route_of(const protocol::partition_state& wanted, const partitio
   if (wanted.leader == self && hosted->leads == wanted.epoch) {
     route.local = make_handle<leader_handle>(found->second.leader);
     route.coordinator = make_handle<coordinator_handle>(found->second.coordinator);
+    route.transaction_coordinator =
+        make_handle<transaction_coordinator_handle>(found->second.transaction_coordinator);
   }
   return route;
 }

@@ -15,7 +15,8 @@ struct local_replica {
   replica_actor replica;               // null while its log is not open
   leader_actor leader;                 // of the epoch that it serves
   group_coordinator_actor coordinator; // beside the leader of a partition of the offsets topic
-  leader_epoch coordinates = no_epoch; // in this epoch
+  transaction_coordinator_actor transaction_coordinator; // likewise, of the transactions topic
+  leader_epoch coordinates = no_epoch;                   // in this epoch
 };
 using local_replicas = std::map<partition_key, local_replica>;
 

@@ -83,7 +83,8 @@ public:
 private:
   result<void> read(persistence::partition_log& log) {
     while (!rules_.knows_all() && bytes_ < piece_bytes) {
-      PESSOA_TRY(auto got, log.read(rules_.reads_from(), log.log_end(), piece_bytes));
+      PESSOA_TRY(auto got, log.read_with_aborted(rules_.reads_from(), log.log_end(), piece_bytes));
+      rules_.add_aborted(got.aborted);
       if (got.data.empty()) return error{ec::offset_out_of_range, "the log was truncated meanwhile"};
       bytes_ += got.data.size();
       for (byte_view rest = got.data; !rest.empty() && !rules_.knows_all();) {
@@ -122,9 +123,9 @@ private:
   bool completed_ = false;
 };
 
-void compactor::go_on(const topic_config& config, offset high_watermark, offset cleaned_by_all) {
+void compactor::go_on(const topic_config& config, offset last_stable, offset cleaned_by_all) {
   if (working_ || resting_ || rolling_) return;
-  if (!round_) begin(config, high_watermark, cleaned_by_all);
+  if (!round_) begin(config, last_stable, cleaned_by_all);
   if (!round_ || round_->alone()) return;
   working_ = true;
   options_.env->reads->post([log = options_.log, round = round_, tell = options_.tell]() mutable {
@@ -135,12 +136,14 @@ void compactor::go_on(const topic_config& config, offset high_watermark, offset 
   });
 }
 
-void compactor::begin(const topic_config& config, offset high_watermark, offset cleaned_by_all) {
+void compactor::begin(const topic_config& config, offset last_stable, offset cleaned_by_all) {
   auto& env = *options_.env;
   auto& log = *options_.log;
   if (!config.compacts() || log.failed() || (not_before_ && env.time->now() < *not_before_)) return;
   auto wall = env.time->wall();
-  auto there = log.backlog(high_watermark, wall - config.min_compaction_lag_ms);
+  // A follower may lack a marker that its leader has committed.
+  last_stable = std::min(last_stable, log.oldest_open_transaction().value_or(last_stable));
+  auto there = log.backlog(last_stable, wall - config.min_compaction_lag_ms);
   if (!tombstones_) tombstones_ = protocol::kept_tombstones::unknown(wall, config);
   const bool purges = there.clean_bytes > 0 && tombstones_->removable(wall, cleaned_by_all);
   if (!purges

@@ -29,8 +29,8 @@ public:
 
   void woken() { resting_ = false; }
   // At upkeep, and when it is woken: goes on with a round, begins one that is due, or closes an old segment. Leaves records above
-  // the high watermark, and tombstones above `cleaned_by_all`.
-  void go_on(const topic_config& config, offset high_watermark, offset cleaned_by_all);
+  // the last stable offset, and tombstones above `cleaned_by_all`.
+  void go_on(const topic_config& config, offset last_stable, offset cleaned_by_all);
   // A piece beside the writer is over. Ignores results of an earlier role.
   void finished(const compaction_done& done);
 
@@ -44,7 +44,7 @@ public:
 private:
   class round;
 
-  void begin(const topic_config& config, offset high_watermark, offset cleaned_by_all);
+  void begin(const topic_config& config, offset last_stable, offset cleaned_by_all);
   void pause_or_end(const result<void>& outcome);
   void retry_later(const error& why);
   void rest(duration pause);

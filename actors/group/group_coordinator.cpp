@@ -13,6 +13,8 @@ group_coordinator(group_coordinator_actor::stateful_pointer<group_coordinator_st
   self->state.start(std::move(options));
   return {
       [self](const ptr<group_command>& m) { self->state.handle(m); },
+      [self](const ptr<transaction_message>& m) { self->state.receive(*m); },
+      [self](routes_atom) { self->state.on_routes(); },
       [self](retire_atom) { self->state.retire(); },
       [self](upkeep_atom) { self->state.upkeep(); },
       [self](const ptr<coordinator_log_event>& m) { self->state.on_log_event(*m); },

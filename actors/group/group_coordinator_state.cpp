@@ -1,5 +1,6 @@
 #include "actors/group/group_coordinator_state.hpp"
 
+#include "actors/transaction/delivery.hpp"
 #include "actors/type_ids.hpp"
 
 #include <caf/send.hpp>
@@ -40,6 +41,9 @@ std::set<std::string> routed_topics::racks_of(const partition_key& partition) co
 
 void group_coordinator_state::start(group_coordinator_options options) {
   env_ = options.env;
+  key_ = options.key;
+  epoch_ = options.epoch;
+  reporter_.emplace(env_->open_transactions, key_);
   ids_.emplace(options.epoch);
   coordinator_log::owner& as_owner = *this;
   log_.emplace(std::move(options), as_owner,
@@ -60,7 +64,8 @@ table_read group_coordinator_state::load_state() {
   return [this](table_view& table) -> result<table_answer> {
     PESSOA_TRY(auto records, protocol::read_active_groups(table));
     return table_answer{[this, records = std::move(records)] {
-      groups_.emplace(*ids_, env_->groups, topics_);
+      groups_.emplace(*ids_, env_->groups, topics_, protocol::participant{key_, epoch_},
+                      env_->kafka_connections.load() + 1);
       groups_->begin(records, env_->time->now());
     }};
   };
@@ -100,6 +105,20 @@ void group_coordinator_state::handle(const ptr<group_command>& command) {
   carry_out();
 }
 
+void group_coordinator_state::receive(const transaction_message& message) {
+  if (!serves()) return;
+  topics_.look(*env_->routes);
+  if (groups_->receive(message, env_->time->now(), env_->time->wall()))
+    report_lost_transaction(*env_, *reporter_, key_, message.producer);
+  carry_out();
+}
+
+void group_coordinator_state::on_routes() {
+  if (!serves()) return;
+  groups_->coordinators_changed(env_->time->now());
+  carry_out();
+}
+
 void group_coordinator_state::on_member_down(const caf::down_msg& down) {
   for (auto id : members_.on_down(down, serves() ? &*groups_ : nullptr, *env_->time))
     open_.erase(id);
@@ -117,8 +136,14 @@ void group_coordinator_state::carry_out() {
     auto command = std::move(found->second);
     open_.erase(found);
     members_.answered(*command);
-    command->reply->answer(std::move(answer));
+    if (auto* committed = std::get_if<protocol::offsets_committed>(&answer); committed && committed->refusal)
+      command->reply->answer(*committed->refusal);
+    else
+      command->reply->answer(std::move(answer));
   }
+  for (auto& message : groups_->take_messages())
+    send_transaction_message(*env_, std::move(message));
+  reporter_->update(groups_->transactions());
   members_.push_rebalances(self, *groups_);
   if (auto query = groups_->next_query()) read_groups(std::move(*query));
   log_->flush();

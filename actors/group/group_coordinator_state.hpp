@@ -45,6 +45,8 @@ struct group_coordinator_state : private coordinator_log::owner {
   void start(group_coordinator_options options);
   void handle(const ptr<group_command>& command);
   void on_member_down(const caf::down_msg& down);
+  void receive(const transaction_message& message);
+  void on_routes();
   void retire();
   void upkeep();
   void tick();
@@ -66,6 +68,9 @@ private:
 
   pointer self;
   environment* env_ = nullptr;
+  partition_key key_;
+  leader_epoch epoch_{0};
+  std::optional<transaction_watch::reporter> reporter_;
   std::optional<coordinator_log> log_;
   std::optional<protocol::member_ids> ids_;
   routed_topics topics_;

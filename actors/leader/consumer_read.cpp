@@ -12,14 +12,17 @@ constexpr size_t segments_max = 64;
 result<fetched> read_segment(const persistence::partition_log& log, const protocol::read_log& read,
                              const fetch_command& command, bool whole_batch) {
   PESSOA_TRY(auto there, log.measure(read.from, read.limit));
-  fetched out{{}, read.from, read.high_watermark, read.log_start, {}, there};
+  fetched out{{}, read.from, read.high_watermark, read.log_start, {}, there, read.last_stable};
   if (there.first_bytes == 0 || (there.first_bytes > read.bytes_max && !whole_batch)) return out;
   // Reserves the bytes that will be in memory: a first batch may be larger than the limit, and there may be
   // less.
   auto bytes_max = std::max<size_t>(there.first_bytes, std::min<uint64_t>(read.bytes_max, there.bytes_left));
   if (command.reserve && !(out.charge = command.reserve(bytes_max)))
     return error{ec::overloaded, "unsent responses have used up the memory for requests"};
-  PESSOA_TRY(auto data, log.read(there.begin.value_or(read.from), read.limit, bytes_max));
+  const auto from = there.begin.value_or(read.from);
+  PESSOA_TRY(auto data, command.committed ? log.read_with_aborted(from, read.limit, bytes_max)
+                                          : log.read(from, read.limit, bytes_max));
+  out.aborted = std::move(data.aborted);
   out.batches = std::move(data.data);
   out.next = data.next;
   return out;
@@ -44,6 +47,9 @@ result<fetched> read_for_consumer(const persistence::partition_log& log, const p
     if (!more || more->batches.empty()) break; // the next fetch begins there, and reports an error
     all.insert(all.end(), more->batches.view().begin(), more->batches.view().end());
     charges->push_back(std::move(more->charge));
+    for (const auto& range : more->aborted) // Kafka's clients need each range once
+      if (std::ranges::count(out.aborted, range.marker, &aborted_range::marker) == 0)
+        out.aborted.push_back(range);
     out.next = more->next;
   }
   out.batches = bytes::take(std::move(all));

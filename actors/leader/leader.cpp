@@ -23,6 +23,8 @@ leader_actor::behavior_type leader(leader_actor::stateful_pointer<leader_state> 
       [self](const ptr<peer_word>& m) { self->state.hear(*m); },
       [self](const ptr<role_command>& m) { self->state.learn(*m); },
       [self](const ptr<links_changed>& m) { self->state.learn(*m); },
+      [self](const ptr<transaction_message>& m) { self->state.receive(*m); },
+      [self](routes_atom) { self->state.on_routes(); },
       [self](retire_atom) { self->state.retire(); },
       [self](const ptr<commit_done>& m) { self->state.commit_finished(*m); },
       [self](const ptr<upkeep_done>& m) { self->state.upkeep_finished(*m); },

@@ -17,8 +17,9 @@ constexpr duration status_wait_max = std::chrono::seconds{2};
 
 peer::replica_data answer_to(const protocol::read_for_follower& read, const persistence::read_batches& data) {
   auto& asked = read.fetch;
-  return {asked.key,        asked.epoch,         asked.life,     asked.from,         data.data,
-          data.append_time, read.high_watermark, read.log_start, read.cleaned_by_all};
+  return {asked.key,           asked.epoch,      asked.life,          asked.from,
+          data.data,           data.append_time, read.high_watermark, read.log_start,
+          read.cleaned_by_all, offset{0},        read.last_stable};
 }
 
 } // namespace
@@ -123,6 +124,9 @@ void leader_state::send_to_follower(const protocol::read_for_follower& read, boo
 }
 
 void leader_state::perform(protocol::tell_follower& word) {
+  const auto* diverged = std::get_if<peer::replica_diverged>(&word.what);
+  if (diverged != nullptr && word.begins_anew && log_->has_transactions())
+    return send_with_markers(word.to, *diverged);
   env_->peers->send(word.to, std::move(word.what));
 }
 

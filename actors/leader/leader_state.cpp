@@ -51,6 +51,8 @@ void leader_state::start(leader_options options) {
       [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); }});
   late_sync_.emplace(*env_->reads, log_,
                      [me = leader_actor{self}] { caf::anon_send(me, upkeep_atom::value); });
+  reporter_.emplace(env_->open_transactions, leader_->key());
+  reporter_->update(leader_->transactions());
   tell_of_late_syncs();
   env_->counters->leaderships.fetch_add(1, std::memory_order_relaxed);
   record_leadership(*env_, event_kind::elected, leader_->key(), leader_->epoch());
@@ -83,8 +85,13 @@ void leader_state::produce(const ptr<produce_command>& first) {
   for (auto command = first; command != nullptr;) {
     auto next = std::exchange(command->next, nullptr);
     auto id = next_id_++;
-    produce_input input{
-        id, command->facts, command->level, command->deadline, command->known_epoch, command->restored};
+    produce_input input{id,
+                        command->facts,
+                        command->level,
+                        command->deadline,
+                        command->known_epoch,
+                        command->restored,
+                        command->adds_partition};
     open_.emplace(id, open_request{std::move(command)});
     perform(leader_->produce(input, env_->time->now(), env_->time->wall()));
     command = std::move(next);
@@ -100,7 +107,8 @@ void leader_state::fetch(const ptr<fetch_command>& command) {
                     command->bytes_max,
                     command->deadline,
                     command->known_epoch,
-                    command->epoch_before};
+                    command->epoch_before,
+                    command->committed};
   command->id = id;
   open_.emplace(id, open_request{command});
   env_->counters->fetches.fetch_add(1, std::memory_order_relaxed);
@@ -132,6 +140,7 @@ void leader_state::query(const ptr<offset_query>& query) {
 void leader_state::answer(const ptr<offset_query>& query, const result<void>& confirmed) {
   if (!confirmed) return query->reply->answer(confirmed.error());
   auto log_end = leader_->log_end();
+  const auto limit = query->committed ? leader_->last_stable() : leader_->high_watermark();
   switch (query->at) {
   case offset_query::place::start: {
     auto start = leader_->log_start();
@@ -139,7 +148,8 @@ void leader_state::answer(const ptr<offset_query>& query, const result<void>& co
     return;
   }
   case offset_query::place::end: {
-    query->reply->answer(offset_answer{leader_->high_watermark(), no_timestamp, leader_->epoch(), log_end});
+    const auto epoch = limit < leader_->begin() ? protocol::epoch_at(lineage(), limit) : leader_->epoch();
+    query->reply->answer(offset_answer{limit, no_timestamp, epoch, log_end});
     return;
   }
   case offset_query::place::time:
@@ -147,20 +157,19 @@ void leader_state::answer(const ptr<offset_query>& query, const result<void>& co
     break;
   }
   used_since_upkeep_ = files_open_ = true;
-  env_->reads->post(
-      [log = log_, query, limit = leader_->high_watermark(), log_end, env = env_, replica = replica_] {
-        auto found = query->at == offset_query::place::newest ? newest_record(*log, limit)
-                                                              : log->offset_for_time(query->time, limit);
-        if (!found) return query->reply->answer(after_failed_read(found.error(), log->key(), *env, replica));
-        offset_answer answer;
-        answer.log_end = log_end;
-        if (found->has_value()) {
-          answer.at = (*found)->at;
-          answer.time = (*found)->time;
-          answer.epoch = (*found)->epoch;
-        }
-        query->reply->answer(answer);
-      });
+  env_->reads->post([log = log_, query, limit, log_end, env = env_, replica = replica_] {
+    auto found = query->at == offset_query::place::newest ? newest_record(*log, limit)
+                                                          : log->offset_for_time(query->time, limit);
+    if (!found) return query->reply->answer(after_failed_read(found.error(), log->key(), *env, replica));
+    offset_answer answer;
+    answer.log_end = log_end;
+    if (found->has_value()) {
+      answer.at = (*found)->at;
+      answer.time = (*found)->time;
+      answer.epoch = (*found)->epoch;
+    }
+    query->reply->answer(answer);
+  });
 }
 
 void leader_state::query(const ptr<epoch_query>& query) {
@@ -198,7 +207,11 @@ void leader_state::answer(const ptr<status_query>& query, const result<void>& co
                                  log_->segment_count(),
                                  log_->failed(),
                                  {},
-                                 copied_end()},
+                                 copied_end(),
+                                 0,
+                                 query->with_producers
+                                     ? std::make_shared<const producer_table>(leader_->producers())
+                                     : nullptr},
                 log_, *env_->reads);
 }
 
@@ -214,8 +227,10 @@ void leader_state::apply(const topic_config& config) {
 
 void leader_state::carry_out(protocol::effects effects) {
   perform(std::move(effects));
+  announce_deletions();
   tail_.drop_below(leader_->high_watermark());
   log_->marks().note_high_watermark(leader_->high_watermark());
+  reporter_->update(leader_->transactions());
   next_job();
   if (!committing_) late_sync_->look(env_->time->now());
   schedule_tick();
@@ -271,6 +286,8 @@ void leader_state::perform(answer_produce& answer) {
 }
 
 bool leader_state::answer_from_tail(const read_log& read, fetch_command& command) {
+  // Only the log knows the aborted ranges.
+  if (command.committed && !leader_->transactions().entries().empty()) return false;
   auto cached = tail_.read(read.from, read.limit, read.bytes_max);
   if (!cached) return false;
   auto size = cached->data.size();
@@ -281,7 +298,7 @@ bool leader_state::answer_from_tail(const read_log& read, fetch_command& command
   there.bytes_left = size;
   env_->counters->bytes_out.fetch_add(size, std::memory_order_relaxed);
   command.reply->answer(fetched{std::move(cached->data), cached->next, read.high_watermark, read.log_start,
-                                std::move(charge), there});
+                                std::move(charge), there, read.last_stable});
   return true;
 }
 
@@ -312,8 +329,13 @@ void leader_state::perform(answer_fetch& answer) {
     env_->counters->fetch_errors.fetch_add(1, std::memory_order_relaxed);
     return command->reply->answer(answer.outcome.error());
   }
-  command->reply->answer(
-      fetched{{}, command->from, answer.outcome->high_watermark, answer.outcome->log_start, {}, {}});
+  command->reply->answer(fetched{{},
+                                 command->from,
+                                 answer.outcome->high_watermark,
+                                 answer.outcome->log_start,
+                                 {},
+                                 {},
+                                 leader_->last_stable()});
 }
 
 // -- the log: one job at a time ---
@@ -383,7 +405,7 @@ void leader_state::upkeep() {
 
 void leader_state::compact() {
   leader_->compacted(log_->compacted_end());
-  compactor_->go_on(config_, leader_->high_watermark(), leader_->cleaned_by_all());
+  compactor_->go_on(config_, leader_->last_stable(), leader_->cleaned_by_all());
   next_job();
 }
 
@@ -399,6 +421,7 @@ void leader_state::compacted(const compaction_done& done) {
 }
 
 void leader_state::compact_alone() {
+  used_since_upkeep_ = files_open_ = true;
   run_upkeep(
       [work = compactor_->work_alone()]() -> result<uint64_t> {
         PESSOA_CHECK(work());
@@ -411,7 +434,7 @@ void leader_state::compact_alone() {
 
 void leader_state::look_after() {
   auto start =
-      log_->failed() ? std::nullopt : log_->retention_start(env_->time->wall(), leader_->high_watermark());
+      log_->failed() ? std::nullopt : log_->retention_start(env_->time->wall(), leader_->last_stable());
   if (start) {
     // A replica that cannot remove them (its disk is full) holds the others up for one round.
     const bool waited = retention_.has_value();
@@ -443,21 +466,31 @@ void leader_state::delete_records(const ptr<delete_records_command>& command) {
   if (waiting_deletes_.size() >= waiting_max)
     return command->reply->answer(
         error{ec::overloaded, "too many deletions of records wait for this partition"});
-  if (before == offset{-1}) before = leader_->high_watermark();
+  if (before == offset{-1}) before = leader_->last_stable();
   auto now = env_->time->now();
   command->reply->mark_begun();
   waiting_deletes_.push_back({command, before, now + patience});
-  carry_out(leader_->remove_before(before, now));
+  carry_out({});
+}
+
+// The log start never passes an open transaction.
+void leader_state::announce_deletions() {
+  for (auto& waiting : waiting_deletes_)
+    if (waiting.before <= leader_->last_stable() && !std::exchange(waiting.announced, true))
+      perform(leader_->remove_before(waiting.before, env_->time->now()));
 }
 
 void leader_state::delete_waiting() {
   while (!upkeep_running_ && !waiting_deletes_.empty()) {
-    auto& [command, before, deadline] = waiting_deletes_.front();
+    auto& [command, before, deadline, announced] = waiting_deletes_.front();
     // The log's own start is the durable one; the leader's may be ahead of it.
     if (before <= leader_->removable() && before <= log_->log_start())
       command->reply->answer(log_->log_start());
     else if (before <= leader_->removable())
       move_start(before, command->reply);
+    else if (deadline <= env_->time->now() && !announced)
+      command->reply->answer(
+          error{ec::timed_out, "an open transaction begins below that offset, so nothing was deleted"});
     else if (deadline <= env_->time->now())
       command->reply->answer(error{ec::timed_out,
                                    "not every in-sync replica has removed the records in time; "

@@ -63,6 +63,10 @@ struct leader_state {
   void read_finished(const follower_read& done);
   void answered(const proposal_answered& answer);
 
+  // -- transaction coordinators (leader_transactions.cpp) ---
+  void receive(const transaction_message& message);
+  void on_routes();
+
   // -- from the commit service and the pool ---
   void commit_finished(const commit_done& done);
   void upkeep_finished(const upkeep_done& done);
@@ -96,6 +100,7 @@ private:
     ptr<delete_records_command> command;
     offset before;
     instant deadline;
+    bool announced = false; // to the followers: the last stable offset has reached it
   };
 
   [[nodiscard]] std::vector<protocol::epoch_begin> lineage() const;
@@ -117,11 +122,16 @@ private:
   [[nodiscard]] offset copied_end() const;
   void perform(protocol::tell_follower& word);
   void perform(protocol::propose_in_sync& proposal);
+  void perform(protocol::append_marker& decided);
+  void perform(transaction_message& message);
+  // To a follower that has to begin anew.
+  void send_with_markers(node_id follower, peer::replica_diverged diverged);
 
   bool answer_from_tail(const protocol::read_log& read, fetch_command& command);
   void tell_of_late_syncs() const;
   void next_job();
   void write_waiting();
+  void announce_deletions();
   void delete_waiting();
   void look_after();
   void compact();
@@ -155,6 +165,7 @@ private:
   topic_config config_;
   std::optional<compactor> compactor_;
   std::optional<late_sync> late_sync_;
+  std::optional<transaction_watch::reporter> reporter_;
   bool used_since_upkeep_ = false;
   bool files_open_ = true; // as far as we know, from an earlier role, too: then an idle upkeep closes them
   deadline_timer timer_;

@@ -96,7 +96,7 @@ void following::upkeep() {
 }
 
 void following::compact() {
-  compactor_.go_on(options_.config, rules_.high_watermark(), rules_.cleaned_by_all());
+  compactor_.go_on(options_.config, rules_.last_stable(), rules_.cleaned_by_all());
   next_job();
 }
 
@@ -215,7 +215,8 @@ void following::cut() {
     record_truncation(*options_.env, log().key(), e->to, log().log_end(), e->committed_end);
   run(job::cut, [how = *cut_, env = options_.env](auto& log) -> result<void> {
     auto* truncated = std::get_if<protocol::truncate_log>(&how);
-    if (truncated == nullptr) return log.begin_anew(std::get<protocol::begin_log_at>(how).at);
+    if (auto* anew = std::get_if<protocol::begin_log_at>(&how))
+      return log.begin_anew(anew->at, anew->last_markers);
     if (truncated->set_aside) PESSOA_CHECK(set_tail_aside(*env, log, truncated->to));
     return log.truncate(truncated->to);
   });

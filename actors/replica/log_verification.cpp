@@ -19,6 +19,13 @@ uint64_t hash_of(byte_view data) {
 } // namespace
 
 void log_verification::step(const persistence::partition_log& log) {
+  if (by_key_ && !aborted_) {
+    auto ranges = log.find_aborted(from_, end_);
+    if (!ranges) return static_cast<void>(failure_ = ranges.error());
+    std::erase_if(*ranges,
+                  [this](auto& range) { return range.marker >= end_; }); // other replicas may lack it
+    aborted_.emplace(*ranges);
+  }
   auto verified = log.verify(cursor_, piece_bytes, [this](const batch_header& header, byte_view batch) {
     add_batch(header, batch);
   });
@@ -27,6 +34,8 @@ void log_verification::step(const persistence::partition_log& log) {
 
 void log_verification::add_batch(const batch_header& header, byte_view batch) {
   if (header.next_offset() <= from_ || header.base_offset >= end_) return;
+  if (by_key_ && (header.control() || aborted_->contains(header)))
+    return; // each replica compacts them at its own time
   if (by_key_) return add_records(batch);
   // A replica that began inside a batch has only the rest of it.
   const bool whole_everywhere = from_ == offset{0} || header.base_offset > from_;

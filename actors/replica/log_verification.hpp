@@ -34,6 +34,7 @@ private:
   const bool by_key_;
   persistence::verify_cursor cursor_;
   std::optional<error> failure_;
+  std::optional<aborted_batches> aborted_;
   uint64_t sum_ = 0;
   std::map<uint64_t, uint64_t> newest_; // by the hash of a key: its part of the sum
   bool too_many_keys_ = false;

@@ -18,8 +18,8 @@ struct api_promise {
 
 inline constexpr std::array api_promises{
     // From 0, although 0-2 are refused when used: librdkafka before 2.11.1 turns compression off without it.
-    // To 11: 12 adds partitions to transactions.
-    api_promise{api_key::produce, {0, 11}},
+    // To 12: 13 names topics by id only.
+    api_promise{api_key::produce, {0, 12}},
     // From 4: batch v2. To 16: 17 and 18 are about replicas only.
     api_promise{api_key::fetch, {4, 16}},
     // From 1: 0 has another form of answer. To 10: 11 asks about uploads to tiered storage.
@@ -41,8 +41,13 @@ inline constexpr std::array api_promises{
     api_promise{api_key::create_topics, {2, 7}},
     api_promise{api_key::delete_topics, {1, 6}},
     api_promise{api_key::delete_records, {0, 2}},
-    api_promise{api_key::init_producer_id, {0, 4}},
+    api_promise{api_key::init_producer_id, {0, 5}},
     api_promise{api_key::offset_for_leader_epoch, {2, 4}},
+    api_promise{api_key::add_partitions_to_txn, {0, 3}},
+    api_promise{api_key::add_offsets_to_txn, {0, 4}},
+    api_promise{api_key::end_txn, {0, 5}},
+    api_promise{api_key::write_txn_markers, {1, 1}},
+    api_promise{api_key::txn_offset_commit, {0, 5}},
     api_promise{api_key::describe_configs, {0, 4}},
     api_promise{api_key::alter_configs, {0, 2}},
     api_promise{api_key::describe_log_dirs, {0, 4}},
@@ -56,7 +61,10 @@ inline constexpr std::array api_promises{
     api_promise{api_key::describe_quorum, {0, 2}},
     // Goes with Metadata 11 and 12: clients that find no cluster's operations there ask here.
     api_promise{api_key::describe_cluster, {0, 1}},
+    api_promise{api_key::describe_producers, {0, 0}},
     api_promise{api_key::unregister_broker, {0, 0}},
+    api_promise{api_key::describe_transactions, {0, 0}},
+    api_promise{api_key::list_transactions, {0, 1}},
     // To 1: librdkafka and franz-go speak no other one.
     api_promise{api_key::consumer_group_heartbeat, {0, 1}},
     api_promise{api_key::consumer_group_describe, {0, 1}},

@@ -1,5 +1,6 @@
-// ApiVersions: which APIs there are, and in which versions. No features: none that has a level is there yet.
+// ApiVersions: which APIs there are, and in which versions. The only feature is transaction.version.
 #include "kafka/handlers/handlers.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::kafka {
@@ -23,6 +24,21 @@ api_versions_response::api entry_of(const advertised_api& from) {
   return out;
 }
 
+// Clients that see version 2 use KIP-890's requests at every node, so each node must serve all of them.
+void add_features(const exchange& x, api_versions_response& out) {
+  constexpr int16_t transaction_version = 2, first_with_minimum_0 = 4;
+  const auto& served = x.options->apis.all();
+  const bool capped = served.size() != api_promises.size() || std::ranges::any_of(served, [](auto& api) {
+                        return api.versions != promised(api.api->key);
+                      });
+  const auto level = x.to().routes()->feature_level;
+  if (capped || level < feature_level_2) return;
+  if (x.version >= first_with_minimum_0)
+    out.supported_features.push_back({"transaction.version", 0, transaction_version});
+  out.finalized_features_epoch = level;
+  out.finalized_features.push_back({"transaction.version", transaction_version, transaction_version});
+}
+
 } // namespace
 
 template <>
@@ -37,6 +53,7 @@ kj::Promise<answer> api_versions_handler::handle(exchange x, api_versions_reques
   if (out.error_code == 0)
     for (auto& api : x.options->apis.all())
       out.api_keys.push_back(entry_of(api));
+  if (out.error_code == 0) add_features(x, out);
   return reply(x, out);
 }
 

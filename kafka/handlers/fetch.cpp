@@ -1,8 +1,7 @@
 // Fetch: record batches from where the client stands, as they lie in the log (but see fetched_batches.hpp). How partitions share the bound and how they
 // are waited for: fetch_reads.hpp.
 //
-// Sessions are not kept: every answer names session 0, which makes clients send all their partitions each time. There are
-// no transactions: the last stable offset is the high watermark, and nothing was ever aborted.
+// Sessions are not kept: every answer names session 0, which makes clients send all their partitions each time.
 #include "kafka/handlers/fetch_reads.hpp"
 #include "kafka/handlers/fetched_batches.hpp"
 #include "kafka/handlers/handlers.hpp"
@@ -53,6 +52,7 @@ partition_read read_of(const exchange& x, const fetch_request& asked,
   partition_read out;
   out.partition = partition_id{in.partition};
   out.from = offset{in.fetch_offset};
+  out.committed = asked.isolation_level == read_committed;
   out.bytes_max = bytes_of(in.partition_max_bytes, fetch_bytes_max);
   if (in.current_leader_epoch >= 0) out.known_epoch = leader_epoch{in.current_leader_epoch};
   if (x.version >= 12 && in.last_fetched_epoch >= 0) out.last_epoch = leader_epoch{in.last_fetched_epoch};
@@ -124,7 +124,12 @@ partition_entry entry_of(const open_request& r, const partition_read& from) {
     out.high_watermark = -1;
     return out;
   }
-  out.high_watermark = out.last_stable_offset = from.got.high_watermark.value();
+  out.high_watermark = from.got.high_watermark.value();
+  out.last_stable_offset = from.got.stable_end().value();
+  auto aborted = from.got.aborted;
+  std::ranges::sort(aborted, {}, &aborted_range::first);
+  for (const auto& range : aborted)
+    out.aborted_transactions->push_back({range.producer.value(), range.first.value()});
   out.log_start_offset = from.got.log_start.value();
   out.records = payload{from.got.batches};
   return out;
@@ -184,7 +189,7 @@ bool skip_empty_ends(std::vector<partition_read>& reads) {
   for (auto& read : reads) {
     if (read.got.batches.size() == batch_header_size) {
       const auto header = parse_batch_header(read.got.batches);
-      if (header && header->next_offset() >= read.got.high_watermark) {
+      if (header && header->next_offset() >= read.end()) {
         read.from = header->next_offset();
         read.got.batches = {};
         skipped = true;

@@ -139,6 +139,7 @@ kj::Promise<void> fetch_reads::ask(partition_read& which, size_t bytes_max, bool
   command->whole_batch = whole_batch;
   command->deadline = bounds_.deadline;
   command->known_epoch = which.known_epoch;
+  command->committed = which.committed;
   return to_.fetch(which.topic, which.partition, std::move(command))
       .then([this, &which](result<actors::fetched> outcome) { take(which, std::move(outcome)); });
 }
@@ -172,7 +173,9 @@ kj::Promise<void> fetch_reads::wait() {
     command->whole_batch = count == 1;
     command->deadline = bounds_.deadline;
     command->known_epoch = p.known_epoch;
+    command->committed = p.committed;
     p.got.batches = {};
+    p.got.aborted.clear();
     p.got.charge.reset();
     p.got.next = p.from;
     parked_.push_back(to_.fetch(p.topic, p.partition, std::move(command))

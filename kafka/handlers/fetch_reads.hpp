@@ -30,6 +30,7 @@ struct partition_read {
   offset from{0};
   size_t bytes_max = 0;
   std::optional<leader_epoch> known_epoch, last_epoch; // last_epoch: that wrote the client's last record
+  bool committed = false;
   // -- found ---
   std::optional<error> failed;
   std::optional<protocol::epoch_end>
@@ -38,7 +39,8 @@ struct partition_read {
   bool read = false;   // room was handed out to it in this round
 
   [[nodiscard]] bool settled() const { return failed || diverging; }
-  [[nodiscard]] bool has_data() const { return !settled() && from < got.high_watermark; }
+  [[nodiscard]] offset end() const { return committed ? got.stable_end() : got.high_watermark; }
+  [[nodiscard]] bool has_data() const { return !settled() && from < end(); }
 };
 
 struct fetch_bounds {

@@ -1,5 +1,4 @@
-// FindCoordinator: which node looks after a group. For transactions there is none yet: a transactional producer could only wait
-// for ever, and is told something that ends it.
+// FindCoordinator: which node looks after a group, or a transactional id.
 #include "api/groups.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/sliced_reply.hpp"
@@ -20,26 +19,20 @@ entry refused_entry(int16_t code, std::string text) {
   return out;
 }
 
-entry why_none(int8_t type) {
-  if (type == of_transaction)
-    return refused_entry(+number::transactional_id_authorization_failed,
-                         "transactions are not supported yet: leave transactional.id out");
-  return refused_entry(+number::invalid_request, "there is no such type of coordinator");
-}
-
 // Whether this node would name itself, although it is cut off from the others.
-bool is_cut_off_here(const std::string& group, const actors::routing_snapshot& routes) {
-  auto partition = api::find_group_partition(routes, group);
+bool is_cut_off_here(const std::string& group, std::string_view topic,
+                     const actors::routing_snapshot& routes) {
+  auto partition = api::find_group_partition(routes, group, topic);
   return partition && routes.cut_off(*partition->route);
 }
 
 // The coordinator of one group. Clients wait and ask again while there is none.
-entry find(const std::string& group, const actors::routing_snapshot& routes,
+entry find(const std::string& group, std::string_view topic, const actors::routing_snapshot& routes,
            const std::vector<broker_address>& brokers) {
-  if (is_cut_off_here(group, routes))
+  if (is_cut_off_here(group, topic, routes))
     return refused_entry(+number::coordinator_not_available,
                          "this node is cut off from the others: ask another broker");
-  auto partition = api::find_group_partition(routes, group);
+  auto partition = api::find_group_partition(routes, group, topic);
   auto leader = partition ? partition->route->leader : node_id{-1};
   for (auto& broker : brokers) {
     if (broker.node != leader) continue;
@@ -49,8 +42,7 @@ entry find(const std::string& group, const actors::routing_snapshot& routes,
     out.port = broker.at.port;
     return out;
   }
-  return refused_entry(+number::coordinator_not_available,
-                       "the partition that holds this group has no leader yet");
+  return refused_entry(+number::coordinator_not_available, "the partition that holds it has no leader yet");
 }
 
 kj::Promise<answer> finish(const exchange& x, const find_coordinator_request& asked,
@@ -79,23 +71,28 @@ kj::Promise<answer> finish(const exchange& x, const find_coordinator_request& as
 template <>
 kj::Promise<answer> find_coordinator_handler::handle(exchange x, find_coordinator_request asked) {
   auto type = x.version >= 1 ? asked.key_type : of_group;
-  if (type != of_group) return finish(x, asked, [type](const std::string&) { return why_none(type); });
-  return x.to().ensure_offsets_topic().then(
-      [x, asked = std::move(asked)](result<void> made) -> kj::Promise<answer> {
+  if (type != of_group && type != of_transaction)
+    return finish(x, asked, [](const std::string&) {
+      return refused_entry(+number::invalid_request, "there is no such type of coordinator");
+    });
+  const auto topic = type == of_group ? offsets_topic : transactions_topic;
+  return x.to().ensure_internal_topic(topic).then(
+      [x, topic, asked = std::move(asked)](result<void> made) -> kj::Promise<answer> {
         if (!made)
           return finish(x, asked, [x, made](const std::string&) {
             return refused_entry(x.number_of(made.error().code), client_text(made.error()));
           });
         auto routes = x.to().routes();
-        auto cut_off = [&](const std::string& group) { return is_cut_off_here(group, *routes); };
+        auto cut_off = [&](const std::string& group) { return is_cut_off_here(group, topic, *routes); };
         // librdkafka repeats the question over the same connection, without asking for metadata.
         if ((x.version < 4 ? cut_off(asked.key) : std::ranges::any_of(asked.coordinator_keys, cut_off))
             && x.to().note_cut_off_request())
           return closing(
               {ec::not_leader, "this node is cut off from the others, so the client has to ask another"});
         auto brokers = broker_addresses(x, *routes);
-        return finish(x, asked,
-                      [routes, brokers](const std::string& group) { return find(group, *routes, brokers); });
+        return finish(x, asked, [routes, topic, brokers](const std::string& group) {
+          return find(group, topic, *routes, brokers);
+        });
       });
 }
 

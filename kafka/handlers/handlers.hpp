@@ -6,7 +6,7 @@
 
 namespace pessoa::kafka {
 
-using produce_handler = handler<produce_request, 0, 11>;
+using produce_handler = handler<produce_request, 0, 12>;
 using fetch_handler = handler<fetch_request, 4, 16>;
 using list_offsets_handler = handler<list_offsets_request, 1, 10>;
 using metadata_handler = handler<metadata_request, 0, 12>;
@@ -15,7 +15,7 @@ using api_versions_handler = handler<api_versions_request, 0, 4>;
 using create_topics_handler = handler<create_topics_request, 2, 7>;
 using delete_topics_handler = handler<delete_topics_request, 1, 6>;
 using delete_records_handler = handler<delete_records_request, 0, 2>;
-using init_producer_id_handler = handler<init_producer_id_request, 0, 4>;
+using init_producer_id_handler = handler<init_producer_id_request, 0, 5>;
 using offset_for_leader_epoch_handler = handler<offset_for_leader_epoch_request, 2, 4>;
 using describe_configs_handler = handler<describe_configs_request, 0, 4>;
 using alter_configs_handler = handler<alter_configs_request, 0, 2>;
@@ -42,6 +42,14 @@ using describe_quorum_handler = handler<describe_quorum_request, 0, 2>;
 using unregister_broker_handler = handler<unregister_broker_request, 0, 0>;
 using list_config_resources_handler = handler<list_config_resources_request, 0, 1>;
 using describe_topic_partitions_handler = handler<describe_topic_partitions_request, 0, 0>;
+using add_partitions_to_txn_handler = handler<add_partitions_to_txn_request, 0, 3>;
+using add_offsets_to_txn_handler = handler<add_offsets_to_txn_request, 0, 4>;
+using end_txn_handler = handler<end_txn_request, 0, 5>;
+using write_txn_markers_handler = handler<write_txn_markers_request, 1, 1>;
+using txn_offset_commit_handler = handler<txn_offset_commit_request, 0, 5>;
+using describe_producers_handler = handler<describe_producers_request, 0, 0>;
+using describe_transactions_handler = handler<describe_transactions_request, 0, 0>;
+using list_transactions_handler = handler<list_transactions_request, 0, 1>;
 
 // Produce has no promise, but an answer_listener. An exception is a bug: answers after it are dropped.
 void serve_produce(exchange x, produce_request asked, const std::shared_ptr<answer_listener>& to);
@@ -123,6 +131,22 @@ kj::Promise<answer> list_config_resources_handler::handle(exchange x, list_confi
 template <>
 kj::Promise<answer> describe_topic_partitions_handler::handle(exchange x,
                                                               describe_topic_partitions_request asked);
+template <>
+kj::Promise<answer> add_partitions_to_txn_handler::handle(exchange x, add_partitions_to_txn_request asked);
+template <>
+kj::Promise<answer> add_offsets_to_txn_handler::handle(exchange x, add_offsets_to_txn_request asked);
+template <>
+kj::Promise<answer> end_txn_handler::handle(exchange x, end_txn_request asked);
+template <>
+kj::Promise<answer> write_txn_markers_handler::handle(exchange x, write_txn_markers_request asked);
+template <>
+kj::Promise<answer> txn_offset_commit_handler::handle(exchange x, txn_offset_commit_request asked);
+template <>
+kj::Promise<answer> describe_producers_handler::handle(exchange x, describe_producers_request asked);
+template <>
+kj::Promise<answer> describe_transactions_handler::handle(exchange x, describe_transactions_request asked);
+template <>
+kj::Promise<answer> list_transactions_handler::handle(exchange x, list_transactions_request asked);
 
 // The answer to an ApiVersions request of a version that we do not have (KIP-511).
 answer unknown_api_versions(const exchange& x);

@@ -1,6 +1,6 @@
 // ListOffsets: where a partition begins (-2), where it ends for readers (-1), the record with the largest time (-3), and the
-// first record that is not older than a time. There are no transactions, so both levels of isolation end at the high
-// watermark. There is no tiered storage: all records are local (-4), and none are remote (-5).
+// first record that is not older than a time. For read_committed the end is the last stable
+// offset. There is no tiered storage: all records are local (-4), and none are remote (-5).
 #include "kafka/handlers/handlers.hpp"
 
 #include <limits>
@@ -68,6 +68,7 @@ pending ask(const open_request& r, const result<const actors::topic_route*>& top
                          "replicas do not use the Kafka protocol here: leave the replica id at -1"}};
   auto query = read(in, r.x.version);
   if (!query) return outcome{query.error()};
+  (*query)->committed = r.asked.isolation_level == 1;
   return r.x.to().find_offset((*topic)->id, partition_id{in.partition_index}, std::move(*query));
 }
 

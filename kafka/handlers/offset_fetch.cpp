@@ -18,6 +18,7 @@ struct question {
   std::optional<std::vector<partition_question>> partitions; // nullopt: all
   std::string member = {};                                   // that asks for itself, from version 9 on
   int32_t epoch = -1;
+  bool stable = false;
 };
 struct found_offset {
   std::string topic;
@@ -66,6 +67,7 @@ kj::Promise<outcome> ask(const exchange& x, question q) {
   request.group = q.group;
   request.member = q.member;
   request.epoch = q.epoch;
+  request.stable = q.stable;
   if (q.partitions) {
     request.partitions.emplace();
     for (auto& partition : *q.partitions)
@@ -88,7 +90,8 @@ std::vector<Topic> topics_of(const std::vector<found_offset>& offsets,
     if (out.empty() || out.back().name != found.topic) out.emplace_back().name = found.topic;
     auto& entry = (out.back().*partitions).emplace_back();
     entry.partition_index = found.index;
-    entry.committed_offset = found.stored.next.value();
+    entry.committed_offset = found.stored.unstable ? -1 : found.stored.next.value();
+    if (found.stored.unstable) entry.error_code = +protocol::group_error::unstable_offset_commit;
     entry.committed_leader_epoch = found.stored.epoch.value();
     entry.metadata = found.stored.metadata;
   }
@@ -114,6 +117,7 @@ answer refuse_each(const exchange& x, const offset_fetch_request& asked, int16_t
 
 kj::Promise<answer> answer_one(exchange x, offset_fetch_request asked) {
   auto q = read(*x.to().routes(), asked.group_id, asked.topics);
+  q.stable = asked.require_stable;
   return ask(x, std::move(q)).then([x, asked = std::move(asked)](outcome done) -> kj::Promise<answer> {
     if (done.number != 0 && x.version < first_with_error) return refuse_each(x, asked, done.number);
     return in_room(x, [x, done = std::move(done)] {
@@ -145,11 +149,12 @@ kj::Promise<answer> offset_fetch_handler::handle(exchange x, offset_fetch_reques
   x.frame = {};
   if (x.version < first_with_groups) return answer_one(std::move(x), std::move(asked));
   const size_t count = asked.groups.size();
-  auto fetch_one = [x, groups = std::move(asked.groups)](size_t index) {
+  auto fetch_one = [x, groups = std::move(asked.groups), stable = asked.require_stable](size_t index) {
     auto& group = groups[index];
     auto q = read(*x.to().routes(), group.group_id, group.topics);
     q.member = group.member_id.value_or("");
     q.epoch = group.member_epoch;
+    q.stable = stable;
     return ask(x, std::move(q)).then([id = group.group_id](const outcome& done) {
       entry out;
       out.group_id = id;

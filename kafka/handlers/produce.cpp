@@ -12,7 +12,8 @@ namespace {
 using outcome = result<protocol::produced>;
 using partition_entry = produce_response::topic::partition;
 
-constexpr int16_t first_with_batch_v2 = 3, first_with_zstd = 7, first_with_record_errors = 8;
+constexpr int16_t first_with_batch_v2 = 3, first_with_zstd = 7, first_with_record_errors = 8,
+                  first_that_adds_partitions = 12;
 // A client's timeout is for the other replicas, and often small: a write that waits only for this node's disk
 // gets at least this much.
 constexpr int32_t own_disk_ms = 30'000;
@@ -50,18 +51,6 @@ answer refuse_old_format(const exchange& x, const produce_request& asked) {
     refused.index = partition.index;
     refused.error_code = +number::unsupported_for_message_format;
     refused.base_offset = -1;
-  });
-  return reply(x, out);
-}
-
-// Only a coordinator gives out transactions, and there is none.
-answer refuse_transaction(const exchange& x, const produce_request& asked) {
-  error why{ec::denied, "transactions are not supported yet"};
-  if (asked.acks == 0) return closing(why);
-  produce_response out;
-  answer_each(asked.topics, out.topics, [&](auto& partition, auto& refused) {
-    refused = entry_of(x, partition.index, why);
-    refused.error_code = +number::transactional_id_authorization_failed;
   });
   return reply(x, out);
 }
@@ -145,6 +134,7 @@ result<void> open_produce::send(const produce_request::topic& topic,
   request.deadline = own_disk_only ? own_disk_deadline_ : deadline_;
   request.kafka_checks = true;
   request.zstd_allowed = exchange_.version >= first_with_zstd;
+  request.adds_partition = exchange_.version >= first_that_adds_partitions;
   auto size = request.size;
   auto held = std::make_shared<held_reply>(shared_from_this(), place);
   auto admitted = exchange_.to().produce(std::move(request), {held, &held->reply});
@@ -202,7 +192,6 @@ void open_produce::add_leader_hints(produce_response& out) {
 std::optional<answer> refuse(const exchange& x, const produce_request& asked, size_t partitions) {
   if (auto checked = check_partition_count(partitions); !checked) return closing(checked.error());
   if (x.version < first_with_batch_v2) return refuse_old_format(x, asked);
-  if (asked.transactional_id) return refuse_transaction(x, asked);
   return std::nullopt;
 }
 

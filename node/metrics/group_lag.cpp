@@ -1,5 +1,6 @@
 #include "node/metrics/group_lag.hpp"
 
+#include "actors/log_status.hpp"
 #include "api/replica_statuses.hpp"
 
 #include <algorithm>
@@ -97,7 +98,9 @@ kj::Promise<void> group_lag::find_times(const lags& now) {
   std::set<place> unread;
   for (auto& [key, lag] : now)
     unread.insert(lag.unread.begin(), lag.unread.end());
-  std::erase_if(times_, [&](auto& known) { return !unread.contains(known.first); });
+  std::erase_if(times_, [&](auto& known) {
+    return !unread.contains(known.first) || known.second == actors::no_record_follows;
+  });
   std::erase_if(unread, [&](auto& each) { return times_.contains(each); });
 
   api::replica_queries wanted;

@@ -86,6 +86,15 @@ metric_handles health_metrics(metrics_registry& registry, const actors::environm
       registry.gauge("pessoa_cluster_has_controller",
                      "1 if this node knows the controller and reaches a majority of the voters.", {},
                      [&env] { return api::live_controller(view_of(env)) != node_id{-1} ? 1.0 : 0.0; }),
+      registry.gauge("pessoa_transactions_oldest_open_seconds",
+                     "Age of the oldest open transaction in the partitions that this node leads.", {},
+                     [&env] {
+                       const auto open = env.open_transactions.oldest();
+                       return open.empty()
+                                  ? 0.0
+                                  : std::max(0.0, static_cast<double>(env.time->wall() - open.front().since)
+                                                      / 1000);
+                     }),
       of("pessoa_cluster_nodes_down", "Nodes that are down and still have replicas or a vote.",
          &api::health_verdict::needed_nodes_down),
       of("pessoa_cluster_partitions_leaderless", "Partitions without a leader.",

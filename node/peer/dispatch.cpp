@@ -3,6 +3,7 @@
 #include "actors/events.hpp"
 #include "actors/peer/peer_spawner.hpp"
 #include "actors/route_handles.hpp"
+#include "actors/transaction/delivery.hpp"
 #include "actors/type_ids.hpp"
 
 #include <caf/send.hpp>
@@ -27,6 +28,8 @@ public:
       : env_(env), controller_(controller), peers_(env, controller, std::move(broker)) {}
 
   void take(const word_ptr& word) const {
+    if (auto* message = std::get_if<peer::transaction_message>(&word->what))
+      return actors::deliver_transaction_message(*env_, std::move(*message));
     auto* replication = std::get_if<peer::replica_message>(&word->what);
     if (replication == nullptr) return caf::anon_send(controller_, word);
     auto routes = env_->routes->load();

@@ -8,6 +8,7 @@
 #include "node/rpc/operations.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/restore.hpp"
+#include "node/rpc/transactions.hpp"
 #include "node/rpc/translate.hpp"
 
 namespace pessoa::node {
@@ -170,6 +171,15 @@ public:
   kj::Promise<void> deleteGroupOffsets(DeleteGroupOffsetsContext context) override {
     return delete_group_offsets(*caller_, context);
   }
+  kj::Promise<void> listTransactions(ListTransactionsContext context) override {
+    return list_transactions(*caller_, context);
+  }
+  kj::Promise<void> describeTransaction(DescribeTransactionContext context) override {
+    return describe_transaction(*caller_, context);
+  }
+  kj::Promise<void> abortTransaction(AbortTransactionContext context) override {
+    return abort_transaction(*caller_, context);
+  }
   kj::Promise<void> replicaStatuses(ReplicaStatusesContext context) override {
     return replica_statuses(*caller_, context);
   }
@@ -219,6 +229,8 @@ private:
     out.setUnderReplicated(verdict.under_replicated);
     out.setBelowWanted(verdict.below_wanted);
     write_lines(verdict.notes, out.initNotes(static_cast<unsigned>(verdict.notes.size())));
+    write_lines(verdict.transaction_notes,
+                out.initTransactionNotes(static_cast<unsigned>(verdict.transaction_notes.size())));
   }
 
   static void describe(int32_t index, const actors::partition_route& route,

@@ -37,6 +37,17 @@ void write_records(const api::fetched_records& fetched, const fetch_request& req
   next.setEpoch((page.last_epoch != no_epoch ? page.last_epoch : request.epoch_before).value());
   out.setHighWatermark(fetched.high_watermark.value());
   out.setLogStart(fetched.log_start.value());
+  out.setLastStable(fetched.last_stable.value());
+}
+
+void write_aborted(const std::vector<aborted_range>& ranges, wire::Fetched::Builder out) {
+  if (ranges.empty()) return;
+  auto list = out.initAborted(static_cast<unsigned>(ranges.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    list[i].setProducerId(ranges[i].producer.value());
+    list[i].setFirst(ranges[i].first.value());
+    list[i].setMarker(ranges[i].marker.value());
+  }
 }
 
 class consumer final : public wire::Consumer::Server {
@@ -78,6 +89,8 @@ public:
           out.setHighWatermark(got.high_watermark.value());
           out.setLogStart(got.log_start.value());
           out.setNextOffset(got.next.value());
+          out.setLastStable(got.stable_end().value());
+          write_aborted(got.aborted, out);
         })
         .attach(std::move(*place));
   }
@@ -123,6 +136,7 @@ public:
     auto query = std::make_shared<actors::offset_query>();
     query->at = place_of(asked->at);
     query->time = asked->time;
+    query->committed = asked->committed;
     return caller_->to.find_offset(asked->topic, asked->partition, std::move(query))
         .then([context](result<actors::offset_answer> outcome) mutable {
           if (!outcome) return refuse(context, outcome.error());
@@ -142,6 +156,7 @@ private:
     command->bytes_min = request.bytes_min;
     command->bytes_max = request.bytes_max;
     command->deadline = caller_->to.deadline_in(request.wait_ms);
+    command->committed = request.committed;
     return command;
   }
   static duration relay_timeout(const fetch_request& request) {

@@ -200,8 +200,17 @@ private:
       send_assignment(parts, {}, *routes);
       return kj::READY_NOW;
     }
-    return to_->ask_group(group_, protocol::fetch_offsets{group_, std::nullopt})
-        .then([this, parts, until](outcome answer) -> kj::Promise<void> {
+    protocol::fetch_offsets request{group_, std::nullopt};
+    for (auto& [topic, partition] : parts)
+      if (auto* route = routes->find(topic)) request.awaited.insert({route->id, partition_id{partition}});
+    request.stable = !request.awaited.empty();
+    return to_->ask_group(group_, request)
+        .then([this, parts, until, awaited = request.awaited](outcome answer) -> kj::Promise<void> {
+          auto is_pending = [&](auto& offset) {
+            return offset.unstable && awaited.contains(offset.partition);
+          };
+          if (answer && std::ranges::any_of(std::get<protocol::offsets_fetched>(*answer).offsets, is_pending))
+            return member_.over() ? kj::READY_NOW : assign(parts, until);
           if (answer) {
             send_assignment(parts, std::get<protocol::offsets_fetched>(*answer), *to_->routes());
           } else if (answer.error().code == ec::overloaded) {

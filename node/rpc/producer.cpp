@@ -41,6 +41,7 @@ private:
     request.acks = to.acks;
     request.deadline = caller_->to.deadline_in(to.timeout_ms);
     request.known_epoch = to.epoch;
+    request.adds_partition = true;
     context.releaseParams();
     return send_when_open(context, std::move(request), to.at_least)
         .then([context](result<produced> stored) mutable {

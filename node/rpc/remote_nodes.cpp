@@ -35,13 +35,15 @@ kj::Promise<result<T>> remote_nodes::ask_admin(node_id node, duration timeout, C
       [call](wire::Session::Client session) { return call(admin_of(session)); }, read);
 }
 
-kj::Promise<result<std::vector<std::string>>> remote_nodes::failed_replicas(node_id node) {
-  return ask_admin<std::vector<std::string>>(
+kj::Promise<result<api::local_health>> remote_nodes::health(node_id node) {
+  return ask_admin<api::local_health>(
       node, health_timeout, [](wire::Admin::Client admin) { return admin.healthRequest().send(); },
       [](wire::Admin::HealthResults::Reader answer) {
-        std::vector<std::string> out;
+        api::local_health out;
         for (auto line : answer.getHealth().getFailedCopies())
-          out.push_back(text_of(line));
+          out.failed_copies.push_back(text_of(line));
+        for (auto line : answer.getHealth().getTransactionNotes())
+          out.transaction_notes.push_back(text_of(line));
         return out;
       });
 }

@@ -22,7 +22,7 @@ public:
   // For calls over such a link.
   elsewhere& sessions();
 
-  kj::Promise<result<std::vector<std::string>>> failed_replicas(node_id node) override;
+  kj::Promise<result<api::local_health>> health(node_id node) override;
   kj::Promise<result<std::vector<actors::partition_status>>>
   partition_statuses(node_id node, const std::string& topic) override;
   kj::Promise<result<std::vector<actors::partition_status>>>

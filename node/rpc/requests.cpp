@@ -179,6 +179,13 @@ result<produce_records_request> read_produce_records_request(wire::ProduceRecord
                                                              timestamp now, producer_id own_id) {
   auto to = read_target(in);
   PESSOA_TRY(auto producer, read_identity(in, own_id));
+  if (in.getTransactionEpoch() >= 0) {
+    if (in.getSequence() < 0 || in.getProducerId() < 0)
+      return error{ec::invalid_argument,
+                   "transactionEpoch needs sequence, and the producerId of initTransactions"};
+    producer.epoch = producer_epoch{in.getTransactionEpoch()};
+    producer.transactional = true;
+  }
   PESSOA_TRY(auto batch, build_batch(in, now, producer));
   return produce_records_request{to, std::move(batch)};
 }
@@ -186,6 +193,7 @@ result<produce_records_request> read_produce_records_request(wire::ProduceRecord
 result<fetch_request> read_fetch_request(wire::FetchRequest::Reader in) {
   PESSOA_TRY(auto out, read_fetch_range(in));
   out.bytes_min = in.getBytesMin();
+  out.committed = in.getCommitted();
   if (in.getPartAt() >= 0) out.part_at = static_cast<size_t>(in.getPartAt());
   return out;
 }
@@ -193,6 +201,7 @@ result<fetch_request> read_fetch_request(wire::FetchRequest::Reader in) {
 result<fetch_records_request> read_fetch_records_request(wire::FetchRecordsRequest::Reader in) {
   PESSOA_TRY(auto batches, read_fetch_range(in));
   batches.bytes_min = 1;
+  batches.committed = in.getCommitted();
   return fetch_records_request{batches, {in.getRecordsMax(), batches.bytes_max, rpc_part_bytes_max}};
 }
 
@@ -200,6 +209,7 @@ result<offset_request> read_offset_request(wire::OffsetRequest::Reader in) {
   offset_request out;
   out.topic = wire::read<topic_id>(in.getTopic());
   out.partition = partition_id{in.getPartition()};
+  out.committed = in.getCommitted();
   auto at = in.getAt();
   switch (at.which()) {
   case wire::OffsetRequest::At::START:

@@ -81,6 +81,7 @@ struct fetch_request {
   size_t bytes_min = 0, bytes_max = 0;  // at most what one answer may hold
   uint32_t wait_ms = 0;
   std::optional<size_t> part_at; // in a batch too large for one answer; nullopt: the client wants no parts
+  bool committed = false;
 };
 // Errors: unsupported_version (a lineage).
 result<fetch_request> read_fetch_request(wire::FetchRequest::Reader in);
@@ -97,6 +98,7 @@ struct offset_request {
   topic_id topic;
   partition_id partition{0};
   timestamp time = no_timestamp;
+  bool committed = false;
 };
 // Errors: unsupported_version (a place of a later version).
 result<offset_request> read_offset_request(wire::OffsetRequest::Reader in);

@@ -5,6 +5,7 @@
 #include "node/rpc/membership.hpp"
 #include "node/rpc/producer.hpp"
 #include "node/rpc/requests.hpp"
+#include "node/rpc/transactions.hpp"
 #include "node/rpc/translate.hpp"
 
 namespace pessoa::node {
@@ -65,6 +66,19 @@ public:
   }
 
   kj::Promise<void> joinGroup(JoinGroupContext context) override { return join_group(caller_, context); }
+
+  kj::Promise<void> initTransactions(InitTransactionsContext context) override {
+    return init_transactions(*caller_, context);
+  }
+  kj::Promise<void> sendOffsets(SendOffsetsContext context) override {
+    return send_offsets(*caller_, context);
+  }
+  kj::Promise<void> endTransaction(EndTransactionContext context) override {
+    return end_transaction(*caller_, context);
+  }
+  kj::Promise<void> stableOffsets(StableOffsetsContext context) override {
+    return stable_offsets(*caller_, context);
+  }
 
 private:
   using asked_metadata = std::shared_ptr<const metadata_request>;

@@ -89,6 +89,7 @@ struct node_settings {
   uint64_t producer_snapshot_bytes = 64 << 10;
   uint64_t metadata_snapshot_bytes = 4 << 20;
   bool cut_metadata_log = true;
+  duration transaction_timeout_max = std::chrono::hours{1};
   uint32_t producers_max = 10'000;
   duration producer_expiry = std::chrono::hours{24};
   friend bool operator==(const node_settings&, const node_settings&) = default;

@@ -83,6 +83,13 @@ groups:
           summary: "The disk of {{ $labels.instance }} has less than 10% free"
           description: "Free some space, or lower the retention of a topic."
 
+      - alert: PessoaTransactionOpen
+        expr: pessoa_transactions_oldest_open_seconds > 900
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction at {{ $labels.instance }} has been open for 15 minutes"
+          description: "Consumers of its partitions wait. 'pessoa txn list --open' names it, and 'pessoa txn abort' ends it."
+
       # Without the instance, so that the alert outlasts a change of the group's coordinator.
       - alert: PessoaGroupLagging
         expr: max without (instance) (pessoa_group_lag_seconds) > 600

@@ -153,7 +153,10 @@ void group_commit::check_space(round& current) {
     probed_ = time_.now();
   }
   for (auto& r : current.requests) {
-    if (!refused || r.log->may_use_reserve()) {
+    auto is_marker = [](const frame_input& frame) { return read_marker(frame.batch).has_value(); };
+    // Retention waits for markers.
+    if (!refused || r.log->may_use_reserve()
+        || (!r.frames.empty() && std::ranges::all_of(r.frames, is_marker))) {
       current.to_commit.push_back(&r);
       continue;
     }

@@ -111,6 +111,7 @@ frame_defect parse_frame_head(byte_view data, const partition_key& key, frame_vi
   auto batch = parse_batch_header(data.subspan(frame_header_size));
   if (!batch.ok()) return frame_defect::wrong_batch;
   out.batch = *batch;
+  out.marker.reset();
   return check_batch_head(out.header, out.batch);
 }
 
@@ -121,6 +122,7 @@ frame_defect parse_frame(byte_view data, const partition_key& key, frame_view& o
     return frame_defect::bad_batch;
   for (size_t i = frame_header_size + out.header.batch_length; i < out.header.frame_length; ++i)
     if (data[i] != 0) return frame_defect::bad_batch;
+  if (out.batch.control()) out.marker = read_marker(data.subspan(frame_header_size, out.header.batch_length));
   return frame_defect::none;
 }
 

@@ -13,6 +13,7 @@
 // Pure: bytes in, values out.
 #pragma once
 
+#include "schema/batch/marker.hpp"
 #include "schema/batch/record_batch.hpp"
 #include "schema/ids.hpp"
 #include "schema/limits.hpp"
@@ -76,6 +77,7 @@ const char* to_string(frame_defect defect);
 struct frame_view {
   frame_header header;
   batch_header batch;
+  std::optional<transaction_marker> marker = {}; // known only if the whole frame was read
 
   [[nodiscard]] offset next_offset() const { return batch.next_offset(); }
 };

@@ -52,8 +52,8 @@ result<walk_end> walk_frames(read_window& bytes, const partition_key& key, walk_
       at.defect = frame_defect::incomplete;
     byte_view frame = head;
     bool whole = depth == walk_depth::whole && !(known && view.next_offset() <= start.known);
-    if (at.defect == frame_defect::none && whole) {
-      PESSOA_TRY(frame, bytes.at(at.position, view.header.frame_length, chunk_whole));
+    if (at.defect == frame_defect::none && (whole || view.batch.control())) {
+      PESSOA_TRY(frame, bytes.at(at.position, view.header.frame_length, whole ? chunk_whole : ahead));
       at.defect = parse_frame(frame, key, view);
     }
     if (at.defect != frame_defect::none || !visit(view, at.position, frame)) break;

@@ -21,7 +21,7 @@ struct walk_start {
 };
 
 enum class walk_depth : uint8_t {
-  heads, // headers only: reads little, says nothing about the records
+  heads, // headers and markers only: reads little, says nothing about other records
   whole, // every byte is verified
 };
 

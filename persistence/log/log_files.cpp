@@ -10,7 +10,7 @@ namespace pessoa::persistence {
 namespace {
 
 constexpr uint32_t small_file_magic = 0x46545350; // "PSTF"
-constexpr uint16_t state_version_compacted = 2;
+constexpr uint16_t state_version_compacted = 2, state_version_transactions = 3;
 constexpr size_t prefix_size = 8;
 constexpr size_t digits = 20;
 
@@ -59,20 +59,27 @@ result<file_reader> file_reader::open(byte_view data, file_kind kind, uint16_t n
 }
 
 std::vector<uint8_t> log_state::encode() const {
-  file_writer out{file_kind::state, compacted ? state_version_compacted : uint16_t{1}};
+  const uint16_t version = has_transactions() ? state_version_transactions
+                           : compacted        ? state_version_compacted
+                                              : 1;
+  file_writer out{file_kind::state, version};
   out.put<int64_t>(log_start.value());
   out.put<uint32_t>(generation);
   out.put<int64_t>(truncated_to.value());
   out.put<uint8_t>(truncating ? 1 : 0);
-  if (compacted) {
+  if (version >= state_version_compacted) {
     out.put<int64_t>(compacted_to.value());
     out.put<int64_t>(rewritten_to.value());
+  }
+  if (version >= state_version_transactions) {
+    out.put<uint8_t>(compacted ? 1 : 0);
+    out.put<int64_t>(transactions_from.value());
   }
   return std::move(out).finish();
 }
 
 result<log_state> log_state::decode(byte_view data) {
-  PESSOA_TRY(auto in, file_reader::open(data, file_kind::state, state_version_compacted));
+  PESSOA_TRY(auto in, file_reader::open(data, file_kind::state, state_version_transactions));
   log_state state;
   state.log_start = offset{in.get<int64_t>()};
   state.generation = in.get<uint32_t>();
@@ -84,9 +91,13 @@ result<log_state> log_state::decode(byte_view data) {
     state.compacted_to = offset{in.get<int64_t>()};
     state.rewritten_to = offset{in.get<int64_t>()};
   }
-  if (!in.at_end() || state.log_start.value() < 0 || state.log_start > offset_max
-      || state.truncated_to.value() < 0 || truncating > 1 || state.compacted_to.value() < 0
-      || state.rewritten_to.value() < 0)
+  if (in.version() >= state_version_transactions) {
+    state.compacted = in.get<uint8_t>() != 0;
+    state.transactions_from = offset{in.get<int64_t>()};
+  }
+  if (!in.at_end() || state.transactions_from.value() < 0 || state.log_start.value() < 0
+      || state.log_start > offset_max || state.truncated_to.value() < 0 || truncating > 1
+      || state.compacted_to.value() < 0 || state.rewritten_to.value() < 0)
     return error{ec::corrupt_data, "its fields are out of range"};
   return state;
 }

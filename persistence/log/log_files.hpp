@@ -6,6 +6,8 @@
 //   epochs                        where each leadership epoch began      epoch_lineage.hpp
 //   checkpoint                    for a start after a clean stop         log_checkpoint
 //   00000000000000000000.producers  producers as of that offset          producer_snapshots.hpp
+//   00000000000000000000.txn      transactions at the segment's end      transaction_index.hpp
+//   markers                       last markers of removed segments       transaction_index.hpp
 //   compacted/                    segments being written anew            log_rewrite.hpp
 //   high-watermark, purged, recreated   what the replica has learned     replica_marks.hpp
 //
@@ -23,6 +25,7 @@ namespace pessoa::persistence {
 inline constexpr std::string_view segment_suffix = ".log";
 inline constexpr std::string_view index_suffix = ".index";
 inline constexpr std::string_view producers_suffix = ".producers";
+inline constexpr std::string_view transactions_suffix = ".txn";
 inline constexpr std::string_view rewrite_folder =
     "compacted"; // new segments that have not replaced the old ones yet
 
@@ -33,7 +36,15 @@ std::string file_name(offset base, std::string_view suffix);
 // The offset in `name` if it has that suffix.
 std::optional<offset> parse_file_name(std::string_view name, std::string_view suffix);
 
-enum class file_kind : uint16_t { state = 1, epochs = 2, checkpoint = 3, high_watermark = 4, purged = 5 };
+enum class file_kind : uint16_t {
+  state = 1,
+  epochs = 2,
+  checkpoint = 3,
+  high_watermark = 4,
+  purged = 5,
+  transactions = 6,
+  markers = 7
+};
 
 class file_writer {
 public:
@@ -43,6 +54,7 @@ public:
     data_.resize(data_.size() + sizeof(T));
     store_le<T>(data_.data() + data_.size() - sizeof(T), value);
   }
+  void put_rest(byte_view rest) { data_.insert(data_.end(), rest.begin(), rest.end()); }
   std::vector<uint8_t> finish() &&;
 
 private:
@@ -64,6 +76,7 @@ public:
     at_ += sizeof(T);
     return load_le<T>(data_.data() + at_ - sizeof(T));
   }
+  [[nodiscard]] byte_view rest() const { return data_.subspan(at_); }
   [[nodiscard]] bool good() const { return good_; }
   [[nodiscard]] bool at_end() const { return good_ && at_ == data_.size(); }
 
@@ -88,7 +101,10 @@ struct log_state {
   offset compacted_to{0}; // below it each key has one record
   offset rewritten_to{
       0}; // a segment that begins below it may be another file than the one that the next was chained to
+  // No frame below it is transactional. Once it is set, the file has version 3, which earlier releases refuse.
+  offset transactions_from = offset_max;
 
+  [[nodiscard]] bool has_transactions() const { return transactions_from != offset_max; }
   [[nodiscard]] std::vector<uint8_t> encode() const;
   static result<log_state> decode(byte_view data);
   friend bool operator==(const log_state&, const log_state&) = default;

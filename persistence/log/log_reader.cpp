@@ -39,7 +39,8 @@ result<std::optional<partition_log::time_position>> find_time_in(const segment_e
   std::optional<uint64_t> candidate;
   auto pass = [&](const frame_view& view, uint64_t position, byte_view) {
     if (view.header.base >= limit) return false;
-    if (view.batch.max_timestamp >= at && view.next_offset() > start) candidate = position;
+    if (!view.batch.control() && view.batch.max_timestamp >= at && view.next_offset() > start)
+      candidate = position;
     return !candidate;
   };
   // Batch by batch: the maximum timestamp in a header may belong to a record below the log start.
@@ -140,10 +141,46 @@ result<log_reader::location> log_reader::locate(offset from) {
 
 // -- read ---
 
-// One read of a chunk into one buffer. Every checksum is verified, and the batches are moved together over
-// the frame headers.
 result<read_batches> log_reader::read(offset from, offset limit, size_t bytes_max) {
   shared_lock files{log_.files_mutex};
+  return read_batches_from(from, limit, bytes_max);
+}
+
+result<read_batches> log_reader::read_with_aborted(offset from, offset limit, size_t bytes_max) {
+  shared_lock files{log_.files_mutex};
+  PESSOA_TRY(auto out, read_batches_from(from, limit, bytes_max));
+  PESSOA_TRY(out.aborted, aborted_between(out.first, out.next));
+  return out;
+}
+
+result<std::vector<aborted_range>> log_reader::find_aborted(offset from, offset end) {
+  shared_lock files{log_.files_mutex};
+  return aborted_between(from, end);
+}
+
+// Memory first: a roll may move its ranges into a file meanwhile, but never the reverse.
+result<std::vector<aborted_range>> log_reader::aborted_between(offset from, offset end) {
+  std::vector<aborted_range> recent, out;
+  const auto state = log_.current_state();
+  if (from >= end || end <= state.transactions_from) return out;
+  const auto recent_from = log_.producers.find_aborted(from, end, recent);
+  if (from < recent_from)
+    PESSOA_CHECK(log_.transactions.find_aborted(log_.current_segments(), state, from, end, recent_from, out));
+  out.insert(out.end(), recent.begin(), recent.end());
+  return out;
+}
+
+result<std::pair<offset, transaction_table>> log_reader::start_with_markers() {
+  shared_lock files{log_.files_mutex};
+  const auto state = log_.current_state();
+  PESSOA_TRY(auto markers,
+             log_.transactions.last_markers_below(log_.current_segments(), state.log_start, state));
+  return std::pair{state.log_start, std::move(markers)};
+}
+
+// One read of a chunk into one buffer. Every checksum is verified, and the batches are moved together over
+// the frame headers.
+result<read_batches> log_reader::read_batches_from(offset from, offset limit, size_t bytes_max) {
   if (is_empty_range(from, limit)) return read_batches{{}, from, from};
   PESSOA_TRY(auto at, locate(from));
   PESSOA_TRY(auto file, at.file->file());

@@ -12,6 +12,9 @@ public:
   explicit log_reader(const shared_log& log) : log_(log) {}
 
   result<read_batches> read(offset from, offset limit, size_t bytes_max);
+  result<read_batches> read_with_aborted(offset from, offset limit, size_t bytes_max);
+  result<std::vector<aborted_range>> find_aborted(offset from, offset end);
+  result<std::pair<offset, transaction_table>> start_with_markers();
   result<stored_extent> measure(offset from, offset limit);
   result<std::optional<partition_log::time_position>> offset_for_time(timestamp at, offset limit);
 
@@ -33,6 +36,10 @@ private:
 
   // Lowers `limit` to the log end. True if `from` is in the log and no record lies between the two.
   bool is_empty_range(offset from, offset& limit) const;
+  result<read_batches> read_batches_from(offset from, offset limit, size_t bytes_max)
+      PESSOA_REQUIRES_SHARED(log_.files_mutex);
+  result<std::vector<aborted_range>> aborted_between(offset from, offset end)
+      PESSOA_REQUIRES_SHARED(log_.files_mutex);
   result<location> locate(offset from) PESSOA_REQUIRES_SHARED(log_.files_mutex);
   std::optional<uint64_t> hinted(offset from, offset base);
   void hint(offset next, offset base, uint64_t position);

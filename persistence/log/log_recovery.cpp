@@ -313,8 +313,7 @@ result<void> log_recovery::rebuild_epochs() {
 }
 
 result<void> log_recovery::load_producers(offset end) {
-  PESSOA_TRY(found_.producers,
-             replay_producers(directory_, found_.segments, found_.state.log_start, end, report_));
+  PESSOA_TRY(found_.producers, replay_producers(directory_, found_.segments, found_.state, end, report_));
   return {};
 }
 

@@ -157,6 +157,10 @@ result<void> log_repair::continue_at_log_start() {
   }
   writer_.reset_tail({});
   PESSOA_CHECK(writer_.add_segment(start));
+  if (const auto state = log_.current_state(); state.has_transactions()) {
+    PESSOA_TRY(auto markers, load_last_markers(log_.directory, state, start));
+    log_.producers.set_transactions(std::move(markers));
+  }
   if (log_.producers.size() > 0) PESSOA_CHECK(writer_.save_producers(true));
   exclusive_lock files{log_.files_mutex};
   PESSOA_CHECK(log_.remove_segments_below(start));

@@ -114,6 +114,7 @@ result<void> log_trimmer::cut_files(offset to) {
     PESSOA_TRY(tail.last_crc, last_crc_of(segments[cut.segment - 1], log_.directory.key()));
   }
   writer_.reset_tail(tail);
+  PESSOA_CHECK(log_.remove_unused_transaction_files());
   return writer_.reload_producers();
 }
 
@@ -136,6 +137,8 @@ result<uint64_t> log_trimmer::remove_before(offset start) {
     if (auto rolled = writer_.roll(); !rolled.ok()) return log_.fail_unless_disk_full(rolled.error());
   if (auto saved = writer_.save_producers_for_removal(start); !saved.ok())
     return log_.fail_unless_disk_full(saved.error());
+  if (auto saved = save_markers_for_removal(start); !saved.ok())
+    return log_.fail_unless_disk_full(saved.error());
   auto state = log_.current_state();
   state.log_start = start;
   PESSOA_CHECK(log_.commit_state(state));
@@ -148,7 +151,17 @@ result<uint64_t> log_trimmer::remove_before(offset start) {
   return freed;
 }
 
-result<void> log_trimmer::begin_anew(offset at) {
+result<void> log_trimmer::save_markers_for_removal(offset start) {
+  const auto segments = log_.current_segments();
+  const auto state = log_.current_state();
+  const auto count = segments.count_below(start);
+  if (count == 0 || segments[count].base() <= state.transactions_from) return {};
+  PESSOA_TRY(auto markers, log_.transactions.last_markers_below(segments, segments[count].base(), state));
+  markers.expire(segments[count - 1].facts.last_append - log_.current_settings().producer_expiry_ms);
+  return save_last_markers(log_.directory, markers);
+}
+
+result<void> log_trimmer::begin_anew(offset at, const transaction_table& last_markers) {
   auto end = log_.current_end();
   if (at < end)
     return error{ec::invalid_argument, log_.directory.log_name() + " cannot begin anew at "
@@ -156,13 +169,13 @@ result<void> log_trimmer::begin_anew(offset at) {
                                            + std::to_string(end.value())};
   PESSOA_CHECK(remove_before(end));
   if (at == end) return {};
-  if (auto moved = move_to_empty_segment(at); !moved.ok()) return log_.fail(moved.error());
+  if (auto moved = move_to_empty_segment(at, last_markers); !moved.ok()) return log_.fail(moved.error());
   return {};
 }
 
 // Old epochs and producers could contradict the new records, so they are removed before the start moves.
 // After a crash from then on, recovery finds a log that ends below its start, and finishes this.
-result<void> log_trimmer::move_to_empty_segment(offset at) {
+result<void> log_trimmer::move_to_empty_segment(offset at, const transaction_table& last_markers) {
   {
     mutex_lock lock{log_.mutex};
     log_.epochs = {};
@@ -172,12 +185,18 @@ result<void> log_trimmer::move_to_empty_segment(offset at) {
   PESSOA_CHECK(save_epochs_if_changed(log_));
   PESSOA_CHECK(writer_.save_producers(true));
   auto state = log_.current_state();
+  if (state.has_transactions() || !last_markers.is_blank()) {
+    PESSOA_CHECK(save_last_markers(log_.directory, last_markers));
+    log_.producers.set_transactions(last_markers);
+    state.transactions_from = offset{0};
+  }
   state.log_start = at;
   PESSOA_CHECK(log_.directory.save_state(state));
   mutex_lock one_sync{log_.sync_mutex};
   exclusive_lock files{log_.files_mutex};
   {
     mutex_lock lock{log_.mutex};
+    log_.state.transactions_from = state.transactions_from;
     log_.state.log_start = log_.log_end = log_.durable_end = log_.synced_end = at;
   }
   PESSOA_CHECK(writer_.add_segment(at));

@@ -32,6 +32,7 @@ result<void> log_writer::write(const std::vector<frame_input>& frames) {
   PESSOA_CHECK(log_.check_writable());
   PESSOA_TRY(auto batches, check(frames));
   PESSOA_CHECK(mark_if_compacted(batches));
+  PESSOA_CHECK(mark_if_transactional(batches));
   const auto before = current_undo_point();
   auto written = write_and_roll(batches);
   if (written.ok()) return {};
@@ -82,6 +83,15 @@ result<void> log_writer::mark_if_compacted(std::span<const checked_batch> batche
   if (std::none_of(batches.begin(), batches.end(), lacks_records)) return {};
   auto state = log_.current_state();
   state.compacted = true;
+  return log_.commit_state(state);
+}
+
+result<void> log_writer::mark_if_transactional(std::span<const checked_batch> batches) {
+  const auto first = std::ranges::find_if(batches, [](auto& batch) { return batch.head.transactional(); });
+  if (first == batches.end()) return {};
+  transactional_end_ = batches.back().head.next_offset();
+  auto state = log_.current_state();
+  state.transactions_from = std::min(state.transactions_from, first->head.base_offset);
   return log_.commit_state(state);
 }
 
@@ -139,6 +149,7 @@ result<void> log_writer::write_frames(std::span<const checked_batch> batches, co
   for (size_t i = 0; i < batches.size(); ++i) {
     auto& batch = batches[i].input->batch;
     views[i] = {common, batches[i].head};
+    if (batches[i].head.control()) views[i].marker = read_marker(batch);
     auto& h = views[i].header;
     h.frame_length = static_cast<uint32_t>(frame_length_of(batch.size()));
     h.batch_length = static_cast<uint32_t>(batch.size());
@@ -245,10 +256,21 @@ result<void> log_writer::roll() {
   const auto sealed = log_.active_segment();
   sealed.file->index().add(end_entry_of(sealed.facts));
   sealed.file->index().sync();
+  PESSOA_CHECK(save_transactions(sealed));
   PESSOA_CHECK(add_segment(sealed.facts.end));
+  if (log_.current_state().has_transactions()) log_.producers.forget_aborted_below(sealed.facts.end);
   sealed.file->release();
   snapshot_producers_if_due();
   return {};
+}
+
+// During recovery the table may be ahead of the segment, and after an undone roll it lacks ranges: then the first reader
+// rebuilds the file.
+result<void> log_writer::save_transactions(const segment_entry& sealed) {
+  if (log_.current_state().transactions_from >= sealed.facts.end) return {};
+  const auto table = log_.producers.transactions();
+  if (recovering_ || table.aborted_from() > sealed.base()) return log_.transactions.remove(sealed.base());
+  return log_.transactions.save(sealed, table);
 }
 
 result<void> log_writer::add_segment(offset base) {
@@ -273,6 +295,7 @@ result<offset> log_writer::sync() {
 std::optional<offset> log_writer::end_without_sync() {
   mutex_lock lock{log_.mutex};
   if (log_.log_end.value() - log_.synced_end.value() >= log_.settings.flush_messages) return std::nullopt;
+  if (transactional_end_ > log_.synced_end) return std::nullopt;
   written_.clear(); // no journal wants it
   return log_.log_end;
 }
@@ -328,7 +351,7 @@ result<void> log_writer::save_producers_for_removal(offset start) {
 
 result<void> log_writer::reload_producers() {
   recovery_report report;
-  auto replayed = replay_producers(log_.directory, log_.current_segments(), log_.current_state().log_start,
+  auto replayed = replay_producers(log_.directory, log_.current_segments(), log_.current_state(),
                                    log_.current_end(), report);
   log_.fail_if_lost(report);
   if (!replayed.ok()) return replayed.error();

@@ -58,6 +58,8 @@ private:
 
   result<std::vector<checked_batch>> check(const std::vector<frame_input>& frames) const;
   result<void> mark_if_compacted(std::span<const checked_batch> batches);
+  result<void> mark_if_transactional(std::span<const checked_batch> batches);
+  result<void> save_transactions(const segment_entry& sealed);
   result<void> write_and_roll(std::span<const checked_batch> batches);
   [[nodiscard]] size_t count_fitting(std::span<const checked_batch> batches,
                                      const log_settings& settings) const;
@@ -72,6 +74,7 @@ private:
   segment_tail tail_;
   std::vector<bytes> written_;    // of the last write, until it is durable
   uint64_t journalled_bytes_ = 0; // since the last write-back began
+  offset transactional_end_{0};   // never acknowledged without a sync
   bool recovering_ = true;
 };
 

@@ -16,6 +16,7 @@ log_settings log_settings::with(const topic_config& config) const {
   s.retention_ms = config.removes() ? config.retention_ms : -1;
   s.retention_bytes = config.removes() ? config.retention_bytes : -1;
   s.flush_messages = config.syncs_later() ? config.flush_messages : 1;
+  s.may_use_reserve = may_use_reserve || config.may_use_reserve;
   s.flush_ms = config.syncs_later() ? config.flush_ms : 0;
   return s;
 }

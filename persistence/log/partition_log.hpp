@@ -119,6 +119,7 @@ struct read_batches {
   offset first{0};                      // base offset of the first batch; may be below the offset asked for
   offset next{0};                       // one past the last record in `data`
   timestamp append_time = no_timestamp; // of the newest frame; another copy of it keeps that time
+  std::vector<aborted_range> aborted = {}; // of read_with_aborted(), by marker
 };
 
 // How far partition_log::verify() has come.
@@ -163,6 +164,9 @@ public:
   [[nodiscard]] virtual std::optional<error> failed() const = 0;
   // Below it each key has one record, or the records are gone.
   [[nodiscard]] virtual offset compacted_end() const { return log_start(); }
+  // Whether it has ever had a transactional batch.
+  [[nodiscard]] virtual bool has_transactions() const { return false; }
+  [[nodiscard]] virtual std::optional<offset> oldest_open_transaction() const { return std::nullopt; }
   [[nodiscard]] replica_marks& marks() const { return marks_; }
 
   // -- writing: blocking, one caller at a time ---
@@ -195,7 +199,8 @@ public:
   // replica had its next record any more. Durable when it returns; a crash meanwhile leaves the old log, a
   // part of its end, or the new beginning. Errors: invalid_argument (below the log end), those of
   // remove_before.
-  virtual result<void> begin_anew(offset at) = 0;
+  // `last_markers`: those below `at`.
+  virtual result<void> begin_anew(offset at, const transaction_table& last_markers = {}) = 0;
   // Retention and DeleteRecords: raises log_start (never beyond `start`), and unlinks whole segments below
   // it. The new start is durable before a file goes. Returns bytes freed.
   virtual result<uint64_t> remove_before(offset start) = 0;
@@ -230,6 +235,18 @@ public:
   // most `bytes_max` but at least one batch (KIP-74). Every frame and batch checksum is verified: a damaged
   // byte is never returned (ec::corrupt_data). Empty data when from >= limit. Errors: offset_out_of_range.
   virtual result<read_batches> read(offset from, offset limit, size_t bytes_max) const = 0;
+  // The same, with every aborted range that overlaps the batches. Both come from the same segments (failures T13).
+  virtual result<read_batches> read_with_aborted(offset from, offset limit, size_t bytes_max) const {
+    return read(from, limit, bytes_max);
+  }
+  // The ranges that overlap [from, end), without the batches.
+  virtual result<std::vector<aborted_range>> find_aborted(offset /*from*/, offset /*end*/) const {
+    return std::vector<aborted_range>{};
+  }
+  // The log start, and the last markers below it: for a replica that begins anew there.
+  virtual result<std::pair<offset, transaction_table>> start_with_markers() const {
+    return std::pair{log_start(), transaction_table{}};
+  }
   // How much a read from there would find: batches with records, or, if there is none, the last batch without
   // any, behind which the reader goes on. Reads heads of frames only. Errors: those of read().
   virtual result<stored_extent> measure(offset from, offset limit) const = 0;

@@ -2,6 +2,7 @@
 
 #include "persistence/log/producer_snapshots.hpp"
 #include "persistence/log/segment_tail.hpp"
+#include "persistence/log/transaction_index.hpp"
 
 #include <algorithm>
 
@@ -9,8 +10,10 @@ namespace pessoa::persistence {
 
 namespace {
 
-result<void> replay_segment(const log_directory& directory, const segment_entry& entry, offset log_start,
-                            replayed_producers& producers, recovery_report& report) {
+result<void> replay_segment(const log_directory& directory, const segment_entry& entry,
+                            const log_state& state, replayed_producers& producers, recovery_report& report) {
+  // Transactions cannot be rebuilt over a gap.
+  const auto log_start = state.transactions_from < entry.facts.end ? no_offset : state.log_start;
   auto& facts = entry.facts;
   walk_start start{0, entry.base(), std::nullopt};
   if (auto indexed = entry.file->index().find(producers.from); indexed && indexed->kind == index_kind::frame)
@@ -62,12 +65,12 @@ void snapshot_lag::add(const frame_header& frame) {
 
 void replayed_producers::apply(const frame_view& view) {
   if (view.header.base < from) return;
-  table.apply(view.batch, view.header.append_time);
+  table.apply(view.batch, view.header.append_time, view.marker);
   lag.add(view.header);
 }
 
 result<replayed_producers> replay_producers(const log_directory& directory, const segment_list& segments,
-                                            offset log_start, offset end, recovery_report& report) {
+                                            const log_state& state, offset end, recovery_report& report) {
   auto [snapshot_end, table] =
       producer_snapshots{directory.env(), directory.path()}.load(end, report.producers_rebuilt);
   auto first_base = segments[0].base();
@@ -77,10 +80,19 @@ result<replayed_producers> replay_producers(const log_directory& directory, cons
     table = {};
     report.producers_rebuilt = true;
   }
+  if (snapshot_end < first_base || snapshot_end == offset{0}) {
+    auto markers = load_last_markers(directory, state, first_base);
+    if (!markers && markers.error().code != ec::corrupt_data) return markers.error();
+    if (markers)
+      table.transactions() = std::move(*markers);
+    else
+      directory.report_loss(markers.error().message, report);
+  }
   replayed_producers producers{std::max(snapshot_end, first_base), std::move(table), {snapshot_end}};
   for (auto& entry : segments) {
+    if (state.has_transactions()) producers.table.transactions().forget_aborted_below(entry.base());
     if (entry.facts.end <= producers.from) continue;
-    PESSOA_CHECK(replay_segment(directory, entry, log_start, producers, report));
+    PESSOA_CHECK(replay_segment(directory, entry, state, producers, report));
     if (&entry != &segments.active()) entry.file->release();
   }
   return producers;

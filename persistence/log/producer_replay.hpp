@@ -26,8 +26,8 @@ struct replayed_producers {
 };
 
 // Uses the newest snapshot at or below `end`, and reads the segments as far as their facts go. Damage at or
-// above `log_start` is a loss in `report`, not an error. Blocking. Requires: there is a segment.
+// above the log start, or among transactions, is a loss in `report`, not an error. Blocking. Requires: there is a segment.
 result<replayed_producers> replay_producers(const log_directory& directory, const segment_list& segments,
-                                            offset log_start, offset end, recovery_report& report);
+                                            const log_state& state, offset end, recovery_report& report);
 
 } // namespace pessoa::persistence

@@ -11,7 +11,33 @@ producer_table producer_state::table() const {
 
 size_t producer_state::size() const {
   mutex_lock lock{mutex_};
-  return table_.size();
+  return table_.size() + table_.transactions().entries().size() + table_.transactions().aborted().size() / 8;
+}
+
+offset producer_state::find_aborted(offset from, offset end, std::vector<aborted_range>& out) const {
+  mutex_lock lock{mutex_};
+  table_.transactions().find_aborted(from, end, out);
+  return table_.transactions().aborted_from();
+}
+
+transaction_table producer_state::transactions() const {
+  mutex_lock lock{mutex_};
+  return table_.transactions();
+}
+
+std::optional<offset> producer_state::oldest_open() const {
+  mutex_lock lock{mutex_};
+  return table_.transactions().oldest_open();
+}
+
+void producer_state::set_transactions(transaction_table table) {
+  mutex_lock lock{mutex_};
+  table_.transactions() = std::move(table);
+}
+
+void producer_state::forget_aborted_below(offset end) {
+  mutex_lock lock{mutex_};
+  table_.transactions().forget_aborted_below(end);
 }
 
 std::vector<uint8_t> producer_state::encode() const {
@@ -28,7 +54,7 @@ void producer_state::restore(replayed_producers replayed) {
 void producer_state::apply(std::span<const frame_view> written) {
   mutex_lock lock{mutex_};
   for (auto& view : written) {
-    table_.apply(view.batch, view.header.append_time);
+    table_.apply(view.batch, view.header.append_time, view.marker);
     lag_.add(view.header);
   }
 }

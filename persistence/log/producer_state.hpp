@@ -1,7 +1,7 @@
 // The producer table of a log as of its last written batch, and the decision when to write a snapshot of it:
 // when a start would have to read much, and before segments are removed.
 //
-// table() may be called by any thread. Everything else belongs to the log's writer.
+// The functions that only read the table may be called by any thread. Everything else belongs to the log's writer.
 #pragma once
 
 #include "persistence/log/producer_replay.hpp"
@@ -15,14 +15,20 @@ public:
   explicit producer_state(const log_directory& directory) : snapshots_(directory.env(), directory.path()) {}
 
   [[nodiscard]] producer_table table() const;
-  [[nodiscard]] size_t size() const;
+  [[nodiscard]] size_t size() const; // in entries of about 200 bytes
   [[nodiscard]] const snapshot_lag& lag() const { return lag_; }
+  // Appends the ranges in memory that overlap [from, end). Returns the offset from which memory has all markers' ranges.
+  offset find_aborted(offset from, offset end, std::vector<aborted_range>& out) const;
+  [[nodiscard]] transaction_table transactions() const;
+  [[nodiscard]] std::optional<offset> oldest_open() const;
 
   // -- the table ---
   void restore(replayed_producers replayed);
   void apply(std::span<const frame_view> written);
   void expire(timestamp now, const log_settings& settings);
   void clear();
+  void set_transactions(transaction_table table);
+  void forget_aborted_below(offset end);
 
   // -- snapshots ---
   // Recovery has synced the snapshot at `end`.

@@ -232,6 +232,9 @@ private:
       old.front().file->release();
       // The old index must not outlive its segment. Without an index a start reads the frames.
       PESSOA_CHECK(env_.remove_file(placed->index_path()));
+      if (log_.current_state().has_transactions())
+        for (auto& replaced : old)
+          PESSOA_CHECK(log_.transactions.remove(replaced.base()));
       PESSOA_CHECK(log_.directory.sync());
       PESSOA_CHECK(env_.rename(path_, placed->path()));
       reader_.forget_positions();

@@ -37,6 +37,10 @@ public:
   [[nodiscard]] uint64_t size_bytes() const override;
   [[nodiscard]] size_t segment_count() const override;
   [[nodiscard]] std::optional<error> failed() const override;
+  [[nodiscard]] bool has_transactions() const override { return log_.current_state().has_transactions(); }
+  [[nodiscard]] std::optional<offset> oldest_open_transaction() const override {
+    return log_.producers.oldest_open();
+  }
 
   // -- settings ---
   void apply(log_settings settings) override;
@@ -57,7 +61,9 @@ public:
 
   // -- removing ---
   result<void> truncate(offset to) override { return trimmer_.truncate(to); }
-  result<void> begin_anew(offset at) override { return trimmer_.begin_anew(at); }
+  result<void> begin_anew(offset at, const transaction_table& last_markers) override {
+    return trimmer_.begin_anew(at, last_markers);
+  }
   result<uint64_t> remove_before(offset start) override { return trimmer_.remove_before(start); }
   [[nodiscard]] std::optional<offset> retention_start(timestamp now, offset limit) const override;
 
@@ -71,6 +77,15 @@ public:
 
   // -- reading ---
   result<read_batches> read(offset from, offset limit, size_t bytes_max) const override;
+  result<read_batches> read_with_aborted(offset from, offset limit, size_t bytes_max) const override {
+    return reader_.read_with_aborted(from, limit, bytes_max);
+  }
+  result<std::vector<aborted_range>> find_aborted(offset from, offset end) const override {
+    return reader_.find_aborted(from, end);
+  }
+  result<std::pair<offset, transaction_table>> start_with_markers() const override {
+    return reader_.start_with_markers();
+  }
   result<stored_extent> measure(offset from, offset limit) const override;
   result<std::optional<time_position>> offset_for_time(timestamp at, offset limit) const override;
   result<void> verify(verify_cursor& cursor, uint64_t bytes_max, const batch_visitor& visit) const override;

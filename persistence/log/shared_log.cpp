@@ -67,6 +67,11 @@ result<void> shared_log::commit_state(const log_state& next) {
   return {};
 }
 
+result<void> shared_log::remove_unused_transaction_files() {
+  return current_state().has_transactions() ? transactions.remove_orphans(current_segments())
+                                            : result<void>{};
+}
+
 result<uint64_t> shared_log::remove_segments_below(offset start) {
   const auto before = current_segments();
   const auto count = before.count_below(start);
@@ -77,6 +82,7 @@ result<uint64_t> shared_log::remove_segments_below(offset start) {
     mutex_lock lock{mutex};
     segments.drop_first(1);
   }
+  if (count > 0) PESSOA_CHECK(remove_unused_transaction_files());
   return freed;
 }
 

@@ -10,6 +10,7 @@
 
 #include "persistence/log/log_directory.hpp"
 #include "persistence/log/producer_state.hpp"
+#include "persistence/log/transaction_index.hpp"
 #include "schema/base/mutex.hpp"
 
 namespace pessoa::persistence {
@@ -21,6 +22,7 @@ struct shared_log {
   const log_directory directory;
   replica_marks& marks;
   producer_state producers;
+  mutable transaction_index transactions{directory};
 
   // Never held over I/O.
   mutable checked_mutex mutex;
@@ -57,6 +59,8 @@ struct shared_log {
   // -- for the writer; blocking ---
   // The new state is visible only when it is durable. If saving fails, a crash may leave either one.
   result<void> commit_state(const log_state& next) PESSOA_EXCLUDES(mutex);
+  // Deletes the transaction files of segments that are gone or active again.
+  result<void> remove_unused_transaction_files() PESSOA_EXCLUDES(mutex);
   // Deletes the sealed segments that end at or below `start`. Returns their bytes.
   result<uint64_t> remove_segments_below(offset start) PESSOA_REQUIRES(files_mutex) PESSOA_EXCLUDES(mutex);
 };

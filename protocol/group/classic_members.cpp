@@ -525,6 +525,12 @@ group_error classic_members::check_commit(const commit_offsets& asked, const con
   return group_error::none;
 }
 
+group_error classic_members::check_transactional_commit(const commit_offsets& asked) const {
+  if (auto why = check(asked.who); why != group_error::none) return why;
+  const bool current = asked.native || is_current(members_.at(asked.who.member), asked.generation);
+  return current ? group_error::none : group_error::illegal_generation;
+}
+
 bool classic_members::belongs_to_another(const offset_to_commit& what, const std::string& name) const {
   auto found = owners_.find({what.topic, what.partition.index.value()});
   return found != owners_.end() && found->second.member != name;

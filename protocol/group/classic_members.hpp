@@ -58,6 +58,8 @@ public:
   // -- offsets ---
   // Whether the sender may commit now. Renews its session.
   group_error check_commit(const commit_offsets& asked, const context& at);
+  // Kafka's producers end at rebalance_in_progress, so a transaction never gets that.
+  [[nodiscard]] group_error check_transactional_commit(const commit_offsets& asked) const;
   [[nodiscard]] bool belongs_to_another(const offset_to_commit& what, const std::string& name) const;
   // The topics that members subscribe to or still read. nullopt: unknown, so it may be any.
   [[nodiscard]] std::optional<std::set<std::string>> subscribed_topics() const;

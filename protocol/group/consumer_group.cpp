@@ -47,6 +47,8 @@ void consumer_group::apply(const group_record& record) {
     reconciled_.apply(*r);
   } else if (auto* r = std::get_if<offset_committed>(&record)) {
     offsets_.store(*r);
+  } else if (auto* r = std::get_if<offset_pending>(&record)) {
+    pending_.apply(*r);
   }
 }
 
@@ -182,10 +184,53 @@ void consumer_group::commit(request_id id, const commit_offsets& asked, const co
     offset_committed record{header_.group, offset.partition, offset.next,
                             offset.epoch,  offset.metadata,  at.wall};
     offsets_.store(record);
+    pending_.supersede(offset.partition, records);
     records.emplace_back(std::move(record));
   }
   decide_any(std::move(records), at);
   at.out.answer(id, std::move(out));
+}
+
+bool consumer_group::commit_in_transaction(request_id id, const commit_offsets& asked, const context& at) {
+  const auto refused = check_transactional_commit(asked, at);
+  offsets_committed out{std::vector(asked.offsets.size(), refused)};
+  if (refused != group_error::none) {
+    at.out.answer_proven(id, std::move(out));
+    return false;
+  }
+  std::vector<group_record> records;
+  for (auto& offset : asked.offsets)
+    pending_.add({header_.group, offset.partition, asked.transaction->producer, offset.next, offset.epoch,
+                  offset.metadata, at.wall, asked.transaction->epoch},
+                 records);
+  decide_any(std::move(records), at);
+  at.out.answer(id, std::move(out));
+  return !asked.offsets.empty();
+}
+
+group_error consumer_group::check_transactional_commit(const commit_offsets& asked, const context& at) const {
+  const bool names_member = !asked.who.member.empty() || asked.generation >= 0;
+  if (names_member) {
+    auto why = reconciled_.empty() ? classic_.check_transactional_commit(asked)
+                                   : reconciled_.check(asked.who, asked.generation);
+    // Members of the newer protocol have no generation that a producer knows by that name.
+    if (why == group_error::stale_member_epoch) why = group_error::illegal_generation;
+    if (why == group_error::illegal_generation && asked.native) why = group_error::none;
+    if (why != group_error::none) return why;
+  }
+  for (auto& offset : asked.offsets) {
+    const auto why = check_commit(offset, asked, at);
+    if (why == group_error::partition_moved && names_member) return group_error::illegal_generation;
+    if (why == group_error::offset_metadata_too_large) return why;
+  }
+  return group_error::none;
+}
+
+bool consumer_group::is_unstable(const fetch_offsets& asked) const {
+  if (!asked.stable || pending_.empty()) return false;
+  auto is_pending = [this](const partition_key& partition) { return pending_.contains(partition); };
+  if (!asked.awaited.empty()) return std::ranges::any_of(asked.awaited, is_pending);
+  return !asked.partitions || std::ranges::any_of(*asked.partitions, is_pending);
 }
 
 group_error consumer_group::check_member(const commit_offsets& asked, const context& at) {
@@ -215,6 +260,17 @@ void consumer_group::fetch(request_id id, const fetch_offsets& asked, const cont
   if (!reconciled_.empty() && !asked.member.empty())
     out.error = reconciled_.check({asked.member, {}}, asked.epoch);
   if (out.error == group_error::none) out.offsets = offsets_.find(asked.partitions);
+  if (out.error == group_error::none && is_unstable(asked)) {
+    auto unstable = pending_.partitions();
+    for (auto& offset : out.offsets)
+      if (pending_.contains(offset.partition)) {
+        offset.unstable = true;
+        unstable.erase(offset.partition);
+      }
+    if (!asked.partitions)
+      for (auto& partition : unstable)
+        out.offsets.push_back({partition, no_offset, no_epoch, {}, true});
+  }
   // A deposed coordinator would send the group back to where it was long ago (failures G13).
   at.out.answer_proven(id, std::move(out));
 }
@@ -226,7 +282,7 @@ void consumer_group::remove(request_id id, const delete_offsets& asked, const co
   auto subscribed = subscribed_topics(at.topics);
   std::set<partition_key> unused;
   for (auto& [topic, partition] : asked.partitions) {
-    bool in_use = !subscribed || subscribed->contains(topic);
+    bool in_use = !subscribed || subscribed->contains(topic) || pending_.contains(partition);
     out.partitions.push_back(in_use ? group_error::group_subscribed_to_topic : group_error::none);
     if (!in_use) unused.insert(partition);
   }
@@ -252,6 +308,7 @@ void consumer_group::clean_up(timestamp cutoff, const std::set<topic_id>& delete
   note_unsubscribed_topics(at);
   const auto grace = std::min(at.settings.unsubscribed_grace, at.settings.offsets_retention);
   auto is_unused = [&](const topic_id& topic) {
+    if (!pending_.empty()) return false;
     if (!has_members()) return header_.emptied <= cutoff;
     auto since = unsubscribed_since_.find(topic);
     return since != unsubscribed_since_.end() && at.now - since->second >= grace;

@@ -4,6 +4,7 @@
 //   reconciled_members   the coordinator assigns: from the moment when the first member of Kafka's newer protocol joins
 //                        until the last one has left, for the classic members in the group as well
 //   committed_offsets    how far the group has read
+//   pending_offsets      how far it will have read when open transactions commit
 //
 // Pure: requests, now and state in; records and answers out, through the decision queue. Each durable change
 // is written as a record by the call that makes it; apply() makes the same state from the newest record of each key.
@@ -13,6 +14,7 @@
 
 #include "protocol/group/classic_members.hpp"
 #include "protocol/group/committed_offsets.hpp"
+#include "protocol/group/pending_offsets.hpp"
 #include "protocol/group/reconciled_members.hpp"
 
 #include <map>
@@ -57,6 +59,14 @@ public:
 
   // -- offsets ---
   void commit(request_id id, const commit_offsets& asked, const context& at);
+  // Returns whether offsets are pending now. Requires: the transaction may append.
+  bool commit_in_transaction(request_id id, const commit_offsets& asked, const context& at);
+  // Appends the records that store or drop the producer's pending offsets.
+  void end_transaction(const transaction_marker& marker, std::vector<group_record>& out) {
+    pending_.end(marker.producer, marker.commit, offsets_, out);
+  }
+  // Whether a stable fetch has to wait.
+  [[nodiscard]] bool is_unstable(const fetch_offsets& asked) const;
   void fetch(request_id id, const fetch_offsets& asked, const context& at) const;
   void remove(request_id id, const delete_offsets& asked, const context& at);
   // Removes the offsets in `deleted` topics, and those committed until `cutoff` if the group has been empty since then or
@@ -81,8 +91,11 @@ public:
   // By the protocol of its present or last members.
   [[nodiscard]] group_type type() const;
   [[nodiscard]] const committed_offsets& offsets() const { return offsets_; }
-  // No member is there or expected, so its records are its whole state.
-  [[nodiscard]] bool is_idle() const { return !has_members() && !classic_.has_promised_ids(); }
+  [[nodiscard]] bool has_pending_offsets() const { return !pending_.empty(); }
+  // No member or marker is there or expected, so its records are its whole state.
+  [[nodiscard]] bool is_idle() const {
+    return !has_members() && !classic_.has_promised_ids() && pending_.empty();
+  }
   // Idle and without records: to a client it does not exist.
   [[nodiscard]] bool is_blank() const { return is_idle() && !header_.logged && offsets_.empty(); }
   [[nodiscard]] std::vector<group_record> member_records() const;
@@ -97,6 +110,7 @@ private:
                                          const context& at) const;
   // Of a request that speaks of offsets, as a whole.
   [[nodiscard]] group_error check_member(const commit_offsets& asked, const context& at);
+  [[nodiscard]] group_error check_transactional_commit(const commit_offsets& asked, const context& at) const;
   // nullopt: unknown, so it may be any.
   [[nodiscard]] std::optional<std::set<std::string>> subscribed_topics(const group_topics& topics) const;
   void note_unsubscribed_topics(const context& at);
@@ -105,6 +119,7 @@ private:
   classic_members classic_;
   reconciled_members reconciled_;
   committed_offsets offsets_;
+  pending_offsets pending_;
   std::map<topic_id, instant>
       unsubscribed_since_; // topics with offsets; as this coordinator's clean-ups saw it
 };

@@ -9,7 +9,6 @@ namespace pessoa::protocol {
 
 namespace {
 
-constexpr size_t group_id_bytes_max = 4096;
 constexpr size_t groups_per_query = 256; // bounds the time for which other requests wait
 
 // As in Kafka, the group with the empty id can have offsets, but no members.
@@ -45,6 +44,7 @@ void group_coordinator::begin(const std::vector<group_record>& records, instant 
     which->second.begin(now, settings_);
     look_again(which, now);
   }
+  load_transactions(records, now);
 }
 
 void group_coordinator::schedule_eviction(entry which) {
@@ -156,8 +156,11 @@ void group_coordinator::forget_due(const std::string& group) {
 }
 
 std::optional<instant> group_coordinator::next_deadline() const {
-  if (due_.empty()) return std::nullopt;
-  return due_.begin()->first;
+  auto first = participant_.next_deadline();
+  if (!due_.empty()) first = std::min(first.value_or(instant::max()), due_.begin()->first);
+  if (!stable_fetches_.empty())
+    first = std::min(first.value_or(instant::max()), stable_fetches_.front().deadline);
+  return first;
 }
 
 void group_coordinator::tick(instant now, timestamp wall) {
@@ -179,6 +182,7 @@ void group_coordinator::tick(instant now, timestamp wall) {
     found->second.tick(context(now, wall));
     look_again(found, now + pause);
   }
+  carry_out(participant_.tick(transactions_, now), now, wall);
 }
 
 timestamp group_coordinator::retention_cutoff(timestamp wall) const {
@@ -193,6 +197,7 @@ void group_coordinator::clean_up(const std::function<bool(const topic_id&)>& is_
   std::erase_if(deleted_topics_, [&](auto& topic) { return !is_deleted(topic); });
   for (auto it = groups_.begin(); it != groups_.end();)
     clean_up(it++, now, wall);
+  expire_markers(wall);
   wants_survey_ = idle_.needs_survey(retention_cutoff(wall), deleted_topics_);
 }
 
@@ -327,6 +332,7 @@ void group_coordinator::perform(request_id id, const consumer_group_heartbeat& a
 
 void group_coordinator::perform(request_id id, const commit_offsets& asked,
                                 const consumer_group::context& at) {
+  if (asked.transaction) return commit_in_transaction(id, asked, at);
   bool by_hand = asked.generation < 0;
   auto* group = can_have_offsets(asked.group) ? find(asked.group, by_hand) : nullptr;
   if (group != nullptr) return group->commit(id, asked, at);
@@ -340,7 +346,12 @@ void group_coordinator::perform(request_id id, const commit_offsets& asked,
 
 void group_coordinator::perform(request_id id, const fetch_offsets& asked,
                                 const consumer_group::context& at) {
-  if (auto* group = find(asked.group)) return group->fetch(id, asked, at);
+  constexpr duration stable_wait_max = std::chrono::seconds{1};
+  if (auto* group = find(asked.group)) {
+    if (!group->is_unstable(asked)) return group->fetch(id, asked, at);
+    PESSOA_PROBE("stable_fetch_waited");
+    return stable_fetches_.push_back({id, asked, at.now + stable_wait_max});
+  }
   consumer_group{asked.group, 0}.fetch(id, asked, at); // nothing is committed
 }
 
@@ -363,7 +374,7 @@ void group_coordinator::perform(request_id id, const delete_group& asked, const 
   auto found = groups_.find(asked.group);
   if (found == groups_.end() || found->second.is_blank())
     return decisions_.answer_proven(id, group_acknowledged{group_error::group_id_not_found});
-  if (found->second.has_members())
+  if (found->second.has_members() || found->second.has_pending_offsets())
     return decisions_.answer(id, group_acknowledged{group_error::non_empty_group});
   drop(found);
   decisions_.answer(id, group_acknowledged{});

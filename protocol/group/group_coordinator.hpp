@@ -25,8 +25,11 @@ namespace pessoa::protocol {
 class group_coordinator {
 public:
   // `ids` outlives it: a later life of the same epoch goes on with them.
-  group_coordinator(member_ids& ids, const group_settings& settings, const group_topics& topics)
-      : ids_(ids), settings_(settings), topics_(topics) {}
+  // `as_participant` names the partition and its epoch.
+  group_coordinator(member_ids& ids, const group_settings& settings, const group_topics& topics,
+                    participant as_participant = {{}, no_epoch}, uint64_t next_connection = 0)
+      : ids_(ids), settings_(settings), topics_(topics), participant_(std::move(as_participant)),
+        first_connection_(next_connection) {}
 
   // `records`: of read_active_groups().
   void begin(const std::vector<group_record>& records, instant now);
@@ -45,6 +48,15 @@ public:
   [[nodiscard]] std::optional<instant> next_deadline() const;
   // Forgets groups that have been empty for long, and offsets in topics for which `is_deleted` says so.
   void clean_up(const std::function<bool(const topic_id&)>& is_deleted, instant now, timestamp wall);
+
+  // -- transactions (group_coordinator_transactions.cpp) ---
+  // Returns true if it has aborted a transaction that the coordinator has lost.
+  bool receive(const peer::transaction_message& message, instant now, timestamp wall);
+  void coordinators_changed(instant now) { participant_.ask_again(transactions_, now); }
+  // For transaction coordinators. Call it after every other call.
+  std::vector<peer::transaction_message> take_messages();
+  // Its offsets count decisions.
+  [[nodiscard]] const transaction_table& transactions() const { return transactions_; }
 
   // -- the table ---
   // The next query, for a table that has all committed decisions. Call it after every other call.
@@ -68,6 +80,27 @@ private:
     std::vector<waiting_request> requests;
     std::vector<std::pair<std::string, uint64_t>> lost_connections; // member, connection
   };
+
+  struct stable_fetch {
+    request_id id = 0;
+    fetch_offsets asked;
+    instant deadline;
+  };
+  struct held_commit {
+    commit_offsets asked;
+    uint64_t connection = 0;
+  };
+
+  void load_transactions(const std::vector<group_record>& records, instant now);
+  void commit_in_transaction(request_id id, const commit_offsets& asked, const consumer_group::context& at);
+  // False: hold it for a grant. Errors: those of offsets_committed::refusal.
+  result<bool> admit(const commit_offsets& asked, uint64_t connection);
+  void carry_out(const participant::steps& steps, instant now, timestamp wall);
+  void write_marker(const transaction_marker& marker, instant now, timestamp wall);
+  void answer_stable_fetches(instant now, timestamp wall);
+  void expire_markers(timestamp wall);
+  // Where the last decision stands in `transactions_`. Loaded markers stand at 0, and loaded offsets at 1.
+  [[nodiscard]] offset position() const { return offset{static_cast<int64_t>(decisions_.decided()) + 1}; }
 
   consumer_group::context context(instant now, timestamp wall, uint64_t connection = 0);
   // Null when there is none; made when `wanted` and there is room.
@@ -119,6 +152,14 @@ private:
   std::set<topic_id> deleted_topics_; // as of the last clean-up
   std::set<std::string> cleaning_;    // being read for their clean-up
   uint64_t cleaned_with_ = 0;         // the decision that ended the last of these
+
+  participant participant_;
+  transaction_table transactions_;
+  std::map<producer_id, std::set<std::string>> groups_of_producer_; // with its pending offsets
+  uint64_t first_connection_;                                       // older ones may carry outdated commits
+  std::map<producer_id, uint64_t> connections_; // the newest of each producer in the table
+  std::map<request_id, held_commit> held_;
+  std::deque<stable_fetch> stable_fetches_; // by deadline
 };
 
 } // namespace pessoa::protocol

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "protocol/partition/requests.hpp"
+#include "protocol/transaction/participant.hpp"
 #include "schema/ids.hpp"
 #include "schema/seams/clock.hpp"
 
@@ -13,6 +14,8 @@
 #include <vector>
 
 namespace pessoa::protocol {
+
+inline constexpr size_t group_id_bytes_max = 4096;
 
 // Kafka's error numbers. Its clients react to each in a way of its own.
 enum class group_error : int16_t {
@@ -36,6 +39,7 @@ enum class group_error : int16_t {
   group_max_size_reached = 81,
   fenced_instance_id = 82,
   group_subscribed_to_topic = 86,
+  unstable_offset_commit = 88,
   fenced_member_epoch = 110,
   unreleased_instance_id = 111,
   unsupported_assignor = 112,
@@ -150,9 +154,15 @@ struct commit_offsets {
   int32_t generation = -1; // or member epoch; negative: of a consumer that chose its partitions itself
   member_name who;
   std::vector<offset_to_commit> offsets;
+  // Then the offsets are pending until the transaction's marker comes. They are taken all or none.
+  std::optional<transactional_write> transaction = {};
+  // A transaction's only commit, from a member that does not learn every generation: neither connection nor generation is checked.
+  bool native = false;
 };
 struct offsets_committed {
   std::vector<group_error> offsets; // as they were asked about
+  // Instead: those of a transactional batch (partition_leader::produce), and disconnected (an older connection).
+  std::optional<error> refusal = {};
 };
 
 struct fetch_offsets {
@@ -160,12 +170,16 @@ struct fetch_offsets {
   std::optional<std::vector<partition_key>> partitions; // nullopt: all there are
   std::string member = {};                              // empty: any client
   int32_t epoch = -1;
+  bool stable = false; // waits up to a second for pending offsets
+  std::set<partition_key> awaited =
+      {}; // with `stable`: only those of these partitions; empty: of all that are asked for
 };
 struct fetched_offset {
   partition_key partition;
   offset next = no_offset; // -1: nothing is committed
   leader_epoch epoch = no_epoch;
   std::string metadata;
+  bool unstable = false; // of a stable fetch: an open transaction has an offset for it
   friend bool operator==(const fetched_offset&, const fetched_offset&) = default;
 };
 struct offsets_fetched {

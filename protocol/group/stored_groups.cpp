@@ -84,12 +84,14 @@ result<void> summarize(table_view& table, stored_groups& out) {
 result<std::vector<group_record>> read_active_groups(table_view& table) {
   PESSOA_CHECK(refuse_unknown_kinds(table));
   std::vector<group_record> out;
-  for (auto each : {kind::generations, kind::member, kind::reconciled_member})
+  for (auto each :
+       {kind::generations, kind::member, kind::reconciled_member, kind::pending_offset, kind::last_marker})
     PESSOA_CHECK(collect(table, group_key_prefix(each), out));
   std::set<std::string> names;
   for (auto& record : out) {
     if (auto* member = std::get_if<group_member_changed>(&record)) names.insert(member->group);
     if (auto* member = std::get_if<reconciled_member_changed>(&record)) names.insert(member->group);
+    if (auto* pending = std::get_if<offset_pending>(&record)) names.insert(pending->group);
   }
   for (auto& name : names)
     PESSOA_CHECK(collect_group(table, name, out));

@@ -16,7 +16,8 @@
 
 namespace pessoa::protocol {
 
-// The records that a new coordinator needs: all of the groups with members, and the generation of deleted ones.
+// The records that a new coordinator needs: all of the groups with members or pending offsets, the generation of
+// deleted ones, and the last markers.
 result<std::vector<group_record>> read_active_groups(table_view& table);
 
 struct groups_query {

@@ -328,7 +328,7 @@ result<void> metadata_image::take(const topic_created& r, metadata_index) {
   if (r.partitions.empty() || r.partitions.size() > static_cast<size_t>(partitions_per_topic_max)) {
     return wrong("topic ", quoted(r.name), " has ", r.partitions.size(), " partitions");
   }
-  PESSOA_TRY(auto settings, topic_config::from(effective_config(r.name, r.config)));
+  PESSOA_TRY(auto settings, settings_in_force(r.name, r.config));
   PESSOA_TRY(auto partitions, first_states(r.partitions, settings));
   count(partitions, true);
   topics_.emplace(r.topic, topic_state{r.topic, r.name, r.wanted_replicas, r.config, settings,
@@ -368,7 +368,7 @@ bool metadata_image::was_deleted(const topic_id& id) const {
 result<void> metadata_image::take(const topic_config_changed& r, metadata_index) {
   auto found = topics_.find(r.topic);
   if (found == topics_.end()) return wrong("topic ", r.topic, " is configured and does not exist");
-  PESSOA_TRY(auto settings, topic_config::from(effective_config(found->second.name, r.config)));
+  PESSOA_TRY(auto settings, settings_in_force(found->second.name, r.config));
   found->second.config = r.config;
   found->second.settings = settings;
   return {};

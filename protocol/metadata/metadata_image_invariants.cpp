@@ -29,7 +29,7 @@ std::optional<std::string> metadata_image::check_invariants() const {
     auto name = names_.find(topic.name);
     if (topic.id != id || name == names_.end() || name->second != id)
       return joined("topic ", id, " is not found by its name, ", quoted(topic.name));
-    auto settings = topic_config::from(effective_config(topic.name, topic.config));
+    auto settings = settings_in_force(topic.name, topic.config);
     if (!settings || *settings != topic.settings)
       return joined("topic ", quoted(topic.name), " has other settings than those that were made for it");
     if (topic.partitions.empty() || topic.partitions.size() > static_cast<size_t>(partitions_per_topic_max))

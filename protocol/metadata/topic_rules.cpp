@@ -54,6 +54,19 @@ result<void> check_compaction_lags(const topic_config& wanted, const topic_confi
                  ": lower the first or raise the second");
 }
 
+// Earlier releases stored these settings, so they may stay as they are.
+result<void> check_always_synced(std::string_view topic, const std::map<std::string, std::string>& wanted,
+                                 const std::map<std::string, std::string>& before) {
+  for (const auto& [key, value] : wanted) {
+    const auto stored = before.find(key);
+    if (is_internal_topic(topic) && key.starts_with("flush.")
+        && (stored == before.end() || stored->second != value))
+      return refusal(ec::invalid_config, key, " cannot be set: ", topic,
+                     " always syncs before it acknowledges");
+  }
+  return {};
+}
+
 result<const topic_state*> existing(std::string_view name, const metadata_image& image) {
   if (auto* topic = image.find(name)) return topic;
   return refusal(ec::unknown_topic, "topic ", quoted(name), " does not exist");
@@ -131,6 +144,7 @@ result<metadata_records> create_topic(const create_topic_request& request, const
   topic.wanted_replicas = request.replicas == -1 ? replicas_wanted_default : static_cast<int16_t>(replicas);
   PESSOA_TRY(topic.settings, topic_config::from(config));
   PESSOA_CHECK(check_compaction_lags(topic.settings, {}));
+  PESSOA_CHECK(check_always_synced(request.name, config, {}));
   PESSOA_TRY(auto placed, assign(chosen, image, static_cast<size_t>(replicas),
                                  static_cast<size_t>(partitions), random.below(image.nodes().size()), {}));
   if (!chosen.empty()) topic.wanted_replicas = static_cast<int16_t>(chosen.front().replicas.size());
@@ -158,6 +172,7 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
   PESSOA_CHECK(check_settings_readable(config, topic->config, image));
   PESSOA_TRY(auto settings, topic_config::from(config));
   PESSOA_CHECK(check_compaction_lags(settings, topic->settings));
+  PESSOA_CHECK(check_always_synced(topic->name, config, topic->config));
   if (config != topic->config) out.push_back(topic_config_changed{topic->id, std::move(config)});
   const bool resizes = request.replicas != -1;
   if (resizes) {
@@ -186,8 +201,9 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
                      " partitions, more than the ", want, " asked for");
     }
     if (want > have && is_internal_topic(topic->name)) // a group's place follows from their number
-      return refusal(ec::invalid_partitions, "the partitions of ", topic->name,
-                     " cannot be added to: consumer groups would lose their offsets");
+      return refusal(ec::invalid_partitions, "the partitions of ", topic->name, " cannot be added to: ",
+                     topic->name == offsets_topic ? "consumer groups would lose their offsets"
+                                                  : "transactions would lose their coordinators");
     if (want > have) {
       auto replicas = std::min(static_cast<size_t>(wanted_replicas), staying_nodes(image));
       PESSOA_TRY(auto placed,

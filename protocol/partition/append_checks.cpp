@@ -44,8 +44,8 @@ result<void> check_append(const batch_facts& facts, const topic_config& config, 
                                        + " bytes is above the topic's max.message.bytes of "
                                        + std::to_string(config.max_message_bytes)};
   }
-  if (header.transactional()) {
-    return {ec::invalid_record, "the batch is transactional, and no transaction is open on this partition"};
+  if (header.transactional() && !header.idempotent()) {
+    return {ec::invalid_record, "the batch is transactional, and has no producer id"};
   }
   if (config.compacts() && facts.null_key) {
     return {ec::invalid_record, "a record has no key, and the topic keeps the newest record of each key "

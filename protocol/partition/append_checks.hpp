@@ -11,7 +11,7 @@
 
 namespace pessoa::protocol {
 
-// Errors: message_too_large, invalid_record (transactional; LogAppendTime on a topic with CreateTime),
+// Errors: message_too_large, invalid_record (transactional without a producer; LogAppendTime on a topic with CreateTime),
 // invalid_timestamp. `wall` is the node's time; a record without a time passes. Requires: facts of
 // validate_batch.
 result<void> check_append(const batch_facts& facts, const topic_config& config, timestamp wall);

@@ -1,5 +1,7 @@
 #include "protocol/partition/compaction.hpp"
 
+#include "schema/probes.hpp"
+
 #include <algorithm>
 
 namespace pessoa::protocol {
@@ -33,12 +35,14 @@ compaction_round::compaction_round(offset begin, offset end, timestamp now, comp
                                    producer_table producers, key_offsets::secret secret)
     : end_(end), known_end_(begin), now_(now), horizon_(later_by(now, settings.delete_retention_ms)),
       cleaned_by_all_(settings.cleaned_by_all), producers_(std::move(producers)),
-      newest_(settings.keys_max, secret) {}
+      newest_(settings.keys_max, secret), settings_(settings) {}
 
 result<void> compaction_round::read(byte_view batch) {
   PESSOA_TRY(auto header, parse_batch_header(batch));
   if (header.next_offset() <= known_end_) return {};
-  if (!header.control() && header.record_count > 0) {
+  if (header.control()) newest_markers_[header.producer] = header.base_offset;
+  crowded_ = aborted_.size() + newest_markers_.size() > settings_.keys_max;
+  if (!header.control() && header.record_count > 0 && !aborted_.contains(header)) {
     PESSOA_TRY(auto reader, batch_reader::open(batch));
     for (;;) {
       PESSOA_TRY(auto next, reader.next());
@@ -70,8 +74,37 @@ void compaction_round::note_kept_tombstone(offset at, timestamp horizon) {
 result<batch_rest> compaction_round::clean(const batch_header& header, byte_view batch) {
   using part = batch_rest::part;
   // Beyond the end of this round newer records are unknown, so nothing is removed.
-  if (header.control() || header.next_offset() > known_end_) return batch_rest{};
+  if (header.next_offset() > known_end_) return batch_rest{};
+  if (header.control()) return clean_marker(header);
+  PESSOA_TRY(auto rest, clean_records(header, batch));
+  if (!header.transactional() || rest.what == part::nothing) return rest;
+  if (rest.what == part::whole) rest = {part::changed, {batch.begin(), batch.end()}};
+  detach_from_transaction(rest.data);
+  return rest;
+}
+
+batch_rest compaction_round::clean_marker(const batch_header& header) {
+  const auto at = header.base_offset;
+  const auto* last = producers_.transactions().find(header.producer);
+  const auto read = newest_markers_.find(header.producer);
+  const bool superseded = last == nullptr || (last->marker > at && last->marker < known_end_)
+                          || (read != newest_markers_.end() && read->second > at);
+  if (!superseded) return {};
+  const auto horizon = later_by(header.max_timestamp, settings_.delete_retention_ms);
+  if (now_ <= horizon || at >= cleaned_by_all_) {
+    note_kept_tombstone(at, horizon);
+    return {};
+  }
+  PESSOA_PROBE("marker_compacted");
+  purged_end_ = std::max(purged_end_, at + 1);
+  return {batch_rest::part::nothing, {}};
+}
+
+result<batch_rest> compaction_round::clean_records(const batch_header& header, byte_view batch) {
+  using part = batch_rest::part;
   const bool needed = may_be_repeated(header);
+  if (aborted_.contains(header))
+    return needed ? batch_rest{part::changed, without_records(header)} : batch_rest{part::nothing, {}};
   if (header.record_count == 0) return batch_rest{needed ? part::whole : part::nothing, {}};
   auto horizon = delete_horizon(header);
   auto stays = [&](const stored_record& record) {

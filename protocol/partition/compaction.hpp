@@ -7,7 +7,10 @@
 // - a tombstone for delete.retention.ms after the first round that saw it, so that readers hear of the
 //   deletion, and until every replica has compacted past it: a replica that copied the deleted value from one
 //   leader could miss the tombstone at the next;
-// - the place of a batch that its producer may repeat, so that the repetition is known (failures T16).
+// - the place of a batch that its producer may repeat, so that the repetition is known (failures T16);
+// - a marker, like a tombstone, and a producer's newest one until its number expires.
+//
+// Aborted records replace nothing and go. Batches that stay lose their transactional bit, so they need no marker.
 //
 // Pure. docs/protocols/compaction.md
 #pragma once
@@ -49,10 +52,12 @@ public:
                    producer_table producers, key_offsets::secret secret);
 
   // -- first: all batches from reads_from() on, in order, until everything is known ---
+  // Before the batches that they overlap.
+  void add_aborted(std::span<const aborted_range> ranges) { aborted_.add(ranges); }
   // Errors: those of batch_reader.
   result<void> read(byte_view batch);
   [[nodiscard]] offset reads_from() const { return known_end_; }
-  [[nodiscard]] bool knows_all() const { return known_end_ >= end_ || newest_.full(); }
+  [[nodiscard]] bool knows_all() const { return known_end_ >= end_ || newest_.full() || crowded_; }
 
   // -- then: every batch from the start of the log to end(), in order ---
   // Requires: knows_all(). Errors: those of filter_batch.
@@ -65,6 +70,8 @@ public:
   [[nodiscard]] size_t keys() const { return newest_.size(); }
 
 private:
+  [[nodiscard]] result<batch_rest> clean_records(const batch_header& header, byte_view batch);
+  [[nodiscard]] batch_rest clean_marker(const batch_header& header);
   [[nodiscard]] bool may_be_repeated(const batch_header& header) const;
   void note_kept_tombstone(offset at, timestamp horizon);
 
@@ -77,6 +84,10 @@ private:
   kept_tombstones tombstones_;
   producer_table producers_;
   key_offsets newest_;
+  compaction_settings settings_;
+  aborted_batches aborted_;
+  std::map<producer_id, offset> newest_markers_; // that this round has read
+  bool crowded_ = false;                         // these two are as large as the keys may be
 };
 
 } // namespace pessoa::protocol

@@ -7,7 +7,10 @@ namespace pessoa::protocol {
 void parked_fetches::park(const parked_fetch& fetch) {
   auto added = fetches_.emplace(fetch.id, fetch).second;
   PESSOA_ASSERT(added, fetch.id);
-  by_position_.emplace(fetch.due_position, fetch.id);
+  if (fetch.awaits_stable)
+    by_offset_.emplace(fetch.from, fetch.id);
+  else
+    by_position_.emplace(fetch.due_position, fetch.id);
   by_deadline_.emplace(fetch.deadline, fetch.id);
 }
 
@@ -20,6 +23,13 @@ std::vector<parked_fetch> parked_fetches::take_due(uint64_t committed_position) 
   while (!by_position_.empty() && by_position_.begin()->first <= committed_position) {
     out.push_back(take(by_position_.begin()->second));
   }
+  return out;
+}
+
+std::vector<parked_fetch> parked_fetches::take_stable(offset last_stable) {
+  std::vector<parked_fetch> out;
+  while (!by_offset_.empty() && by_offset_.begin()->first < last_stable)
+    out.push_back(take(by_offset_.begin()->second));
   return out;
 }
 
@@ -59,10 +69,12 @@ std::optional<uint64_t> parked_fetches::next_position() const {
 }
 
 bool parked_fetches::consistent() const {
-  if (by_position_.size() != fetches_.size() || by_deadline_.size() != fetches_.size()) return false;
+  if (by_position_.size() + by_offset_.size() != fetches_.size() || by_deadline_.size() != fetches_.size())
+    return false;
   for (auto& [id, fetch] : fetches_) {
-    if (!by_position_.contains({fetch.due_position, id}) || !by_deadline_.contains({fetch.deadline, id}))
-      return false;
+    const bool ordered = fetch.awaits_stable ? by_offset_.contains({fetch.from, id})
+                                             : by_position_.contains({fetch.due_position, id});
+    if (!ordered || !by_deadline_.contains({fetch.deadline, id})) return false;
   }
   return true;
 }
@@ -73,6 +85,7 @@ parked_fetch parked_fetches::take(request_id id) {
   auto fetch = at->second;
   fetches_.erase(at);
   by_position_.erase({fetch.due_position, id});
+  by_offset_.erase({fetch.from, id});
   by_deadline_.erase({fetch.deadline, id});
   return fetch;
 }

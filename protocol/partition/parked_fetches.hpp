@@ -22,6 +22,8 @@ struct parked_fetch {
   size_t bytes_max = 0;
   uint64_t due_position = 0; // answered when committed bytes reach it
   instant deadline;
+  bool committed = false;     // it reads below the last stable offset
+  bool awaits_stable = false; // instead of a position: answered when that offset passes `from`
 };
 
 class parked_fetches {
@@ -32,6 +34,7 @@ public:
   void forget(request_id id);
 
   std::vector<parked_fetch> take_due(uint64_t committed_position);
+  std::vector<parked_fetch> take_stable(offset last_stable);
   std::vector<parked_fetch> take_expired(instant now);
   // Those that ask for an offset outside [begin, end]. Looks at all.
   std::vector<parked_fetch> take_outside(offset begin, offset end);
@@ -49,6 +52,7 @@ private:
 
   std::map<request_id, parked_fetch> fetches_;
   std::set<std::pair<uint64_t, request_id>> by_position_;
+  std::set<std::pair<offset, request_id>> by_offset_; // those that await the last stable offset
   std::set<std::pair<instant, request_id>> by_deadline_;
 };
 

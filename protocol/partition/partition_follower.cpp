@@ -169,6 +169,8 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
   }
   leader_start_ = std::max(leader_start_, data.log_start);
   cleaned_by_all_ = std::max(cleaned_by_all_, data.cleaned_by_all);
+  leader_stable_ =
+      std::max(leader_stable_, data.last_stable == no_offset ? data.high_watermark : data.last_stable);
   follow_start(out);
   ask(out, now);
   return out;
@@ -187,10 +189,13 @@ follower_effects partition_follower::hear(const peer::replica_diverged& diverged
     return {complain{{ec::corrupt_message, joined("no log begins at offset ", diverged.log_start)}}};
   if (diverged.log_start > log_end_) {
     // The next record was removed from the leader's log, so all records here are below its start.
+    auto markers = diverged.last_markers.empty() ? transaction_table{}
+                                                 : transaction_table::decode(diverged.last_markers);
+    if (!markers) return {complain{markers.error()}};
     asked_.reset();
     cutting_ = true;
     begun_at_ = diverged.log_start;
-    return {begin_log_at{diverged.log_start}};
+    return {begin_log_at{diverged.log_start, markers->last_markers(diverged.log_start)}};
   }
   if (matched_) return {}; // the answer to a fetch that was sent twice
   // Likewise: an answer names no newer epoch than its fetch did, and this log has been cut since.

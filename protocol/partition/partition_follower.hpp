@@ -18,6 +18,7 @@
 #include "protocol/partition/epoch_rules.hpp"
 #include "schema/batch/record_batch.hpp"
 #include "schema/records/peer_messages.hpp"
+#include "schema/records/transaction_table.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <deque>
@@ -78,6 +79,7 @@ struct truncate_log { // then say log_cut()
 };
 struct begin_log_at { // everything goes, and the log begins at this offset; then say log_cut()
   offset at{0};
+  transaction_table last_markers = {};
 };
 struct move_log_start { // then say start_moved()
   offset to{0};
@@ -139,6 +141,8 @@ public:
   [[nodiscard]] offset leader_high_watermark() const { return told_; }
   // Every replica has compacted what lies below, as the leader said last.
   [[nodiscard]] offset cleaned_by_all() const { return cleaned_by_all_; }
+  // The leader's last stable offset, as far as this log is committed.
+  [[nodiscard]] offset last_stable() const { return std::min(leader_stable_, high_watermark_); }
   [[nodiscard]] bool matched() const { return matched_; } // this log is a part of the leader's
   [[nodiscard]] bool removed() const { return start_.removed; }
   [[nodiscard]] std::optional<std::string> check_invariants() const;
@@ -170,6 +174,7 @@ private:
   offset told_ = no_offset; // the leader's high watermark as it said last
   offset leader_start_{0};  // where all logs are to begin, likewise
   offset cleaned_by_all_{0};
+  offset leader_stable_{0};
   offset begun_at_{0}; // the leader's start, when this log had to begin anew
   int64_t round_ = 0;  // of the newest replica_confirm
   bool matched_ = false;

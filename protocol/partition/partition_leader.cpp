@@ -25,11 +25,14 @@ partition_leader::partition_leader(leader_start start)
       producers_(std::move(start.producers)), settings_(std::move(start.settings)),
       lineage_(std::move(start.lineage)),
       in_sync_(start.key, start.self, start.epoch, start.log_end, std::move(start.committed), start.now),
-      appended_(start.log_end), acknowledged_end_(start.log_start), now_(start.now) {
+      appended_(start.log_end), participant_(start.key, start.epoch), acknowledged_end_(start.log_start),
+      now_(start.now) {
   PESSOA_ASSERT(offset{0} <= log_start_ && log_start_ <= log_end_, log_start_, log_end_);
   PESSOA_ASSERT(epoch_ >= leader_epoch{0}, epoch_);
   PESSOA_ASSERT(high_watermark_ <= log_end_, high_watermark_, log_end_);
   producers_.crop(settings_.producers_max);
+  producers_.transactions().forget_aborted_below(log_end_); // the log keeps them
+  participant_.watch(transactions(), now_);
   while (!lineage_.empty() && lineage_.back().epoch >= epoch_)
     lineage_.pop_back();
   lineage_.push_back({epoch_, begin_});
@@ -82,7 +85,9 @@ void partition_leader::release_if_cut_off(effects& out) {
 
 result<void> partition_leader::check_room(size_t bytes) const {
   // One batch may always wait: otherwise a low bound would refuse it for ever.
-  if (waiting_.empty() || waiting_.bytes() + bytes <= settings_.waiting_bytes_max) return {};
+  if ((waiting_.empty() && held_.empty())
+      || waiting_.bytes() + held_bytes_ + bytes <= settings_.waiting_bytes_max)
+    return {};
   PESSOA_PROBE("overloaded");
   return {ec::overloaded, joined(waiting_.bytes(), " bytes wait for the disk in ", to_string(key_),
                                  ", at most ", settings_.waiting_bytes_max, " may")};
@@ -91,19 +96,28 @@ result<void> partition_leader::check_room(size_t bytes) const {
 effects partition_leader::produce(const produce_input& input, instant now, timestamp wall) {
   now_ = now;
   expire_producers(now, wall);
-  auto refuse = [&](const error& why) { return effects{answer_produce{input.id, why}}; };
-
   if (input.restored) return restore(input, wall);
+  auto out = decide(input, std::min(input.deadline, now + participant::wait_max), wall);
+  if (input.facts.header.transactional()) tell_coordinators(out);
+  return out;
+}
+
+effects partition_leader::decide(const produce_input& input, instant grant_deadline, timestamp wall) {
+  const auto now = now_;
+  auto refuse = [&](const error& why) { return effects{answer_produce{input.id, why}}; };
   auto& header = input.facts.header;
   PESSOA_ASSERT(header.record_count > 0 && header.last_offset_delta == header.record_count - 1,
                 header.record_count, header.last_offset_delta);
   if (auto checked = check_epoch(input.known_epoch); !checked.ok()) return refuse(checked.error());
   if (failure_) return refuse(*failure_);
+  if (auto checked = check_transaction(header); !checked.ok()) return refuse(checked.error());
   // Before the topic's checks, unlike Kafka: a duplicate is recognised even if the settings have changed
   // since.
   if (auto* original = find_duplicate(producers_, header)) return repeat(input, *original);
   if (auto checked = check_append(input.facts, settings_.config, wall); !checked.ok())
     return refuse(checked.error());
+  if (header.transactional())
+    if (auto held = hold_for_grant(input, grant_deadline)) return std::move(*held);
   if (auto checked = refused_.check(header, now); !checked.ok()) {
     PESSOA_PROBE("held_behind_a_refusal");
     return refuse(checked.error());
@@ -196,14 +210,23 @@ error partition_leader::not_serving() const {
                  ", and the in-sync replicas have confirmed only what lies below ", high_watermark_)};
 }
 
-void partition_leader::read_or_nothing(effects& out, request_id id, offset from, size_t bytes_max) const {
+void partition_leader::read_or_nothing(effects& out, const parked_fetch& fetch) const {
+  const auto id = fetch.id;
+  const auto limit = fetch.committed ? last_stable() : high_watermark_;
   if (!serves()) {
     out.push_back(answer_fetch{id, not_serving()});
-  } else if (from < high_watermark_) {
-    out.push_back(read_log{id, from, high_watermark_, bytes_max, high_watermark_, log_start_});
+  } else if (fetch.from < limit) {
+    out.push_back(
+        read_log{id, fetch.from, limit, fetch.bytes_max, high_watermark_, log_start_, last_stable()});
   } else {
     out.push_back(answer_fetch{id, fetch_nothing{high_watermark_, log_start_}});
   }
+}
+
+// Enough is committed for this fetch, but it may lie behind an open transaction.
+void partition_leader::wake(effects& out, parked_fetch fetch) {
+  fetch.awaits_stable = fetch.committed && fetch.from >= last_stable();
+  fetch.awaits_stable ? parked_.park(fetch) : read_or_nothing(out, fetch);
 }
 
 effects partition_leader::fetch(const fetch_input& input, instant now) {
@@ -223,11 +246,14 @@ effects partition_leader::fetch(const fetch_input& input, instant now) {
   auto position = appended_.position(input.from);
   auto due = position ? *position + std::min(input.bytes_min, input.bytes_max) : 0;
   bool enough = serves() && due <= committed_position_;
-  if (enough || input.deadline <= now || parked_.size() >= settings_.parked_fetches_max) {
-    read_or_nothing(out, input.id, input.from, input.bytes_max);
-    return out;
-  }
-  parked_.park({input.id, input.from, input.bytes_max, due, input.deadline});
+  const parked_fetch waiting{input.id, input.from, input.bytes_max, due, input.deadline, input.committed};
+  if ((enough && input.bytes_min == 0) || input.deadline <= now
+      || parked_.size() >= settings_.parked_fetches_max)
+    read_or_nothing(out, waiting);
+  else if (enough)
+    wake(out, waiting);
+  else
+    parked_.park(waiting);
   return out;
 }
 
@@ -275,6 +301,8 @@ void partition_leader::advance(effects& out) {
   for (auto& item : waiting_.take_committed(high_watermark_)) {
     if (!item.answered) answer(out, item);
   }
+  std::erase_if(closing_, [this](auto& each) { return each.second < high_watermark_; });
+  tell_coordinators(out);
   if (!serves()) return; // nothing of this epoch is committed, and consumers are told nothing
   auto position = appended_.position(high_watermark_);
   PESSOA_ASSERT(position, high_watermark_, log_end_);
@@ -282,8 +310,10 @@ void partition_leader::advance(effects& out) {
   for (auto& fetch : parked_.take_due(committed_position_)) {
     PESSOA_ASSERT(fetch.from <= high_watermark_, fetch.from, high_watermark_);
     PESSOA_PROBE("parked_fetch_answered");
-    read_or_nothing(out, fetch.id, fetch.from, fetch.bytes_max);
+    wake(out, fetch);
   }
+  for (auto& fetch : parked_.take_stable(last_stable()))
+    read_or_nothing(out, fetch);
 }
 
 effects partition_leader::refused(const error& why, offset log_end, producer_table producers) {
@@ -299,6 +329,10 @@ effects partition_leader::refused(const error& why, offset log_end, producer_tab
   appended_.undo(log_end);
   producers_ = std::move(producers);
   producers_.crop(settings_.producers_max);
+  producers_.transactions().forget_aborted_below(log_end_);
+  std::erase_if(closing_, [log_end](auto& each) { return each.second >= log_end; });
+  participant_.forget_markers();
+  participant_.watch(transactions(), now_);
   if (ended_) return out;
   for (auto& fetch : parked_.take_outside(log_start_, log_end_)) {
     out.push_back(answer_fetch{fetch.id, out_of_range(fetch.from)});
@@ -315,12 +349,13 @@ effects partition_leader::failed(const error& why) {
         item.id, error{ec::unknown_result, joined("the log failed before offset ", item.base(),
                                                   " was known to be on disk (", why.message, ")")}});
   }
+  refuse_held(out, why);
   if (!failure_) failure_ = why;
   return out;
 }
 
 effects partition_leader::remove_before(offset start, instant now) {
-  PESSOA_ASSERT(start <= high_watermark_, start, high_watermark_);
+  PESSOA_ASSERT(start <= std::max(last_stable(), wanted_start_), start, last_stable());
   now_ = now;
   effects out;
   wanted_start_ = std::max(wanted_start_, start);
@@ -351,7 +386,7 @@ effects partition_leader::links_changed(const reachability& links, bool may_hand
   release_if_cut_off(out);
   if (cut_off()) {
     for (auto& fetch : parked_.take_all())
-      read_or_nothing(out, fetch.id, fetch.from, fetch.bytes_max);
+      read_or_nothing(out, fetch);
     for (auto& [id, request] : waiting_offsets_)
       request.deadline = std::min(request.deadline, now + cut_off_wait_max);
   }
@@ -366,6 +401,7 @@ effects partition_leader::tick(instant now, timestamp wall) {
   expire_producers(now, wall);
   effects out;
   release_if_cut_off(out);
+  if (!ended_) carry_out(out, participant_.tick(transactions(), now), no_epoch, wall);
   for (auto& item : waiting_.expire(now)) {
     PESSOA_PROBE("produce_timed_out");
     out.push_back(answer_produce{
@@ -375,7 +411,7 @@ effects partition_leader::tick(instant now, timestamp wall) {
   }
   for (auto& fetch : parked_.take_expired(now)) {
     PESSOA_PROBE("fetch_timed_out");
-    read_or_nothing(out, fetch.id, fetch.from, fetch.bytes_max);
+    read_or_nothing(out, fetch);
   }
   for (auto at = waiting_offsets_.begin(); at != waiting_offsets_.end();) {
     if (at->second.deadline > now) {
@@ -402,6 +438,7 @@ std::optional<instant> partition_leader::next_deadline() const {
   if (ended_) return first;
   if (auto from = in_sync_.cut_off_from(durable_end_); from && waiting_.unanswered() > 0)
     see(std::max(*from, now_));
+  see(participant_.next_deadline());
   see(followers_.next_deadline());
   see(ask_again_);
   // While the controller is asked, or soon will be again, nothing else is proposed.
@@ -437,6 +474,7 @@ effects partition_leader::end() {
                                                   item.base(), " was known to be on disk")}});
   }
   auto over = check_epoch(std::nullopt).error();
+  refuse_held(out, over);
   for (auto& fetch : parked_.take_all())
     out.push_back(answer_fetch{fetch.id, over});
   for (auto& [id, request] : std::exchange(waiting_offsets_, {}))

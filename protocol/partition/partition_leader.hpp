@@ -27,6 +27,7 @@
 #include "protocol/partition/producer_rules.hpp"
 #include "protocol/partition/requests.hpp"
 #include "protocol/partition/waiting_produces.hpp"
+#include "protocol/transaction/participant.hpp"
 #include "schema/batch/record_batch.hpp"
 #include "schema/records/producer_table.hpp"
 #include "schema/seams/clock.hpp"
@@ -76,7 +77,9 @@ struct produce_input {
   acks level = acks::all;
   instant deadline; // answered timed_out (it may still happen) when not acknowledged by then
   std::optional<leader_epoch> known_epoch; // of the client's metadata; checked when given
-  bool restored = false; // from a backup: it belongs at its own base offset, and may lack records
+  bool restored = false;       // from a backup: it belongs at its own base offset, and may lack records
+  bool adds_partition = false; // as in transactional_write
+  int64_t granted = 0;         // likewise; the leader sets it
 };
 
 struct fetch_input {
@@ -87,6 +90,7 @@ struct fetch_input {
   instant deadline; // answered with what there is by then
   std::optional<leader_epoch> known_epoch;
   leader_epoch epoch_before = no_epoch; // of the record before `from`, as far as the client knows
+  bool committed = false;               // reads below the last stable offset only
 };
 
 // -- effects, to be carried out in order ---
@@ -98,6 +102,12 @@ struct append_batch { // stamp the request's batch and hand it to the commit ser
   timestamp now;                                // the frame's append time
   bool stamp_append_time = false;               // topic uses LogAppendTime
   std::optional<timestamp> stamp_max_timestamp; // the header's was wrong
+};
+
+struct append_marker { // hand the batch to the commit service
+  bytes batch;
+  timestamp now;
+  std::optional<producer_id> unknown = {}; // its coordinator has lost the transaction that this aborts
 };
 
 struct produced {
@@ -120,6 +130,7 @@ struct read_log { // read [from, limit) and answer the fetch with it
   size_t bytes_max = 0;
   offset high_watermark{0};
   offset log_start{0};
+  offset last_stable = no_offset;
 };
 
 struct fetch_nothing {
@@ -147,19 +158,22 @@ struct read_for_follower {
   offset high_watermark{0};
   offset log_start{0};
   offset cleaned_by_all{0};
+  offset last_stable = no_offset;
 };
 
 struct tell_follower {
   node_id to;
   peer::replica_message what;
+  bool begins_anew = false; // at the log start, so it needs the last markers below that
 };
 
 struct propose_in_sync { // ask the controller; then say proposal_answered()
   change_in_sync_request request;
 };
 
-using effect = std::variant<append_batch, answer_produce, read_log, answer_fetch, tell_offsets,
-                            read_for_follower, tell_follower, propose_in_sync>;
+using effect =
+    std::variant<append_batch, answer_produce, read_log, answer_fetch, tell_offsets, read_for_follower,
+                 tell_follower, propose_in_sync, append_marker, peer::transaction_message>;
 using effects = std::vector<effect>;
 
 class partition_leader {
@@ -185,6 +199,11 @@ public:
   // The client of a parked fetch has gone. No effect follows for it any more. No-op when it is not parked.
   void forget_fetch(request_id id);
 
+  // -- transactions: a first batch is held until its coordinator has granted it. Errors of produce() also: producer_fenced,
+  //    unknown_producer, transaction_aborted, invalid_transaction_state ---
+  effects receive(const peer::transaction_message& message, instant now, timestamp wall);
+  effects coordinators_changed(instant now);
+
   // -- the log ---
   // Everything below `durable_end` is on disk here. An older end than was told before changes nothing.
   effects committed(offset durable_end, instant now = {});
@@ -199,7 +218,7 @@ public:
   // with `why`. Fetches below the high watermark are still read.
   effects failed(const error& why);
   // Records below this offset are to go (retention, DeleteRecords). The followers remove them first, so that no later leader
-  // shows again what consumers were told is gone. This log follows when removable() says so. Requires: start <= high_watermark().
+  // shows again what consumers were told is gone. This log follows when removable() says so. Requires: start <= last_stable().
   effects remove_before(offset start, instant now);
   // This log has moved its start. Parked fetches below it are answered offset_out_of_range. Requires: log_start <=
   // high_watermark(). An older start than was told before changes nothing.
@@ -251,6 +270,10 @@ public:
   [[nodiscard]] offset removable() const;
   [[nodiscard]] offset log_end() const { return log_end_; } // decided, durable or not
   [[nodiscard]] offset high_watermark() const { return high_watermark_; }
+  // The first offset of the oldest transaction without a committed marker; at most the high watermark.
+  [[nodiscard]] offset last_stable() const;
+  [[nodiscard]] const transaction_table& transactions() const { return producers_.transactions(); }
+  [[nodiscard]] const producer_table& producers() const { return producers_; }
   [[nodiscard]] offset durable_end() const { return durable_end_; } // here
   // Committed, and compacted on every replica: tombstones below it may go.
   [[nodiscard]] offset cleaned_by_all() const {
@@ -272,7 +295,7 @@ public:
   [[nodiscard]] size_t waiting_offsets() const { return waiting_offsets_.size(); }
   [[nodiscard]] size_t waiting_bytes() const { return waiting_.bytes(); } // decided, not committed
   [[nodiscard]] size_t waiting_produces() const {
-    return waiting_.unanswered();
+    return waiting_.unanswered() + held_.size();
   } // requests still to be answered
   [[nodiscard]] size_t parked_fetches() const { return parked_.size(); }
   [[nodiscard]] size_t known_producers() const { return producers_.size(); }
@@ -281,6 +304,24 @@ public:
   [[nodiscard]] std::optional<std::string> check_invariants() const;
 
 private:
+  struct held_batch {
+    produce_input input;
+    instant deadline; // of the wait for its grant
+  };
+
+  effects decide(const produce_input& input, instant grant_deadline, timestamp wall);
+  // Errors: invalid_producer_epoch, invalid_transaction_state.
+  [[nodiscard]] result<void> check_transaction(const batch_header& header) const;
+  // nullopt: the batch needs no grant, or has one.
+  std::optional<effects> hold_for_grant(const produce_input& input, instant grant_deadline);
+  void carry_out(effects& out, const participant::steps& steps, leader_epoch coordinator_epoch,
+                 timestamp wall);
+  void write_marker(effects& out, const transaction_marker& marker, leader_epoch coordinator_epoch,
+                    timestamp wall);
+  void refuse_held(effects& out, const error& why);
+  // Acknowledges committed markers, and passes the participant's messages on.
+  void tell_coordinators(effects& out);
+  void wake(effects& out, parked_fetch fetch);
   effects append(const produce_input& input, timestamp wall);
   effects restore(const produce_input& input, timestamp wall);
   effects repeat(const produce_input& input, const producer_batch& original);
@@ -293,7 +334,7 @@ private:
   // Moves the high watermark there and answers what that makes due.
   void advance(effects& out);
   void answer(effects& out, const waiting_produce& item);
-  void read_or_nothing(effects& out, request_id id, offset from, size_t bytes_max) const;
+  void read_or_nothing(effects& out, const parked_fetch& fetch) const;
   // Answers the requests for offsets that are confirmed, and asks the followers about the others.
   void confirm_epoch(effects& out);
   void ask_to_confirm(effects& out, node_id follower) const;
@@ -349,7 +390,11 @@ private:
   protocol::waiting_produces waiting_;
   protocol::parked_fetches parked_;
   refused_sequences refused_;
-  offset acknowledged_end_{0}; // the highest end that was acknowledged
+  participant participant_;
+  std::map<request_id, held_batch> held_;
+  size_t held_bytes_ = 0;
+  std::map<offset, offset> closing_; // by first offset: the uncommitted marker of that transaction
+  offset acknowledged_end_{0};       // the highest end that was acknowledged
   // Batches that were admitted under a higher bound may exceed the present one for a while.
   size_t waiting_bytes_allowed_ = 0;
   size_t parked_fetches_allowed_ = 0;

@@ -60,7 +60,7 @@ effects partition_leader::follower_asks(node_id follower, const peer::replica_fe
       refuse_follower(out, follower, fetch, ec::unknown_leader_epoch);
     return out;
   }
-  if (auto diverged = divergence(fetch)) return {tell_follower{follower, *diverged}};
+  if (auto diverged = divergence(fetch)) return {tell_follower{follower, *diverged, fetch.from < log_start_}};
   in_sync_.matched(follower);
   followers_.park(follower, fetch);
   feed(out);
@@ -174,7 +174,7 @@ void partition_leader::feed(effects& out) {
     if (due.data) {
       out.push_back(read_for_follower{due.follower, due.fetch, durable_end_,
                                       std::min<size_t>(due.fetch.bytes_max, settings_.follower_bytes_max),
-                                      high_watermark_, wanted_start_, cleaned_by_all()});
+                                      high_watermark_, wanted_start_, cleaned_by_all(), last_stable()});
       continue;
     }
     peer::replica_data news;
@@ -186,6 +186,7 @@ void partition_leader::feed(effects& out) {
     news.high_watermark = high_watermark_;
     news.log_start = wanted_start_;
     news.cleaned_by_all = cleaned_by_all();
+    news.last_stable = last_stable();
     out.push_back(tell_follower{due.follower, news});
   }
 }

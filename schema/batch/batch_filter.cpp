@@ -122,6 +122,13 @@ std::vector<uint8_t> without_records(const batch_header& header) {
   return out;
 }
 
+void detach_from_transaction(std::span<uint8_t> batch) {
+  auto header = parse_batch_header(batch).value();
+  header.attributes = static_cast<int16_t>(header.attributes & ~batch_header::transactional_bit);
+  write_batch_header(batch.data(), header);
+  seal_batch(batch);
+}
+
 result<filtered_batch> filter_batch(byte_view batch, const std::function<bool(const stored_record&)>& keep,
                                     timestamp horizon, size_t expanded_bytes_max) {
   PESSOA_TRY(auto opened, open_records(batch, expanded_bytes_max));

@@ -47,6 +47,9 @@ result<filtered_batch> filter_batch(byte_view batch, const std::function<bool(co
 // The same place without a record.
 std::vector<uint8_t> without_records(const batch_header& header);
 
+// Clears the transactional bit, so that the batch no longer needs its marker. Requires: exactly one whole batch.
+void detach_from_transaction(std::span<uint8_t> batch);
+
 // The batch without its records before `from`, as if its producer had begun there. Requires: base offset <
 // from < next offset. Errors: those of filter_batch.
 result<std::vector<uint8_t>> without_front(byte_view batch, offset from,

@@ -25,6 +25,8 @@ inline constexpr size_t batch_length_prefix = 12; // base offset and the length 
 enum class compression : uint8_t { none = 0, gzip = 1, snappy = 2, lz4 = 3, zstd = 4 };
 
 struct batch_header {
+  static constexpr int16_t transactional_bit = 0x10, control_bit = 0x20;
+
   offset base_offset{0};
   int32_t length = 0; // bytes after the length field
   leader_epoch epoch = no_epoch;
@@ -43,8 +45,8 @@ struct batch_header {
   [[nodiscard]] uint8_t codec_number() const { return static_cast<uint8_t>(attributes & 0x07); }
   [[nodiscard]] compression codec() const { return static_cast<compression>(codec_number()); }
   [[nodiscard]] bool log_append_time() const { return (attributes & 0x08) != 0; }
-  [[nodiscard]] bool transactional() const { return (attributes & 0x10) != 0; }
-  [[nodiscard]] bool control() const { return (attributes & 0x20) != 0; }
+  [[nodiscard]] bool transactional() const { return (attributes & transactional_bit) != 0; }
+  [[nodiscard]] bool control() const { return (attributes & control_bit) != 0; }
   [[nodiscard]] bool idempotent() const { return producer != no_producer; }
   [[nodiscard]] offset last_offset() const { return base_offset + last_offset_delta; }
   [[nodiscard]] offset next_offset() const { return base_offset + last_offset_delta + 1; }
@@ -135,6 +137,7 @@ struct batch_identity {
   producer_id producer = no_producer;
   producer_epoch epoch{-1};
   int32_t base_sequence = -1;
+  bool transactional = false;
 };
 
 // Builds one batch. Not thread-safe; reusable after finish().

@@ -143,7 +143,8 @@ std::vector<uint8_t> batch_builder::finish(const identity& producer) {
     }
   }
   batch_header header;
-  header.attributes = static_cast<int16_t>(used);
+  header.attributes = static_cast<int16_t>(static_cast<int16_t>(used)
+                                           | (producer.transactional ? batch_header::transactional_bit : 0));
   header.last_offset_delta = count_ - 1;
   header.base_timestamp = base_;
   header.max_timestamp = max_;

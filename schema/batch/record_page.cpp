@@ -30,7 +30,7 @@ bool has_room(const record_page& page, size_t bytes, const page_limits& limits) 
 result<bool> add_batch(byte_view batch, const page_limits& limits, record_page& page) {
   PESSOA_TRY(auto reader, batch_reader::open(batch));
   auto epoch = reader.header().epoch;
-  for (;;) {
+  while (!reader.header().control()) {
     PESSOA_TRY(auto entry, reader.next());
     if (!entry) break;
     if (entry->at < page.next) continue;

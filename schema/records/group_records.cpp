@@ -1,10 +1,7 @@
 #include "schema/records/group_records.hpp"
 
-#include "schema/base/varint.hpp"
+#include "schema/records/field_codec.hpp"
 
-#include <algorithm>
-#include <concepts>
-#include <map>
 #include <tuple>
 
 namespace pessoa {
@@ -35,135 +32,14 @@ constexpr auto fields_of(const offset_committed&) {
   using r = offset_committed;
   return std::tuple{&r::next, &r::epoch, &r::metadata, &r::at};
 }
-
-class field_writer {
-public:
-  explicit field_writer(uint8_t first) : out_{first} {}
-
-  template <std::integral T>
-  void put(T x) {
-    uint8_t room[varlong_bytes_max];
-    out_.insert(out_.end(), room, write_varlong(room, static_cast<int64_t>(x)));
-  }
-  template <class Tag, class Rep>
-  void put(strong<Tag, Rep> x) {
-    put(x.value());
-  }
-  void put(const std::string& x) {
-    put(x.size());
-    out_.insert(out_.end(), x.begin(), x.end());
-  }
-  void put(const std::optional<std::string>& x) {
-    put(x.has_value());
-    put(x.value_or(""));
-  }
-  void put(const std::vector<std::string>& list) {
-    put(list.size());
-    for (auto& each : list)
-      put(each);
-  }
-  void put(const topic_id& x) { out_.insert(out_.end(), x.raw().begin(), x.raw().end()); }
-  void put(const partition_key& x) {
-    put(x.topic);
-    put(x.index);
-  }
-  // Each topic once, with the numbers of its partitions.
-  void put(const std::set<partition_key>& list) {
-    std::map<topic_id, std::vector<partition_id>> by_topic;
-    for (auto& each : list)
-      by_topic[each.topic].push_back(each.index);
-    put(by_topic.size());
-    for (auto& [topic, indexes] : by_topic) {
-      put(topic);
-      put(indexes.size());
-      for (auto index : indexes)
-        put(index);
-    }
-  }
-  std::vector<uint8_t> finish() { return std::move(out_); }
-
-private:
-  std::vector<uint8_t> out_;
-};
-
-// Reads what field_writer wrote. After the first field that is not there, all others are empty and ended() is false.
-class field_reader {
-public:
-  explicit field_reader(byte_view from) : at_(from.data()), end_(from.data() + from.size()) {}
-
-  uint8_t byte() {
-    if (whole_ && at_ != end_) return *at_++;
-    whole_ = false;
-    return 0;
-  }
-  template <std::integral T>
-  void get(T& x) {
-    int64_t number = 0;
-    auto* next = whole_ ? read_varlong(at_, end_, number) : nullptr;
-    x = static_cast<T>(number);
-    whole_ = next != nullptr && static_cast<int64_t>(x) == number;
-    if (whole_) at_ = next;
-  }
-  template <class Tag, class Rep>
-  void get(strong<Tag, Rep>& x) {
-    Rep number{};
-    get(number);
-    x = strong<Tag, Rep>{number};
-  }
-  void get(std::string& x) {
-    int64_t size = 0;
-    get(size);
-    whole_ = whole_ && size >= 0 && size <= end_ - at_;
-    if (!whole_) return;
-    x.assign(reinterpret_cast<const char*>(at_), static_cast<size_t>(size));
-    at_ += size;
-  }
-  void get(std::optional<std::string>& x) {
-    bool is_there = false;
-    get(is_there);
-    std::string text;
-    get(text);
-    if (is_there) x = std::move(text);
-  }
-  void get(std::vector<std::string>& list) {
-    for (auto left = count(); whole_ && left > 0; --left)
-      get(list.emplace_back());
-  }
-  void get(topic_id& x) {
-    topic_id::bytes_type raw{};
-    whole_ = whole_ && end_ - at_ >= static_cast<std::ptrdiff_t>(raw.size());
-    if (!whole_) return;
-    std::copy_n(at_, raw.size(), raw.begin());
-    at_ += raw.size();
-    x = topic_id{raw};
-  }
-  void get(partition_key& x) {
-    get(x.topic);
-    get(x.index);
-  }
-  void get(std::set<partition_key>& list) {
-    for (auto topics = count(); whole_ && topics > 0; --topics) {
-      partition_key each;
-      get(each.topic);
-      for (auto left = count(); whole_ && left > 0; --left) {
-        get(each.index);
-        list.insert(each);
-      }
-    }
-  }
-  [[nodiscard]] bool ended() const { return whole_ && at_ == end_; }
-
-private:
-  int64_t count() {
-    int64_t out = 0;
-    get(out);
-    return out;
-  }
-
-  const uint8_t* at_;
-  const uint8_t* end_;
-  bool whole_ = true;
-};
+constexpr auto fields_of(const offset_pending&) {
+  using r = offset_pending;
+  return std::tuple{&r::next, &r::epoch, &r::metadata, &r::at, &r::transaction_epoch, &r::order};
+}
+constexpr auto fields_of(const last_marker_changed&) {
+  using r = last_marker_changed;
+  return std::tuple{&r::epoch, &r::number, &r::at};
+}
 
 template <class... Field>
 std::vector<uint8_t> key_of(kind k, const Field&... fields) {
@@ -203,6 +79,18 @@ encoded_group_record to_bytes(const offset_committed& r) {
 }
 encoded_group_record to_bytes(const offset_removed& r) {
   return {key_of(kind::offset, r.group, r.partition), std::nullopt};
+}
+encoded_group_record to_bytes(const offset_pending& r) {
+  return {key_of(kind::pending_offset, r.group, r.partition, r.producer), value_of(r)};
+}
+encoded_group_record to_bytes(const pending_offset_removed& r) {
+  return {key_of(kind::pending_offset, r.group, r.partition, r.producer), std::nullopt};
+}
+encoded_group_record to_bytes(const last_marker_changed& r) {
+  return {key_of(kind::last_marker, r.producer), value_of(r)};
+}
+encoded_group_record to_bytes(const last_marker_removed& r) {
+  return {key_of(kind::last_marker, r.producer), std::nullopt};
 }
 
 error damaged(const char* what) {
@@ -245,9 +133,11 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
                                                 "release has written"};
   std::string group, member;
   partition_key partition;
-  if (what >= kind::group) k.get(group);
+  producer_id producer;
+  if (what >= kind::group && what != kind::last_marker) k.get(group);
   if (what == kind::member || what == kind::reconciled_member) k.get(member);
-  if (what == kind::offset) k.get(partition);
+  if (what == kind::offset || what == kind::pending_offset) k.get(partition);
+  if (what == kind::pending_offset || what == kind::last_marker) k.get(producer);
   if (!k.ended()) return damaged("key");
 
   if (!value) {
@@ -265,6 +155,10 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
       return group_record{offset_removed{group, partition}};
     case kind::reconciled_member:
       return group_record{reconciled_member_removed{group, member}};
+    case kind::pending_offset:
+      return group_record{pending_offset_removed{group, partition, producer}};
+    case kind::last_marker:
+      return group_record{last_marker_removed{producer}};
     }
   }
   field_reader v{*value};
@@ -286,6 +180,10 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
     return read_value(v, offset_committed{group, partition});
   case kind::reconciled_member:
     return read_value(v, reconciled_member_changed{group, member}, 1);
+  case kind::pending_offset:
+    return read_value(v, offset_pending{group, partition, producer});
+  case kind::last_marker:
+    return read_value(v, last_marker_changed{producer});
   }
   return damaged("value");
 }

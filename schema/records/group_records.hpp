@@ -91,9 +91,44 @@ struct offset_removed {
   friend bool operator==(const offset_removed&, const offset_removed&) = default;
 };
 
-using group_record = std::variant<group_barrier, generations_passed, group_changed, group_removed,
-                                  group_member_changed, group_member_removed, offset_committed,
-                                  offset_removed, reconciled_member_changed, reconciled_member_removed>;
+// An offset in an open transaction.
+struct offset_pending {
+  std::string group;
+  partition_key partition;
+  producer_id producer = no_producer;
+  offset next{0};
+  leader_epoch epoch = no_epoch;
+  std::string metadata = {};
+  timestamp at = no_timestamp;
+  producer_epoch transaction_epoch{-1};
+  int64_t order = 0; // among the pending offsets of this partition: the one accepted later is higher
+  friend bool operator==(const offset_pending&, const offset_pending&) = default;
+};
+struct pending_offset_removed {
+  std::string group;
+  partition_key partition;
+  producer_id producer = no_producer;
+  friend bool operator==(const pending_offset_removed&, const pending_offset_removed&) = default;
+};
+
+// The last marker of a producer in this partition of the offsets topic.
+struct last_marker_changed {
+  producer_id producer = no_producer;
+  producer_epoch epoch{-1};
+  int64_t number = 0;
+  timestamp at = no_timestamp;
+  friend bool operator==(const last_marker_changed&, const last_marker_changed&) = default;
+};
+struct last_marker_removed {
+  producer_id producer = no_producer;
+  friend bool operator==(const last_marker_removed&, const last_marker_removed&) = default;
+};
+
+using group_record =
+    std::variant<group_barrier, generations_passed, group_changed, group_removed, group_member_changed,
+                 group_member_removed, offset_committed, offset_removed, reconciled_member_changed,
+                 reconciled_member_removed, offset_pending, pending_offset_removed, last_marker_changed,
+                 last_marker_removed>;
 
 using encoded_group_record = keyed_record;
 encoded_group_record encode(const group_record& record);
@@ -108,7 +143,9 @@ enum class group_record_kind : uint8_t {
   member = 3,
   offset = 4,
   reconciled_member = 5,
-  first_unknown = 6,
+  pending_offset = 6,
+  last_marker = 7,
+  first_unknown = 8,
 };
 // The bytes with which all keys of this kind begin; and those of one group, and of no other.
 std::string group_key_prefix(group_record_kind which);

@@ -12,6 +12,7 @@
 #include "schema/base/result.hpp"
 #include "schema/ids.hpp"
 #include "schema/records/controller_requests.hpp"
+#include "schema/records/transaction_messages.hpp"
 
 #include <optional>
 #include <variant>
@@ -19,7 +20,7 @@
 namespace pessoa::peer {
 
 // Versions of this protocol. Two nodes speak the highest that both know: 2 has snapshots of the metadata,
-// 3 the history of terms.
+// 3 the history of terms, and transactions.
 inline constexpr uint16_t version_min = 1, version_max = 3, version_with_snapshots = 2,
                           version_with_history = 3;
 
@@ -142,9 +143,10 @@ struct replica_data {
   bytes batches;         // may be empty: the high watermark has moved
   timestamp append_time; // of the newest of them, by the leader's clock: retention goes by it
   offset high_watermark{0};
-  offset log_start{0};      // where every replica's log is to begin; the leader's own goes last
-  offset cleaned_by_all{0}; // every replica has compacted its log up to here
-  offset purged_end{0};     // tombstones below it may be missing from the leader's log
+  offset log_start{0};            // where every replica's log is to begin; the leader's own goes last
+  offset cleaned_by_all{0};       // every replica has compacted its log up to here
+  offset purged_end{0};           // tombstones below it may be missing from the leader's log
+  offset last_stable = no_offset; // no_offset from earlier releases, which have no transactions
   friend bool operator==(const replica_data&, const replica_data&) = default;
 };
 // The follower's log differs from the leader's: they agree at most up to `end` of `last_epoch`.
@@ -154,7 +156,8 @@ struct replica_diverged {
   incarnation life;
   leader_epoch last_epoch;
   offset end{0};
-  offset log_start{0}; // a log that ends below it begins anew here
+  offset log_start{0};     // a log that ends below it begins anew here
+  bytes last_markers = {}; // then: those below the log start, as a transaction_table; empty: none
   friend bool operator==(const replica_diverged&, const replica_diverged&) = default;
 };
 // Not led here in that epoch (yet): ask again after a moment, or when newer metadata is applied.
@@ -190,13 +193,15 @@ struct replica_confirm {
 using replica_message = std::variant<replica_fetch, replica_data, replica_diverged, replica_refused,
                                      replica_progress, replica_confirm>;
 
-using message =
-    std::variant<raft_message, ask_controller, controller_answered, replica_message, leader_history>;
+using message = std::variant<raft_message, ask_controller, controller_answered, replica_message,
+                             leader_history, transaction_message>;
 
 // The two connections in each direction, so that bulk data never delays a sign of life.
 enum class lane : uint8_t { control, data };
 [[nodiscard]] inline lane lane_of(const message& what) {
-  return std::holds_alternative<replica_message>(what) ? lane::data : lane::control;
+  const bool bulk =
+      std::holds_alternative<replica_message>(what) || std::holds_alternative<transaction_message>(what);
+  return bulk ? lane::data : lane::control;
 }
 
 } // namespace pessoa::peer

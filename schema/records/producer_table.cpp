@@ -12,7 +12,7 @@ namespace {
 // The snapshot, little-endian (docs/formats/producer-snapshot.md): a head, the entries in order of id, a CRC
 // of all that.
 constexpr uint32_t snapshot_magic = 0x44525050; // "PPRD"
-constexpr uint16_t snapshot_version = 1;
+constexpr uint16_t snapshot_version = 2, version_without_transactions = 1;
 constexpr size_t head_bytes = 4 + 2 + 2 + 4;      // magic, version, zero, number of producers
 constexpr size_t entry_bytes = 8 + 2 + 1 + 1 + 8; // id, epoch, number of batches, zero, last used
 constexpr size_t batch_bytes = 4 + 4 + 8 + 8 + 8; // sequences, offsets, time
@@ -76,10 +76,14 @@ const producer_batch& producer_entry::newest() const {
   return batches[count - 1u];
 }
 
-void producer_table::apply(const batch_header& header, timestamp now) {
-  if (!header.idempotent()) return;
+void producer_table::apply(const batch_header& header, timestamp now,
+                           const std::optional<transaction_marker>& marker) {
+  if (marker) transactions_.add_marker(*marker, header.base_offset, now);
+  if (!header.idempotent() || header.control()) return;
   auto& entry = entries_[header.producer];
   if (entry.count > 0 && header.base_offset <= entry.newest().last_offset) return;
+  if (header.transactional())
+    transactions_.add_batch(header.producer, header.pepoch, header.base_offset, now);
   if (entry.epoch != header.pepoch) {
     entry.epoch = header.pepoch;
     entry.count = 0;
@@ -109,6 +113,7 @@ std::vector<std::pair<timestamp, producer_id>> producer_table::uses() const {
 }
 
 size_t producer_table::expire(timestamp now, producer_expiry limits, size_t producers_max) {
+  transactions_.expire(now - limits.age_ms);
   auto by_use = uses();
   std::sort(by_use.rbegin(), by_use.rend());
   size_t gone = 0;
@@ -136,7 +141,7 @@ size_t producer_table::crop(size_t producers_max) {
 }
 
 bool producer_table::truncate(offset end) {
-  bool whole = true;
+  bool whole = transactions_.is_blank();
   for (auto item = entries_.begin(); item != entries_.end();) {
     auto& entry = item->second;
     bool was_full = entry.count == producer_entry::batches_max;
@@ -157,7 +162,7 @@ std::vector<uint8_t> producer_table::encode() const {
   out.reserve(head_bytes + entries_.size() * (entry_bytes + producer_entry::batches_max * batch_bytes)
               + crc_bytes);
   put(out, snapshot_magic);
-  put(out, snapshot_version);
+  put(out, transactions_.is_blank() ? version_without_transactions : snapshot_version);
   put(out, uint16_t{0});
   put(out, static_cast<uint32_t>(entries_.size()));
   for (auto& [id, entry] : entries_) {
@@ -175,6 +180,10 @@ std::vector<uint8_t> producer_table::encode() const {
       put(out, b.time.value());
     }
   }
+  if (!transactions_.is_blank()) {
+    const auto table = transactions_.encode();
+    out.insert(out.end(), table.begin(), table.end());
+  }
   put(out, crc32c(out));
   return out;
 }
@@ -188,7 +197,7 @@ result<producer_table> producer_table::decode(byte_view data) {
                                               + " is newer than " + std::to_string(snapshot_version)};
   auto body = data.first(data.size() - crc_bytes);
   if (load_le<uint32_t>(data.data() + body.size()) != crc32c(body)) return damaged("its CRC does not match");
-  if (version != snapshot_version || load_le<uint16_t>(data.data() + 6) != 0)
+  if (version < version_without_transactions || load_le<uint16_t>(data.data() + 6) != 0)
     return damaged("its header is wrong");
 
   auto count = load_le<uint32_t>(data.data() + 8);
@@ -201,6 +210,12 @@ result<producer_table> producer_table::decode(byte_view data) {
     if (!table.entries_.empty() && id <= table.entries_.rbegin()->first)
       return damaged("producers out of order");
     table.entries_.emplace_hint(table.entries_.end(), id, entry);
+  }
+  if (version == snapshot_version) {
+    PESSOA_TRY(table.transactions_, transaction_table::decode(rest));
+    if (table.transactions_.is_blank() || !same_bytes(table.transactions_.encode(), rest))
+      return damaged("its transaction table has another encoding");
+    rest = {};
   }
   if (!rest.empty()) return damaged(std::to_string(rest.size()) + " bytes are left over");
   return table;

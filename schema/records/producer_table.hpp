@@ -6,6 +6,7 @@
 #pragma once
 
 #include "schema/batch/record_batch.hpp"
+#include "schema/records/transaction_table.hpp"
 
 #include <array>
 #include <map>
@@ -56,8 +57,8 @@ class producer_table {
 public:
   // Notes an appended batch. No-op for batches without a producer, and for batches at or below the newest one noted of
   // that producer: a log may be replayed into a snapshot from before the snapshot's end. A new epoch forgets the batches
-  // of the old one. `now` is the append's wall time.
-  void apply(const batch_header& header, timestamp now);
+  // of the old one. `now` is the append's wall time. A control batch counts only with its `marker`.
+  void apply(const batch_header& header, timestamp now, const std::optional<transaction_marker>& marker = {});
   [[nodiscard]] const producer_entry* find(producer_id id) const;
   // Forgets producers that are too old at `now`, and beyond `producers_max` the longest unused. Returns how many.
   size_t expire(timestamp now, producer_expiry limits, size_t producers_max);
@@ -70,6 +71,8 @@ public:
 
   [[nodiscard]] size_t size() const { return entries_.size(); }
   [[nodiscard]] const std::map<producer_id, producer_entry>& entries() const { return entries_; }
+  [[nodiscard]] const transaction_table& transactions() const { return transactions_; }
+  [[nodiscard]] transaction_table& transactions() { return transactions_; }
 
   // A snapshot with format version and CRC (docs/formats/producer-snapshot.md). decode refuses anything else.
   [[nodiscard]] std::vector<uint8_t> encode() const;
@@ -81,6 +84,7 @@ private:
   [[nodiscard]] std::vector<std::pair<timestamp, producer_id>> uses() const;
 
   std::map<producer_id, producer_entry> entries_;
+  transaction_table transactions_;
 };
 
 } // namespace pessoa

@@ -54,7 +54,19 @@ interface Session {
   # read, until the membership is left or dropped. A client that follows leaders asks the group's coordinator
   # (see listGroups). Before there ever was a group it asks any node, which makes room for them.
   joinGroup @4 (request :JoinGroupRequest, listener :GroupListener) -> (membership :GroupMembership, error :Error);
+  # Transactions. The coordinator of a transactional id is found like a group's, in __transaction_state. Each call may be repeated.
+  # Aborts what an earlier instance has left open, and fences it. Batches with the returned id and epoch, the transactional bit and
+  # sequences from 0 then belong to a transaction, which begins with the first of them.
+  initTransactions @5 (transactionalId :Text, timeoutMs :Int32 = 60000) -> (producer :ProducerIdentity, error :Error);
+  # Adds a group's offsets to the transaction, once for each partition. With a member id, that member must own the partitions.
+  sendOffsets @6 (producer :ProducerIdentity, group :Text, memberId :Text, offsets :List(GroupPosition)) -> (error :Error);
+  # Call it when all batches and offsets are acknowledged, or to abort. `next` is for the next transaction.
+  endTransaction @7 (transactionalId :Text, producer :ProducerIdentity, commit :Bool) -> (next :ProducerIdentity, error :Error);
+  # The group's offsets in these partitions. overloaded: an open transaction has one of them.
+  stableOffsets @8 (group :Text, partitions :List(TopicPartition)) -> (offsets :List(GroupPosition), error :Error);
 }
+
+struct ProducerIdentity { id @0 :Int64 = -1; epoch @1 :Int16 = -1; }
 
 struct JoinGroupRequest {
   group @0 :Text;
@@ -193,6 +205,7 @@ struct ProduceRecordsRequest {
   sequence @5 :Int32 = -1;
   producerId @6 :Int64 = -1;     # with `sequence`. -1: this Producer's own; else one from an earlier connection, to any node
   atLeast @7 :Int64 = -1;        # as in ProduceRequest
+  transactionEpoch @8 :Int16 = -1; # with `sequence` and `producerId`: the records belong to the transaction of this epoch
 }
 
 struct Record {
@@ -226,6 +239,7 @@ struct FetchRequest {
   waitMs @3 :UInt32 = 500;
   partAt @4 :Int64 = -1;         # a batch too large for one reply comes in parts: its bytes from here on. -1: the client does
                                  # not put parts together, and such a batch is an error
+  committed @5 :Bool;            # read below the last stable offset only, and list the aborted transactions
 }
 struct Fetched {
   batches @0 :Data;
@@ -233,18 +247,24 @@ struct Fetched {
   logStart @2 :Int64;
   nextOffset @3 :Int64;          # where to go on
   batchBytes @4 :UInt32;         # not 0: `batches` is a part of one batch of this size. Ask for the rest at the same position
+  lastStable @5 :Int64 = -1;     # the first offset of the oldest open transaction, else the high watermark; -1: not told
+  aborted @6 :List(AbortedRange);
 }
+# The reader leaves out this producer's transactional batches in [first, marker), and every control batch.
+struct AbortedRange { producerId @0 :Int64; first @1 :Int64; marker @2 :Int64; }
 struct FetchRecordsRequest {
   position @0 :Position;
   bytesMax @1 :UInt32 = 1048576; # of the decoded records, at most 4 MiB. A first record of up to 7 MiB is returned regardless
   recordsMax @2 :UInt32 = 10000; # likewise
   waitMs @3 :UInt32 = 500;       # for the first record
+  committed @4 :Bool;            # leave out the records of open and aborted transactions
 }
 struct FetchedRecords {
   records @0 :List(FetchedRecord);
   next @1 :Position;             # for the next call. It may advance without records, over offsets that compaction has removed
   highWatermark @2 :Int64;
   logStart @3 :Int64;
+  lastStable @4 :Int64 = -1;
 }
 struct FetchedRecord {
   offset @0 :Int64;
@@ -258,6 +278,7 @@ struct OffsetRequest {
   topic @0 :Uuid;
   partition @1 :Int32;
   at :union { start @2 :Void; end @3 :Void; time @4 :Int64; }   # end: the high watermark; time: the first record not older
+  committed @5 :Bool;            # the end is the last stable offset
 }
 struct OffsetAnswer { offset @0 :Int64 = -1; timestamp @1 :Int64 = -1; epoch @2 :Int32 = -1; logEnd @3 :Int64 = -1; }
 
@@ -315,6 +336,20 @@ interface Admin {
   # are there already are skipped. `end` is committed.
   restoreBatches @26 (topic :Uuid, partition :Int32, batches :Data, atLeast :Int64 = -1) -> (end :Int64, error :Error);
   finishRestore @27 (name :Text, source :UInt64) -> (index :Int64, error :Error);
+  # The transactional ids of one partition of __transaction_state that sort behind `after`; `more`: ask again behind the last one.
+  listTransactions @28 (partition :Int32, after :Text) -> (transactions :List(TransactionInfo), more :Bool, error :Error);
+  describeTransaction @29 (transactionalId :Text) -> (transaction :TransactionInfo, error :Error);
+  # Aborts the open transaction as its timeout would. not_found: there is none.
+  abortTransaction @30 (transactionalId :Text) -> (error :Error);
+}
+
+struct TransactionInfo {
+  id @0 :Text;
+  state @1 :Text;                # Kafka's: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort
+  producer @2 :ProducerIdentity;
+  timeoutMs @3 :Int32;
+  started @4 :Int64 = -1;        # -1: no transaction is open
+  partitions @5 :List(TopicPartition); # of the open transaction, and those that await a marker; not in a list
 }
 
 enum MoveAction { move @0; cancel @1; unpin @2; }
@@ -456,5 +491,6 @@ struct Health {
   underReplicated @4 :UInt32;
   belowWanted @5 :UInt32;
   failedCopies @6 :List(Text);   # on the answering node; other nodes do not know them. Part of `reasons`
-  notes @7 :List(Text);          # drained and leaving nodes; these do not make a cluster unhealthy
+  notes @7 :List(Text);          # drained and leaving nodes, old transactions; these do not make a cluster unhealthy
+  transactionNotes @8 :List(Text); # of the answering node's partitions. Part of `notes`
 }

@@ -75,6 +75,7 @@ struct PeerMessage {
     snapshotAnswer @13 :SnapshotAnswer;
     replicaConfirm @14 :ReplicaConfirm;
     leaderHistory @15 :LeaderHistory;
+    transaction @16 :TransactionMessage;
   }
 }
 
@@ -220,8 +221,9 @@ struct ReplicaData {               # the batches stand behind the message
   logStart @6 :Int64;
   cleanedByAll @7 :Int64;
   purgedEnd @8 :Int64;
+  lastStable @9 :Int64 = -1;       # -1: of a release that does not say it
 }
-struct ReplicaDiverged {
+struct ReplicaDiverged {           # the last markers stand behind the message
   key @0 :PartitionKey;
   epoch @1 :Int32;
   life @2 :Int64;
@@ -240,3 +242,23 @@ struct ReplicaProgress {
   compactedEnd @6 :Int64 = -1;     # -1: of a release that does not say it
 }
 struct ReplicaConfirm { key @0 :PartitionKey; epoch @1 :Int32; life @2 :Int64; round @3 :Int64; }
+
+struct TransactionMessage {
+  participant @0 :PartitionKey;
+  producer @1 :Int64;
+  participantEpoch @2 :Int32;
+  coordinatorEpoch @3 :Int32;
+  what :union {
+    grantRequest @4 :GrantRequest;
+    markersCommitted @5 :Int64;    # the transaction number
+    openInquiry @6 :OpenInquiry;
+    abortRequest @7 :Int16;        # the producer's epoch
+    grantAnswer @8 :GrantAnswer;
+    writeMarkers @9 :List(Marker);
+    unknownTransaction @10 :OpenInquiry;
+  }
+}
+struct Marker { producer @0 :Int64; epoch @1 :Int16; number @2 :Int64; commit @3 :Bool; }
+struct GrantRequest { epoch @0 :Int16; adds @1 :Bool; token @2 :UInt64; index @3 :Int64; }
+struct GrantAnswer { token @0 :UInt64; refusal @1 :Client.Error; number @2 :Int64; owed @3 :List(Marker); }
+struct OpenInquiry { epoch @0 :Int16; first @1 :Int64; lastNumber @2 :Int64; }

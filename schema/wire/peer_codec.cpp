@@ -6,6 +6,7 @@
 #include "schema/wire/metadata_codec.hpp"
 #include "schema/wire/peer.capnp.h"
 #include "schema/wire/peer_flat.hpp"
+#include "schema/wire/peer_transaction_codec.hpp"
 
 namespace pessoa::wire {
 
@@ -192,6 +193,7 @@ struct message_writer {
 
   void operator()(const peer::raft_message& m) { std::visit(*this, m); }
   void operator()(const peer::replica_message& m) { std::visit(*this, m); }
+  void operator()(const peer::transaction_message& m) { write_transaction_message(m, out.initTransaction()); }
 
   void operator()(const peer::vote_request& m) {
     auto& [term, last_term, log_end, pre, transfer] = m;
@@ -321,7 +323,7 @@ struct message_writer {
   }
   void operator()(const peer::replica_data& m) {
     auto& [key, epoch, life, from, its_batches, append_time, high_watermark, log_start, cleaned_by_all,
-           purged_end] = m;
+           purged_end, last_stable] = m;
     auto b = about(key, epoch, life, out.initReplicaData());
     b.setFrom(from.value());
     batches = its_batches;
@@ -330,9 +332,11 @@ struct message_writer {
     b.setLogStart(log_start.value());
     b.setCleanedByAll(cleaned_by_all.value());
     b.setPurgedEnd(purged_end.value());
+    b.setLastStable(last_stable.value());
   }
   void operator()(const peer::replica_diverged& m) {
-    auto& [key, epoch, life, last_epoch, end, log_start] = m;
+    auto& [key, epoch, life, last_epoch, end, log_start, last_markers] = m;
+    batches = last_markers;
     auto b = about(key, epoch, life, out.initReplicaDiverged());
     b.setLastEpoch(last_epoch.value());
     b.setEnd(end.value());
@@ -560,12 +564,14 @@ peer::message read_data(ReplicaData::Reader in, bytes batches) {
   return peer::replica_message{peer::replica_data{
       read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()}, offset{in.getFrom()},
       std::move(batches), timestamp{in.getAppendTime()}, offset{in.getHighWatermark()},
-      offset{in.getLogStart()}, offset{in.getCleanedByAll()}, offset{in.getPurgedEnd()}}};
+      offset{in.getLogStart()}, offset{in.getCleanedByAll()}, offset{in.getPurgedEnd()},
+      offset{in.getLastStable()}}};
 }
-peer::message read_diverged(ReplicaDiverged::Reader in) {
-  return peer::replica_message{
-      peer::replica_diverged{read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()},
-                             leader_epoch{in.getLastEpoch()}, offset{in.getEnd()}, offset{in.getLogStart()}}};
+peer::message read_diverged(ReplicaDiverged::Reader in, bytes last_markers) {
+  return peer::replica_message{peer::replica_diverged{read_key(in.getKey()), leader_epoch{in.getEpoch()},
+                                                      incarnation{in.getLife()},
+                                                      leader_epoch{in.getLastEpoch()}, offset{in.getEnd()},
+                                                      offset{in.getLogStart()}, std::move(last_markers)}};
 }
 peer::message read_refused(ReplicaRefused::Reader in) {
   return peer::replica_message{peer::replica_refused{read_key(in.getKey()), leader_epoch{in.getEpoch()},
@@ -614,7 +620,8 @@ peer::message read_snapshot_answer(SnapshotAnswer::Reader in) {
 result<peer::message> read_message(PeerMessage::Reader in, bytes batches) {
   auto kind = in.which();
   if (!batches.empty() && kind != PeerMessage::APPEND_REQUEST && kind != PeerMessage::REPLICA_DATA
-      && kind != PeerMessage::SNAPSHOT_PART && kind <= PeerMessage::SNAPSHOT_ANSWER)
+      && kind != PeerMessage::SNAPSHOT_PART && kind != PeerMessage::REPLICA_DIVERGED
+      && kind <= PeerMessage::SNAPSHOT_ANSWER)
     return {ec::malformed_message, "a message between nodes of kind " + std::to_string(static_cast<int>(kind))
                                        + " has no batches, and " + std::to_string(batches.size())
                                        + " bytes came with it"};
@@ -646,7 +653,7 @@ result<peer::message> read_message(PeerMessage::Reader in, bytes batches) {
   case PeerMessage::REPLICA_DATA:
     return read_data(in.getReplicaData(), std::move(batches));
   case PeerMessage::REPLICA_DIVERGED:
-    return read_diverged(in.getReplicaDiverged());
+    return read_diverged(in.getReplicaDiverged(), std::move(batches));
   case PeerMessage::REPLICA_REFUSED:
     return read_refused(in.getReplicaRefused());
   case PeerMessage::REPLICA_PROGRESS:
@@ -655,6 +662,10 @@ result<peer::message> read_message(PeerMessage::Reader in, bytes batches) {
     return read_confirm(in.getReplicaConfirm());
   case PeerMessage::LEADER_HISTORY:
     return read_history(in.getLeaderHistory());
+  case PeerMessage::TRANSACTION: {
+    PESSOA_TRY(auto message, read_transaction_message(in.getTransaction()));
+    return peer::message{std::move(message)};
+  }
   case PeerMessage::SNAPSHOT_PART:
     return read_snapshot_part(in.getSnapshotPart(), std::move(batches));
   case PeerMessage::SNAPSHOT_ANSWER:

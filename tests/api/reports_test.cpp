@@ -28,9 +28,9 @@ struct reports_fixture : api_fixture, api::other_nodes {
         snapshot_vector<actors::partition_route>{std::vector(2, partition)};
   }
 
-  kj::Promise<result<std::vector<std::string>>> failed_replicas(node_id other) override {
-    if (other == node_id{2}) return result<std::vector<std::string>>{ec::leader_not_available, "down"};
-    return result<std::vector<std::string>>{std::vector<std::string>{"its disk is broken"}};
+  kj::Promise<result<api::local_health>> health(node_id other) override {
+    if (other == node_id{2}) return result<api::local_health>{ec::leader_not_available, "down"};
+    return result<api::local_health>{api::local_health{{"its disk is broken"}, {}}};
   }
   kj::Promise<result<std::vector<partition_status>>> partition_statuses(node_id other,
                                                                         const std::string&) override {

@@ -27,6 +27,7 @@ pessoa_test(kafka CAF
     scripted_test.cpp
     server_test.cpp
     topics_test.cpp
+    transactions_test.cpp
   LINK pessoa_kafka pessoa_node pessoa_sim_disk)
 target_compile_definitions(test_kafka PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 

@@ -66,7 +66,12 @@ TEST_CASE("kafka: a fetch is answered only with numbers that every consumer surv
                               ec::unknown_node,
                               ec::node_needed,
                               ec::node_removed,
-                              ec::cluster_exists};
+                              ec::cluster_exists,
+                              ec::producer_fenced,
+                              ec::invalid_transaction_state,
+                              ec::transaction_aborted,
+                              ec::unknown_producer,
+                              ec::invalid_transaction_timeout};
   for (auto& info : all_errors()) {
     CAPTURE(info.name);
     if (!never.contains(info.code)) CHECK(known.contains(kafka_number(info.code, api_key::fetch, 12)));

@@ -21,6 +21,8 @@ struct answered_by;
   struct answered_by<name##_request> {                                                                       \
     using type = name##_response;                                                                            \
   };
+PESSOA_ANSWERED_BY(add_offsets_to_txn)
+PESSOA_ANSWERED_BY(add_partitions_to_txn)
 PESSOA_ANSWERED_BY(alter_configs)
 PESSOA_ANSWERED_BY(alter_partition_reassignments)
 PESSOA_ANSWERED_BY(api_versions)
@@ -35,9 +37,12 @@ PESSOA_ANSWERED_BY(describe_cluster)
 PESSOA_ANSWERED_BY(describe_configs)
 PESSOA_ANSWERED_BY(describe_groups)
 PESSOA_ANSWERED_BY(describe_log_dirs)
+PESSOA_ANSWERED_BY(describe_producers)
 PESSOA_ANSWERED_BY(describe_quorum)
 PESSOA_ANSWERED_BY(describe_topic_partitions)
+PESSOA_ANSWERED_BY(describe_transactions)
 PESSOA_ANSWERED_BY(elect_leaders)
+PESSOA_ANSWERED_BY(end_txn)
 PESSOA_ANSWERED_BY(fetch)
 PESSOA_ANSWERED_BY(find_coordinator)
 PESSOA_ANSWERED_BY(heartbeat)
@@ -56,6 +61,7 @@ PESSOA_ANSWERED_BY(offset_fetch)
 PESSOA_ANSWERED_BY(offset_for_leader_epoch)
 PESSOA_ANSWERED_BY(produce)
 PESSOA_ANSWERED_BY(sync_group)
+PESSOA_ANSWERED_BY(txn_offset_commit)
 PESSOA_ANSWERED_BY(unregister_broker)
 #undef PESSOA_ANSWERED_BY
 
@@ -231,7 +237,7 @@ private:
             service_options options)
       : wire_client(std::make_unique<node::front>(n.node->service(), *on,
                                                   api::caller{api::client_protocol::kafka, "127.0.0.1:50001"},
-                                                  room),
+                                                  room, ++n.node->service().env->kafka_connections),
                     n.log, std::move(options)),
         n(n), loop(std::move(on)), replies(std::move(room)) {}
   std::shared_ptr<const actors::routing_snapshot> routes;

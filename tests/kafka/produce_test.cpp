@@ -273,20 +273,6 @@ TEST_CASE("kafka: message formats of before 2017 are refused by partition", "[ka
   }
 }
 
-TEST_CASE("kafka: a transactional produce is refused", "[kafka]") {
-  one_thread_node n;
-  REQUIRE(n.start().ok());
-  node_peer c{n};
-  c.create("t");
-  auto asked = node_peer::produce_of("t", batch_of(1));
-  asked.transactional_id = "x";
-  for (int16_t version : {3, 9})
-    CHECK(c.ask(asked, version).topics[0].partitions[0].error_code == 53);
-  asked.acks = 0;
-  CHECK(c.end_of(asked, 9) == ec::denied);
-  CHECK(c.produce("t", batch_of(1)).base_offset == 0);
-}
-
 TEST_CASE("kafka: an idempotent producer's repetition gets the first answer, a gap is refused", "[kafka]") {
   one_thread_node n;
   REQUIRE(n.start().ok());

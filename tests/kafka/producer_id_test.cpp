@@ -30,39 +30,6 @@ TEST_CASE("kafka: each idempotent producer gets an id of its own", "[kafka]") {
   CHECK(c.ask(more, 4).error_code == 42);
 }
 
-TEST_CASE("kafka: a transactional producer is refused for good", "[kafka]") {
-  one_thread_node n;
-  REQUIRE(n.start().ok());
-  node_peer c{n};
-  init_producer_id_request asked;
-  asked.transactional_id = "x";
-  for (int16_t version = 0; version <= 4; ++version) {
-    auto told = c.ask(asked, version);
-    CHECK(told.error_code == 53);
-    CHECK(told.producer_id == -1);
-    CHECK(told.producer_epoch == -1);
-  }
-  asked.transactional_id = "";
-  CHECK(c.ask(asked, 4).error_code == 42);
-}
-
-TEST_CASE("kafka: there is no coordinator of transactions, which a producer hears", "[kafka]") {
-  one_thread_node n;
-  REQUIRE(n.start().ok());
-  node_peer c{n};
-  find_coordinator_request asked;
-  asked.key = "x";
-  asked.key_type = 1;
-  for (int16_t version = 1; version <= 3; ++version) {
-    auto told = c.ask(asked, version);
-    CHECK(told.error_code == 53);
-    CHECK(told.node_id == -1);
-    CHECK(told.error_message.has_value());
-  }
-  asked.key_type = 2;
-  CHECK(c.ask(asked, 3).error_code == 42);
-}
-
 TEST_CASE("kafka: where an epoch ended is told from the lineage of the log", "[kafka]") {
   one_thread_node n;
   REQUIRE(n.start().ok());

@@ -10,6 +10,7 @@ pessoa_test(persistence
     log_recovery_test.cpp
     stale_index_test.cpp
     log_rewrite_test.cpp
+    log_transactions_test.cpp
     partition_log_test.cpp
     set_aside_test.cpp
     storage_env_test.cpp

@@ -38,6 +38,7 @@ pessoa_test(protocol
     replication_model_test.cpp
     replication_rules_test.cpp
     stale_replicas_test.cpp
+    transaction_rules_test.cpp
     term_history_test.cpp
     topic_pattern_test.cpp
     voter_choice_test.cpp

@@ -86,8 +86,8 @@ TEST_CASE("append checks: a compacted topic takes no record without a key", "[pr
   CHECK(refusal(plain_batch(2), config) == ec::none);
 }
 
-TEST_CASE("append checks: a transactional batch needs a transaction", "[protocol][append]") {
-  auto facts = batch_of(7, 0, 0);
+TEST_CASE("append checks: a transactional batch needs a producer id", "[protocol][append]") {
+  auto facts = plain_batch();
   facts.header.attributes = 0x10;
   CHECK(refusal(facts, {}) == ec::invalid_record);
 }

@@ -174,6 +174,10 @@ private:
     REQUIRE(e.limit <= leader->durable_end()); // nothing that this node may still lose
     follower_reads.push_back(e);
   }
+  static void note_one(const append_marker& /*marker*/) { FAIL("a marker without a transaction"); }
+  static void note_one(const peer::transaction_message& /*message*/) {
+    FAIL("a message without a transaction");
+  }
   void note_one(const tell_follower& e) { told.push_back(e); }
   void note_one(const propose_in_sync& e) { proposals.push_back(e.request); }
 

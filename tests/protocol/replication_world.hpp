@@ -555,6 +555,12 @@ private:
   void perform(world_node&, read_log&, std::vector<node_id>&) {}
   void perform(world_node&, answer_fetch&, std::vector<node_id>&) {}
   void perform(world_node&, tell_offsets&, std::vector<node_id>&) {}
+  void perform(world_node&, append_marker&, std::vector<node_id>&) {
+    PESSOA_ASSERT(false, "no transactions");
+  }
+  void perform(world_node&, peer::transaction_message&, std::vector<node_id>&) {
+    PESSOA_ASSERT(false, "no transactions");
+  }
   void perform(world_node& node, read_for_follower& e, std::vector<node_id>& read) {
     std::vector<uint8_t> data;
     for (auto o = e.fetch.from; o < e.limit && o < e.fetch.from + 2; ++o) {

@@ -70,6 +70,20 @@ std::vector<peer::message> one_of_each_message() {
                                                       offset{10},
                                                       true}},
       peer::take_over{leader_epoch{6}},
+      peer::transaction_message{key, producer_id{11},
+                                peer::grant_request{producer_epoch{2}, true, 5, metadata_index{9}},
+                                leader_epoch{4}},
+      peer::transaction_message{key, producer_id{11}, peer::markers_committed{7}},
+      peer::transaction_message{key, producer_id{11}, peer::open_inquiry{producer_epoch{2}, offset{30}, 6}},
+      peer::transaction_message{key, producer_id{11}, peer::abort_request{producer_epoch{2}}},
+      peer::transaction_message{
+          key, producer_id{11},
+          peer::grant_answer{5, ec::producer_fenced, 8, {{producer_id{3}, producer_epoch{2}, 7, true}}},
+          leader_epoch{4}, leader_epoch{1}},
+      peer::transaction_message{key, producer_id{11},
+                                peer::write_markers{{{producer_id{3}, producer_epoch{2}, 7, false}}}},
+      peer::transaction_message{key, producer_id{11},
+                                peer::unknown_transaction{{producer_epoch{2}, offset{30}, 6}}},
       peer::snapshot_part{leader_epoch{5}, offset{90}, leader_epoch{4}, 5000, 1000, some_batches(1000), 13},
       peer::snapshot_answer{leader_epoch{5}, offset{90}, 2000, 13},
       peer::controller_answered{8, {ec::topic_exists, "'orders' exists"}, {}},
@@ -139,7 +153,7 @@ TEST_CASE("peer codec: every kind of message survives its bytes", "[schema][peer
       messages.size()
       == std::variant_size_v<
              peer::
-                 raft_message> + std::variant_size_v<peer::replica_message> + std::variant_size_v<controller_request> + 4);
+                 raft_message> + std::variant_size_v<peer::replica_message> + std::variant_size_v<controller_request> + std::variant_size_v<peer::transaction_message::content> + 4);
   for (auto& message : messages) {
     CAPTURE(message.index());
     auto parts = wire::encode_peer(message);
@@ -186,7 +200,7 @@ TEST_CASE("peer codec: a kind of a newer release is refused as such", "[schema][
   };
   auto message = wire::encode_peer(peer::take_over{leader_epoch{1}}).message;
   REQUIRE(wire::decode_peer(with_tag(message, 4), {}).ok());
-  CHECK(wire::decode_peer(with_tag(message, 16), {}).error().code == ec::unsupported_version);
+  CHECK(wire::decode_peer(with_tag(message, 17), {}).error().code == ec::unsupported_version);
   CHECK(wire::decode_peer(with_tag(message, 65535), some_batches(8)).error().code == ec::unsupported_version);
 }
 

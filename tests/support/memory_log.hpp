@@ -42,7 +42,7 @@ public:
       PESSOA_ASSERT(header.base_offset == end_, header.base_offset, end_);
       if (last_epoch() != header.epoch) epochs_.push_back({header.epoch, end_});
       batches_.emplace_back(header, frame.batch);
-      producers_.apply(header, frame.append_time);
+      producers_.apply(header, frame.append_time, read_marker(frame.batch));
       end_ = header.next_offset();
     }
     return {};
@@ -63,7 +63,7 @@ public:
     ++generation_;
     return {};
   }
-  result<void> begin_anew(offset at) override {
+  result<void> begin_anew(offset at, const transaction_table&) override {
     batches_.clear();
     epochs_.clear();
     producers_ = {};

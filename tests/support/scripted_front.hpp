@@ -62,6 +62,9 @@ public:
     std::function<result<controller_outcome>(const std::string& name)> on_change;
     std::function<result<producer_id>()> on_id;
     std::function<result<protocol::group_answer>(const protocol::group_request&)> on_group;
+    std::function<result<protocol::transaction_answer>(const protocol::transaction_request&)> on_transaction;
+    producer_table producers;
+    std::vector<producer_identity> aborts_requested;
 
     void write(log_level, std::string_view, std::string_view line) override { logged.emplace_back(line); }
     void pass(duration d) {
@@ -139,6 +142,19 @@ public:
   later<protocol::group_answer> send_to_group(const std::string&, protocol::group_request request) override {
     return s->on_group ? s->on_group(request)
                        : result<protocol::group_answer>{ec::not_leader, "there is no coordinator"};
+  }
+  later<protocol::transaction_answer> send_to_transactions(partition_id,
+                                                           protocol::transaction_request request) override {
+    return s->on_transaction
+               ? s->on_transaction(request)
+               : result<protocol::transaction_answer>{ec::not_leader, "there is no coordinator"};
+  }
+  void send_abort(const partition_key&, const producer_identity& producer) override {
+    s->aborts_requested.push_back(producer);
+  }
+  later<std::shared_ptr<const producer_table>> producers(const partition_key&) override {
+    return result<std::shared_ptr<const producer_table>>{
+        std::make_shared<const producer_table>(s->producers)};
   }
   std::unique_ptr<api::front> for_member(api::caller member) const override {
     return std::make_unique<scripted_front>(s, std::move(member));

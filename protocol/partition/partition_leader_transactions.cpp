@@ -1,0 +1,127 @@
+// The leader as a participant of transactions: held batches, markers, and the last stable offset.
+#include "protocol/partition/partition_leader.hpp"
+
+#include "schema/base/joined.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+namespace pessoa::protocol {
+
+namespace {
+
+size_t held_size(const produce_input& input) {
+  return waiting_produce::bookkeeping_bytes + input.facts.header.size();
+}
+
+} // namespace
+
+offset partition_leader::last_stable() const {
+  if (transactions().entries().empty()) return high_watermark_;
+  // Markers of earlier epochs may not be committed yet, and this leader does not know which transactions they end.
+  if (!serves()) return log_start_;
+  auto stable = std::min(high_watermark_, transactions().oldest_open().value_or(high_watermark_));
+  if (!closing_.empty()) stable = std::min(stable, closing_.begin()->first);
+  return std::max(stable, log_start_);
+}
+
+// -- batches ---
+
+result<void> partition_leader::check_transaction(const batch_header& header) const {
+  const auto* entry = header.idempotent() ? transactions().find(header.producer) : nullptr;
+  if (entry == nullptr) return {};
+  PESSOA_CHECK(participant::check_epoch(transactions(), {header.producer, header.pepoch}));
+  if (header.transactional() || !entry->is_open()) return {};
+  return error{ec::invalid_transaction_state,
+               joined("producer ", header.producer,
+                      " has an open transaction here, and the batch is not transactional")};
+}
+
+std::optional<effects> partition_leader::hold_for_grant(const produce_input& input, instant grant_deadline) {
+  const auto& header = input.facts.header;
+  const transactional_write write{header.producer, header.pepoch, input.adds_partition, input.granted};
+  const auto allowed = participant_.may_append(transactions(), write, settings_.producers_max);
+  if (allowed && *allowed) return std::nullopt;
+  auto admitted = allowed ? check_not_cut_off() : result<void>{allowed.error()};
+  if (admitted) admitted = check_room(held_size(input));
+  if (!admitted) {
+    refused_.note(header, admitted.error().code, now_, settings_.producers_max);
+    return effects{answer_produce{input.id, admitted.error()}};
+  }
+  held_.emplace(input.id, held_batch{input, grant_deadline});
+  held_bytes_ += held_size(input);
+  participant_.hold(input.id, write, grant_deadline, now_);
+  return effects{};
+}
+
+void partition_leader::refuse_held(effects& out, const error& why) {
+  for (const auto id : participant_.release_all())
+    out.emplace_back(answer_produce{id, why});
+  held_.clear();
+  held_bytes_ = 0;
+}
+
+// -- coordinators ---
+
+void partition_leader::write_marker(effects& out, const transaction_marker& marker,
+                                    leader_epoch coordinator_epoch, timestamp wall) {
+  auto batch = make_marker_batch(marker, coordinator_epoch, wall);
+  stamp_batch(batch.data(), log_end_, epoch_);
+  const auto header = parse_batch_header(batch).value();
+  if (const auto* entry = transactions().find(marker.producer); entry != nullptr && entry->is_open())
+    closing_.emplace(entry->first, log_end_);
+  producers_.apply(header, wall, marker);
+  if (log_end_ == durable_end_) disk_waits_since_ = now_;
+  log_end_ = header.next_offset();
+  producers_.transactions().forget_aborted_below(log_end_);
+  appended_.append(log_end_, header.size(), high_watermark_);
+  waiting_.add({.header = header, .append_time = no_timestamp, .deadline = now_, .answered = true});
+  waiting_bytes_allowed_ = std::max(waiting_bytes_allowed_, waiting_.bytes()); // markers are never refused
+  out.emplace_back(append_marker{bytes::take(std::move(batch)), wall});
+}
+
+void partition_leader::carry_out(effects& out, const participant::steps& steps,
+                                 leader_epoch coordinator_epoch, timestamp wall) {
+  for (const auto& marker : steps.markers)
+    write_marker(out, marker, coordinator_epoch, wall);
+  if (steps.aborts_unknown) std::get<append_marker>(out.back()).unknown = steps.markers.back().producer;
+  for (const auto& [id, granted, refusal] : steps.requests) {
+    auto [input, deadline] = held_.at(id);
+    held_.erase(id);
+    held_bytes_ -= held_size(input);
+    if (refusal) {
+      if (refusal->retriable())
+        refused_.note(input.facts.header, refusal->code, now_, settings_.producers_max);
+      out.emplace_back(answer_produce{id, *refusal});
+      continue;
+    }
+    input.granted = granted;
+    std::ranges::move(decide(input, deadline, wall), std::back_inserter(out));
+  }
+  tell_coordinators(out);
+}
+
+void partition_leader::tell_coordinators(effects& out) {
+  if (ended_) return;
+  participant_.committed(transactions(), high_watermark_);
+  participant_.watch(transactions(), now_);
+  std::ranges::move(participant_.take_messages(), std::back_inserter(out));
+}
+
+effects partition_leader::receive(const peer::transaction_message& message, instant now, timestamp wall) {
+  now_ = now;
+  effects out;
+  if (ended_ || failure_) return out;
+  carry_out(out, participant_.receive(message, transactions(), now), message.coordinator_epoch, wall);
+  return out;
+}
+
+effects partition_leader::coordinators_changed(instant now) {
+  now_ = now;
+  effects out;
+  participant_.ask_again(transactions(), now);
+  tell_coordinators(out);
+  return out;
+}
+
+} // namespace pessoa::protocol

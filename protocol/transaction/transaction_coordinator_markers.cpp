@@ -1,0 +1,129 @@
+// The coordinator and its participants: grants, markers, and inquiries about open transactions.
+#include "protocol/transaction/transaction_coordinator.hpp"
+
+#include "schema/probes.hpp"
+
+#include <algorithm>
+
+namespace pessoa::protocol {
+
+namespace {
+
+constexpr duration marker_backoff_min = std::chrono::milliseconds{50},
+                   marker_backoff_max = std::chrono::seconds{1};
+
+} // namespace
+
+void transaction_coordinator::receive(const peer::transaction_message& message, const context& at) {
+  if (const auto* asked = std::get_if<peer::grant_request>(&message.what)) grant(message, *asked, at);
+  if (const auto* asked = std::get_if<peer::open_inquiry>(&message.what)) answer_inquiry(message, *asked, at);
+  auto* of = find(message.producer);
+  if (of == nullptr) return;
+  if (const auto* done = std::get_if<peer::markers_committed>(&message.what))
+    acknowledge(*of, message.participant, done->number, at);
+  if (const auto* asked = std::get_if<peer::abort_request>(&message.what))
+    if (producer_identity{message.producer, asked->epoch} == of->state.record().current
+        && of->state.uses(message.participant))
+      fence(*of, at);
+  schedule(*of);
+}
+
+peer::transaction_message transaction_coordinator::answer_to(const peer::transaction_message& asked,
+                                                             peer::transaction_message::content what) const {
+  return {asked.participant, asked.producer, std::move(what), asked.participant_epoch, start_.epoch};
+}
+
+void transaction_coordinator::grant(const peer::transaction_message& message,
+                                    const peer::grant_request& asked, const context& at) {
+  auto refuse_grant = [&](ec why) { tell_proven(answer_to(message, peer::grant_answer{asked.token, why})); };
+  auto* of = find(message.producer);
+  if (of == nullptr) return refuse_grant(ec::unknown_producer);
+  auto& state = of->state;
+  if (producer_identity{message.producer, asked.epoch} != state.record().current)
+    return refuse_grant(ec::producer_fenced);
+  if (!asked.adds && !(state.is_open() && state.uses(message.participant)))
+    return refuse_grant(ec::transaction_aborted);
+  if (!state.may_begin()) return; // the participant asks again
+  begin(*of, at);
+  if (state.use(message.participant, asked.index, at.now)) write(*of);
+  tell(*of, answer_to(message, peer::grant_answer{asked.token, ec::none, state.record().number,
+                                                  state.owed_to(message.participant)}));
+}
+
+void transaction_coordinator::answer_inquiry(const peer::transaction_message& message,
+                                             const peer::open_inquiry& asked, const context& at) {
+  auto* of = find(message.producer);
+  if (of != nullptr && !of->state.owed_to(message.participant).empty())
+    return send_markers_to(*of, message.participant);
+  if (of != nullptr && producer_identity{message.producer, asked.epoch} == of->state.record().current
+      && of->state.uses(message.participant)) {
+    if (!of->state.is_open()) PESSOA_PROBE("open_transaction_reported");
+    return begin(*of, at);
+  }
+  tell_proven(answer_to(message, peer::unknown_transaction{asked}));
+}
+
+// -- markers ---
+
+void transaction_coordinator::send_markers_to(const entry& of, const partition_key& participant) {
+  auto owed = of.state.owed_to(participant);
+  const auto producer = owed.back().producer;
+  tell(of, peer::transaction_message{participant, producer, peer::write_markers{std::move(owed)}, no_epoch,
+                                     start_.epoch});
+}
+
+void transaction_coordinator::send_markers(entry& of, const context& at) {
+  const auto& record = of.state.record();
+  // While the decision is not committed, a repetition would only queue up behind the first sending.
+  const bool queued = of.backoff > duration{0} && of.written > log_.committed_so_far();
+  bool topic_deleted = false;
+  for (const auto& participant : of.state.unacknowledged()) {
+    if (at.applied >= record.known_at && !at.has_topic(participant.topic)) {
+      topic_deleted = of.state.acknowledge(participant, record.number);
+    } else if (!queued) {
+      send_markers_to(of, participant);
+    }
+  }
+  of.backoff = std::clamp(2 * of.backoff, marker_backoff_min, marker_backoff_max);
+  of.resend_at = at.now + of.backoff;
+  owing_.insert(record.id);
+  if (topic_deleted) write_later(of, at.now);
+  settle(of);
+}
+
+void transaction_coordinator::resend_markers(const context& at) {
+  for (const auto& id : std::set{owing_}) {
+    auto& of = entries_.at(id);
+    of.backoff = marker_backoff_min / 2;
+    send_markers(of, at);
+    schedule(of);
+  }
+  retry_waiting(at);
+}
+
+void transaction_coordinator::acknowledge(entry& of, const partition_key& participant, int64_t number,
+                                          const context& at) {
+  const bool was_blocked = !of.state.may_begin();
+  if (!of.state.acknowledge(participant, number)) return;
+  settle(of);
+  if (of.state.record().owed.empty()) write_later(of, at.now);
+  if (was_blocked && of.state.may_begin()) retry_waiting(at);
+}
+
+void transaction_coordinator::after_markers(entry& of, marker_wait wait) {
+  of.waits.push_back(std::move(wait));
+  settle(of);
+}
+
+void transaction_coordinator::settle(entry& of) {
+  std::erase_if(of.waits, [&](const marker_wait& wait) {
+    if (of.state.owes_below(wait.below, wait.participants)) return false;
+    tell(of, reply{wait.id, transaction_answer{wait.answer}});
+    return true;
+  });
+  if (!of.state.record().owed.empty()) return;
+  of.resend_at.reset();
+  owing_.erase(of.state.record().id);
+}
+
+} // namespace pessoa::protocol

@@ -1,0 +1,228 @@
+// The rules that simulations seldom or never reach: limits, expiry, exhausted epochs, and lost state.
+#include "protocol/transaction/participant.hpp"
+#include "protocol/transaction/transaction_coordinator.hpp"
+
+#include <catch2/catch.hpp>
+
+using namespace pessoa;
+using namespace pessoa::protocol;
+using namespace std::chrono_literals;
+
+namespace {
+
+const partition_key first_participant{topic_id{}, partition_id{0}},
+    second_participant{topic_id{}, partition_id{1}};
+
+struct coordinator_fixture {
+  transaction_coordinator_start start{partition_id{3}, 8, leader_epoch{0}, {}, 0};
+  transaction_context at{instant{}, timestamp{1'000'000}, metadata_index{0},
+                         [this](const topic_id&) { return has_topic; }};
+  bool has_topic = true;
+  std::map<std::vector<uint8_t>, transaction_log_record> stored;
+  std::optional<transaction_coordinator> coordinator;
+  std::map<request_id, result<transaction_answer>> replies;
+  std::vector<peer::transaction_message> sent;
+  request_id last_request = 0;
+  int64_t next_block = 0;
+
+  coordinator_fixture() { load(); }
+
+  void load() {
+    std::vector<transaction_log_record> records;
+    for (const auto& [key, record] : stored)
+      records.push_back(record);
+    coordinator.emplace(start, records, at);
+  }
+  void collect() {
+    for (auto& each : coordinator->take_output())
+      if (auto* reply = std::get_if<transaction_coordinator::reply>(&each))
+        replies.emplace(reply->id, reply->answer);
+      else
+        sent.push_back(std::get<peer::transaction_message>(each));
+  }
+  void commit() {
+    if (coordinator->wants_producer_ids())
+      coordinator->add_producer_ids(producer_id{std::exchange(next_block, next_block + 100)}, 100, at);
+    if (const auto batch = coordinator->log().next_batch(1U << 20); !batch.empty()) {
+      for (const auto& [key, value] : batch)
+        if (value)
+          stored.insert_or_assign(key, decode_transaction_record(key, byte_view{*value}).value());
+        else
+          stored.erase(key);
+      coordinator->log().committed();
+    }
+    collect();
+  }
+  request_id begin(transaction_request request, uint64_t connection = 1) {
+    coordinator->handle(++last_request, std::move(request), connection, at);
+    collect();
+    return last_request;
+  }
+  result<transaction_answer> ask(transaction_request request, uint64_t connection = 1) {
+    const auto id = begin(std::move(request), connection);
+    commit();
+    return replies.at(id);
+  }
+  producer_identity init(const std::string& id = "app") {
+    return ask(init_transactions{id, 60'000}).value().producer;
+  }
+  void hear(const producer_identity& about, peer::transaction_message::content what,
+            const partition_key& from = first_participant) {
+    coordinator->receive({from, about.producer, std::move(what)}, at);
+    commit();
+  }
+  void write(const producer_identity& as, const partition_key& to = first_participant) {
+    hear(as, peer::grant_request{as.epoch, true, 1, metadata_index{0}}, to);
+  }
+  void pass(duration time) {
+    at.now += time;
+    at.wall += time / 1ms;
+    coordinator->tick(at);
+    coordinator->expire_ids(at);
+    commit();
+  }
+  std::string state() { return ask(describe_transaction{"app"}).value().listed.at(0).state; }
+  [[nodiscard]] transaction_marker last_marker() const {
+    return std::get<peer::write_markers>(sent.back().what).owed.back();
+  }
+};
+
+} // namespace
+
+TEST_CASE_METHOD(coordinator_fixture, "transaction rules: answers, refusals and markers wait for the log",
+                 "[protocol][transactions]") {
+  const auto self = init();
+  CHECK(self.producer.value() % 8 == 3);
+  CHECK(self.epoch == producer_epoch{0});
+  write(self);
+  sent.clear();
+  const auto ending = begin(end_transaction{"app", self, true, true});
+  const auto unknown = begin(end_transaction{"other", self, true, true});
+  CHECK((sent.empty() && !replies.contains(ending) && !replies.contains(unknown)));
+  commit();
+  CHECK(last_marker() == transaction_marker{self.producer, producer_epoch{1}, 2, true});
+  CHECK(replies.at(ending).ok());
+  CHECK(replies.at(unknown).error().code == ec::unknown_producer);
+}
+
+TEST_CASE_METHOD(coordinator_fixture, "transaction rules: a registered participant costs no record",
+                 "[protocol][transactions]") {
+  auto self = init();
+  write(self);
+  self = ask(end_transaction{"app", self, true, true}).value().producer;
+  const auto decided = coordinator->log().decided();
+  write(self);
+  CHECK(coordinator->log().decided() == decided);
+  CHECK(std::get<peer::grant_answer>(sent.back().what).owed.size() == 1);
+}
+
+TEST_CASE_METHOD(coordinator_fixture, "transaction rules: after a timeout the producer aborts and goes on",
+                 "[protocol][transactions]") {
+  const auto self = init();
+  write(self);
+  pass(55s);
+  load();
+  pass(9s);
+  CHECK(state() == "Ongoing");
+  pass(1s);
+  CHECK_FALSE(last_marker().commit);
+  CHECK(ask(end_transaction{"app", self, true, true}).error().code == ec::producer_fenced);
+  CHECK(ask(end_transaction{"app", self, false, true}).value().producer.epoch == self.epoch + 1);
+}
+
+TEST_CASE_METHOD(coordinator_fixture, "transaction rules: a zombie never learns its successor's epoch",
+                 "[protocol][transactions]") {
+  const auto zombie = init();
+  init();
+  CHECK(ask(init_transactions{"app", 60'000, zombie}).error().code == ec::producer_fenced);
+  CHECK(ask(end_transaction{"app", zombie, false, true}).error().code == ec::producer_fenced);
+}
+
+TEST_CASE_METHOD(coordinator_fixture,
+                 "transaction rules: a delayed EndTxn of an older connection is not judged",
+                 "[protocol][transactions]") {
+  const auto self = init();
+  REQUIRE(ask(add_participants{"app", self, {first_participant}}, 2).ok());
+  CHECK(ask(end_transaction{"app", self, false, false}, 1).error().code == ec::disconnected);
+  start.next_connection = 3;
+  load();
+  CHECK(ask(end_transaction{"app", self, false, false}, 2).error().code == ec::disconnected);
+  CHECK(ask(end_transaction{"app", self, true, false}, 3).ok());
+}
+
+TEST_CASE_METHOD(coordinator_fixture, "transaction rules: the last epoch is followed by a new producer id",
+                 "[protocol][transactions]") {
+  auto self = init();
+  while (self.epoch < producer_epoch{32'766})
+    self = ask(end_transaction{"app", self, false, true}).value().producer;
+  write(self);
+  const auto next = ask(end_transaction{"app", self, true, true}).value().producer;
+  CHECK((next.producer != self.producer && next.epoch == producer_epoch{0}));
+  CHECK(last_marker().producer == self.producer);
+  load();
+  CHECK(ask(end_transaction{"app", self, true, true}).value().producer == next);
+}
+
+TEST_CASE_METHOD(coordinator_fixture, "transaction rules: an offline participant holds up no other",
+                 "[protocol][transactions]") {
+  auto self = init();
+  write(self, second_participant);
+  for (int decision = 0; decision < 3; ++decision) {
+    write(self);
+    self = ask(end_transaction{"app", self, true, true}).value().producer;
+  }
+  CHECK(state() == "PrepareCommit");
+  const auto waiting = begin(init_transactions{"app", 60'000});
+  pass(5s);
+  CHECK(replies.at(waiting).error().code == ec::overloaded);
+  has_topic = false;
+  pass(1s);
+  CHECK(state() == "Empty");
+}
+
+TEST_CASE_METHOD(coordinator_fixture, "transaction rules: ids are bounded, and idle ones expire",
+                 "[protocol][transactions]") {
+  start.settings.ids_max = 100;
+  load();
+  size_t refused = 0;
+  for (int i = 0; i < 1000; ++i)
+    refused += ask(init_transactions{std::to_string(i), 60'000}).ok() ? 0 : 1;
+  CHECK(refused == 900);
+  pass(100h);
+  init("0");
+  pass(100h);
+  CHECK(stored.size() == 1);
+  CHECK(init().epoch == producer_epoch{0});
+}
+
+TEST_CASE_METHOD(coordinator_fixture,
+                 "transaction rules: a recorded loss aborts, and replaces the producer id",
+                 "[protocol][transactions]") {
+  const auto self = init();
+  write(self);
+  coordinator->handle_losses(77, at);
+  commit();
+  CHECK_FALSE(last_marker().commit);
+  hear(self, peer::markers_committed{last_marker().number});
+  CHECK(init().producer != self.producer);
+}
+
+TEST_CASE_METHOD(coordinator_fixture,
+                 "transaction rules: a participant aborts only the unknown transaction that it asked about",
+                 "[protocol][transactions]") {
+  const producer_identity lost{producer_id{11}, producer_epoch{4}};
+  transaction_table table;
+  table.add_batch(lost.producer, lost.epoch, offset{20}, at.wall);
+  participant leader{first_participant, leader_epoch{2}};
+  leader.watch(table, at.now);
+  (void)leader.tick(table, at.now + 5s);
+  coordinator->receive(leader.take_messages().at(0), at);
+  commit();
+  const auto unknown = sent.at(0);
+  CHECK(leader.receive(unknown, table, at.now).markers
+        == std::vector<transaction_marker>{{lost.producer, lost.epoch, 0, false}});
+  CHECK(participant{first_participant, leader_epoch{3}}.receive(unknown, table, at.now).markers.empty());
+  table.add_marker({lost.producer, lost.epoch, 1, true}, offset{21}, at.wall);
+  table.add_batch(lost.producer, lost.epoch, offset{22}, at.wall);
+  CHECK(leader.receive(unknown, table, at.now).markers.empty());
+}
