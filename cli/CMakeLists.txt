@@ -70,6 +70,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     profile.cpp
     profile_command.cpp
     records/assignment_wait.cpp
+    records/atomic_write.cpp
     records/consume.cpp
     records/consume_command.cpp
     records/consume_group.cpp
@@ -91,6 +92,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_elect.cpp
     topic/topic_list.cpp
     topic/topic_move.cpp
+    txn/txn.cpp
     version.cpp
   LINK pessoa_cli_words pessoa_client pessoa_node
   PRIVATE_LINK CLI11::CLI11)

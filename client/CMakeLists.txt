@@ -7,6 +7,7 @@ pessoa_library(pessoa_client PLANTED
     cluster.cpp
     consumer.cpp
     consumer_group.cpp
+    consumer_transactions.cpp
     core/chunk_reader.cpp
     core/client_config.cpp
     core/fetch_plan.cpp
@@ -26,6 +27,9 @@ pessoa_library(pessoa_client PLANTED
     rpc/link.cpp
     rpc/place_questions.cpp
     rpc/producer_engine.cpp
+    rpc/producer_engine_transactions.cpp
+    rpc/transaction_calls.cpp
+    rpc/transaction_engine.cpp
     rpc/wire_words.cpp
   LINK pessoa_wire)
 foreach(variant IN ITEMS pessoa_client pessoa_client_planted)

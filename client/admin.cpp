@@ -3,6 +3,7 @@
 #include "client/cluster_state.hpp"
 #include "client/rpc/admin_calls.hpp"
 #include "client/rpc/group_calls.hpp"
+#include "client/rpc/transaction_calls.hpp"
 
 namespace pessoa::client {
 
@@ -95,6 +96,22 @@ result<void> admin::seek_group(std::string_view id, const std::map<topic_partiti
   auto done = cluster_.internals()->wait<bool>(
       [id = std::string{id}, wanted](engine& core) { return client::seek_group(core, id, wanted); });
   if (!done.ok()) return done.error();
+  return {};
+}
+
+result<std::vector<transaction_info>> admin::list_transactions() const {
+  return cluster_.internals()->wait<std::vector<transaction_info>>(
+      [](engine& core) { return client::list_transactions(core); });
+}
+
+result<transaction_info> admin::describe_transaction(std::string_view id) const {
+  return cluster_.internals()->wait<transaction_info>(
+      [id = std::string{id}](engine& core) { return client::describe_transaction(core, id); });
+}
+
+result<void> admin::abort_transaction(std::string_view id) const {
+  PESSOA_CHECK(cluster_.internals()->wait<bool>(
+      [id = std::string{id}](engine& core) { return client::abort_transaction(core, id); }));
   return {};
 }
 

@@ -3,6 +3,7 @@
 #include "client/call_admin.hpp"
 #include "client/rpc/group_calls.hpp"
 #include "client/rpc/place_questions.hpp"
+#include "schema/batch/batch_filter.hpp"
 #include "schema/limits.hpp"
 #include "schema/wire/convert.hpp"
 
@@ -26,6 +27,29 @@ struct batch_read {
   batch_bytes data = {};
 };
 
+// A backup holds no transactions: markers become gaps, and committed batches plain ones.
+batch_bytes without_transactions(byte_view batches) {
+  batch_bytes out;
+  out.reserve(batches.size());
+  while (!batches.empty()) {
+    const auto header = parse_batch_header(batches);
+    // The caller reports a damaged batch, which must not get a new checksum.
+    if (!header || header->size() > batches.size()) break;
+    const auto batch = batches.first(header->size());
+    if (header->transactional() && !batch_crc_matches(batch)) break;
+    batches = batches.subspan(batch.size());
+    if (header->control()) {
+      const auto gap = make_gap(header->base_offset, header->base_offset + 1, header->epoch);
+      out.insert(out.end(), gap.begin(), gap.end());
+      continue;
+    }
+    out.insert(out.end(), batch.begin(), batch.end());
+    if (header->transactional()) detach_from_transaction(std::span{out}.last(batch.size()));
+  }
+  out.insert(out.end(), batches.begin(), batches.end());
+  return out;
+}
+
 // A batch that is larger than a reply comes in parts.
 kj::Promise<result<batch_bytes>> fetch_parts(link& at, const std::shared_ptr<batch_read>& read) {
   auto call = at.consumer().fetchRequest();
@@ -35,6 +59,7 @@ kj::Promise<result<batch_bytes>> fetch_parts(link& at, const std::shared_ptr<bat
   position.setPartition(read->partition);
   position.setOffset(read->from);
   request.setBytesMax(read->bytes_max);
+  request.setCommitted(true);
   request.setPartAt(static_cast<int64_t>(read->data.size()));
   return call.send().then(
       [&at, read](capnp::Response<wire::Consumer::FetchResults>&& r) -> kj::Promise<result<batch_bytes>> {
@@ -48,7 +73,8 @@ kj::Promise<result<batch_bytes>> fetch_parts(link& at, const std::shared_ptr<bat
         if (whole == 0) read->data.clear();
         read->data.insert(read->data.end(), part.begin(), part.end());
         if (read->data.size() < whole) return fetch_parts(at, read);
-        return result<batch_bytes>{std::move(read->data)};
+        return result<batch_bytes>{
+            without_transactions(without_aborted(bytes::take(std::move(read->data)), r.getResult()))};
       });
 }
 
@@ -77,7 +103,7 @@ result<std::vector<offset_range>> backup_access::ranges(const topic_info& topic)
   auto find = [&](const place_to_find& place) {
     std::vector<place_question> asked;
     for (const auto& partition : topic.partitions)
-      asked.push_back({{topic.name, partition.index}, place});
+      asked.push_back({{topic.name, partition.index}, place, true});
     return cluster_.internals()->wait<std::vector<place_found>>(
         [asked](engine& core) { return find_places(core, asked); });
   };

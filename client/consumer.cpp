@@ -31,6 +31,7 @@ consumer::state::~state() {
     leave_behind(std::move(core));
     leave_behind(std::move(group));
   } else if (core) {
+    const std::lock_guard lock{stopping};
     end();
   }
 }
@@ -179,8 +180,10 @@ result<int64_t> consumer::position(const topic_partition& at) {
 
 namespace {
 
-result<std::vector<place_found>> ask_places(const cluster::state& state, std::vector<place_question> asked) {
-  return state.wait<std::vector<place_found>>(
+result<std::vector<place_found>> ask_places(const consumer::state& state, std::vector<place_question> asked) {
+  for (auto& question : asked)
+    question.committed = state.core->config().read_committed;
+  return state.home->wait<std::vector<place_found>>(
       [asked = std::move(asked)](engine& core) { return find_places(core, asked); });
 }
 
@@ -197,7 +200,7 @@ result<std::vector<offset_range>> consumer::offsets_of(const std::vector<topic_p
     asked.push_back({at, at_start{}});
     asked.push_back({at, at_end{}});
   }
-  PESSOA_TRY(auto found, ask_places(*state_->home, std::move(asked)));
+  PESSOA_TRY(auto found, ask_places(*state_, std::move(asked)));
   std::vector<offset_range> out;
   for (size_t i = 0; i < partitions.size(); ++i) {
     auto &start = found[2 * i].offset, &end = found[2 * i + 1].offset;
@@ -219,7 +222,7 @@ consumer::offsets_at_time(const std::vector<topic_partition>& partitions, int64_
   std::vector<place_question> asked;
   for (auto& at : partitions)
     asked.push_back({at, at_time{timestamp_ms}});
-  PESSOA_TRY(auto found, ask_places(*state_->home, std::move(asked)));
+  PESSOA_TRY(auto found, ask_places(*state_, std::move(asked)));
   std::vector<std::optional<int64_t>> out;
   for (auto& place : found)
     out.push_back(place.offset);
@@ -246,8 +249,10 @@ result<records> consumer::poll(std::chrono::milliseconds timeout) {
 
 void consumer::stop() {
   if (state_->home->in_fork()) return;
-  state_->stopped = true;
-  state_->core->changed();
+  auto& own = *state_;
+  const std::lock_guard lock{own.stopping};
+  own.stopped = true;
+  own.core->changed();
 }
 
 std::vector<std::string> consumer::troubles() const {

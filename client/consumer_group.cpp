@@ -31,6 +31,7 @@ result<void> consumer::state::apply_group_changes() {
     // The next owner begins at the last commit, so the member first waits for records that are being
     // processed.
     if (processing && !change.lost && processing->works_on(change.given_up)) break;
+    note_member(change.member);
     if (!arriving.empty()) // of a topic that was deleted before they were taken up
       for (auto& newer : change.taken_up)
         std::erase_if(arriving, [&](auto& part) { return part.at == newer.at && part.topic != newer.topic; });
@@ -109,6 +110,7 @@ consumer::state::first_unread consumer::state::release(const std::vector<topic_p
 }
 
 void consumer::state::forget(const std::vector<topic_partition>& partitions) {
+  note_loss(partitions);
   for (auto& at : partitions) {
     parts.erase(at);
     committed.erase(at);

@@ -3,13 +3,14 @@
 
 #include "client/cluster_state.hpp"
 #include "client/rpc/consumer_engine.hpp"
-#include "client/rpc/group_engine.hpp"
+#include "client/rpc/transaction_calls.hpp"
 #include "pessoa/consumer.hpp"
 
 #include <atomic>
 #include <deque>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <set>
 
@@ -39,6 +40,13 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   [[nodiscard]] std::vector<group_position> positions(const std::vector<topic_partition>& of,
                                                       const first_unread& rest_of) const;
 
+  // -- in transactions; the polling thread ---
+  result<transaction_offsets> offsets_for_transaction();
+  // For any thread: fails once the member has lost a partition, or if it has lost records that it had returned.
+  [[nodiscard]] std::function<result<void>()> ownership_check() const;
+  void offsets_saved();
+  result<void> rewind();
+
   // A batch was taken whole; `ends` says where each of its partitions went on. The records that the program
   // has not seen are read again, unless the program has said otherwise since.
   using places = std::map<topic_partition, std::optional<int64_t>>;
@@ -49,6 +57,7 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   std::shared_ptr<consumer_engine> core;
   std::shared_ptr<group_engine> group; // null: the program says what to read
   std::atomic<bool> stopped{false};
+  std::mutex stopping; // the program may destroy the consumer as soon as stop() has ended its loop
   std::optional<client::error> failure;
   std::weak_ptr<in_hand> in_loop; // what a range-for loop walks through
   hand_out* processing = nullptr; // what process() hands out
@@ -64,6 +73,16 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   first_unread last_backlog; // at the last keep_alive()
 
 private:
+  void collect_returned();
+  void note_loss(const std::vector<topic_partition>& partitions);
+  void note_member(const std::string& id);
+
+  std::string member;                // the id under which `parts` were assigned
+  std::set<topic_partition> unsaved; // records were returned since their offsets last went into a transaction
+  first_unread first_returned;       // since the partition was assigned
+  bool lost_unsaved = false;         // others may read such records again; until rewind()
+  std::shared_ptr<std::atomic<uint64_t>> losses = std::make_shared<std::atomic<uint64_t>>(0);
+
   result<void> apply_group_changes();
   // The first unprocessed records of partitions that the member gives up.
   first_unread release(const std::vector<topic_partition>& partitions);

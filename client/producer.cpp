@@ -1,7 +1,8 @@
 #include "pessoa/producer.hpp"
 
 #include "client/cluster_state.hpp"
-#include "client/rpc/producer_engine.hpp"
+#include "client/consumer_state.hpp"
+#include "client/rpc/transaction_engine.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -10,7 +11,8 @@ namespace pessoa::client {
 
 namespace {
 
-constexpr std::chrono::seconds close_patience{30}; // as in close()
+constexpr std::chrono::seconds close_patience{30};           // as in close()
+constexpr duration abort_patience = std::chrono::seconds{5}; // then the transaction's timeout ends it
 // Between two looks at what has changed; a change ends the wait at once.
 constexpr duration wait_step = std::chrono::milliseconds{500};
 
@@ -37,16 +39,20 @@ struct lent {
 } // namespace
 
 struct producer::state {
-  state(std::shared_ptr<cluster::state> c, std::shared_ptr<producer_engine> p)
-      : home(std::move(c)), core(std::move(p)) {}
+  state(std::shared_ptr<cluster::state> c, std::shared_ptr<producer_engine> p,
+        std::shared_ptr<transaction_engine> t = {})
+      : home(std::move(c)), core(std::move(p)), transactions(std::move(t)) {}
   // The last handle has gone. Accepted records are delivered as by close(), so a program that forgot to call
   // it loses nothing.
   ~state() {
     if (home->in_fork()) {
       leave_behind(std::move(core));
+      leave_behind(std::move(transactions));
       return;
     }
-    if (!home->on_loop()) {
+    if (transactions) {
+      abort_open(close_patience);
+    } else if (!home->on_loop()) {
       deliver(close_patience);
     } else if (core->stats().buffered_bytes > 0) { // in a callback, which must not wait: another thread does
       std::thread{[rest = std::make_unique<state>(std::move(home), std::move(core))]() mutable {
@@ -76,11 +82,36 @@ struct producer::state {
       of->remove(core.get());
     });
     // The loop may hold the last reference, never this thread.
-    home->loop->post([core = std::move(core)] {});
+    home->loop->post([core = std::move(core), transactions = std::move(transactions)] {});
+  }
+
+  template <class Call>
+  result<void> in_transaction(Call call) const {
+    if (!transactions) return {ec::invalid_config, "transactions need the setting transactional.id"};
+    PESSOA_CHECK(home->wait<bool>([of = transactions, call](engine&) -> transaction_engine::outcome {
+      return std::invoke(call, *of);
+    }));
+    return {};
+  }
+
+  // So that readers need not wait for the transaction's timeout.
+  void abort_open(duration timeout) const {
+    (void)in_transaction([of = home->core, timeout](transaction_engine& open) -> transaction_engine::outcome {
+      if (!open.needs_abort()) return result<bool>{true};
+      auto late = of->loop().timer().afterDelay(std::min(timeout, abort_patience).count() * kj::NANOSECONDS);
+      return open.abort().exclusiveJoin(late.then([] { return result<bool>{false}; }));
+    });
+  }
+
+  // A record that is refused must not be missing from a committed transaction.
+  result<void> accepted(result<void> sent) const {
+    if (!sent.ok()) core->fail_transaction(sent.error());
+    return sent;
   }
 
   std::shared_ptr<client::cluster::state> home;
   std::shared_ptr<producer_engine> core;
+  std::shared_ptr<transaction_engine> transactions; // null: there is no transactional.id
 };
 
 result<producer> producer::create(const cluster& cluster, const settings& settings) {
@@ -108,14 +139,19 @@ result<producer> producer::create(const cluster& cluster, const settings& settin
   });
   slot.reset();
   PESSOA_TRY(auto made, future.get());
-  return producer{std::make_shared<producer::state>(state, std::move(made))};
+  auto transactions =
+      config.transactional_id.empty() ? nullptr : std::make_shared<transaction_engine>(state->core, made);
+  auto handle = std::make_shared<producer::state>(state, std::move(made), std::move(transactions));
+  if (handle->transactions) PESSOA_CHECK(handle->in_transaction(&transaction_engine::start));
+  return producer{std::move(handle)};
 }
 
 result<producer> producer::create(const cluster& cluster) { return create(cluster, client::settings{}); }
 
 result<void> producer::try_send(std::string_view topic, const record_ref& record, delivery_callback done) {
   PESSOA_CHECK(state_->home->check_process());
-  return state_->core->append(topic, record, std::move(done));
+  auto tried = state_->core->append(topic, record, std::move(done));
+  return !tried.ok() && tried.error().code == ec::overloaded ? tried : state_->accepted(tried);
 }
 
 result<void> producer::send(std::string_view topic, const record_ref& record, delivery_callback done) {
@@ -124,19 +160,20 @@ result<void> producer::send(std::string_view topic, const record_ref& record, de
   auto& time = *state_->home->time;
   auto seen = core.changes();
   auto tried = core.append(topic, record, std::move(done));
-  if (tried.ok() || tried.error().code != ec::overloaded || state_->home->on_loop()) return tried;
+  if (tried.ok() || tried.error().code != ec::overloaded || state_->home->on_loop())
+    return state_->accepted(tried);
   auto deadline = time.now() + core.config().block_max;
   for (;;) {
     auto now = time.now();
     if (now >= deadline) {
       error why{ec::overloaded, "max.block.ms has expired: " + tried.error().message};
-      return why;
+      return state_->accepted(why);
     }
     core.wait_for_change(seen, std::min(deadline - now, wait_step));
     seen = core.changes();
     // NOLINTNEXTLINE(bugprone-use-after-move): append takes `done` only when it returns ok
     tried = core.append(topic, record, std::move(done));
-    if (tried.ok() || tried.error().code != ec::overloaded) return tried;
+    if (tried.ok() || tried.error().code != ec::overloaded) return state_->accepted(tried);
   }
 }
 
@@ -179,9 +216,38 @@ result<void> producer::flush(std::chrono::milliseconds timeout) {
   return {};
 }
 
+result<void> producer::begin_transaction() { return state_->in_transaction(&transaction_engine::begin); }
+result<void> producer::commit_transaction() { return state_->in_transaction(&transaction_engine::commit); }
+result<void> producer::abort_transaction() { return state_->in_transaction(&transaction_engine::abort); }
+
+result<void> producer::send_offsets(consumer& from) {
+  PESSOA_CHECK(state_->home->check_process());
+  const auto& member = from.internals();
+  PESSOA_TRY(const auto offsets, member->offsets_for_transaction());
+  PESSOA_CHECK(state_->in_transaction([offsets, valid = member->ownership_check()](transaction_engine& open) {
+    return open.add_offsets(offsets, valid);
+  }));
+  member->offsets_saved();
+  return {};
+}
+
+result<void> producer::send_offsets(std::string_view group,
+                                    const std::map<topic_partition, int64_t>& offsets) {
+  transaction_offsets added{std::string{group}, {}, {}};
+  if (group.empty()) return {ec::invalid_argument, "send_offsets() needs the name of a group"};
+  for (const auto& [at, next] : offsets) {
+    if (next < 0) return {ec::invalid_argument, "the offset of " + to_string(at) + " is below 0"};
+    added.positions.push_back({at, {}, next});
+  }
+  return state_->in_transaction([added](transaction_engine& open) { return open.add_offsets(added); });
+}
+
 void producer::close(std::chrono::milliseconds timeout) {
   if (state_->home->in_fork()) return;
-  if (!state_->home->on_loop()) (void)flush(timeout);
+  if (state_->transactions)
+    state_->abort_open(timeout);
+  else if (!state_->home->on_loop())
+    (void)flush(timeout);
   auto core = state_->core;
   auto ending = [core, of = state_->home->core] {
     core->end({ec::shutting_down, "the producer was closed"});

@@ -24,6 +24,7 @@ void add_commands(command root, invocation& inv) {
   add_produce(root, inv);
   add_consume(root, inv);
   add_group(root, inv);
+  add_txn(root, inv);
   add_cluster(root, inv);
   add_node(root, inv);
   add_backup(root, inv);

@@ -34,6 +34,7 @@ void add_completion(command root, invocation& inv);
 void add_consume(command parent, invocation& inv);
 void add_dev(command root, invocation& inv);
 void add_group(command root, invocation& inv);
+void add_txn(command root, invocation& inv);
 void add_node(command root, invocation& inv);
 void add_produce(command parent, invocation& inv);
 void add_profile(command root, invocation& inv);

@@ -17,9 +17,11 @@ struct progress {
   std::optional<int64_t> log_end;
   int64_t log_start = 0;
   std::optional<int64_t> lag_seconds; // the age of the first record that it has not read
+  bool nothing_readable = false;      // only markers and aborted records follow
 
   [[nodiscard]] std::optional<int64_t> lag() const {
     if (!log_end) return std::nullopt;
+    if (nothing_readable) return 0;
     return std::max<int64_t>(0, *log_end - std::max(offset.committed, log_start));
   }
 };
@@ -75,6 +77,12 @@ void look_up_ages(client::consumer& reader, std::vector<progress>& all) {
       if (!reader.pause({found->first})) return;
       open.erase(found);
     }
+    std::erase_if(open, [&](const auto& entry) {
+      const auto reached = reader.position(entry.first);
+      entry.second->nothing_readable = reached && *reached >= entry.second->log_end;
+      if (entry.second->nothing_readable) entry.second->lag_seconds = 0;
+      return entry.second->nothing_readable;
+    });
   }
 }
 

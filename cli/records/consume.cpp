@@ -275,6 +275,7 @@ int consume_alone(console& term, const consume_options& o) {
   auto settings = settings_for(*to);
   settings.set("auto.offset.reset", "none").value(); // records that are gone are told, not skipped
   settings.set("max.poll.records", "10000").value();
+  if (o.uncommitted) settings.set("isolation.level", "read_uncommitted").value();
   auto opened = open_topics(settings, o.topics);
   if (!opened) return fail(term, opened.error());
 

@@ -20,6 +20,7 @@ struct consume_options {
   std::optional<int64_t> count;
   bool stop_at_end = false;
   bool latest = false;
+  bool uncommitted = false;
   std::optional<std::string> group;
   std::optional<record_printer> format;
   std::optional<std::string> null_text;

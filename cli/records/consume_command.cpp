@@ -79,6 +79,7 @@ void add_consume(command parent, invocation& inv) {
   app.add_flag(
       "--latest", o.latest,
       "Read to the end, then print the newest record of each key that is not deleted ('%k\\t%v\\n')");
+  app.add_flag("--uncommitted", o.uncommitted, "Also print the records of open and aborted transactions");
   app.add_text("-g,--group", o.group, "Join this consumer group, and resume from its committed offsets");
   app.add_parsed(
       "-f,--format", o.format, [](const std::string& t) { return record_printer::parse(t); },

@@ -223,6 +223,7 @@ int consume_in_group(console& term, const consume_options& o) {
   for (auto& [key, value] : std::map<std::string, std::string>{
            {"group.id", *o.group}, {"auto.offset.reset", "earliest"}, {"max.poll.records", "10000"}})
     if (auto set = settings.set(key, value); !set) return fail(term, set.error());
+  if (o.uncommitted) settings.set("isolation.level", "read_uncommitted").value();
   auto opened = open_topics(settings, o.topics);
   if (!opened) return fail(term, opened.error());
 

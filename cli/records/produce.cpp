@@ -2,6 +2,7 @@
 #include "cli/command/interrupt.hpp"
 #include "cli/command/values.hpp"
 #include "cli/json.hpp"
+#include "cli/records/atomic_write.hpp"
 #include "cli/records/delivery_log.hpp"
 #include "cli/records/input_source.hpp"
 #include "cli/topic/topic.hpp"
@@ -29,6 +30,7 @@ struct produce_options {
   std::string acks = "all";
   std::string codec = "none";
   bool create = false;
+  atomic_options atomic;
   std::optional<double> rate;
   std::optional<record_printer> report;
   std::optional<std::chrono::milliseconds> delivery_timeout;
@@ -272,6 +274,7 @@ client::settings settings_within(client::settings settings, const produce_option
     settings.set("bootstrap.wait.ms", patience).value();
   }
   settings.set("acks", o.acks).value();
+  o.atomic.apply(settings);
   settings.set("compression.type", o.codec).value();
   // The topic says how large a record may be, and a record of that size needs a place to wait in.
   settings.set("max.request.size", std::to_string(message_bytes_max)).value();
@@ -300,6 +303,8 @@ int produce(console& term, produce_options& o) {
   if (o.partition && o.format->reads('p'))
     return term.usage("-p names one partition, but the format reads partitions from the input",
                       "pessoa produce");
+  if (auto usable = o.atomic.complete(o.acks); !usable)
+    return term.usage(usable.error().message, "pessoa produce");
   auto begun = steady::now();
   time_left left{o};
   summary s;
@@ -328,12 +333,17 @@ int produce(console& term, produce_options& o) {
   if (term.input_is_terminal() && o.files.front() == "-" && term.error_is_terminal())
     term.say("reading records from the terminal, one per line; Ctrl-D ends");
 
+  if (auto open = o.atomic.enabled ? producer->begin_transaction() : client::result<void>{}; !open)
+    return ended(open.error(), status_of(open.error().code));
+
   interrupts signals;
   produce_run run{term, o, *producer, topic->partitions.size()};
   auto read = run.send_all(signals);
   // Every record accepted is answered by its delivery timeout; the flush waits a little longer than that.
   auto flushed =
       producer->flush(o.delivery_timeout.value_or(std::chrono::seconds{120}) + std::chrono::seconds{5});
+  const bool complete = read && flushed && run.read_to_the_end() && !run.log().first_error();
+  const auto committed = o.atomic.enabled ? end_atomic_write(*producer, complete) : client::result<void>{};
   producer->close(std::chrono::milliseconds{0});
   s.seconds = std::chrono::duration<double>(steady::now() - begun).count();
   run.log().finish();
@@ -341,6 +351,10 @@ int produce(console& term, produce_options& o) {
   s.acknowledged = run.log().acknowledged();
   s.bytes = run.bytes();
   s.wrote_prefix = run.wrote_prefix();
+  if (!committed) {
+    s.acknowledged = 0;
+    s.wrote_prefix = !committed.error().in_doubt();
+  }
 
   if (auto failed = run.log().first_error()) return conclude(term, o, s, failed, status_of(failed->code));
   if (!flushed) return conclude(term, o, s, flushed.error(), status_of(flushed.error().code));
@@ -350,6 +364,9 @@ int produce(console& term, produce_options& o) {
     if (why.code == ec::invalid_argument) why.hint = "correct the input there, or give its format with -f";
     return conclude(term, o, s, why, exit_failed);
   }
+  if (!committed)
+    return conclude(term, o, s, committed.error(),
+                    committed.error().in_doubt() ? exit_unhealthy : exit_failed);
   if (signals.signal() == SIGTERM && !run.read_to_the_end())
     return conclude(term, o, s,
                     client::error{ec::shutting_down, "ended by SIGTERM before the input was read"},
@@ -425,6 +442,7 @@ void add_produce(command parent, invocation& inv) {
                  "all: synced on all in-sync replicas; 1: on the leader; 0: no acknowledgement");
   app.add_parsed("-z,--compression", o->codec, one_of("none", "gzip", "snappy", "lz4", "zstd"),
                  "none, gzip, snappy, lz4 or zstd (none)");
+  add_atomic_options(app, o->atomic);
   app.add_flag("--create", o->create, "Create the topic if it does not exist");
   app.add_parsed("--rate", o->rate, parse_rate, "At most this many records per second");
   app.add_parsed(

@@ -171,7 +171,25 @@ const std::vector<row>& table() {
        {},
        "5000",
        "130000"},
+      {{"transactional.id", "text", "", "producer",
+        "Makes the producer transactional. The name outlives its process: a new producer with the same name "
+        "fences this one."},
+       kind::text},
+      {{"transaction.timeout.ms", "ms", "60000", "producer",
+        "The cluster aborts a transaction that is open for longer."},
+       kind::ms,
+       1,
+       ms_max,
+       {},
+       "3000",
+       "60000"},
       // -- consumer ---
+      {{"isolation.level", "one of read_committed, read_uncommitted", "read_committed", "consumer",
+        "read_committed waits for open transactions, and leaves out aborted ones."},
+       kind::choice,
+       0,
+       0,
+       {"read_committed", "read_uncommitted"}},
       {{"fetch.min.bytes", "bytes", "1", "consumer",
         "A fetch is answered when this many bytes are available ..."},
        kind::bytes,
@@ -412,7 +430,12 @@ result<client_config> client_config::from(const settings& settings) {
   c.compression_level = static_cast<int>(in.number("compression.level"));
   c.delivery_timeout = in.ms("delivery.timeout.ms");
   c.block_max = in.ms("max.block.ms");
+  c.transactional_id = in.text("transactional.id");
+  c.transaction_timeout = in.ms("transaction.timeout.ms");
+  if (!c.transactional_id.empty() && !c.idempotent)
+    return {ec::invalid_config, "transactional.id needs acks=all and enable.idempotence"};
 
+  c.read_committed = in.text("isolation.level") == "read_committed";
   c.fetch_bytes_min = in.bytes("fetch.min.bytes");
   c.fetch_wait = in.ms("fetch.max.wait.ms");
   c.partition_fetch_bytes_max = in.bytes("max.partition.fetch.bytes");

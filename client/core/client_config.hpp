@@ -41,7 +41,10 @@ struct client_config {
   int compression_level = 0;
   duration delivery_timeout{};
   duration block_max{};
+  std::string transactional_id; // empty: no transactions
+  duration transaction_timeout{};
   // -- consumer ---
+  bool read_committed = true;
   size_t fetch_bytes_min = 0;
   size_t partition_fetch_bytes_max = 0;
   size_t fetch_ahead_bytes_max = 0;

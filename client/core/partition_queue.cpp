@@ -225,6 +225,8 @@ void partition_queue::stamp(batch& b, const batch_identity& identity) {
   header.producer = identity.producer;
   header.pepoch = identity.epoch;
   header.base_sequence = identity.base_sequence;
+  if (identity.transactional)
+    header.attributes = static_cast<int16_t>(header.attributes | batch_header::transactional_bit);
   write_batch_header(b.data->data(), header);
   seal_batch(*b.data);
   b.identity = identity;
@@ -364,11 +366,18 @@ void partition_queue::collect(actions& out) {
   }
 }
 
-void partition_queue::set_identity(producer_id id, producer_epoch epoch) {
+void partition_queue::set_identity(producer_id id, producer_epoch epoch, bool transactional) {
   PESSOA_ASSERT(settings_.idempotent && !identity_, name_);
-  identity_ = batch_identity{id, epoch, 0};
+  identity_ = batch_identity{id, epoch, 0, transactional};
   stored_end_ = predicted_ = 0;
   acknowledged_ = false;
+}
+
+void partition_queue::reset() {
+  PESSOA_ASSERT(empty(), name_);
+  identity_.reset();
+  ended_.reset();
+  acknowledged_ = settling_ = hole_floats_ = false;
 }
 
 // -- facts ---

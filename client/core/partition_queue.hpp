@@ -106,7 +106,9 @@ public:
   actions answered(uint64_t attempt, const result<stored>& answer, bool maybe_done, instant now,
                    random_source& random);
   // A producer id that was never used on this partition.
-  void set_identity(producer_id id, producer_epoch epoch);
+  void set_identity(producer_id id, producer_epoch epoch, bool transactional = false);
+  // Between two transactions: takes records again, and asks for a new identity. Requires: empty().
+  void reset();
   // Ends everything: batches that were certainly not written with `definite`, the others with unknown_result
   // and `definite` as the cause. Appends after it are ended by the next advance().
   actions abort(const error& definite);

@@ -1,6 +1,7 @@
 #include "client/rpc/consumer_engine.hpp"
 
 #include "client/rpc/wire_words.hpp"
+#include "schema/batch/marker.hpp"
 #include "schema/limits.hpp"
 #include "schema/wire/convert.hpp"
 
@@ -39,12 +40,20 @@ uint32_t ms32(duration d) {
 
 } // namespace
 
+bytes without_aborted(bytes batches, wire::Fetched::Reader answer) {
+  std::vector<aborted_range> ranges;
+  for (auto in : answer.getAborted())
+    ranges.push_back({producer_id{in.getProducerId()}, offset{in.getFirst()}, offset{in.getMarker()}});
+  return pessoa::without_aborted(std::move(batches), ranges);
+}
+
 kj::Promise<result<place_found>> offset_call(link& at, const topic_id& topic, int32_t partition,
-                                             const place_to_find& place) {
+                                             const place_to_find& place, bool committed) {
   auto call = at.consumer().offsetRequest();
   auto request = call.initRequest();
   wire::write(topic, request.initTopic());
   request.setPartition(partition);
+  request.setCommitted(committed);
   auto where = request.getAt();
   if (std::holds_alternative<at_start>(place))
     where.setStart();
@@ -165,7 +174,10 @@ result<records> consumer_engine::take() {
         current_.emplace(std::move(*next));
       }
     }
-    auto read = current_->read(config_.poll_records_max - entries.size(), entries, owners);
+    const auto before = entries.size();
+    auto read = current_->read(config_.poll_records_max - before, entries, owners);
+    if (entries.size() > before && !config_.group.empty())
+      returned_.try_emplace(current_->of().at, entries[before].offset);
     std::lock_guard lock{mutex_};
     bool wanted = plan_.advance(current_->of(), current_->position());
     if (!read.ok()) {
@@ -279,7 +291,8 @@ void consumer_engine::ask(const fetch_plan::question& q) {
   }
   auto at = *got;
   if (auto* place = std::get_if<place_to_find>(&q.what)) {
-    auto call = kj::evalNow([&] { return offset_call(*at, q.topic, q.at.partition, *place); });
+    auto call = kj::evalNow(
+        [&] { return offset_call(*at, q.topic, q.at.partition, *place, config_.read_committed); });
     cluster_->run(cluster_->guarded<place_found>(at, kj::mv(call))
                       .then([self = shared_from_this(), id = q.id](result<place_found> answer) {
                         fetch_plan::effect effect;
@@ -318,6 +331,7 @@ kj::Promise<result<fetched>> consumer_engine::fetch(std::shared_ptr<fetch_call> 
   asked.setBytesMin(static_cast<uint32_t>(config_.fetch_bytes_min));
   asked.setBytesMax(static_cast<uint32_t>(call->what.bytes_max));
   asked.setWaitMs(ms32(call->what.wait));
+  asked.setCommitted(config_.read_committed);
   asked.setPartAt(static_cast<int64_t>(call->parts.size()));
   auto answer =
       request.send().then([call](capnp::Response<wire::Consumer::FetchResults>&& r) -> result<fetched> {
@@ -338,6 +352,7 @@ kj::Promise<result<fetched>> consumer_engine::fetch(std::shared_ptr<fetch_call> 
           out.batches =
               bytes::copy(got); // the message stays on the loop, the copy goes to the thread that polls
         }
+        out.batches = without_aborted(std::move(out.batches), in);
         out.high_watermark = in.getHighWatermark();
         out.log_start = in.getLogStart();
         out.next_offset = in.getNextOffset();

@@ -22,9 +22,11 @@ struct place_found {
   std::optional<int64_t> offset; // none: no record is that young
   int64_t log_end = -1;
 };
-// Asks the leader for the offset of a place. On the loop.
+// Asks the leader for the offset of a place; if `committed`, the end is the last stable offset. On the loop.
 kj::Promise<result<place_found>> offset_call(link& at, const topic_id& topic, int32_t partition,
-                                             const place_to_find& place);
+                                             const place_to_find& place, bool committed = false);
+// The batches of a committed fetch, with gaps in place of the aborted ones.
+bytes without_aborted(bytes batches, wire::Fetched::Reader answer);
 
 class consumer_engine final : public engine_part, public std::enable_shared_from_this<consumer_engine> {
 public:
@@ -38,6 +40,8 @@ public:
   result<void> pause(const topic_partition& at, bool paused);
   result<void> seek(const topic_partition& at, int64_t offset, int32_t epoch = -1);
   result<void> seek(const topic_partition& at, place_to_find place);
+  // The first offset of each partition that take() has returned since the last call. Only in a group.
+  std::map<topic_partition, int64_t> take_returned() { return std::exchange(returned_, {}); }
   // nullopt: still to be found.
   result<std::optional<int64_t>> position(const topic_partition& at) const;
   // fetch_plan::epoch(); -1 for a partition that is not assigned.
@@ -74,9 +78,10 @@ private:
   std::shared_ptr<engine> cluster_;
   client_config config_;
   mutable std::mutex mutex_;
-  fetch_plan plan_;                     // under mutex_
-  std::optional<error> closed_;         // under mutex_
-  std::optional<chunk_reader> current_; // of the polling thread
+  fetch_plan plan_;                             // under mutex_
+  std::optional<error> closed_;                 // under mutex_
+  std::optional<chunk_reader> current_;         // of the polling thread
+  std::map<topic_partition, int64_t> returned_; // likewise
   std::atomic<uint64_t> changes_{0};
   std::mutex wait_mutex_;
   std::condition_variable wait_;

@@ -1,7 +1,7 @@
 #include "client/rpc/group_calls.hpp"
 
+#include "client/rpc/coordinator_call.hpp"
 #include "client/rpc/wire_words.hpp"
-#include "schema/internal_topics.hpp"
 
 #include <algorithm>
 
@@ -170,30 +170,8 @@ kj::Promise<result<bool>> seek_call(link& at, const std::string& id, const place
 } // namespace
 
 kj::Promise<result<bool>> seek_group(engine& core, const std::string& id, const places& offsets) {
-  return count_partitions(core).then(
-      [&core, id, offsets](result<int32_t> count) -> kj::Promise<result<bool>> {
-        if (!count.ok()) return result<bool>{count.error()};
-        auto what = "resetting the offsets of consumer group " + id;
-        if (*count > 0) {
-          auto partition = partition_of_group(id, static_cast<size_t>(*count));
-          return core.ask_leader<bool>(
-              what, link_role::control, {std::string{offsets_topic}, partition.value()},
-              [id, offsets](link& at, const known_topic&) { return seek_call(at, id, offsets); });
-        }
-        // There never was a group: any node makes room for them, and may be the one to ask.
-        return core
-            .ask<bool>(what, engine::repeat::always,
-                       [id, offsets](link& at) {
-                         return seek_call(at, id, offsets).then([](result<bool> done) -> result<bool> {
-                           if (!done.ok() && done.error().code == ec::not_leader) return false;
-                           return done;
-                         });
-                       })
-            .then([&core, id, offsets](result<bool> done) -> kj::Promise<result<bool>> {
-              if (done.ok() && !*done) return seek_group(core, id, offsets);
-              return done;
-            });
-      });
+  return ask_coordinator_of<bool>(core, offsets_topic, id, "resetting the offsets of consumer group " + id,
+                                  [id, offsets](link& at) { return seek_call(at, id, offsets); });
 }
 
 } // namespace pessoa::client

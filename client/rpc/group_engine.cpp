@@ -373,10 +373,11 @@ void group_engine::assigned(uint64_t life, wire::GroupListener::AssignParams::Re
   }
   {
     std::lock_guard lock{mutex_};
-    member_ = text(told.getMemberId());
+    change.member = text(told.getMemberId());
+    const bool renamed = std::exchange(member_, change.member) != change.member;
     for (auto& part : change.taken_up)
       held_[part.at] = part.topic;
-    if (!change.taken_up.empty()) changes_.push_back(std::move(change));
+    if (renamed || !change.taken_up.empty()) changes_.push_back(std::move(change));
   }
   joined_ = true;
   changed_();

@@ -35,6 +35,7 @@ struct group_change {
   std::vector<topic_partition> given_up; // confirm() follows
   bool lost = false;                     // others may have them already
   uint64_t id = 0;
+  std::string member; // its id from now on; empty: as before
 };
 
 class group_engine final : public engine_part, public std::enable_shared_from_this<group_engine> {

@@ -19,11 +19,11 @@ kj::Promise<void> ask_one(const std::shared_ptr<search>& s) {
   auto index = s->next++;
   auto& question = s->asked[index];
   return s->core
-      .ask_leader<place_found>("finding an offset of " + to_string(question.at), link_role::consume,
-                               question.at,
-                               [question](link& to, const known_topic& topic) {
-                                 return offset_call(to, topic.id, question.at.partition, question.place);
-                               })
+      .ask_leader<place_found>(
+          "finding an offset of " + to_string(question.at), link_role::consume, question.at,
+          [question](link& to, const known_topic& topic) {
+            return offset_call(to, topic.id, question.at.partition, question.place, question.committed);
+          })
       .then([s, index](result<place_found> answer) {
         if (answer.ok())
           s->found[index] = *answer;

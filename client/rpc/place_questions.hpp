@@ -11,6 +11,7 @@ namespace pessoa::client {
 struct place_question {
   topic_partition at;
   place_to_find place;
+  bool committed = false;
 };
 
 // The answers in the order of the questions, or the first error.

@@ -39,7 +39,8 @@ queue_settings settings_for_queue(const client_config& c) {
 
 producer_engine::producer_engine(std::shared_ptr<engine> cluster, client_config config)
     : cluster_(std::move(cluster)), config_(std::move(config)), queue_settings_(settings_for_queue(config_)),
-      random_(cluster_->random()), alarm_(cluster_->loop(), cluster_->time(), [this] { ring(); }) {}
+      random_(cluster_->random()), accepting_(config_.transactional_id.empty()),
+      alarm_(cluster_->loop(), cluster_->time(), [this] { ring(); }) {}
 
 // -- any thread ---
 
@@ -96,6 +97,7 @@ result<producer_engine::sink_ptr> producer_engine::choose(topic_sink& topic, con
 result<void> producer_engine::append(std::string_view topic, const record_ref& record,
                                      delivery_callback&& done) {
   if (closed_) return {ec::shutting_down, "the producer was closed"};
+  if (!accepting_) return outside_transaction();
   pessoa::record_view view;
   if (record.timestamp_ms && *record.timestamp_ms < 0)
     return {ec::invalid_timestamp,
@@ -139,9 +141,10 @@ result<void> producer_engine::append(std::string_view topic, const record_ref& r
   auto due = partition_queue::wake::no;
   {
     std::lock_guard lock{sink->mutex};
-    if (closed_ || sink->gone) {
+    if (closed_ || sink->gone || !accepting_) {
       buffered_.fetch_sub(charge);
       if (closed_) return {ec::shutting_down, "the producer was closed"};
+      if (!sink->gone) return outside_transaction();
       return {ec::overloaded, "topic " + quoted(topic) + " is being replaced"};
     }
     if (!sink->queue.fits(bytes)) { // max.message.bytes was lowered this moment
@@ -256,7 +259,7 @@ std::optional<std::string> producer_engine::check_invariants() {
 // -- the loop ---
 
 void producer_engine::start(std::function<void(result<void>)> done) {
-  if (!config_.idempotent) {
+  if (!config_.idempotent || !config_.transactional_id.empty()) {
     done({});
     return;
   }
@@ -359,6 +362,11 @@ void producer_engine::call_back(const sink_ptr& sink, partition_queue::finished&
     records_stored_ += count;
   } else {
     result<delivery> failed{end.outcome.error()};
+    if (transaction_) {
+      std::lock_guard lock{error_mutex_};
+      if (!transaction_failure_) transaction_failure_ = failed.error();
+      accepting_ = false;
+    }
     for (auto& r : end.records) {
       if (r.done) {
         r.done(failed);
@@ -370,6 +378,7 @@ void producer_engine::call_back(const sink_ptr& sink, partition_queue::finished&
     records_failed_ += count;
   }
   sink->told += count;
+  check_flushed();
   changed();
 }
 
@@ -433,6 +442,7 @@ void producer_engine::send(const sink_ptr& sink, const partition_queue::send& wh
 }
 
 void producer_engine::give_identity(const sink_ptr& sink) {
+  if (!config_.transactional_id.empty()) return join_transaction(sink);
   sink->wants_id = true;
   auto give = [this](const sink_ptr& to) {
     to->wants_id = false;
@@ -625,6 +635,7 @@ void producer_engine::end(const error& why) {
     end_topic(topic, why);
   alarm_.stop();
   wakeups_.clear();
+  check_flushed();
   changed();
 }
 

@@ -9,6 +9,7 @@
 #include "client/core/send_gate.hpp"
 #include "client/rpc/engine.hpp"
 #include "pessoa/producer.hpp"
+#include "schema/records/transaction_records.hpp"
 
 #include <atomic>
 #include <condition_variable>
@@ -38,6 +39,9 @@ public:
   [[nodiscard]] static uint64_t missing(const std::vector<mark>& marks); // records without an answer
   // The first error of a record without a callback since the last call.
   std::optional<error> take_first_error();
+  // The open transaction, if there is one, lacks a record and cannot commit. The first reason counts.
+  void fail_transaction(const error& why);
+  [[nodiscard]] std::optional<error> transaction_failure();
 
   [[nodiscard]] uint64_t changes() const { return changes_.load(); }
   // Returns when changes() is above `seen`, at the latest after `limit`.
@@ -51,6 +55,14 @@ public:
   void look_again() override;
   void end(const error& why) override;
   [[nodiscard]] std::optional<std::string> check_invariants() override;
+
+  // -- the loop, for transaction_engine: a transactional producer takes records only between the first two ---
+  void open_transaction(const producer_identity& as);
+  // Resolves when every record is answered, or the transaction has failed.
+  kj::Promise<void> flush_transaction();
+  // Answers the remaining records with `why`.
+  void close_transaction(const error& why);
+  [[nodiscard]] bool transaction_has_batches() const { return transaction_has_batches_; }
 
 private:
   struct topic_sink;
@@ -104,6 +116,9 @@ private:
   static int32_t epoch_of(const topic_sink& topic,
                           const partition_sink& sink); // of the leader, as it is known
   void give_identity(const sink_ptr& sink);
+  void join_transaction(const sink_ptr& sink);
+  [[nodiscard]] error outside_transaction();
+  void check_flushed();
   void ask_identity(std::function<void(result<int64_t>)> done);
   void schedule(const sink_ptr& sink);
   void ring();
@@ -139,12 +154,18 @@ private:
 
   std::mutex error_mutex_;
   std::optional<error> first_error_;
+  std::optional<error> transaction_failure_; // under error_mutex_
+  std::atomic<bool> accepting_;              // records
 
   std::atomic<uint64_t> records_sent_{0}, records_stored_{0}, records_failed_{0};
   std::atomic<uint64_t> batches_sent_{0}, batches_repeated_{0}, bytes_sent_{0};
 
   // -- of the loop ---
   std::optional<int64_t> id_;
+  std::optional<producer_identity> transaction_;
+  bool transaction_has_batches_ = false;
+  std::vector<mark> unflushed_;
+  kj::Own<kj::PromiseFulfiller<void>> flushed_;
   std::map<std::shared_ptr<link>, send_gate<sink_ptr>> gates_; // while a request is on its way
   // Never in the order of addresses: a run must be replayable.
   std::map<std::pair<instant, uint64_t>, sink_ptr> wakeups_; // by moment and sink's number

@@ -53,6 +53,16 @@ struct topic_description {
   std::optional<std::map<std::string, std::string>> chosen_config = {};
 };
 
+struct transaction_info {
+  std::string id;
+  std::string state; // "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"
+  int64_t producer_id = -1;
+  int32_t producer_epoch = -1;
+  std::chrono::milliseconds timeout = {};
+  std::optional<int64_t> started_ms;       // of the open transaction, since 1970
+  std::vector<topic_partition> partitions; // of that, and those that await its end; empty in a list
+};
+
 struct group_info {
   std::string id;
   std::string state;         // "Stable", "PreparingRebalance", "CompletingRebalance", "Empty"
@@ -194,6 +204,14 @@ public:
   result<void> delete_group_offsets(std::string_view id, std::string_view topic) const;
   // Lets the group go on at these offsets. Errors: invalid_argument (it has members), unknown_partition.
   result<void> seek_group(std::string_view id, const std::map<topic_partition, int64_t>& offsets) const;
+
+  // -- transactions ---
+  // All transactional ids, in order.
+  result<std::vector<transaction_info>> list_transactions() const;
+  // Error: not_found.
+  result<transaction_info> describe_transaction(std::string_view id) const;
+  // Aborts the open transaction as its timeout would. Error: not_found (the id, or an open transaction).
+  result<void> abort_transaction(std::string_view id) const;
 
   // -- moves and nodes. Error of all: unsupported_version, while a node runs an earlier release ---
   result<move_report> moves() const;

@@ -39,7 +39,8 @@ namespace pessoa::client {
 // The records below `end` and from `start` on can be read.
 struct offset_range {
   int64_t start = 0;
-  int64_t end = 0; // the high watermark: one past the last readable record
+  int64_t end =
+      0; // one past the last readable record: with read_committed, where the oldest open transaction begins
 };
 
 class hand_out;
@@ -87,6 +88,9 @@ public:
   // Stores how far this member has come, the record that a loop is at included. Errors: invalid_argument (some partitions are
   // read by others by now), timed_out.
   result<void> commit();
+  // After an aborted transaction: goes back to the group's committed offsets, and waits for open transactions that have
+  // some. A loop drops the rest of its batch. Errors: invalid_argument (no group, or inside process()), timed_out.
+  result<void> rewind();
   // Commits as poll() would, leaves the group, which takes over at once, and closes. stop() ends a loop and keeps the place.
   // Without it the others wait for "session.timeout.ms".
   result<void> drain(std::chrono::milliseconds timeout = std::chrono::seconds{30});
@@ -221,6 +225,7 @@ public:
   void close();
 
   explicit consumer(std::shared_ptr<state> s) : state_(std::move(s)) {}
+  [[nodiscard]] const std::shared_ptr<state>& internals() const { return state_; }
 
 private:
   std::shared_ptr<state> state_;

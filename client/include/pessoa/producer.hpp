@@ -25,6 +25,7 @@
 #include <chrono>
 #include <functional>
 #include <future>
+#include <map>
 #include <memory>
 #include <string_view>
 
@@ -35,6 +36,8 @@ namespace pessoa::client {
 // category says whether the record may have been stored: `unknown` means it may, anything else that it was
 // not.
 using delivery_callback = std::function<void(const result<delivery>&)>;
+
+class consumer;
 
 class producer {
 public:
@@ -71,8 +74,26 @@ public:
   // error among the records that were sent without a callback since the last flush().
   result<void> flush(std::chrono::milliseconds timeout);
 
+  // -- transactions ("transactional.id"): consumers see all records and offsets of one, or none ---
+  // Such a producer sends only inside a transaction. create() aborts what an earlier producer with its id has left open.
+  // Errors of all: invalid_transaction_state (a call out of turn); producer_fenced and unknown_producer (this producer is at
+  // its end); invalid_config (there is no "transactional.id").
+  result<void> begin_transaction();
+  // Adds how far a member of a group has read, as consumer::commit() would store it. Call it on the consumer's thread, which
+  // needs "enable.auto.commit" = false. If the member loses records to another, the commit aborts.
+  result<void> send_offsets(consumer& from);
+  // Adds offsets of a group whose partitions the program assigns itself: the next records to read.
+  result<void> send_offsets(std::string_view group, const std::map<topic_partition, int64_t>& offsets);
+  // Waits for all records, then commits. Errors:
+  // - transaction_aborted: a record has failed, the timeout has passed, or partitions have moved. Nothing of it is visible.
+  //   Call consumer::rewind(), and begin again.
+  // - unknown_result: no answer within "default.api.timeout.ms". Call this again.
+  result<void> commit_transaction();
+  // Does nothing if no transaction is open. After timed_out the transaction still cannot commit.
+  result<void> abort_transaction();
+
   // Flushes for `timeout`, then answers the remaining records: shutting_down (never sent) or unknown_result
-  // (sent, no answer).
+  // (sent, no answer). An open transaction is aborted.
   void close(std::chrono::milliseconds timeout = std::chrono::seconds{30});
 
   struct statistics {
