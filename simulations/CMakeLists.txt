@@ -70,8 +70,13 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/kafka_queue.cpp
     workload/kafka_reader.cpp
     workload/kafka_session.cpp
+    workload/kafka_transactions.cpp
     workload/kafka_writer.cpp
+    workload/native_transactions.cpp
     workload/reader.cpp
+    workload/transaction_clients.cpp
+    workload/transaction_history.cpp
+    workload/transaction_writer.cpp
     workload/writer.cpp
     world/client_process.cpp
     world/connection.cpp

@@ -2,6 +2,7 @@
 
 #include "persistence/log/frame.hpp"
 #include "persistence/log/log_files.hpp"
+#include "schema/batch/marker.hpp"
 
 #include <functional>
 #include <iterator>
@@ -31,12 +32,21 @@ batches batches_on(const node_place& node, const partition_key& key) {
 // Deleted keys are not among them: the deletion itself goes after a while.
 values values_on(const node_place& node, const partition_key& key, offset end) {
   std::map<offset, std::pair<std::string, bool>> records;
+  std::map<producer_id, std::vector<offset>> undecided;
   each_frame(node, key, [&](auto&, byte_view batch) {
+    if (const auto marker = read_marker(batch)) {
+      for (const auto at : std::exchange(undecided[marker->producer], {}))
+        if (!marker->commit) records.erase(at);
+      return;
+    }
     auto opened = batch_reader::open(batch);
     if (!opened.ok()) return;
+    const auto header = parse_batch_header(batch).value();
     for (auto next = opened->next(); next.ok() && *next; next = opened->next())
-      if (auto& record = (*next)->record; record.key && (*next)->at < end)
+      if (auto& record = (*next)->record; record.key && (*next)->at < end) {
         records[(*next)->at] = {std::string{as_text(*record.key)}, record.value.has_value()};
+        if (header.transactional()) undecided[header.producer].push_back((*next)->at);
+      }
   });
   values out;
   for (auto& [at, record] : records)

@@ -65,7 +65,8 @@ void resources::count(const process& ran) {
   ++steps_;
 }
 
-void resources::watch_rest(world& of, const std::vector<std::unique_ptr<resources>>& nodes) {
+void resources::watch_rest(world& of, const std::vector<std::unique_ptr<resources>>& nodes,
+                           world_time open_max) {
   int64_t upkeep = 0;
   for (auto& one : nodes)
     upkeep = std::max(upkeep, one->node_.settings().upkeep_interval.count());
@@ -74,6 +75,8 @@ void resources::watch_rest(world& of, const std::vector<std::unique_ptr<resource
   // A node that looks after itself once a day would have to be watched for days; and several keep each other busy with signs
   // of life, so that a share of the seeds has to do.
   if (upkeep > 60 * second || (nodes.size() > 1 && of.seed() % 4 != 0)) return;
+  // The last markers make more rounds of compaction due.
+  if (open_max > 0) of.run_until(of.now() + open_max + 4 * upkeep);
   of.run_until(of.now() + 20 * second + 3 * upkeep);
   for (auto& one : nodes)
     one->steps_ = 0;

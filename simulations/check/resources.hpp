@@ -24,7 +24,9 @@ public:
   resources(world& of, node_place& node);
 
   // Lets nodes come to rest whose clients have gone, and then watches them for a while. Requires: they are up, no faults.
-  static void watch_rest(world& of, const std::vector<std::unique_ptr<resources>>& nodes);
+  // `open_max`: how long abandoned transactions may stay open; 0 if there are none.
+  static void watch_rest(world& of, const std::vector<std::unique_ptr<resources>>& nodes,
+                         world_time open_max);
 
 private:
   void look();

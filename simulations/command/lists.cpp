@@ -17,6 +17,7 @@
 #include "simulations/workload/administrator.hpp"
 #include "simulations/workload/compacted_topic.hpp"
 #include "simulations/workload/group_churn.hpp"
+#include "simulations/workload/transaction_history.hpp"
 
 namespace pessoa::sim {
 
@@ -51,6 +52,9 @@ const named_list& checkers() {
         {group_history::one_reader, group_history::one_reader_about},
         {group_history::offsets_stay, group_history::offsets_stay_about},
         {group_history::nothing_skipped, group_history::nothing_skipped_about},
+        {transaction_history::atomicity, transaction_history::atomicity_about},
+        {transaction_history::isolation, transaction_history::isolation_about},
+        {transaction_history::progress, transaction_history::progress_about},
         {table_checks::committed, table_checks::committed_about},
         {table_checks::match, table_checks::match_about},
         {group_churn::settles, group_churn::settles_about},

@@ -19,6 +19,8 @@ constexpr std::pair<const char*, const char*> compacted_soon[] = {{"cleanup.poli
                                                                   {"segment.ms", "1000"},
                                                                   {"min.cleanable.dirty.ratio", "0.1"},
                                                                   {"delete.retention.ms", "3000"}};
+constexpr std::pair<const char*, const char*> trimmed_soon[] = {
+    {"segment.bytes", "16384"}, {"segment.ms", "1000"}, {"retention.bytes", "4096"}};
 
 } // namespace
 
@@ -28,11 +30,20 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
     topics_.push_back("t" + std::to_string(i));
   for (int32_t i = 1; i <= what_.churning_topics && what_.administrators > 0; ++i)
     churning_.push_back("c" + std::to_string(i));
+  to_create_ = topics_;
   for (int32_t i = 1; i <= what_.compacted_topics; ++i) {
     compacted_topic_options options;
-    options.topic = "k" + std::to_string(i);
+    options.topic = to_create_.emplace_back("k" + std::to_string(i));
     compacted_.push_back(std::make_unique<compacted_topic>(world_, history_, options));
   }
+  if (!what_.has_transactions()) return;
+  to_create_.insert(to_create_.end(), {kept_topic, compacted_transactions_topic, trimmed_topic});
+  transactions_.emplace(world_, history_,
+      transaction_clients_options{what_.transactors, what_.kafka_old_transactors, what_.kafka_transactors, what_.partitions,
+                                  [this](auto& name, auto settings) -> auto& { return add(name, std::move(settings));
+}
+} // namespace pessoa::sim
+);
 }
 
 // Every node, and not always the same one first.
@@ -62,15 +73,22 @@ void clients::create_topics() {
 }
 
 void clients::create_topic(size_t index) {
-  if (index == topics_.size() + compacted_.size()) return static_cast<void>(created_ = true);
+  if (index == to_create_.size()) return static_cast<void>(created_ = true);
   client::new_topic topic;
-  bool compacts = index >= topics_.size();
-  topic.name = compacts ? "k" + std::to_string(index - topics_.size() + 1) : topics_[index];
+  topic.name = to_create_[index];
+  const bool compacts = topic.name.starts_with('k') || topic.name == compacted_transactions_topic;
   topic.partitions = what_.partitions;
   topic.config = knobs_.of_topic(topic.name, false);
   if (compacts)
     for (auto [key, value] : compacted_soon)
       topic.config[key] = value;
+  if (topic.name == trimmed_topic)
+    for (auto [key, value] : trimmed_soon)
+      topic.config[key] = value;
+  // A producer whose clock has jumped must still be able to commit.
+  if (topic.name == kept_topic || topic.name == compacted_transactions_topic || topic.name == trimmed_topic)
+    for (const auto* key : {"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"})
+      topic.config[key] = std::to_string(INT64_MAX);
   auto& in = *processes_.front();
   in.run(client::create_topic(*in.core(), topic)
              .then([this, &in, index](client::result<client::topic_info> made) {
@@ -161,6 +179,7 @@ void clients::work() {
   foreign_->add_readers(what_.kafka_readers);
   foreign_->add_hostile(what_.hostile);
   add_group();
+  if (transactions_) transactions_->start();
 }
 
 void clients::change_names() {
@@ -175,9 +194,11 @@ void clients::stop() {
   for (auto& one : compacted_)
     one->stop();
   if (group_) group_->settle();
+  if (transactions_) transactions_->stop();
 }
 
 std::optional<std::string> clients::open() const {
+  if (auto producer = transactions_ ? transactions_->open() : std::nullopt) return producer;
   size_t records = foreign_->open();
   for (auto& writer : writers_)
     records += writer->open();
@@ -196,6 +217,7 @@ void clients::end() {
   foreign_.reset();
   for (auto& process : processes_)
     process->end();
+  if (transactions_) transactions_->end();
   readers_.clear();
   writers_.clear();
   processes_.clear();
@@ -212,7 +234,10 @@ void clients::begin_last_look() {
     if (!administrator_) return static_cast<void>(looked_ = true);
     administrator_->look(in, [this] { looked_ = true; });
   };
-  auto values_are_there = [this, &in, names_are_right] { look_at_compacted(in, 0, names_are_right); };
+  auto transactions_hold = [this, &in, names_are_right] {
+    transactions_ ? transactions_->look(in, names_are_right) : names_are_right();
+  };
+  auto values_are_there = [this, &in, transactions_hold] { look_at_compacted(in, 0, transactions_hold); };
   auto all_read = [this, &in, values_are_there] {
     group_ ? group_->look(in, values_are_there) : values_are_there();
   };

@@ -43,6 +43,9 @@ node::node_settings knobs::of_node(const std::string& address, const std::string
     flags.emplace("join", join + ":18881");
   for (auto& info : node::setting_table()) {
     if (info.tiny.empty()) continue;
+    // Counters in offsets have to outlast the run, and a partition refuses transactional producers beyond its limit.
+    if (what_.has_transactions() && (info.name == "offsets-retention" || info.name == "producers-max"))
+      continue;
     auto drawn = draw(what_.draw_node, address, info.name);
     // As many as the machine has is another number on another machine.
     bool of_machine = info.default_text == "0";

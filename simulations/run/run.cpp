@@ -236,7 +236,8 @@ void run::rest() {
   clients_.end();
   if (operator_) operator_->check_settled();
   if (what_.nodes > 1 && !world_.failed()) become_whole("the_cluster_heals", "after the work was over");
-  if (!world_.failed()) resources::watch_rest(world_, resources_);
+  if (!world_.failed())
+    resources::watch_rest(world_, resources_, what_.has_transactions() ? transaction_clients::open_max : 0);
   // Only what was acknowledged in the last moment may be on no disk (flush.ms).
   if (!world_.failed() && what_.topic.count("flush.messages") > 0) world_.run_until(world_.now() + second);
 }
@@ -263,7 +264,8 @@ void run::read_everything() {
   clients_.begin_last_look();
   // A reader that wants many bytes at once (fetch.min.bytes) waits near the end of each partition, as long as a fetch may wait, and
   // once for each small segment there.
-  auto partitions = static_cast<world_time>(what_.topics) * what_.partitions;
+  auto partitions =
+      static_cast<world_time>(what_.topics + (what_.has_transactions() ? 3 : 0)) * what_.partitions;
   auto read_max = calm_max + partitions * 30 * second;
   if (!world_.run_while_not([this] { return !clients_.unread(); }, world_.now() + read_max))
     world_.fail("calm_is_served",
@@ -320,7 +322,7 @@ outcome run::summarize() {
   }
   out.steps = world_.steps();
   out.steps_of = world_.steps_of();
-  out.acknowledged = history_.acknowledged_count();
+  out.acknowledged = history_.acknowledged_count() + clients_.committed_records();
   out.unknown = history_.unknown_count();
   out.refused = history_.failed_count();
   out.read = history_.read_count();

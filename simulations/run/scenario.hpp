@@ -57,6 +57,8 @@ struct scenario {
   int32_t group_watchers = 0;         // that ask how far that group has come
   int32_t group_newer_members = 0;    // likewise, of Kafka's newer protocol
   int32_t compacted_topics = 0;       // with a writer of their own each
+  // Transactional producers: ours, and Kafka's with the old protocol and with version 2.
+  int32_t transactors = 0, kafka_old_transactors = 0, kafka_transactors = 0;
   // Data directories that are driven alone, one after the other; then there is nothing else of all this.
   int64_t directories = 0, first_directory = 0;
   bool final_crash = true;                                        // before the last look
@@ -73,6 +75,9 @@ struct scenario {
   [[nodiscard]] world_time calm_begins() const;
   [[nodiscard]] bool wants_faults() const {
     return all_faults || !faults.empty() || (timeline && !timeline->empty());
+  }
+  [[nodiscard]] bool has_transactions() const {
+    return transactors + kafka_old_transactors + kafka_transactors > 0;
   }
   [[nodiscard]] int32_t struck_max() const { return struck > 0 ? struck : std::max(1, (nodes - 1) / 2); }
 };

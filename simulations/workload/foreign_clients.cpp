@@ -29,12 +29,12 @@ program& foreign_clients::add_program(const std::string& kind) {
 
 // -- settings ---
 
-kafka_session_options foreign_clients::draw_session() {
-  auto& knobs = world_.random().knobs;
+kafka_session_options draw_kafka_session(world& of, std::vector<std::string> topics) {
+  auto& knobs = of.random().knobs;
   kafka_session_options out;
-  out.topics = topics_;
+  out.topics = std::move(topics);
   out.nodes.clear();
-  for (auto& node : world_.nodes())
+  for (auto& node : of.nodes())
     out.nodes.push_back({node.on().address(), 9092});
   out.connect_timeout = pick(knobs, {200, 1000, 10'000}) * millisecond;
   out.request_timeout = pick(knobs, {500, 2000, 30'000}) * millisecond;
@@ -46,7 +46,7 @@ kafka_session_options foreign_clients::draw_session() {
 kafka_writer_options foreign_clients::draw_writer() {
   auto& knobs = world_.random().knobs;
   kafka_writer_options out;
-  out.session = draw_session();
+  out.session = draw_kafka_session(world_, topics_);
   out.queue.idempotent = chance(knobs, 60);
   out.queue.repeats = chance(knobs, 70);
   out.queue.in_flight_max = pick<size_t>(knobs, {1, 1, 3, 5});
@@ -64,7 +64,7 @@ kafka_writer_options foreign_clients::draw_writer() {
 kafka_reader_options foreign_clients::draw_reader() {
   auto& knobs = world_.random().knobs;
   kafka_reader_options out;
-  out.session = draw_session();
+  out.session = draw_kafka_session(world_, topics_);
   out.max_wait_ms = pick(knobs, {10, 500, 2000});
   out.bytes_max = pick(knobs, {4096, 1 << 20, 50 << 20});
   out.partition_bytes_max = pick(knobs, {1024, 100'000, 1 << 20});

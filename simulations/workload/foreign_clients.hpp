@@ -10,6 +10,9 @@
 
 namespace pessoa::sim {
 
+// With all nodes, and drawn timeouts.
+kafka_session_options draw_kafka_session(world& of, std::vector<std::string> topics);
+
 class foreign_clients {
 public:
   foreign_clients(world& of, history& past, std::vector<std::string> topics, std::string subnet);
@@ -29,7 +32,6 @@ public:
 
 private:
   program& add_program(const std::string& kind);
-  kafka_session_options draw_session();
   kafka_writer_options draw_writer();
   kafka_reader_options draw_reader();
 

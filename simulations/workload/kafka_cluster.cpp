@@ -19,8 +19,9 @@ kafka_cluster::kafka_cluster(program& in, const history& past, kafka_session_opt
     auto lowest = std::max(promise.versions.min, least_version(promise.key, options.nodes.size() > 1));
     if (auto own = options.lowest.find(promise.key); own != options.lowest.end())
       lowest = std::max(lowest, own->second);
-    wishes_[promise.key] =
-        static_cast<int16_t>(between(in.of().random().knobs, lowest, promise.versions.max));
+    const auto known = options.highest.find(promise.key);
+    const auto highest = known == options.highest.end() ? promise.versions.max : known->second;
+    wishes_[promise.key] = static_cast<int16_t>(between(in.of().random().knobs, lowest, highest));
   }
   if (wishes_.at(kafka::api_key::fetch) >= kafka::first_fetch_with_topic_ids) {
     auto& metadata = wishes_.at(kafka::api_key::metadata);

@@ -27,8 +27,11 @@ struct kafka_answer;
   struct kafka_answer<kafka::name##_request> {                                                               \
     using type = kafka::name##_response;                                                                     \
   };
+PESSOA_KAFKA_ANSWER(add_offsets_to_txn)
+PESSOA_KAFKA_ANSWER(add_partitions_to_txn)
 PESSOA_KAFKA_ANSWER(api_versions)
 PESSOA_KAFKA_ANSWER(consumer_group_heartbeat)
+PESSOA_KAFKA_ANSWER(end_txn)
 PESSOA_KAFKA_ANSWER(fetch)
 PESSOA_KAFKA_ANSWER(find_coordinator)
 PESSOA_KAFKA_ANSWER(heartbeat)
@@ -41,6 +44,7 @@ PESSOA_KAFKA_ANSWER(offset_commit)
 PESSOA_KAFKA_ANSWER(offset_fetch)
 PESSOA_KAFKA_ANSWER(produce)
 PESSOA_KAFKA_ANSWER(sync_group)
+PESSOA_KAFKA_ANSWER(txn_offset_commit)
 #undef PESSOA_KAFKA_ANSWER
 template <class Request>
 using kafka_answer_of = typename kafka_answer<Request>::type;

@@ -27,6 +27,7 @@ struct kafka_session_options {
   world_time metadata_age = 10 * second;      // after which it is asked for again
   std::map<kafka::api_key, int16_t> versions; // that the client would like to speak
   std::map<kafka::api_key, int16_t> lowest; // that it can use at all, where that is more than least_version()
+  std::map<kafka::api_key, int16_t> highest; // that it knows, where that is less than the newest
 };
 
 // A client's metadata from all nodes. Of a partition it never goes back to an older epoch.
