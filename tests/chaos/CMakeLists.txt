@@ -36,3 +36,8 @@ add_test(NAME "chaos: forming" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURC
 add_test(NAME "chaos: kubernetes" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_test.py) # Debian's has yaml
 set_tests_properties("chaos: forming" "chaos: kubernetes" PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)
+add_executable(transfer ${CMAKE_SOURCE_DIR}/examples/transfer.cpp)
+target_link_libraries(transfer PRIVATE pessoa_client)
+add_test(NAME "chaos: bank" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/bank_test.py)
+set_tests_properties("chaos: bank" PROPERTIES
+  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_TRANSFER=$<TARGET_FILE:transfer>" TIMEOUT 1200 LABELS chaos)

@@ -1,5 +1,5 @@
 # Foreign clients of Debian against the real binary: one ctest per client.
-foreach(file kcat kafka_python confluent groups native_groups changes pycapnp)
+foreach(file kcat kafka_python confluent groups native_groups changes pycapnp transactions)
   # The clients are packages of Debian's own Python, which is not always the first python3 on the path.
   add_test(NAME interop.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(interop.${file} PROPERTIES
@@ -14,3 +14,6 @@ target_link_libraries(plain_member PRIVATE pessoa_wire)
 set_tests_properties(interop.native_groups PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_GROUP_EXAMPLE=${CMAKE_BINARY_DIR}/examples/group;PESSOA_NATIVE_MEMBER=$<TARGET_FILE:native_member>;PESSOA_PLAIN_MEMBER=$<TARGET_FILE:plain_member>"
   DEPENDS "examples: they build against the installed package")
+add_executable(native_transactions native_transactions.cpp)
+target_link_libraries(native_transactions PRIVATE pessoa_client)
+set_property(TEST interop.transactions APPEND PROPERTY ENVIRONMENT "PESSOA_NATIVE_TRANSACTIONS=$<TARGET_FILE:native_transactions>")

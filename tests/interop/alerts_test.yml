@@ -99,6 +99,18 @@ tests:
           - {labels: '{alertname="PessoaDamageFound"}', value: 1}
       - {expr: *firing, eval_time: 75m, exp_samples: []}
 
+  - name: a transaction stays open, and is aborted
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_transactions_oldest_open_seconds{instance="a"}', values: 0+60x20 0+0x5}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 14m, exp_samples: []}
+      - expr: *firing
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="PessoaTransactionOpen"}', value: 1}
+      - {expr: *firing, eval_time: 24m, exp_samples: []}
+
   - name: a group stays behind while its coordinator moves
     interval: 30s
     input_series:

@@ -131,8 +131,19 @@ class Tools(Java):
         return [int(lag) for lag in re.findall(r"^g\s+t\s+\d+\s+\d+\s+\d+\s+(\d+)", told, re.M)]
 
 
-class Connect(Java):
+class ConnectWorkers(Java):
     started = False
+
+    def configure(self, **more: str) -> None:
+        settings = {"bootstrap.servers": self.kafka, "group.id": "connect", "listeners": "http://127.0.0.1:0",
+                    "key.converter": "org.apache.kafka.connect.storage.StringConverter",
+                    "value.converter": "org.apache.kafka.connect.storage.StringConverter", "offset.flush.interval.ms": "1000",
+                    "offset.storage.partitions": "3", "status.storage.partitions": "2"}
+        for kind in ("config", "offset", "status"):
+            settings |= {f"{kind}.storage.topic": f"connect-{kind}", f"{kind}.storage.replication.factor": "3"}
+        settings |= {key.replace("_", "."): value for key, value in more.items()}
+        with open(self.path("worker.properties"), "w", encoding="utf-8") as file:
+            file.writelines(f"{key}={value}\n" for key, value in settings.items())
 
     def worker(self) -> subprocess.Popen[bytes]:
         """A distributed worker, and where it takes requests."""
@@ -161,16 +172,10 @@ class Connect(Java):
         with open(self.path("out"), encoding="utf-8") as file:
             return Counter(file.read().splitlines())
 
+
+class Connect(ConnectWorkers):
     def test_a_file_goes_through_a_topic_into_another(self) -> None:
-        self.started = False
-        settings = {"bootstrap.servers": self.kafka, "group.id": "connect", "listeners": "http://127.0.0.1:0",
-                    "key.converter": "org.apache.kafka.connect.storage.StringConverter",
-                    "value.converter": "org.apache.kafka.connect.storage.StringConverter", "offset.flush.interval.ms": "1000",
-                    "offset.storage.partitions": "3", "status.storage.partitions": "2"}
-        for kind in ("config", "offset", "status"):
-            settings |= {f"{kind}.storage.topic": f"connect-{kind}", f"{kind}.storage.replication.factor": "3"}
-        with open(self.path("worker.properties"), "w", encoding="utf-8") as file:
-            file.writelines(f"{key}={value}\n" for key, value in settings.items())
+        self.configure()
         worker = self.worker()
         self.write(range(1000))
         self.connector("source", connector_class="FileStreamSource", file=self.path("in"), topic="lines",

@@ -131,6 +131,30 @@ class Rpc(World):
         self.assertEqual(self.ok("consume", "t", "-e").out.split(), [b"a", b"b", b"c"])
 
     @with_event_loop
+    async def test_a_transaction_may_go_through_any_node(self):
+        self.ok("topic", "create", "t", "-p", "1")
+        sessions = [await log_in(node) for node in self.nodes]
+        topic = (await sessions[0].admin().admin.describeTopic("t")).description.topic.id
+        identity = self.checked(await retried(lambda: sessions[0].initTransactions("app"))).producer
+        at = {"topic": "t", "partition": 0}
+        for number, session in enumerate(sessions):
+            request = {"topic": topic, "sequence": 0, "producerId": identity.id, "transactionEpoch": identity.epoch,
+                       "records": values(b"%d" % number)}
+            self.checked(await retried(lambda: session.producer().producer.produceRecords(request)))
+            self.checked(await retried(lambda: session.sendOffsets(identity, "g", "", [{"at": at, "offset": 10 + number}])))
+            if number < 2:
+                identity = self.checked(await session.endTransaction("app", identity, number == 0)).next
+        for session in sessions:
+            fetch = session.consumer().consumer.fetchRecords
+            committed = self.checked(await fetch({"position": {"topic": topic, "offset": 0}, "committed": True})).result
+            self.assertEqual(([record.value.some for record in committed.records], committed.lastStable), ([b"0"], 4))
+            everything = self.checked(await fetch({"position": {"topic": topic, "offset": 0}})).result
+            self.assertEqual([record.offset for record in everything.records], [0, 2, 4])
+        self.assertEqual((await sessions[0].stableOffsets("g", [at])).error.name, "overloaded")
+        self.checked(await sessions[1].admin().admin.abortTransaction("app"))
+        self.assertEqual(self.checked(await retried(lambda: sessions[2].stableOffsets("g", [at]))).offsets[0].offset, 10)
+
+    @with_event_loop
     async def test_records_right_after_create_topic_are_stored_in_order(self):
         sessions = [await log_in(node) for node in self.nodes]
         for number in range(12):

@@ -11,7 +11,7 @@ import org.apache.kafka.streams.kstream.TimeWindows;
 
 /**
  * Counts the words of topic "text": each word into "words", in windows of a minute into "windows", and by their kind, which the table
- * "kinds" tells of each word, into "counted-kinds".
+ * "kinds" tells of each word, into "counted-kinds". Arguments: BOOTSTRAP STATE [GUARANTEE]
  */
 public final class WordCount {
   public static void main(String[] arguments) {
@@ -19,6 +19,10 @@ public final class WordCount {
     settings.put(StreamsConfig.APPLICATION_ID_CONFIG, "word-count");
     settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, arguments[0]);
     settings.put(StreamsConfig.STATE_DIR_CONFIG, arguments[1]);
+    if (arguments.length > 2) {
+      settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, arguments[2]);
+      settings.put(StreamsConfig.consumerPrefix("session.timeout.ms"), 6000);
+    }
     settings.put(StreamsConfig.REPLICATION_FACTOR_CONFIG, 3);
     settings.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, 500);
     settings.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);

@@ -1,0 +1,68 @@
+"""A worker of bank_test.py, which aborts every tenth transaction. usage: bank_librdkafka.py BOOTSTRAP TRANSFERS LEDGER NAME"""
+from __future__ import annotations
+
+import itertools
+import sys
+from typing import Any
+
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
+
+
+def rewind(consumer: Any) -> None:
+    assigned = consumer.assignment()
+    for position in consumer.committed(assigned) if assigned else []:
+        consumer.seek(TopicPartition(position.topic, position.partition, position.offset if position.offset >= 0 else OFFSET_BEGINNING))
+
+
+def commit(producer: Any) -> None:
+    while True:
+        try:
+            producer.commit_transaction()
+            return
+        except KafkaException as failure:
+            if not failure.args[0].retriable():
+                raise
+
+
+def book(consumer: Any, producer: Any, ledger: str, transfers: list[Any], aborts: bool) -> bool:
+    """Whether it was committed."""
+    producer.begin_transaction()
+    try:
+        for transfer in transfers:
+            payer, payee, amount = transfer.value().decode().split()
+            producer.produce(ledger, f"-{amount}", payer)
+            producer.produce(ledger, amount, payee)
+        ends = {(transfer.topic(), transfer.partition()): transfer.offset() + 1 for transfer in transfers}
+        producer.send_offsets_to_transaction([TopicPartition(*at, end) for at, end in ends.items()], consumer.consumer_group_metadata())
+        if not aborts:
+            commit(producer)
+            return True
+        producer.flush()
+    except KafkaException as failure:
+        if not failure.args[0].txn_requires_abort():
+            raise
+    producer.abort_transaction()
+    return False
+
+
+def main() -> None:
+    bootstrap, transfers, ledger, name = sys.argv[1:]
+    common = {"bootstrap.servers": bootstrap, "log_level": 0, "reconnect.backoff.max.ms": 500}
+    producer = Producer({**common, "transactional.id": name, "transaction.timeout.ms": 10_000, "linger.ms": 0})
+    producer.init_transactions()
+    consumer = Consumer({**common, "group.id": f"{ledger}-booking", "enable.auto.commit": False, "auto.offset.reset": "earliest",
+                         "session.timeout.ms": 6000, "heartbeat.interval.ms": 500, "fetch.wait.max.ms": 100})
+    batch: list[Any] = []
+    # A revocation takes all partitions, and their next owners read the batch again.
+    consumer.subscribe([transfers], on_revoke=lambda *_: batch.clear())
+    for number in itertools.count(1):
+        while len(batch) < 500 and (transfer := consumer.poll(0 if batch else 1)) is not None:
+            if transfer.error() is None:
+                batch.append(transfer)
+        if batch and not book(consumer, producer, ledger, batch, number % 10 == 0):
+            rewind(consumer)
+        batch.clear()
+
+
+if __name__ == "__main__":
+    main()
