@@ -38,8 +38,8 @@ def main() -> None:
         kafka.start_kafka(jars, 3)
         pessoa.start_pessoa([arguments.pessoa, "start"], 3)
         source = Path(__file__).with_name("Transactions.java")
-        client = cleanup.enter_context(subprocess.Popen(["java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", jars, str(source)],
-                                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+        java = ["java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", jars, str(source)]
+        client = cleanup.enter_context(subprocess.Popen(java, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         topics = {cluster: cluster.create_topic(4, {}) for cluster in clusters}
         for cluster, seconds in ((kafka, WARM_UP_SECONDS), (pessoa, 5), (kafka, WARM_UP_SECONDS)):
             measure(client, cluster, topics[cluster], 16, seconds)

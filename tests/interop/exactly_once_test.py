@@ -62,27 +62,31 @@ class Connect(java_test.ConnectWorkers):
 
 
 class Flink(java_test.Java):
-    def copied(self) -> Counter[bytes]:
-        return Counter(self.ok("consume", "out", "-e").out.splitlines())
+    def copied(self, *flags: str) -> Counter[bytes]:
+        return Counter(self.ok("consume", "out", "-e", *flags).out.splitlines())
 
     def job(self, naming: str, *restore: str) -> JavaServer:
-        return JavaServer(self, "ExactlyOnceCopy", self.kafka, self.path("checkpoints"), naming, *restore, jars=os.environ["PESSOA_INTEROP_FLINK"])
+        return JavaServer(self, "ExactlyOnceCopy", self.kafka, self.path("checkpoints"), naming, *restore,
+                          jars=os.environ["PESSOA_INTEROP_FLINK"])
 
     def copy(self, naming: str) -> None:
         for topic in ("in", "out"):
             self.ok("topic", "create", topic, "-p", "3")
         self.ok("produce", "in", stdin=lines(range(20_000)))
         job = self.job(naming)
-        self.until(job.process, "ExactlyOnceCopy", lambda: len(self.copied()) > 2000)
+        self.until(job.process, "ExactlyOnceCopy", self.copied)
+        self.ok("produce", "in", stdin=lines(range(20_000, 30_000)))
         self.kill_leader("out")
-        self.until(job.process, "ExactlyOnceCopy", lambda: len(self.copied()) > 8000)
+        self.until(job.process, "ExactlyOnceCopy", lambda: len(self.copied()) == 30_000)
+        self.ok("produce", "in", stdin=lines(range(30_000, 50_000)))
+        self.until(job.process, "ExactlyOnceCopy", lambda: len(self.copied("--uncommitted")) > 31_000)
         job.process.kill()
         job.process.wait(PATIENCE)
-        self.assertLess(len(self.copied()), 20_000, "the job was killed too late")
+        self.ok("produce", "in", stdin=lines(range(50_000, 55_000)))
         newest = max(glob.glob(self.path("checkpoints", "*", "chk-*", "_metadata")), key=os.path.getmtime)
         job = self.job(naming, os.path.dirname(newest))
-        self.until(job.process, "ExactlyOnceCopy", lambda: len(self.copied()) == 20_000)
-        self.assertTrue(self.copied() == Counter(lines(range(20_000)).splitlines()), "some lines were copied twice")
+        self.until(job.process, "ExactlyOnceCopy", lambda: len(self.copied()) == 55_000)
+        self.assertTrue(self.copied() == Counter(lines(range(55_000)).splitlines()), "some lines were copied twice")
 
     def test_exactly_once_sink_with_new_ids(self) -> None:
         self.copy("INCREMENTING")
@@ -96,8 +100,9 @@ class Tool(java_test.Java):
         tool = TOOLS + "TransactionsCommand"
         self.ok("topic", "create", "t", "-p", "1")
         for name in ("first", "second"):
-            writer = subprocess.Popen([os.environ["PESSOA_BIN"], "produce", "t", "--atomic", "--transactional-id", name],
-                                      stdin=subprocess.PIPE, env=self.env)
+            with open(self.path("pessoa.log"), "ab") as log:
+                writer = subprocess.Popen([os.environ["PESSOA_BIN"], "produce", "t", "--atomic", "--transactional-id", name],
+                                          stdin=subprocess.PIPE, stderr=log, env=self.env)
             self.addCleanup(writer.communicate)
             self.addCleanup(writer.kill)
             assert writer.stdin is not None

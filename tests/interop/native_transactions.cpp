@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <iostream>
-#include <source_location>
 #include <thread>
 
 using namespace pessoa::client;
@@ -15,16 +14,14 @@ namespace {
 
 using words = std::vector<std::string>;
 
-void expect(bool holds, const std::string& seen = {},
-            std::source_location where = std::source_location::current()) {
+void expect(bool holds, const std::string& seen = {}, int line = __builtin_LINE()) {
   if (holds) return;
-  std::cerr << "line " << where.line() << " does not hold " << seen << '\n';
+  std::cerr << "line " << line << " does not hold " << seen << '\n';
   std::_Exit(1);
 }
 
-void expect_error(const result<void>& got, ec code,
-                  std::source_location where = std::source_location::current()) {
-  expect(!got && got.error().code == code, got ? "ok" : explain(got.error()), where);
+void expect_error(const result<void>& got, ec code, int line = __builtin_LINE()) {
+  expect(!got && got.error().code == code, got ? "ok" : explain(got.error()), line);
 }
 
 settings with(const std::map<std::string, std::string>& entries) {

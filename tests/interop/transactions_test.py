@@ -134,7 +134,8 @@ class Transactions(World):
         self.addCleanup(consumer.close)
         producer = self.producer()
         for offset, end in ((3, producer.commit_transaction), (7, producer.abort_transaction)):
-            self.begin(producer, "a").send_offsets_to_transaction([TopicPartition("t", 1, offset)], consumer.consumer_group_metadata(), PATIENCE)
+            self.begin(producer, "a")
+            producer.send_offsets_to_transaction([TopicPartition("t", 1, offset)], consumer.consumer_group_metadata(), PATIENCE)
             end(PATIENCE)
             self.assertEqual(consumer.committed([TopicPartition("t", 1)], PATIENCE)[0].offset, 3)
 
@@ -162,7 +163,8 @@ class Transactions(World):
 
     def test_an_atomic_write_stores_all_or_nothing(self) -> None:
         good = b"".join(b'{"n": %d}\n' % number for number in range(5000))
-        failed = self.fails(1, "no record was written", "produce", "t", "--atomic", "-f", "jsonl", "--output", "json", stdin=good + b"{oops\n")
+        failed = self.fails(1, "no record was written", "produce", "t", "--atomic", "-f", "jsonl", "--output", "json",
+                            stdin=good + b"{oops\n")
         self.assertEqual(failed.json()["acknowledged"], 0)
         self.fails(1, "no record was written", "produce", "t", "--atomic", stdin=b"small\n" + b"x" * 2_000_000 + b"\n")
         self.assertEqual(self.read(), [])
