@@ -211,3 +211,30 @@ TEST_CASE_METHOD(transaction_fixture, "transactions: tools see the open transact
   CHECK(producer.producer_id == self.producer.value());
   CHECK(producer.current_txn_start_offset == 0);
 }
+
+TEST_CASE_METHOD(transaction_fixture,
+                 "transactions: the end of a committed read and DeleteRecords stop at the open transaction",
+                 "[kafka]") {
+  peer->produce("t", batch_of(3));
+  REQUIRE(write() == 0);
+  list_offsets_request ends;
+  ends.topics.emplace_back().name = "t";
+  ends.topics[0].partitions.emplace_back().timestamp = -1;
+  CHECK(peer->ask(ends, 7).topics.at(0).partitions.at(0).offset == 4);
+  ends.isolation_level = 1;
+  CHECK(peer->ask(ends, 7).topics.at(0).partitions.at(0).offset == 3);
+
+  delete_records_request removal;
+  removal.timeout_ms = 30'000;
+  removal.topics = {{"t", {{0, -1}}}};
+  CHECK(peer->ask(removal, 2).topics.at(0).partitions.at(0).low_watermark == 3);
+  removal.topics = {{"t", {{0, 4}}}};
+  const auto waiting = peer->begin(removal, 2);
+  node.settle();
+  CHECK_FALSE(waiting->got.has_value());
+  REQUIRE(end(true) == 0);
+  REQUIRE(waiting->got.has_value());
+  CHECK(
+      wire_client::read<delete_records_request>(*waiting->got, 2).topics.at(0).partitions.at(0).low_watermark
+      == 4);
+}

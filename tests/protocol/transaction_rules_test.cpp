@@ -1,6 +1,8 @@
-// The rules that simulations seldom or never reach: limits, expiry, exhausted epochs, and lost state.
+// The rules that simulations seldom or never reach: narrow races, limits, expiry, exhausted epochs, and lost state.
+#include "protocol/partition/compaction.hpp"
 #include "protocol/transaction/participant.hpp"
 #include "protocol/transaction/transaction_coordinator.hpp"
+#include "tests/protocol/partition_fixture.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -84,6 +86,34 @@ struct coordinator_fixture {
   std::string state() { return ask(describe_transaction{"app"}).value().listed.at(0).state; }
   [[nodiscard]] transaction_marker last_marker() const {
     return std::get<peer::write_markers>(sent.back().what).owed.back();
+  }
+};
+
+// A leader alone, and producer 7.
+struct participant_fixture {
+  partition_leader leader{leader_start{first_participant, leader_epoch{0}, offset{0}, offset{0}, {}, {}}};
+  request_id last_request = 0;
+
+  template <class Effect>
+  static auto count(const effects& out) {
+    return std::ranges::count_if(out, [](const auto& each) { return std::holds_alternative<Effect>(each); });
+  }
+  static transaction_marker marker(int64_t number) {
+    return {producer_id{7}, producer_epoch{static_cast<int16_t>(number)}, number, true};
+  }
+  effects write(int16_t epoch) {
+    auto facts = batch_of(7, epoch, 0);
+    facts.header.attributes = batch_header::transactional_bit;
+    return leader.produce({++last_request, facts, acks::all, instant{} + 30s, std::nullopt, false, true},
+                          instant{}, timestamp{1'000'000});
+  }
+  effects hear(peer::transaction_message::content what) {
+    return leader.receive(
+        {first_participant, producer_id{7}, std::move(what), leader_epoch{0}, leader_epoch{0}}, instant{},
+        timestamp{1'000'000});
+  }
+  effects grant(int64_t number, std::vector<transaction_marker> owed = {}) {
+    return hear(peer::grant_answer{last_request, ec::none, number, std::move(owed)});
   }
 };
 
@@ -225,4 +255,77 @@ TEST_CASE_METHOD(coordinator_fixture,
   table.add_marker({lost.producer, lost.epoch, 1, true}, offset{21}, at.wall);
   table.add_batch(lost.producer, lost.epoch, offset{22}, at.wall);
   CHECK(leader.receive(unknown, table, at.now).markers.empty());
+}
+
+TEST_CASE_METHOD(coordinator_fixture,
+                 "transaction rules: adding a participant waits for its markers, which come in order",
+                 "[protocol][transactions]") {
+  auto self = init();
+  for (const bool commits : {true, false}) {
+    write(self);
+    self = ask(end_transaction{"app", self, commits, true}).value().producer;
+  }
+  const auto owed = std::get<peer::write_markers>(sent.back().what).owed;
+  REQUIRE(owed.size() == 2);
+  CHECK((owed[0].commit && owed[0].number < owed[1].number));
+  CHECK(ask(add_participants{"app", self, {second_participant}}).ok());
+  const auto adding = begin(add_participants{"app", self, {first_participant}});
+  hear(self, peer::markers_committed{owed[0].number});
+  CHECK_FALSE(replies.contains(adding));
+  hear(self, peer::markers_committed{owed[1].number});
+  CHECK(replies.at(adding).ok());
+}
+
+TEST_CASE_METHOD(participant_fixture, "transaction rules: a marker counts when it is committed",
+                 "[protocol][transactions]") {
+  CHECK(count<append_batch>(write(0)) == 0);
+  CHECK(count<append_batch>(grant(1)) == 1);
+  (void)leader.committed(offset{1});
+  for (const auto written : {1, 0}) {
+    const auto out = hear(peer::write_markers{{marker(1)}});
+    CHECK(count<append_marker>(out) == written);
+    CHECK(count<peer::transaction_message>(out) == 0);
+    CHECK(leader.last_stable() == offset{0});
+  }
+  CHECK(count<peer::transaction_message>(leader.committed(offset{2})) == 1);
+  CHECK(leader.last_stable() == offset{2});
+}
+
+TEST_CASE_METHOD(participant_fixture,
+                 "transaction rules: a grant brings owed markers, and a stale one is ignored",
+                 "[protocol][transactions]") {
+  (void)write(0);
+  (void)grant(1);
+  (void)write(1);
+  const auto out = grant(2, {marker(1)});
+  CHECK(read_marker(std::get<append_marker>(out.at(0)).batch) == marker(1));
+  CHECK(std::get<append_batch>(out.at(1)).base == offset{2});
+  (void)hear(peer::write_markers{{marker(2)}});
+  (void)write(2);
+  CHECK(count<append_batch>(grant(2)) == 0);
+  CHECK(count<append_batch>(grant(3)) == 1);
+}
+
+TEST_CASE("transaction rules: a marker is compacted when it is old, superseded, and compacted past by all",
+          "[protocol][transactions]") {
+  auto is_removed = [](int64_t now, int64_t cleaned_by_all, size_t which) {
+    producer_table producers;
+    std::vector<std::vector<uint8_t>> batches;
+    for (const int64_t at : {0, 1}) {
+      auto& batch = batches.emplace_back(
+          make_marker_batch(participant_fixture::marker(at + 1), leader_epoch{0}, timestamp{1000}));
+      stamp_batch(batch.data(), offset{at}, leader_epoch{0});
+      producers.apply(parse_batch_header(batch).value(), timestamp{1000}, read_marker(batch));
+    }
+    compaction_round round{offset{0}, offset{2}, timestamp{now}, {1000, 100, offset{cleaned_by_all}},
+                           producers, {1, 2}};
+    for (const auto& batch : batches)
+      round.read(batch).value();
+    return round.clean(parse_batch_header(batches[which]).value(), batches[which]).value().what
+           == batch_rest::part::nothing;
+  };
+  CHECK(is_removed(1101, 2, 0));
+  CHECK_FALSE(is_removed(1100, 2, 0));
+  CHECK_FALSE(is_removed(1101, 0, 0));
+  CHECK_FALSE(is_removed(1101, 2, 1));
 }
