@@ -5,6 +5,7 @@
 #include "actors/leader/leader_state.hpp"
 #include "actors/type_ids.hpp"
 #include "node/node_view.hpp"
+#include "schema/internal_topics.hpp"
 #include "simulations/world/quick_cast.hpp"
 
 #include <caf/actor_cast.hpp>
@@ -168,7 +169,9 @@ void node_checks::look_at_disk(const actors::leader_state& partition) {
   auto& leader = *partition.leader();
   auto& seen = disks_[leader.key()];
   const bool same_epoch = seen.epoch == leader.epoch(), synced = leader.durable_end() > seen.durable_end;
-  if (same_epoch && synced) look_at_reserve(leader.key());
+  auto ends_log = [&leader](const auto& each) { return each.second.marker + 1 >= leader.durable_end(); };
+  if (same_epoch && synced && short_since_ && std::ranges::none_of(leader.transactions().entries(), ends_log))
+    look_at_reserve(leader.key());
   auto& set = leader.in_sync();
   const bool blocks_others = leader.log_end() > leader.durable_end() && !partition.log_failed()
                              && static_cast<int64_t>(set.size()) > set.needed() && !set.outstanding();
@@ -180,9 +183,12 @@ void node_checks::look_at_disk(const actors::leader_state& partition) {
                 to_string(leader.key()) + " waits for its leader's disk, although others could lead");
 }
 
-// The leader of `key` has just synced more.
+// The leader of `key` has just synced more, and not a marker. Those, and their coordinators, may use the reserve.
 void node_checks::look_at_reserve(const partition_key& key) {
   if (!short_since_ || world_.now() - *short_since_ < commit_max) return;
+  const auto routes = node_.life()->service()->env->routes->load();
+  if (const auto* topic = routes->find(key.topic); topic != nullptr && topic->name == transactions_topic)
+    return;
   world_.fail("reserve_is_kept",
               to_string(key) + " took records, although for seconds less has been free than the reserve of "
                   + std::to_string(node_.settings().disk_reserve_bytes) + " bytes");
