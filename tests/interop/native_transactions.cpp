@@ -78,7 +78,8 @@ void failures_abort(const cluster& on) {
   to.send("missing", {.value = "refused"});
   expect_error(to.commit_transaction(), ec::transaction_aborted);
   begin_with(to, "too slow");
-  std::this_thread::sleep_for(4s);
+  for (int round = 0; round < 600 && admin{on}.describe_transaction("failures").value().started_ms; ++round)
+    std::this_thread::sleep_for(100ms);
   expect_error(to.commit_transaction(), ec::transaction_aborted);
   begin_with(to, "aborted by an operator");
   to.send_offsets("other", {{{"in", 0}, 1}}).value();

@@ -145,7 +145,6 @@ class Transactions(World):
         self.begin(producer, "x").abort_transaction(PATIENCE)
         self.ok("group", "seek", "g", "--topic", "t", "--to", "1")
         self.eventually(lambda: [each["lag"] for each in self.ok("group", "describe", "g", "--output", "json").json()["offsets"]], [0, 0])
-        time.sleep(1.1)
         self.eventually(lambda: self.values(r"pessoa_group_lag_seconds\{.*\}"), [0])
         self.ok("produce", "t", "-p", "0", stdin=b"unread\n")
         self.eventually(lambda: sum(self.values(r"pessoa_group_lag_seconds\{.*\}")) > 0, True)
