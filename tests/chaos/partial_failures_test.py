@@ -141,7 +141,8 @@ def start_cluster(stack: ExitStack, places: list[Place], small_disks: bool, extr
 def logs_on_failure(cluster: Cluster) -> Iterator[None]:
     try:
         yield
-    except Exception:
+    except Exception as trouble:
+        print(f"chaos: {trouble}; the logs follow", file=sys.stderr)
         for node in cluster.nodes:
             print(f"--- the log of node {node.id} ---\n{node.last_words()}", file=sys.stderr)
         for kind in KINDS:
