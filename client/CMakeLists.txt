@@ -20,6 +20,7 @@ pessoa_library(pessoa_client PLANTED
     record.cpp
     rpc/admin_calls.cpp
     rpc/consumer_engine.cpp
+    rpc/consumer_engine_requests.cpp
     rpc/engine.cpp
     rpc/group_calls.cpp
     rpc/group_engine.cpp
@@ -27,6 +28,7 @@ pessoa_library(pessoa_client PLANTED
     rpc/link.cpp
     rpc/place_questions.cpp
     rpc/producer_engine.cpp
+    rpc/producer_engine_requests.cpp
     rpc/producer_engine_transactions.cpp
     rpc/transaction_calls.cpp
     rpc/transaction_engine.cpp

@@ -11,8 +11,6 @@ namespace pessoa::client {
 
 namespace {
 
-constexpr duration answer_grace = std::chrono::seconds{1};
-
 fetch_settings settings_for_plan(const client_config& c) {
   fetch_settings s;
   s.bytes_max = std::min(c.partition_fetch_bytes_max, c.fetch_ahead_bytes_max);
@@ -21,21 +19,6 @@ fetch_settings settings_for_plan(const client_config& c) {
   s.reset = c.reset;
   s.backoff = {c.backoff, c.backoff_max};
   return s;
-}
-
-int32_t last_epoch_in(byte_view batches) {
-  int32_t epoch = -1;
-  while (!batches.empty()) {
-    auto header = parse_batch_header(batches);
-    if (!header.ok() || header->size() > batches.size()) break; // poll() will tell
-    epoch = header->epoch.value();
-    batches = batches.subspan(header->size());
-  }
-  return epoch;
-}
-
-uint32_t ms32(duration d) {
-  return static_cast<uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(d).count());
 }
 
 } // namespace
@@ -257,8 +240,11 @@ void consumer_engine::pump() {
     if (closed_) return;
     questions = plan_.questions(cluster_->now());
   }
+  by_link<call_ptr> fetches;
   for (auto& q : questions)
-    ask(q);
+    ask(q, fetches);
+  for (const auto& [at, calls] : fetches.take())
+    send_fetches(at, calls);
   std::optional<instant> wakeup;
   {
     std::lock_guard lock{mutex_};
@@ -267,7 +253,7 @@ void consumer_engine::pump() {
   if (wakeup) alarm_.set(*wakeup);
 }
 
-void consumer_engine::ask(const fetch_plan::question& q) {
+void consumer_engine::ask(const fetch_plan::question& q, by_link<call_ptr>& fetches) {
   auto* known = cluster_->metadata().topic(q.at.topic);
   if (!known) cluster_->follow(q.at.topic);
   if (known && known->id != q.topic) {
@@ -308,62 +294,8 @@ void consumer_engine::ask(const fetch_plan::question& q) {
                       }));
     return;
   }
-  auto call = std::make_shared<fetch_call>(
-      fetch_call{at, q.topic, q.at.partition, std::get<fetch_plan::ask_fetch>(q.what), {}});
-  cluster_->run(fetch(std::move(call)).then([self = shared_from_this(), id = q.id](result<fetched> answer) {
-    fetch_plan::effect effect;
-    {
-      std::lock_guard lock{self->mutex_};
-      effect = self->plan_.fetch_answered(id, answer, self->cluster_->now(), self->cluster_->random());
-    }
-    self->follow_up(effect);
-  }));
-}
-
-kj::Promise<result<fetched>> consumer_engine::fetch(std::shared_ptr<fetch_call> call) {
-  auto request = call->at->consumer().fetchRequest(capnp::MessageSize{48, 0});
-  auto asked = request.initRequest();
-  auto position = asked.initPosition();
-  wire::write(call->topic, position.initTopic());
-  position.setPartition(call->partition);
-  position.setEpoch(call->what.epoch);
-  position.setOffset(call->what.offset);
-  asked.setBytesMin(static_cast<uint32_t>(config_.fetch_bytes_min));
-  asked.setBytesMax(static_cast<uint32_t>(call->what.bytes_max));
-  asked.setWaitMs(ms32(call->what.wait));
-  asked.setCommitted(config_.read_committed);
-  asked.setPartAt(static_cast<int64_t>(call->parts.size()));
-  auto answer =
-      request.send().then([call](capnp::Response<wire::Consumer::FetchResults>&& r) -> result<fetched> {
-        if (r.hasError()) return error_of(r.getError());
-        auto in = r.getResult();
-        fetched out;
-        auto data = in.getBatches(); // once: each look is charged
-        byte_view got{data.begin(), data.size()};
-        if (size_t whole = in.getBatchBytes(); whole > 0) {
-          if (got.empty() || whole > message_bytes_max || got.size() + call->parts.size() > whole)
-            return error{ec::malformed_message, "the node sent parts that do not form a batch"};
-          call->parts.reserve(whole);
-          call->parts.insert(call->parts.end(), got.begin(), got.end());
-          if (call->parts.size() < whole) return out;
-          out.batches = bytes::take(std::exchange(call->parts, {}));
-        } else {
-          call->parts.clear();
-          out.batches =
-              bytes::copy(got); // the message stays on the loop, the copy goes to the thread that polls
-        }
-        out.batches = without_aborted(std::move(out.batches), in);
-        out.high_watermark = in.getHighWatermark();
-        out.log_start = in.getLogStart();
-        out.next_offset = in.getNextOffset();
-        out.last_epoch = last_epoch_in(out.batches);
-        return out;
-      });
-  return cluster_->guarded<fetched>(call->at, kj::mv(answer), call->what.wait + answer_grace, call->what.wait)
-      .then([self = shared_from_this(), call](result<fetched> got) -> kj::Promise<result<fetched>> {
-        if (!got.ok() || call->parts.empty()) return kj::mv(got);
-        return self->fetch(call);
-      });
+  fetches.add(at, std::make_shared<fetch_call>(fetch_call{
+                      q.id, at, q.topic, q.at.partition, std::get<fetch_plan::ask_fetch>(q.what), {}}));
 }
 
 void consumer_engine::follow_up(const fetch_plan::effect& effect) {

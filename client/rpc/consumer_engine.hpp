@@ -7,6 +7,7 @@
 #include "client/core/chunk_reader.hpp"
 #include "client/core/fetch_plan.hpp"
 #include "client/rpc/engine.hpp"
+#include "client/rpc/many_call.hpp"
 
 #include <atomic>
 #include <condition_variable>
@@ -64,15 +65,25 @@ public:
 private:
   void wake();
   void pump();
-  void ask(const fetch_plan::question& q);
   struct fetch_call {
+    uint64_t question;
     std::shared_ptr<link> at;
     topic_id topic;
     int32_t partition;
     fetch_plan::ask_fetch what;
     std::vector<uint8_t> parts; // of a batch that is too large for one answer, so far
   };
-  kj::Promise<result<fetched>> fetch(std::shared_ptr<fetch_call> call);
+  using call_ptr = std::shared_ptr<fetch_call>;
+  void ask(const fetch_plan::question& q, by_link<call_ptr>& fetches);
+  // -- requests (consumer_engine_requests.cpp) ---
+  void send_fetches(const std::shared_ptr<link>& at, std::span<const call_ptr> calls);
+  void fetch_one(const call_ptr& call);
+  void fetch_many(const std::shared_ptr<link>& at, std::span<const call_ptr> calls);
+  void write_request(const fetch_call& call, wire::FetchRequest::Builder out) const;
+  static result<fetched> read_fetched(fetch_call& call, wire::Fetched::Reader in);
+  // Adds the consequences to `effect`.
+  void take_outcome(const call_ptr& call, const result<fetched>& outcome, fetch_plan::effect& effect);
+
   void follow_up(const fetch_plan::effect& effect);
 
   std::shared_ptr<engine> cluster_;

@@ -105,6 +105,7 @@ kj::Promise<void> link::greeted(wire::Bootstrap::LoginResults::Reader answer) {
   node_ = welcome.getNodeId();
   version_ = text(welcome.getVersion());
   index_ = metadata_index{welcome.getMetadataIndex()};
+  many_partitions_ = welcome.getManyPartitions();
   if (welcome.getProtocol() > protocol_version || welcome.getProtocol() == 0) {
     refused_ = error{ec::unsupported_version,
                      address_text_ + " answers in protocol " + std::to_string(welcome.getProtocol())

@@ -54,6 +54,7 @@ public:
   [[nodiscard]] int32_t node() const { return node_; }
   [[nodiscard]] const std::string& version() const { return version_; }
   [[nodiscard]] metadata_index index() const { return index_; }
+  [[nodiscard]] bool takes_many_partitions() const { return many_partitions_; }
   [[nodiscard]] wire::Session::Client& session();
   [[nodiscard]] wire::Admin::Client& admin();
   [[nodiscard]] wire::Producer::Client& producer();
@@ -102,6 +103,7 @@ private:
   int32_t node_ = -1;
   std::string version_;
   metadata_index index_{-1};
+  bool many_partitions_ = false;
   std::vector<std::function<void()>> listeners_;
   std::vector<std::shared_ptr<const void>> kept_; // outlives the connection
   std::unique_ptr<connection> rpc_;

@@ -5,8 +5,6 @@
 #include "schema/topic_config.hpp"
 #include "schema/wire/convert.hpp"
 
-#include <capnp/orphan.h>
-
 #include <algorithm>
 #include <limits>
 
@@ -16,10 +14,6 @@ namespace {
 
 // The memory of a record beside its bytes: its callback and its time, held until it is answered.
 constexpr size_t record_overhead = 48;
-// The node answers a request that took too long; only when it does not, the connection is given up.
-constexpr duration answer_grace = std::chrono::seconds{1};
-// Requests on their way to one node from which batches that are not full wait and grow (measured: docs/performance.md).
-constexpr size_t requests_in_flight_busy = 128;
 
 queue_settings settings_for_queue(const client_config& c) {
   queue_settings s;
@@ -280,10 +274,12 @@ void producer_engine::drain_dirty() {
     now.swap(dirty_);
     drain_posted_ = false;
   }
-  for (auto& sink : now) {
-    sink->dirty = false; // before looking, so that what comes later wakes again
-    pump(sink);
-  }
+  together([&] {
+    for (auto& sink : now) {
+      sink->dirty = false; // before looking, so that what comes later wakes again
+      pump(sink);
+    }
+  });
 }
 
 void producer_engine::pump(const sink_ptr& sink) {
@@ -334,8 +330,11 @@ void producer_engine::answered(const std::shared_ptr<link>& at) {
 
 void producer_engine::carry_out(const sink_ptr& sink, partition_queue::actions&& actions,
                                 const std::shared_ptr<link>& at) {
-  for (auto& s : actions.sends)
-    send(sink, s, at);
+  if (!actions.sends.empty())
+    together([&] {
+      for (auto& s : actions.sends)
+        send(sink, s, at);
+    });
   if (actions.released > 0) {
     buffered_.fetch_sub(actions.released);
     changed();
@@ -386,59 +385,6 @@ int32_t producer_engine::epoch_of(const topic_sink& topic, const partition_sink&
   auto index = static_cast<size_t>(sink.index);
   auto& partitions = topic.known.info.partitions;
   return index < partitions.size() ? partitions[index].epoch : -1;
-}
-
-void producer_engine::send(const sink_ptr& sink, const partition_queue::send& what,
-                           const std::shared_ptr<link>& at) {
-  auto topic = sink->topic.lock();
-  PESSOA_ASSERT(topic && at, sink->index);
-  (what.number == 1 ? batches_sent_ : batches_repeated_) += 1;
-  bytes_sent_ += what.size;
-  // The batch's bytes become a segment of the message as they are: the padding up to the next word goes out,
-  // too.
-  auto& data = *what.data;
-  if (auto padded = (what.size + 7) / 8 * 8; data.capacity() < padded || data.size() == what.size) {
-    data.resize(padded, 0);
-    data.resize(what.size);
-  }
-  auto call = at->producer().produceRequest(capnp::MessageSize{64, 0});
-  auto request = call.initRequest();
-  wire::write(topic->known.id, request.initTopic());
-  request.setPartition(sink->index);
-  request.setAcks(static_cast<int8_t>(config_.acks));
-  request.setTimeoutMs(static_cast<uint32_t>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(config_.request_timeout).count()));
-  auto epoch = epoch_of(*topic, *sink);
-  request.setEpoch(epoch);
-  request.adoptBatch(capnp::Orphanage::getForMessageContaining(request).referenceExternalData(
-      capnp::Data::Reader{data.data(), what.size}));
-
-  // Until the node has answered, the message may still be on its way out, also on a connection that fails.
-  auto answered = std::make_shared<bool>(false);
-  auto answer =
-      call.send().then([answered](capnp::Response<wire::Producer::ProduceResults>&& r) -> result<stored> {
-        *answered = true;
-        if (r.hasError()) return error_of(r.getError());
-        auto produced = r.getResult();
-        return stored{produced.getBaseOffset(), produced.getAppendTime()};
-      });
-  gates_.try_emplace(at, requests_in_flight_busy).first->second.sent();
-  cluster_->run(cluster_->guarded<stored>(at, kj::mv(answer), answer_grace)
-                    .then([self = shared_from_this(), sink, at, epoch, attempt = what.attempt,
-                           data = what.data, answered](result<stored> outcome) {
-                      if (!*answered) at->keep(data);
-                      partition_queue::actions actions;
-                      {
-                        std::lock_guard lock{sink->mutex};
-                        actions = sink->queue.answered(attempt, outcome, true, self->cluster_->now(),
-                                                       self->random_);
-                        if (auto of = sink->topic.lock(); of && epoch_of(*of, *sink) != epoch)
-                          sink->queue.leader_changed(); // while it was on its way
-                      }
-                      self->carry_out(sink, std::move(actions), nullptr);
-                      self->answered(at);
-                      self->pump(sink);
-                    }));
 }
 
 void producer_engine::give_identity(const sink_ptr& sink) {
@@ -513,12 +459,14 @@ void producer_engine::schedule(const sink_ptr& sink) {
 
 void producer_engine::ring() {
   auto now = cluster_->now();
-  while (!wakeups_.empty() && wakeups_.begin()->first.first <= now) {
-    auto sink = wakeups_.begin()->second;
-    wakeups_.erase(wakeups_.begin());
-    sink->wakeup.reset();
-    pump(sink);
-  }
+  together([&] {
+    while (!wakeups_.empty() && wakeups_.begin()->first.first <= now) {
+      auto sink = wakeups_.begin()->second;
+      wakeups_.erase(wakeups_.begin());
+      sink->wakeup.reset();
+      pump(sink);
+    }
+  });
   if (!wakeups_.empty()) alarm_.set(wakeups_.begin()->first.first);
 }
 
@@ -527,8 +475,10 @@ void producer_engine::ring() {
 void producer_engine::look_again() {
   if (closed_) return;
   take_metadata();
-  for (auto& sink : all_sinks())
-    pump(sink);
+  together([this] {
+    for (auto& sink : all_sinks())
+      pump(sink);
+  });
 }
 
 void producer_engine::take_metadata() {

@@ -8,6 +8,7 @@
 #include "client/core/partitioner.hpp"
 #include "client/core/send_gate.hpp"
 #include "client/rpc/engine.hpp"
+#include "client/rpc/many_call.hpp"
 #include "pessoa/producer.hpp"
 #include "schema/records/transaction_records.hpp"
 
@@ -112,7 +113,23 @@ private:
   void answered(const std::shared_ptr<link>& at);
   void carry_out(const sink_ptr& sink, partition_queue::actions&& actions, const std::shared_ptr<link>& at);
   void call_back(const sink_ptr& sink, partition_queue::finished& end);
+  // -- requests (producer_engine_requests.cpp) ---
+  struct outgoing_batch {
+    sink_ptr sink;
+    partition_queue::send what;
+    topic_id topic;
+    int32_t epoch;
+  };
+  // Batches that become ready during `work` share requests.
+  void together(const std::function<void()>& work);
   void send(const sink_ptr& sink, const partition_queue::send& what, const std::shared_ptr<link>& at);
+  void send_to(const std::shared_ptr<link>& at, std::span<const outgoing_batch> batches);
+  void send_one(const std::shared_ptr<link>& at, const outgoing_batch& batch);
+  void send_many(const std::shared_ptr<link>& at, std::span<const outgoing_batch> batches);
+  void write_request(const outgoing_batch& batch, bool copies, wire::ProduceRequest::Builder out) const;
+  void take_outcome(const std::shared_ptr<link>& at, const outgoing_batch& batch,
+                    const result<stored>& outcome);
+
   static int32_t epoch_of(const topic_sink& topic,
                           const partition_sink& sink); // of the leader, as it is known
   void give_identity(const sink_ptr& sink);
@@ -167,6 +184,8 @@ private:
   std::vector<mark> unflushed_;
   kj::Own<kj::PromiseFulfiller<void>> flushed_;
   std::map<std::shared_ptr<link>, send_gate<sink_ptr>> gates_; // while a request is on its way
+  by_link<outgoing_batch> outgoing_;                           // within together()
+  bool collecting_ = false;
   // Never in the order of addresses: a run must be replayable.
   std::map<std::pair<instant, uint64_t>, sink_ptr> wakeups_; // by moment and sink's number
   uint64_t sinks_ = 0;                                       // made so far

@@ -18,6 +18,9 @@ struct rpc_node {
   std::shared_ptr<elsewhere_by_loop> elsewhere;
 };
 
+// Answers that may wait in one connection before further fetches are refused.
+inline constexpr size_t unread_answers_bytes_max = 16u << 20;
+
 class rpc_caller {
   std::unique_ptr<api::front> front_;
 
@@ -43,6 +46,13 @@ public:
     return partition != nullptr ? others.link_to(partition->leader, *routes) : nullptr;
   }
 
+  // For calls with large responses. Error: overloaded.
+  [[nodiscard]] result<void> check_reads_responses() const {
+    if (connection->outgoing_bytes() <= unread_answers_bytes_max) return {};
+    return {ec::overloaded, "more than " + std::to_string(unread_answers_bytes_max)
+                                + " bytes of responses are unread on this connection"};
+  }
+
   // Held by a call while it is parked. Error: overloaded.
   using place = std::shared_ptr<void>;
   result<place> park() {
@@ -57,8 +67,5 @@ public:
 private:
   std::shared_ptr<size_t> parked_ = std::make_shared<size_t>(0);
 };
-
-// Answers that may wait in one connection before further fetches are refused.
-inline constexpr size_t unread_answers_bytes_max = 16u << 20;
 
 } // namespace pessoa::node

@@ -1,5 +1,6 @@
 #include "node/rpc/consumer.hpp"
 
+#include "node/rpc/pending_outcomes.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 
@@ -50,6 +51,48 @@ void write_aborted(const std::vector<aborted_range>& ranges, wire::Fetched::Buil
   }
 }
 
+// The bytes for one answer: everything that was read, or the requested part of a batch that is larger than
+// an answer.
+result<byte_view> part_of(const bytes& all, const std::optional<size_t>& at) {
+  static_assert(fetch_bytes_max <= rpc_part_bytes_max);
+  byte_view whole = all;
+  if (whole.size() <= rpc_part_bytes_max) return whole;
+  if (!at)
+    return error{ec::message_too_large, "the next batch has " + std::to_string(all.size())
+                                            + " bytes, and this client takes at most "
+                                            + std::to_string(rpc_part_bytes_max)
+                                            + ": read it with a newer one, or with a Kafka client"};
+  if (*at >= all.size())
+    return error{ec::invalid_argument, "the batch has " + std::to_string(all.size())
+                                           + " bytes, and none from byte " + std::to_string(*at) + " on"};
+  return whole.subspan(*at, std::min(rpc_part_bytes_max, all.size() - *at));
+}
+
+struct fetch_kind {
+  struct value {
+    actors::fetched read;
+    byte_view part; // of `read.batches`
+  };
+  using outcomes = wire::FetchOutcomes;
+  static constexpr duration linger{0};
+
+  static size_t bytes(const value& got) {
+    return got.part.size() + got.read.aborted.size() * sizeof(aborted_range);
+  }
+  // The client may have sent many fetches at once, so the bytes that wait for it are bounded here.
+  static result<void> check(const rpc_caller& caller) { return caller.check_reads_responses(); }
+  static void write(const value& got, wire::Fetched::Builder out) {
+    const auto& read = got.read;
+    out.setBatches(kj::arrayPtr(got.part.data(), got.part.size()));
+    if (got.part.size() < read.batches.size()) out.setBatchBytes(static_cast<uint32_t>(read.batches.size()));
+    out.setHighWatermark(read.high_watermark.value());
+    out.setLogStart(read.log_start.value());
+    out.setNextOffset(read.next.value());
+    out.setLastStable(read.stable_end().value());
+    write_aborted(read.aborted, out);
+  }
+};
+
 class consumer final : public wire::Consumer::Server {
 public:
   explicit consumer(std::shared_ptr<rpc_caller> caller) : caller_(std::move(caller)) {}
@@ -57,7 +100,7 @@ public:
   kj::Promise<void> fetch(FetchContext context) override {
     auto asked = read_fetch_request(context.getParams().getRequest());
     if (!asked) return fail(context, asked.error());
-    if (reads_too_slowly()) return fail(context, slow_reader());
+    if (auto reads = caller_->check_reads_responses(); !reads) return fail(context, reads.error());
     if (auto leader = caller_->leader_elsewhere(asked->topic, asked->partition)) {
       context.allowCancellation();
       return caller_->others.sessions().ask(leader, context, relay_timeout(*asked), ec::leader_not_available,
@@ -73,32 +116,31 @@ public:
 
     context.releaseParams();
     context.allowCancellation();
-    return caller_->to.fetch(asked->topic, asked->partition, command_for(*asked))
-        .then([this, context, part_at = asked->part_at](result<actors::fetched> outcome) mutable {
-          // The client may have sent many fetches at once, so the bytes that wait for it are bounded here.
-          if (outcome && reads_too_slowly()) outcome = slow_reader();
-          if (!outcome) return refuse(context, outcome.error());
-          auto& got = *outcome;
-          auto sent = part_of(got.batches, part_at);
-          if (!sent) return refuse(context, sent.error());
-          auto out =
-              context.getResults(capnp::MessageSize{sent->size() / sizeof(capnp::word) + 64, 0}).initResult();
-          auto data = out.initBatches(static_cast<unsigned>(sent->size()));
-          if (!sent->empty()) std::memcpy(data.begin(), sent->data(), sent->size());
-          if (sent->size() < got.batches.size()) out.setBatchBytes(static_cast<uint32_t>(got.batches.size()));
-          out.setHighWatermark(got.high_watermark.value());
-          out.setLogStart(got.log_start.value());
-          out.setNextOffset(got.next.value());
-          out.setLastStable(got.stable_end().value());
-          write_aborted(got.aborted, out);
+    return read(*asked)
+        .then([this, context](result<fetch_kind::value> got) mutable {
+          if (!got) return refuse(context, got.error());
+          if (auto reads = fetch_kind::check(*caller_); !reads) return refuse(context, reads.error());
+          capnp::MessageSize size{fetch_kind::bytes(*got) / sizeof(capnp::word) + 64, 0};
+          fetch_kind::write(*got, context.getResults(size).initResult());
         })
         .attach(std::move(*place));
+  }
+
+  kj::Promise<void> fetchMany(FetchManyContext context) override {
+    auto asked = read_fetch_requests(context.getParams().getRequests());
+    if (!asked) return fail(context, asked.error());
+    if (auto reads = caller_->check_reads_responses(); !reads) return fail(context, reads.error());
+    context.releaseParams();
+    auto pending = kj::refcounted<pending_outcomes<fetch_kind>>(caller_);
+    for (const auto& one : *asked)
+      pending->add([&] { return read(one); });
+    return pending->respond(context);
   }
 
   kj::Promise<void> fetchRecords(FetchRecordsContext context) override {
     auto asked = read_fetch_records_request(context.getParams().getRequest());
     if (!asked) return fail(context, asked.error());
-    if (reads_too_slowly()) return fail(context, slow_reader());
+    if (auto reads = caller_->check_reads_responses(); !reads) return fail(context, reads.error());
     context.allowCancellation();
     auto range = asked->batches;
     if (auto leader = caller_->leader_elsewhere(range.topic, range.partition))
@@ -114,8 +156,8 @@ public:
     context.releaseParams();
     return caller_->to.fetch_records(range.topic, range.partition, command_for(range), asked->page)
         .then([this, context, range](result<api::fetched_records> fetched) mutable {
-          if (fetched && reads_too_slowly()) fetched = slow_reader();
           if (!fetched) return refuse(context, fetched.error());
+          if (auto reads = caller_->check_reads_responses(); !reads) return refuse(context, reads.error());
           capnp::MessageSize size{fetched->page.bytes / sizeof(capnp::word) + 64, 0};
           write_records(*fetched, range, context.getResults(size).initResult());
         })
@@ -149,6 +191,15 @@ public:
   }
 
 private:
+  kj::Promise<result<fetch_kind::value>> read(const fetch_request& asked) {
+    return caller_->to.fetch(asked.topic, asked.partition, command_for(asked))
+        .then([part_at = asked.part_at](result<actors::fetched> outcome) -> result<fetch_kind::value> {
+          if (!outcome) return outcome.error();
+          PESSOA_TRY(auto part, part_of(outcome->batches, part_at));
+          return fetch_kind::value{std::move(*outcome), part};
+        });
+  }
+
   [[nodiscard]] std::shared_ptr<actors::fetch_command> command_for(const fetch_request& request) const {
     auto command = std::make_shared<actors::fetch_command>();
     command->from = request.from;
@@ -163,23 +214,6 @@ private:
     return std::chrono::milliseconds{std::min(request.wait_ms, api::wait_ms_max)} + relay_margin;
   }
 
-  // The bytes for one answer: everything that was read, or the requested part of a batch that is larger than
-  // an answer.
-  static result<byte_view> part_of(const bytes& all, const std::optional<size_t>& at) {
-    static_assert(fetch_bytes_max <= rpc_part_bytes_max);
-    byte_view whole = all;
-    if (whole.size() <= rpc_part_bytes_max) return whole;
-    if (!at)
-      return error{ec::message_too_large, "the next batch has " + std::to_string(all.size())
-                                              + " bytes, and this client takes at most "
-                                              + std::to_string(rpc_part_bytes_max)
-                                              + ": read it with a newer one, or with a Kafka client"};
-    if (*at >= all.size())
-      return error{ec::invalid_argument, "the batch has " + std::to_string(all.size())
-                                             + " bytes, and none from byte " + std::to_string(*at) + " on"};
-    return whole.subspan(*at, std::min(rpc_part_bytes_max, all.size() - *at));
-  }
-
   static actors::offset_query::place place_of(offset_request::place at) {
     switch (at) {
     case offset_request::place::start:
@@ -190,13 +224,6 @@ private:
       break;
     }
     return actors::offset_query::place::time;
-  }
-  [[nodiscard]] bool reads_too_slowly() const {
-    return caller_->connection->outgoing_bytes() > unread_answers_bytes_max;
-  }
-  static error slow_reader() {
-    return {ec::overloaded, "more than " + std::to_string(unread_answers_bytes_max)
-                                + " bytes of responses are unread on this connection"};
   }
 
   std::shared_ptr<rpc_caller> caller_;

@@ -1,5 +1,6 @@
 #include "node/rpc/producer.hpp"
 
+#include "node/rpc/pending_outcomes.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 
@@ -12,6 +13,21 @@ using outcome = kj::Promise<result<produced>>;
 
 // Enough for thousands of new partitions to open.
 constexpr duration hold_max = std::chrono::seconds{20};
+
+struct produce_kind {
+  using value = produced;
+  using outcomes = wire::ProduceOutcomes;
+  static constexpr duration linger = std::chrono::milliseconds{2};
+
+  static size_t bytes(const produced& /*stored*/) { return 0; }
+  static result<void> check(const rpc_caller& /*caller*/) { return {}; }
+  static void write(const produced& stored, wire::Produced::Builder out) {
+    out.setBaseOffset(stored.base.value());
+    out.setAppendTime(stored.append_time.value());
+    out.setLogStart(stored.log_start.value());
+    out.setDuplicate(stored.duplicate);
+  }
+};
 
 class producer final : public wire::Producer::Server {
 public:
@@ -29,9 +45,31 @@ public:
     return submit(context, asked->to, asked->batch);
   }
 
+  kj::Promise<void> produceMany(ProduceManyContext context) override {
+    auto asked = read_produce_requests(context.getParams().getRequests());
+    if (!asked) return fail(context, asked.error());
+    if (auto reads = caller_->check_reads_responses(); !reads) return fail(context, reads.error());
+    auto pending = kj::refcounted<pending_outcomes<produce_kind>>(caller_);
+    for (const auto& one : *asked)
+      pending->add(
+          [&] { return send_when_open(request_for(one.to, one.batch), one.to.at_least).attach(thisCap()); });
+    context.releaseParams();
+    return pending->respond(context);
+  }
+
 private:
   template <class Context>
   kj::Promise<void> submit(Context& context, const produce_target& to, byte_view data) {
+    auto request = request_for(to, data);
+    context.releaseParams();
+    return send_when_open(std::move(request), to.at_least, [&] { context.allowCancellation(); })
+        .then([context](result<produced> stored) mutable {
+          if (!stored) return refuse(context, stored.error());
+          produce_kind::write(*stored, context.getResults().initResult());
+        });
+  }
+
+  api::produce_request request_for(const produce_target& to, byte_view data) {
     api::produce_request request;
     request.to = {to.topic, to.partition};
     request.batch = std::shared_ptr<uint8_t[]>(new uint8_t[data.size()]);
@@ -42,26 +80,17 @@ private:
     request.deadline = caller_->to.deadline_in(to.timeout_ms);
     request.known_epoch = to.epoch;
     request.adds_partition = true;
-    context.releaseParams();
-    return send_when_open(context, std::move(request), to.at_least)
-        .then([context](result<produced> stored) mutable {
-          if (!stored) return refuse(context, stored.error());
-          auto out = context.getResults().initResult();
-          out.setBaseOffset(stored->base.value());
-          out.setAppendTime(stored->append_time.value());
-          out.setLogStart(stored->log_start.value());
-          out.setDuplicate(stored->duplicate);
-        });
+    return request;
   }
 
-  template <class Context>
-  outcome send_when_open(Context& context, api::produce_request request, metadata_index at_least) {
+  outcome send_when_open(api::produce_request request, metadata_index at_least,
+                         const std::function<void()>& on_hold = {}) {
     produce_queue::condition until{request.to, at_least,
                                    std::min(request.deadline, caller_->to.time().now() + hold_max)};
     if (!caller_->held_batches.must_wait(until)) return send(std::move(request));
     auto parked = caller_->park();
     if (!parked) return result<produced>{parked.error()};
-    context.allowCancellation();
+    if (on_hold) on_hold();
     return caller_->held_batches
         .hold(until, [this, request = std::move(request)]() mutable { return send(std::move(request)); })
         .attach(std::move(*parked));

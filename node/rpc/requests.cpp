@@ -175,6 +175,36 @@ produce_request read_produce_request(wire::ProduceRequest::Reader in) {
   return produce_request{to, view_of(in.getBatch())};
 }
 
+static result<void> check_request_count(size_t count) {
+  if (count > 0 && count <= rpc_requests_per_call_max) return {};
+  return error{ec::invalid_argument, "a call takes 1 to " + std::to_string(rpc_requests_per_call_max)
+                                         + " requests, and this one has " + std::to_string(count)};
+}
+
+result<std::vector<produce_request>> read_produce_requests(capnp::List<wire::ProduceRequest>::Reader in) {
+  PESSOA_CHECK(check_request_count(in.size()));
+  std::vector<produce_request> out;
+  size_t bytes = 0;
+  for (auto request : in) {
+    bytes += out.emplace_back(read_produce_request(request)).batch.size();
+    if (bytes > rpc_message_bytes_max)
+      return error{ec::message_too_large, "the batches of one produceMany have more than "
+                                              + std::to_string(rpc_message_bytes_max)
+                                              + " bytes: send large ones with produce"};
+  }
+  return out;
+}
+
+result<std::vector<fetch_request>> read_fetch_requests(capnp::List<wire::FetchRequest>::Reader in) {
+  PESSOA_CHECK(check_request_count(in.size()));
+  std::vector<fetch_request> out;
+  for (auto request : in) {
+    PESSOA_TRY(auto one, read_fetch_request(request));
+    out.push_back(one);
+  }
+  return out;
+}
+
 result<produce_records_request> read_produce_records_request(wire::ProduceRecordsRequest::Reader in,
                                                              timestamp now, producer_id own_id) {
   auto to = read_target(in);

@@ -63,6 +63,8 @@ struct produce_request {
   byte_view batch; // in the message; unchecked, like acks (api/produce_request.hpp)
 };
 produce_request read_produce_request(wire::ProduceRequest::Reader in);
+// Errors: invalid_argument (none, or too many), message_too_large.
+result<std::vector<produce_request>> read_produce_requests(capnp::List<wire::ProduceRequest>::Reader in);
 // The batch is built here; records without a time get `now`. A request with a sequence number belongs to the producer
 // that it names, or else to `own_id`. Errors: invalid_required_acks, invalid_argument (no record, a sequence number
 // that cannot work), malformed_message (a list claims entries that are not there), message_too_large.
@@ -85,6 +87,8 @@ struct fetch_request {
 };
 // Errors: unsupported_version (a lineage).
 result<fetch_request> read_fetch_request(wire::FetchRequest::Reader in);
+// Errors also: invalid_argument (none, or too many).
+result<std::vector<fetch_request>> read_fetch_requests(capnp::List<wire::FetchRequest>::Reader in);
 
 struct fetch_records_request {
   fetch_request batches;

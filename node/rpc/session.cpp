@@ -203,6 +203,7 @@ public:
     welcome.setVersion(text(caller_->node.version));
     welcome.setMessageBytesMax(static_cast<uint32_t>(rpc_request_bytes_max));
     welcome.setMetadataIndex(routes->index.value());
+    welcome.setManyPartitions(true);
     out.setSession(kj::heap<session>(caller_));
     return kj::READY_NOW;
   }

@@ -1,7 +1,7 @@
 // The filter in front of Cap'n Proto: a byte stream that passes on only valid messages that are within the
 // limits.
 //
-// Each message's segment table is read and checked before Cap'n Proto sees a byte of it: at most 16 segments,
+// Each message's segment table is read and checked before Cap'n Proto sees a byte of it: at most 64 segments,
 // and a total size that fits the limit, which is small until the login. Then the message's bytes are taken
 // from the budget, and while that is empty the read stays pending, so that the peer's sending stops. The body
 // is read straight into Cap'n Proto's own buffer. The bytes are given back when the next message is read: a

@@ -14,6 +14,8 @@ namespace {
 
 constexpr size_t batch_bytes_limit = std::numeric_limits<int32_t>::max();
 constexpr size_t first_reserve_bytes = 4096;
+// So that a sender can pad the batch to a whole word without moving it.
+constexpr size_t spare_bytes = 8;
 
 int32_t length_of(const std::optional<byte_view>& part) {
   return part ? static_cast<int32_t>(part->size()) : -1;
@@ -105,7 +107,8 @@ void batch_builder::add(const record_view& record) {
   if (count_ == 0) {
     base_ = max_ = record.time;
     batch_.reserve(
-        std::max({expected_bytes_, first_reserve_bytes, batch_header_size + varint_bytes_max + length}));
+        std::max({expected_bytes_, first_reserve_bytes, batch_header_size + varint_bytes_max + length})
+        + spare_bytes);
     batch_.resize(batch_header_size);
   }
   max_ = std::max(max_, record.time);

@@ -41,6 +41,7 @@ struct Welcome {
   version @3 :Text;
   messageBytesMax @4 :UInt32;    # of one RPC message after login
   metadataIndex @5 :Int64;
+  manyPartitions @6 :Bool;       # the node has produceMany and fetchMany
 }
 
 interface Session {
@@ -182,6 +183,17 @@ interface Producer {
   produce @0 (request :ProduceRequest) -> (result :Produced, error :Error);
   # The plain form: the node builds the batch.
   produceRecords @1 (request :ProduceRecordsRequest) -> (result :Produced, error :Error);
+  # As one `produce` for each of up to 1,024 requests, in their order, with at most 8 MiB of batches together.
+  produceMany @2 (requests :List(ProduceRequest)) -> ProduceOutcomes;
+}
+
+# Each request gets one outcome. Those that take longer than the others come through `rest`, so a slow partition delays no other.
+struct ProduceOutcomes {
+  outcomes @0 :List(Outcome);
+  rest @1 :Rest;                 # null after the last outcome. Ask within 30 s
+  error @2 :Error;               # of produceMany: no request was carried out. Of `next`: the remaining outcomes are unknown
+  struct Outcome { index @0 :UInt32; result @1 :Produced; error @2 :Error; }
+  interface Rest { next @0 () -> ProduceOutcomes; }
 }
 
 struct ProduceRequest {
@@ -230,6 +242,17 @@ interface Consumer {
   offset @1 (request :OffsetRequest) -> (result :OffsetAnswer, error :Error);
   # The plain form of fetch: the node decodes and decompresses the batches, and begins exactly at the position.
   fetchRecords @2 (request :FetchRecordsRequest) -> (result :FetchedRecords, error :Error);
+  # As one `fetch` for each of up to 1,024 requests, for partitions that this node leads. Answers as soon as one has its outcome.
+  fetchMany @3 (requests :List(FetchRequest)) -> FetchOutcomes;
+}
+
+# As ProduceOutcomes. Releasing `rest` ends the fetches that still wait.
+struct FetchOutcomes {
+  outcomes @0 :List(Outcome);
+  rest @1 :Rest;
+  error @2 :Error;
+  struct Outcome { index @0 :UInt32; result @1 :Fetched; error @2 :Error; }
+  interface Rest { next @0 () -> FetchOutcomes; }
 }
 
 struct FetchRequest {

@@ -86,6 +86,16 @@ public:
     return kj::READY_NOW;
   }
 
+  kj::Promise<void> produceMany(ProduceManyContext context) override {
+    const auto indexes = std::exchange(world_.wrong_outcomes, std::nullopt).value_or(std::vector<uint32_t>{});
+    auto outcomes = context.getResults().initOutcomes(static_cast<unsigned>(indexes.size()));
+    for (unsigned i = 0; i < outcomes.size(); ++i) {
+      outcomes[i].setIndex(indexes[i]);
+      wire::write_error({ec::not_leader, "not now"}, outcomes[i].initError());
+    }
+    return kj::READY_NOW;
+  }
+
 private:
   kj::Promise<void> answer(ProduceContext& context, const pessoa::error& e) {
     wire::write_error(e, context.getResults().initError());
@@ -439,6 +449,7 @@ public:
     wire::write_uuid(world_.cluster_id, welcome.initClusterId());
     welcome.setNodeId(node_);
     welcome.setVersion("fake");
+    welcome.setManyPartitions(world_.wrong_outcomes.has_value());
     welcome.setMetadataIndex(world_.index);
     return kj::READY_NOW;
   }

@@ -58,6 +58,8 @@ struct fake_world {
   size_t topics_per_part = 100;       // of an answer about all topics, to a client that takes parts
   std::set<int32_t> silent;           // nodes that answer nothing, and keep their connections
   std::set<int32_t> fenced;           // nodes that the cluster counts on no more
+  // The node offers produceMany until the first call, which stores nothing and names outcomes with these indexes.
+  std::optional<std::vector<uint32_t>> wrong_outcomes;
   bool deny_admin = false;
   bool discard = false; // forget what was written, for benchmarks
   // -- what happened ---

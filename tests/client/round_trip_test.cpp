@@ -46,6 +46,30 @@ std::multiset<std::string> all_values(consumer& c) {
 
 } // namespace
 
+TEST_CASE("client: after invalid outcomes of produceMany every record is stored once", "[client][rpc]") {
+  using indexes = std::vector<uint32_t>;
+  const auto wrong = GENERATE(indexes{}, indexes{5000}, indexes{0, 0}, indexes{0});
+  fake_cluster fake;
+  fake.add_topic("t", 8);
+  fake.on_loop([&](fake_world& w) { w.wrong_outcomes = wrong; });
+  auto on = connected(fake);
+  auto p = producer::create(on).value();
+  auto was_called = [&] { return fake.ask<bool>([](fake_world& w) { return !w.wrong_outcomes; }); };
+  std::multiset<std::string> sent;
+  for (int round = 0; round < 100 && !was_called(); ++round) {
+    for (int32_t partition = 0; partition < 8; ++partition) {
+      record one;
+      one.value = *sent.insert(std::to_string(sent.size()));
+      one.partition = partition;
+      (void)p.send("t", one);
+    }
+    REQUIRE(p.flush(20s).ok());
+  }
+  REQUIRE(was_called());
+  auto c = reading(on, "t");
+  CHECK(all_values(c) == sent);
+}
+
 TEST_CASE("client: a record goes out and comes back whole", "[client][rpc]") {
   fake_cluster fake;
   fake.add_topic("t", 1);

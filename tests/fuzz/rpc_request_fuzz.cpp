@@ -105,6 +105,23 @@ std::string read(uint8_t kind, capnp::MessageReader& message, size_t words) {
     }
     break;
   }
+  case 10: {
+    size_t bytes = 0;
+    for (const auto& each :
+         checked(read_produce_requests(message.getRoot<wire::Producer::ProduceManyParams>().getRequests()),
+                 refused))
+      bytes += each.batch.size();
+    PESSOA_ASSERT(bytes <= rpc_message_bytes_max, bytes);
+    told = std::to_string(bytes);
+    break;
+  }
+  case 11: {
+    auto asked = checked(
+        read_fetch_requests(message.getRoot<wire::Consumer::FetchManyParams>().getRequests()), refused);
+    PESSOA_ASSERT(asked.size() <= rpc_requests_per_call_max, asked.size());
+    told = std::to_string(asked.size());
+    break;
+  }
   default: {
     auto asked = checked(read_alter_topic_request(message.getRoot<wire::AlterTopicRequest>()), refused);
     PESSOA_ASSERT(asked.config.size() <= 100, asked.config.size());
@@ -134,7 +151,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static int hooked = __sanitizer_install_malloc_and_free_hooks(note_taken, note_given);
   PESSOA_ASSERT(hooked != 0);
   if (size < 2) return 0;
-  auto kind = static_cast<uint8_t>(data[0] % 10);
+  auto kind = static_cast<uint8_t>(data[0] < 240 ? data[0] % 10 : 10 + data[0] % 2);
   size_t count = 1 + data[1] % 4;
   auto words = (size - 2) / sizeof(capnp::word);
   if (words < count) return 0;

@@ -25,6 +25,7 @@ pessoa_test(node_rpc CAF
     rpc_admin_test.cpp
     rpc_consumer_test.cpp
     rpc_producer_test.cpp
+    rpc_many_test.cpp
     rpc_session_test.cpp
     supervision_test.cpp
   LINK pessoa_node pessoa_sim_disk)

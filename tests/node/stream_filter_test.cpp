@@ -161,7 +161,7 @@ TEST_CASE("stream_filter: a lying segment table is refused before a byte of it i
   };
   constexpr auto huge = UINT32_MAX;
   auto lies = std::vector<lie>{
-      {"17 segments", table_of(std::vector<uint32_t>(17, 1)), ec::malformed_message, "17 segments"},
+      {"65 segments", table_of(std::vector<uint32_t>(65, 1)), ec::malformed_message, "65 segments"},
       {"a count that wraps to none", table_of({1}, huge), ec::malformed_message, "4294967296 segments"},
       {"511 segments, which Cap'n Proto would take", table_of({1}, 510), ec::malformed_message,
        "511 segments"},

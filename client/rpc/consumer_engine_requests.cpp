@@ -1,0 +1,141 @@
+// Puts a consumer's fetches into requests, one for each node as far as they fit, and takes the answers.
+#include "client/rpc/consumer_engine.hpp"
+
+#include "schema/batch/record_batch.hpp"
+#include "schema/limits.hpp"
+#include "schema/wire/convert.hpp"
+
+namespace pessoa::client {
+
+namespace {
+
+constexpr duration fetch_answer_grace = std::chrono::seconds{1};
+constexpr size_t fetch_request_words = 16;
+
+int32_t last_epoch_in(byte_view batches) {
+  int32_t epoch = -1;
+  while (!batches.empty()) {
+    auto header = parse_batch_header(batches);
+    if (!header.ok() || header->size() > batches.size()) break; // poll() will tell
+    epoch = header->epoch.value();
+    batches = batches.subspan(header->size());
+  }
+  return epoch;
+}
+
+} // namespace
+
+void consumer_engine::send_fetches(const std::shared_ptr<link>& at, std::span<const call_ptr> calls) {
+  const size_t count_max = at->takes_many_partitions() ? rpc_requests_per_call_max : 1;
+  while (!calls.empty()) {
+    const auto count = std::min(count_max, calls.size());
+    if (count == 1)
+      fetch_one(calls.front());
+    else
+      fetch_many(at, calls.first(count));
+    calls = calls.subspan(count);
+  }
+}
+
+void consumer_engine::write_request(const fetch_call& call, wire::FetchRequest::Builder out) const {
+  auto position = out.initPosition();
+  wire::write(call.topic, position.initTopic());
+  position.setPartition(call.partition);
+  position.setEpoch(call.what.epoch);
+  position.setOffset(call.what.offset);
+  out.setBytesMin(static_cast<uint32_t>(config_.fetch_bytes_min));
+  out.setBytesMax(static_cast<uint32_t>(call.what.bytes_max));
+  out.setWaitMs(static_cast<uint32_t>(call.what.wait / std::chrono::milliseconds{1}));
+  out.setCommitted(config_.read_committed);
+  out.setPartAt(static_cast<int64_t>(call.parts.size()));
+}
+
+// While `call.parts` is not empty afterwards, the result says nothing.
+result<fetched> consumer_engine::read_fetched(fetch_call& call, wire::Fetched::Reader in) {
+  fetched out;
+  auto data = in.getBatches(); // once: each look is charged
+  byte_view got{data.begin(), data.size()};
+  if (size_t whole = in.getBatchBytes(); whole > 0) {
+    if (got.empty() || whole > message_bytes_max || got.size() + call.parts.size() > whole)
+      return error{ec::malformed_message, "the node sent parts that do not form a batch"};
+    call.parts.reserve(whole);
+    call.parts.insert(call.parts.end(), got.begin(), got.end());
+    if (call.parts.size() < whole) return out;
+    out.batches = bytes::take(std::exchange(call.parts, {}));
+  } else {
+    call.parts.clear();
+    out.batches = bytes::copy(got); // the message stays on the loop, the copy goes to the thread that polls
+  }
+  out.batches = without_aborted(std::move(out.batches), in);
+  out.high_watermark = in.getHighWatermark();
+  out.log_start = in.getLogStart();
+  out.next_offset = in.getNextOffset();
+  out.last_epoch = last_epoch_in(out.batches);
+  return out;
+}
+
+void consumer_engine::fetch_one(const call_ptr& call) {
+  auto answer = kj::evalNow([&] {
+    KJ_REQUIRE(call->at->ready(), "the connection has ended");
+    auto request = call->at->consumer().fetchRequest(capnp::MessageSize{48, 0});
+    write_request(*call, request.initRequest());
+    return request.send().then([call](capnp::Response<wire::Consumer::FetchResults>&& in) -> result<fetched> {
+      if (in.hasError()) return error_of(in.getError());
+      return read_fetched(*call, in.getResult());
+    });
+  });
+  const auto wait = call->what.wait;
+  cluster_->run(cluster_->guarded<fetched>(call->at, kj::mv(answer), wait + fetch_answer_grace, wait)
+                    .then([self = shared_from_this(), call](result<fetched> outcome) {
+                      fetch_plan::effect effect;
+                      self->take_outcome(call, outcome, effect);
+                      self->follow_up(effect);
+                    }));
+}
+
+void consumer_engine::fetch_many(const std::shared_ptr<link>& at, std::span<const call_ptr> calls) {
+  struct progress {
+    std::vector<call_ptr> calls;
+    fetch_plan::effect effect = {}; // of the current response
+  };
+  auto state = std::make_shared<progress>(progress{{calls.begin(), calls.end()}});
+  auto self = shared_from_this();
+  using call_type = many_call<wire::FetchOutcomes>;
+  call_type::handlers to;
+  to.answered = [self, state](size_t index, call_type::outcome_reader in) {
+    const auto& call = state->calls[index];
+    self->take_outcome(
+        call, in.hasError() ? result<fetched>{error_of(in.getError())} : read_fetched(*call, in.getResult()),
+        state->effect);
+  };
+  to.failed = [self, state](size_t index, const error& why) {
+    self->take_outcome(state->calls[index], why, state->effect);
+  };
+  to.after_response = [self, state] { self->follow_up(std::exchange(state->effect, {})); };
+
+  duration wait{0};
+  auto sent = kj::evalNow([&]() -> kj::Promise<capnp::Response<wire::FetchOutcomes>> {
+    KJ_REQUIRE(at->ready(), "the connection has ended");
+    auto request =
+        at->consumer().fetchManyRequest(capnp::MessageSize{(calls.size() + 1) * fetch_request_words, 0});
+    auto requests = request.initRequests(static_cast<unsigned>(calls.size()));
+    for (unsigned i = 0; i < calls.size(); ++i) {
+      write_request(*calls[i], requests[i]);
+      wait = std::max(wait, calls[i]->what.wait);
+    }
+    return request.send();
+  });
+  std::make_shared<call_type>(*cluster_, at, calls.size(), std::move(to), wait + fetch_answer_grace, wait)
+      ->await(kj::mv(sent));
+}
+
+void consumer_engine::take_outcome(const call_ptr& call, const result<fetched>& outcome,
+                                   fetch_plan::effect& effect) {
+  if (outcome.ok() && !call->parts.empty()) return fetch_one(call);
+  std::lock_guard lock{mutex_};
+  const auto more = plan_.fetch_answered(call->question, outcome, cluster_->now(), cluster_->random());
+  effect.refresh |= more.refresh;
+  effect.ready |= more.ready;
+}
+
+} // namespace pessoa::client
