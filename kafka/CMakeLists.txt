@@ -42,7 +42,7 @@ pessoa_library(pessoa_kafka_draw SOURCES ${draw_sources} LINK pessoa_kafka_codec
 add_dependencies(pessoa_kafka_draw pessoa_kafka_codec)
 
 # The handlers, which answer requests over the front.
-pessoa_library(pessoa_kafka
+pessoa_library(pessoa_kafka PLANTED
   SOURCES
     errors.cpp
     handlers/alter_configs.cpp
@@ -65,6 +65,7 @@ pessoa_library(pessoa_kafka
     handlers/elect_leaders.cpp
     handlers/fetch.cpp
     handlers/fetch_reads.cpp
+    handlers/fetch_session.cpp
     handlers/fetched_batches.cpp
     handlers/find_coordinator.cpp
     handlers/handler.cpp

@@ -26,6 +26,7 @@ enum class number : int16_t {
   policy_violation = 44,
   operation_not_attempted = 55,
   fetch_session_id_not_found = 70,
+  invalid_fetch_session_epoch = 71,
   listener_not_found = 72,
   offset_not_available = 78,
   transactional_id_not_found = 105,

@@ -3,8 +3,7 @@
 // Requests without a handler are treated as in Kafka: ApiVersions of an unknown version is answered in
 // version 0 with the supported versions (KIP-511); any other unknown key or version, and a malformed request,
 // ends the connection with a reason, which the listener logs. An exception in a handler is a bug: it is
-// logged and ends that connection. Stateless between requests: sessions of fetches are not kept, each is
-// answered in full.
+// logged and ends that connection. Between requests only a connection's fetch session is kept.
 //
 // Loops: one service serves all of them; a request stays on its caller's loop.
 #pragma once
@@ -34,6 +33,13 @@ private:
       "Record bytes of Kafka clients, by whether they were used in place or copied.";
 };
 
+// Shared by the fetch sessions of a node; any thread.
+struct fetch_session_pool {
+  size_t partitions_max = 100'000; // of all sessions; an idle one takes about 2 KiB
+  std::atomic<size_t> partitions{0};
+  std::atomic<uint64_t> sessions_made{0};
+};
+
 struct service_options {
   advertised_apis apis;
   std::string version;                                 // of this software
@@ -43,6 +49,7 @@ struct service_options {
   std::optional<host_port> advertised;
   std::string listener;        // the name of the one that it serves; empty: the default one
   counters* counted = nullptr; // may be null; outlives the service
+  std::shared_ptr<fetch_session_pool> sessions = std::make_shared<fetch_session_pool>();
 
   void count_refused() const {
     if (counted != nullptr) counted->refused.fetch_add(1, std::memory_order_relaxed);

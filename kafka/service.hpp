@@ -25,11 +25,14 @@ struct request_frame {
   [[nodiscard]] bytes view() const;
 };
 
+class fetch_session;
+
 // One connection, as handlers see it. Only on its loop; lives as long as the connection or the last request on it.
 struct caller {
   host_port reached;              // the address of ours that the client reached
   std::string software = "?";     // name and version as ApiVersions told them, quoted
   std::unique_ptr<api::front> to; // the node; it knows the client's address and id
+  std::shared_ptr<fetch_session> fetches = nullptr;
 };
 
 struct answer {

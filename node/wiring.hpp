@@ -142,6 +142,7 @@ private:
   actors::routing_table routes_;
   actors::actor_counters counters_;
   kafka::counters kafka_counters_;
+  std::shared_ptr<kafka::fetch_session_pool> fetch_sessions_ = std::make_shared<kafka::fetch_session_pool>();
   actors::environment env_;
   std::shared_ptr<byte_budget> budget_, replies_; // of requests, of what is read for consumers
 

@@ -52,6 +52,7 @@ void running_node::serve_kafka(kafka_endpoint& endpoint, const kafka_listener_bu
   service.replica_lag_max = settings_.replica_lag_max;
   service.log = seams_.log;
   service.counted = &kafka_counters_;
+  service.sessions = fetch_sessions_;
   service.advertised = advertised_by(endpoint.settings.advertise, *endpoint.socket);
   service.listener = endpoint.settings.name;
   kafka_listener_options options;

@@ -69,6 +69,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/kafka_link.cpp
     workload/kafka_queue.cpp
     workload/kafka_reader.cpp
+    workload/kafka_fetch_session.cpp
     workload/kafka_session.cpp
     workload/kafka_transactions.cpp
     workload/kafka_writer.cpp
@@ -89,7 +90,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     world/story.cpp
     world/world.cpp
   LINK
-    $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted,pessoa_actors_planted,pessoa_routing_planted,pessoa_client_planted>
+    $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted,pessoa_actors_planted,pessoa_routing_planted,pessoa_client_planted,pessoa_kafka_planted>
     pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_client)
 target_compile_definitions(pessoa_sim_world PRIVATE PESSOA_PROBES) # it has probes of its own
 

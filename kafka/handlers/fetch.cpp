@@ -1,8 +1,7 @@
 // Fetch: record batches from where the client stands, as they lie in the log (but see fetched_batches.hpp). How partitions share the bound and how they
-// are waited for: fetch_reads.hpp.
-//
-// Sessions are not kept: every answer names session 0, which makes clients send all their partitions each time.
+// are waited for: fetch_reads.hpp. Which of them a session reads: fetch_session.hpp.
 #include "kafka/handlers/fetch_reads.hpp"
+#include "kafka/handlers/fetch_session.hpp"
 #include "kafka/handlers/fetched_batches.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/leader_hints.hpp"
@@ -25,14 +24,12 @@ struct open_request {
   exchange x;
   fetch_request asked;
   fetch_bounds bounds;
-  std::unique_ptr<fetch_reads> reads;
-};
+  std::shared_ptr<fetch_session> session; // or null
+  std::unique_ptr<fetch_reads> reads = nullptr;
+  int restarts_left = fetch_rounds_max; // for idle partitions that wake
 
-// A full fetch begins with epoch 0 or -1. Anything else goes on with a session, and we have given none.
-int16_t session_error(const fetch_request& asked) {
-  if (asked.session_epoch == 0 || asked.session_epoch == -1) return 0;
-  return +number::fetch_session_id_not_found;
-}
+  [[nodiscard]] bool is_incremental() const { return session != nullptr && asked.session_epoch != 0; }
+};
 
 size_t bytes_of(int32_t asked, size_t most) {
   return std::min(static_cast<size_t>(std::max(asked, 0)), most);
@@ -169,6 +166,7 @@ answer finish(open_request& r) {
     }
   }
   hints.write_endpoints(out.node_endpoints);
+  if (r.session) r.session->finish(reads, r.is_incremental(), out);
   if (r.reads->held_back()) {
     out.throttle_time_ms = static_cast<int32_t>(held_back_pause.count());
     made.mute = held_back_pause;
@@ -200,10 +198,26 @@ bool skip_empty_ends(std::vector<partition_read>& reads) {
   return skipped && !has_news;
 }
 
+std::vector<partition_read> plan_reads(open_request& r) {
+  if (r.is_incremental()) r.asked.topics = r.session->take_active_topics();
+  const auto routes = r.x.to().routes();
+  std::vector<partition_read> all;
+  for (auto& topic : r.asked.topics) {
+    auto found = find_topic(r.x, *routes, topic);
+    for (auto& partition : topic.partitions)
+      all.push_back(read_of(r.x, r.asked, found, partition));
+  }
+  return all;
+}
+
 kj::Promise<answer> read_and_answer(const std::shared_ptr<open_request>& r,
                                     std::vector<partition_read> reads) {
   r->reads = std::make_unique<fetch_reads>(r->x.to(), std::move(reads), r->bounds);
   return r->reads->gather().then([r] { return adapt_batches(*r); }).then([r]() -> kj::Promise<answer> {
+    if (r->reads->interrupted()) {
+      if (--r->restarts_left == 0) r->bounds.bytes_min = 0;
+      return read_and_answer(r, plan_reads(*r));
+    }
     const bool waits = r->x.version < first_with_empty_batch_at_end && skip_empty_ends(r->reads->all());
     if (!waits || r->reads->held_back() || r->x.to().time().now() >= r->bounds.deadline) return finish(*r);
     return read_and_answer(r, std::move(r->reads->all()));
@@ -214,33 +228,27 @@ kj::Promise<answer> read_and_answer(const std::shared_ptr<open_request>& r,
 
 template <>
 kj::Promise<answer> fetch_handler::handle(exchange x, fetch_request asked) {
-  if (auto code = session_error(asked); code != 0) {
-    fetch_response out;
-    out.error_code = code;
-    return reply(x, out);
-  }
   if (asked.isolation_level != read_uncommitted && asked.isolation_level != read_committed)
     return closing({ec::malformed_message,
                     "isolation level " + std::to_string(asked.isolation_level) + " is neither 0 nor 1"});
   auto count = count_partitions(asked.topics);
   if (!count) return closing(count.error());
 
-  auto routes = x.to().routes();
-  std::vector<partition_read> all;
-  all.reserve(*count);
-  for (auto& topic : asked.topics) {
-    auto found = find_topic(x, *routes, topic);
-    for (auto& partition : topic.partitions)
-      all.push_back(read_of(x, asked, found, partition));
+  auto [session, error_code] = fetch_session::open(x, asked);
+  if (error_code != 0) {
+    fetch_response out;
+    out.error_code = error_code;
+    return reply(x, out);
   }
   fetch_bounds bounds;
   bounds.bytes_max = bytes_of(asked.max_bytes, fetch_answer_bytes_max);
   bounds.bytes_min =
       std::min(bytes_of(asked.min_bytes, fetch_answer_bytes_max), std::max<size_t>(bounds.bytes_max, 1));
   bounds.deadline = x.deadline_in(asked.max_wait_ms);
-  return read_and_answer(
-      std::make_shared<open_request>(open_request{std::move(x), std::move(asked), bounds, nullptr}),
-      std::move(all));
+  auto r = std::make_shared<open_request>(
+      open_request{std::move(x), std::move(asked), bounds, std::move(session)});
+  if (r->is_incremental()) r->bounds.interruption = [session = r->session] { return session->when_woken(); };
+  return read_and_answer(r, plan_reads(*r));
 }
 
 } // namespace pessoa::kafka

@@ -33,8 +33,9 @@ size_t fetch_reads::count_open() const {
 }
 
 bool fetch_reads::done() const {
-  return rounds_left_ == 0 || late_ || held_back_ || count_open() < all_.size() || all_.empty()
-         || bytes() >= bounds_.bytes_min || to_.time().now() >= bounds_.deadline;
+  return rounds_left_ == 0 || late_ || held_back_ || count_open() < all_.size()
+         || (all_.empty() && !bounds_.interruption) || bytes() >= bounds_.bytes_min
+         || to_.time().now() >= bounds_.deadline;
 }
 
 kj::Promise<void> fetch_reads::gather() {
@@ -156,14 +157,14 @@ void fetch_reads::take(partition_read& which, result<actors::fetched> outcome) {
 // -- between rounds ---
 
 kj::Promise<void> fetch_reads::wait() {
-  auto count = all_.size();
+  auto count = std::max<size_t>(all_.size(), 1);
   auto missing = bounds_.bytes_min - bytes();
   auto part = missing / count + (missing % count != 0 ? 1 : 0);
   auto share = std::max(share_min, bounds_.bytes_max / count);
   auto bell = std::make_shared<kj::PromiseFulfillerPair<void>>(kj::newPromiseAndFulfiller<void>());
   wakes_.clear();
   parked_.clear();
-  for (size_t i = 0; i < count; ++i) {
+  for (size_t i = 0; i < all_.size(); ++i) {
     auto& p = all_[i];
     if (p.bytes_max == 0) continue; // never gives anything
     auto command = std::make_shared<actors::fetch_command>();
@@ -187,6 +188,8 @@ kj::Promise<void> fetch_reads::wait() {
   }
   // Partitions that wake at the same moment are read together.
   auto late = to_.after(bounds_.deadline - to_.time().now()).then([this] { late_ = true; });
+  if (bounds_.interruption)
+    late = late.exclusiveJoin(bounds_.interruption().then([this] { interrupted_ = true; }));
   return kj::mv(bell->promise)
       .exclusiveJoin(kj::mv(late))
       .attach(kj::mv(bell)) // also when no partition is left to ring it
@@ -205,7 +208,9 @@ kj::Promise<void> fetch_reads::woken() {
     found += all_[w.index].got.batches.size();
   }
   wakes_.clear();
+  interrupted_ = interrupted_ && !held_back_ && !failed && found < bounds_.bytes_min;
   if (held_back_) return ask_held_back_for_facts();
+  if (interrupted_) return kj::READY_NOW;
   // The usual end: the client asked for any record at all, and one has come, or the time is up.
   if (found >= bounds_.bytes_min || failed || (late_ && bounds_.bytes_min <= 1)) return kj::READY_NOW;
   // Otherwise everything is read once more. A partition that woke early without data had reached a bound and

@@ -46,6 +46,8 @@ struct partition_read {
 struct fetch_bounds {
   size_t bytes_min = 0, bytes_max = 0;
   instant deadline;
+  // Optional: its promise ends the waiting, because there are more partitions to read.
+  std::function<kj::Promise<void>()> interruption = {};
 };
 
 class fetch_reads {
@@ -58,6 +60,8 @@ public:
   [[nodiscard]] std::vector<partition_read>& all() { return all_; }
   // Something could not be read, or not be waited for, because a bound of the node was reached: ask a little later.
   [[nodiscard]] bool held_back() const { return held_back_; }
+  // The interruption came before there was enough.
+  [[nodiscard]] bool interrupted() const { return interrupted_; }
 
 private:
   kj::Promise<void> find_divergence();
@@ -77,6 +81,7 @@ private:
   std::vector<partition_read> all_;
   fetch_bounds bounds_;
   bool held_back_ = false;
+  bool interrupted_ = false;
   bool late_ = false; // the deadline has come
   int rounds_left_ = fetch_rounds_max;
 

@@ -93,6 +93,7 @@ const named_list& checkers() {
         {"one_answer", "every record is answered once"},
         {"order_is_kept", "an idempotent producer's acknowledged records are stored in the order sent"},
         {"peace_is_served", "before the faults begin, topics can be created"},
+        {"sessions_tell_news", "without faults, a fetch session omits no partition that has new records"},
         {"readers_find_the_start", "a partition can be read from its reported start offset"},
         {"reads_are_committed", "no reader is given a record at or above the high watermark"},
         {"process_lives",

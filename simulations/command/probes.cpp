@@ -93,6 +93,8 @@ const named_list& probes() {
       {"transaction_timed_out", "a coordinator aborted a transaction at its timeout"},
       {"unknown_transaction_aborted", "a participant aborted a transaction that its coordinator had lost"},
       // -- the world ---
+      {"kafka_incremental_fetch", "a Kafka client continued a fetch session"},
+      {"idle_partition_woken", "an idle partition of a fetch session became active"},
       {"kafka_fetch_by_topic_id", "a Kafka client's fetch named its topics by id"},
       {"kafka_leader_hint_followed", "a Kafka client learned of a new leader from an error"},
       {"power_cut_in_write", "the power failed during a disk operation"},

@@ -82,10 +82,12 @@ void foreign_clients::add_writers(int32_t count) {
   }
 }
 
-void foreign_clients::add_readers(int32_t count) {
+void foreign_clients::add_readers(int32_t count, bool undisturbed) {
   for (int32_t i = 0; i < count; ++i) {
     auto& in = add_program("kafka_reader");
-    auto& made = *readers_.emplace_back(std::make_unique<kafka_reader>(in, history_, draw_reader()));
+    auto options = draw_reader();
+    options.undisturbed = undisturbed;
+    auto& made = *readers_.emplace_back(std::make_unique<kafka_reader>(in, history_, std::move(options)));
     in.loop().enter([&made] { made.start(); });
   }
 }

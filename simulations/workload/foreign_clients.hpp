@@ -20,7 +20,7 @@ public:
 
   // Begin to work at once.
   void add_writers(int32_t count); // idempotent or plain, by draw
-  void add_readers(int32_t count);
+  void add_readers(int32_t count, bool undisturbed = false);
   void add_hostile(int32_t count);
 
   // Writers: no new records; how many still wait for their answer.

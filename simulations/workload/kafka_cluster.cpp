@@ -92,10 +92,10 @@ kj::Promise<result<kafka::fetch_response>> kafka_cluster::fetch(kafka_session& t
                                                                 kafka::fetch_request asked) {
   auto version = to.version<kafka::fetch_request>();
   std::map<topic_id, std::string> names;
-  for (auto& topic : asked.topics) {
+  for (auto& topic : asked.topics)
     topic.topic_id = view_->topics.at(topic.topic).id;
-    names.emplace(topic.topic_id, topic.topic);
-  }
+  for (const auto& [name, topic] : view_->topics) // a session has more than the request names
+    names.emplace(topic.id, name);
   return to.ask(asked, asked.max_wait_ms * millisecond)
       .then([this, &to, version, names = std::move(names)](result<kafka::fetch_response> got) {
         if (!got) return got;
@@ -106,7 +106,7 @@ kj::Promise<result<kafka::fetch_response>> kafka_cluster::fetch(kafka_session& t
             if (auto name = names.find(topic.topic_id); name != names.end())
               topic.topic = name->second;
             else
-              to.wrong("Fetch answers with a topic id that was not in the request");
+              to.wrong("Fetch answers with a topic id that the client does not know");
           }
           for (auto& partition : topic.partitions)
             follow_hint(to, {topic.topic, partition.partition_index}, partition, endpoints);

@@ -10,7 +10,8 @@ namespace {
 constexpr int64_t the_start = -2, the_end = -1; // ListOffsets' words
 constexpr int16_t offset_out_of_range = 1, corrupt_message = 2;
 constexpr int starts_refused_max = 10;
-constexpr int16_t first_with_epochs = 9, first_with_last_epoch = 12;
+constexpr int16_t session_not_found = 70;
+constexpr int16_t first_with_sessions = 7, first_with_epochs = 9, first_with_last_epoch = 12;
 
 // The node or the partition is not there now; a client looks for it and asks again.
 bool comes_again(int16_t code) {
@@ -163,7 +164,6 @@ kafka::fetch_request kafka_reader::question(kafka_session& to, size_t& partition
   out.min_bytes = 1;
   out.max_bytes = options_.bytes_max;
   out.isolation_level = options_.isolation;
-  out.session_epoch = chance(random(), 50) ? 0 : -1; // a new session, or none: it is not given one
   for (auto& [at, from] : positions_) {
     if (catching_up_ && from.at_end) continue; // its answer would wait for more, and the others with it
     auto* leader = cluster_.leader_of(at);
@@ -189,25 +189,51 @@ kj::Promise<void> kafka_reader::fetch(kafka_session& at) {
   size_t partitions = 0;
   auto asked = question(at, partitions);
   if (partitions == 0) return kj::READY_NOW;
+  if (at.version<kafka::fetch_request>() >= first_with_sessions) {
+    auto& session = fetch_sessions_[&at];
+    if (catching_up_) session.reset(); // only a full response confirms the end
+    session.reduce(asked, cluster_.view());
+  }
   return cluster_.fetch(at, std::move(asked))
       .then([this, &at, partitions](result<kafka::fetch_response> got) {
-        if (got) take_fetched(at, *got, partitions);
+        if (got && got->error_code != session_not_found) return take_fetched(at, *got, partitions);
+        fetch_sessions_[&at].reset();
       });
 }
 
+// Without faults, a leader knows at once what any reader has been given.
+void kafka_reader::check_omitted(const kafka_fetch_session& session) {
+  constexpr world_time silence_max = 3 * second;
+  if (!options_.undisturbed || options_.isolation != 0) return;
+  const auto now = program_.of().now();
+  for (auto& [at, from] : positions_) {
+    if (!session.contains(at) || dropped(at) || from.told_end >= history_.read_end(at)) continue;
+    if (!from.omitted_since) from.omitted_since = now;
+    if (now - *from.omitted_since > silence_max)
+      return fail("sessions_tell_news", at,
+                  "its fetch session still ends at " + std::to_string(from.told_end) + ", and a reader is at "
+                      + std::to_string(history_.read_end(at)));
+  }
+}
+
 void kafka_reader::take_fetched(kafka_session& by, const kafka::fetch_response& got, size_t partitions) {
-  if (got.error_code != 0 || got.session_id != 0)
-    return by.wrong("Fetch is answered with error " + std::to_string(got.error_code) + " and session "
-                    + std::to_string(got.session_id));
+  if (got.error_code != 0) return by.wrong("Fetch is answered with error " + std::to_string(got.error_code));
+  auto& session = fetch_sessions_[&by];
+  const bool incremental = session.is_incremental();
+  session.advance(got.session_id);
   size_t told = 0;
   for (auto& topic : got.topics)
     for (auto& partition : topic.partitions) {
       auto found = positions_.find({topic.topic, partition.partition_index});
-      if (found == positions_.end()) return by.wrong("Fetch tells of a partition that nobody asked for");
+      if (found == positions_.end() || (incremental && !session.contains(found->first)))
+        return by.wrong("Fetch tells of a partition that nobody asked for");
       ++told;
+      found->second.told_end = partition.high_watermark;
+      found->second.omitted_since.reset();
       take_partition(found->first, found->second, partition);
     }
-  if (told != partitions)
+  if (incremental) check_omitted(session);
+  if (told > partitions || (told < partitions && !incremental))
     by.wrong("Fetch tells of " + std::to_string(told) + " partitions, and was asked for "
              + std::to_string(partitions));
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "simulations/workload/kafka_cluster.hpp"
+#include "simulations/workload/kafka_fetch_session.hpp"
 
 namespace pessoa::sim {
 
@@ -13,6 +14,7 @@ struct kafka_reader_options {
   int32_t max_wait_ms = 500;
   int32_t bytes_max = 1 << 20, partition_bytes_max = 1 << 20;
   int8_t isolation = 0;
+  bool undisturbed = false; // the run has no faults
 };
 
 class kafka_reader {
@@ -37,6 +39,8 @@ private:
     int16_t error = 0;     // that the last answer had
     int64_t end_floor = 0; // the furthest that any reader had come before the request
     int64_t floor = 0;     // the largest start that was reported to any client before the request
+    int64_t told_end = -1; // the last high watermark in a response
+    std::optional<world_time> omitted_since; // from responses, although other readers were beyond that
   };
 
   void ask_next();
@@ -45,6 +49,7 @@ private:
   kj::Promise<void> ask_each(std::function<kj::Promise<void>(kafka_session&)> question, size_t from = 0);
   kj::Promise<void> find(kafka_session& at, int64_t timestamp);
   kj::Promise<void> fetch(kafka_session& at);
+  void check_omitted(const kafka_fetch_session& session);
   kafka::fetch_request question(kafka_session& to, size_t& partitions);
   void take_offsets(kafka_session& by, const kafka::list_offsets_response& got, int64_t timestamp);
   void take_fetched(kafka_session& by, const kafka::fetch_response& got, size_t partitions);
@@ -63,6 +68,7 @@ private:
   history& history_;
   const kafka_reader_options options_;
   std::map<place, position> positions_;
+  std::map<const kafka_session*, kafka_fetch_session> fetch_sessions_; // never iterated
   bool asking_ = false, catching_up_ = false;
   kafka_cluster cluster_; // last: its end gives up all tasks
 };

@@ -17,6 +17,7 @@ pessoa_test(kafka CAF
     configs_test.cpp
     errors_test.cpp
     fetch_test.cpp
+    fetch_session_test.cpp
     groups_test.cpp
     leader_hints_test.cpp
     list_offsets_test.cpp

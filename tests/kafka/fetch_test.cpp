@@ -198,29 +198,6 @@ TEST_CASE("kafka: a fetch of an older epoch is fenced", "[kafka]") {
   CHECK(diverging(epoch + 1, 2).error_code == 1);
 }
 
-TEST_CASE("kafka: no session is given, and one that was never given is an error", "[kafka]") {
-  one_thread_node n;
-  REQUIRE(n.start().ok());
-  node_peer c{n};
-  c.create("t");
-  c.produce("t", batch_of(1));
-  struct {
-    int32_t id, epoch;
-    int16_t code;
-  } const cases[] = {{0, -1, 0}, {0, 0, 0},          {5, -1, 0}, {5, 0, 0},
-                     {5, 1, 70}, {5, INT32_MAX, 70}, {0, 1, 70}, {5, -2, 70}};
-  for (auto& x : cases) {
-    CAPTURE(x.id, x.epoch);
-    auto asked = node_peer::fetch_of("t", 0);
-    asked.session_id = x.id;
-    asked.session_epoch = x.epoch;
-    auto told = c.ask(asked, 7);
-    CHECK(told.error_code == x.code);
-    CHECK(told.session_id == 0);
-    CHECK(told.topics.size() == (x.code == 0 ? 1u : 0u));
-  }
-}
-
 TEST_CASE("kafka: with read_committed nothing is aborted, which is not the same as nothing asked",
           "[kafka]") {
   one_thread_node n;
