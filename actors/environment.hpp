@@ -117,8 +117,9 @@ struct environment {
   duration upkeep_interval = std::chrono::seconds{30};
   persistence::log_settings logs; // what the topics do not say
   size_t waiting_bytes_max =
-      64u << 20;                      // of a partition: decided and not committed (protocol::leader_settings)
-  size_t parked_fetches_max = 10'000; // likewise
+      64u << 20; // of a partition: decided and not committed (protocol::leader_settings)
+  uint64_t commit_overlap_bytes = 256u << 10; // that wait, from which a log gets a second commit in flight
+  size_t parked_fetches_max = 10'000;         // likewise
   duration replica_lag_max = std::chrono::seconds{10}; // behind for longer, a follower leaves the in-sync set
   duration node_lost_after = std::chrono::minutes{10}; // down for longer, a node is replaced by others
   bool balance = true;                                 // as the controller, this node balances the cluster

@@ -32,15 +32,18 @@ void outbox::send(const actors::leader_actor& to, std::shared_ptr<actors::produc
 
 void outbox::flush() {
   due_ = false;
-  for (auto& next : std::exchange(trains_, {}))
-    direct_.send(next.to, std::move(next.first));
+  if (trains_.empty()) return;
+  env_.commits->together([this] {
+    for (auto& next : std::exchange(trains_, {}))
+      env_.direct.send(next.to, std::move(next.first));
+  });
 }
 
 std::shared_ptr<outbox> outbox_by_loop::on(io_loop& loop) {
   std::lock_guard guard{mutex_};
   auto& known = made_[&loop];
   if (auto there = known.lock()) return there;
-  auto made = std::make_shared<outbox>(direct_);
+  auto made = std::make_shared<outbox>(env_);
   known = made;
   return made;
 }

@@ -1,10 +1,11 @@
 // Batches on their way from a network loop to the partitions. Those that came at one moment for one partition go as one
-// message: its actor wakes once for them, and commits them together.
+// message: its actor wakes once for them, and commits them together. Those for different partitions share a round of
+// the commit service.
 //
 // On its loop. The senders share it; when the last one releases it, the waiting batches are sent.
 #pragma once
 
-#include "actors/direct_delivery.hpp"
+#include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
 #include "schema/seams/io_loop.hpp"
 
@@ -19,7 +20,7 @@ namespace pessoa::node {
 
 class outbox {
 public:
-  explicit outbox(const actors::direct_delivery& direct) : direct_(direct) {}
+  explicit outbox(const actors::environment& env) : env_(env) {}
   ~outbox() { flush(); }
 
   // Batches for one partition arrive in the order of these calls.
@@ -34,7 +35,7 @@ private:
   };
   void flush();
 
-  const actors::direct_delivery& direct_;
+  const actors::environment& env_;
   std::vector<train> trains_;
   bool due_ = false;
   kj::Promise<void> flushing_ = nullptr;
@@ -43,11 +44,11 @@ private:
 // One for each loop, as long as the loop has a reference to it. Any thread.
 class outbox_by_loop {
 public:
-  explicit outbox_by_loop(const actors::direct_delivery& direct) : direct_(direct) {}
+  explicit outbox_by_loop(const actors::environment& env) : env_(env) {}
   std::shared_ptr<outbox> on(io_loop& loop);
 
 private:
-  const actors::direct_delivery& direct_;
+  const actors::environment& env_;
   std::mutex mutex_;
   std::map<io_loop*, std::weak_ptr<outbox>> made_;
 };

@@ -30,13 +30,14 @@ namespace pessoa::node {
 
 namespace {
 
-constexpr size_t commit_threads = 4;      // they wait for the disk, side by side
+constexpr size_t commit_threads = 8;      // they wait for the disk, side by side
 constexpr size_t messages_per_turn = 300; // CAF's default is unlimited: a busy actor would keep its worker
 
 persistence::log_settings log_settings_of(const node_settings& settings) {
   persistence::log_settings out;
   out.index_interval_bytes = static_cast<int64_t>(settings.index_interval_bytes);
   out.producer_snapshot_bytes = settings.producer_snapshot_bytes;
+  out.producer_snapshot_pause_ms = 1000;
   out.producers_max = settings.producers_max;
   out.producer_expiry_ms = settings.producer_expiry / std::chrono::milliseconds{1};
   return out;
@@ -144,6 +145,7 @@ result<void> running_node::open_stores() {
   persistence::commit_settings commit;
   commit.reserve_bytes = settings_.disk_reserve_bytes;
   commit.journal_from_logs = settings_.journal_from_logs;
+  commit.overlap_bytes_min = settings_.commit_overlap_bytes;
   commit.journal_bytes_max = settings_.journal_bytes_max;
   PESSOA_TRY(commits_, persistence::commit_service::open(*seams_.disk, directory_->journal_path(),
                                                          *commit_pool_, *seams_.time, commit));
@@ -167,9 +169,17 @@ result<void> running_node::open_stores() {
   env_.scrub_interval = settings_.scrub_interval;
   env_.scrub_bytes_per_second = settings_.scrub_bytes_per_second;
   env_.logs = log_settings_of(settings_);
+  if (settings_.page_cache_bytes > 0)
+    page_cache_ = std::make_unique<persistence::page_cache>(
+        [disk = seams_.disk](const std::string& path, auto bytes) {
+          disk->evict(path, bytes.begin, bytes.end);
+        },
+        *commit_pool_, settings_.page_cache_bytes);
+  env_.logs.cache = page_cache_.get();
   env_.disk_reserve_bytes = settings_.disk_reserve_bytes;
   env_.metadata_snapshot_bytes = settings_.metadata_snapshot_bytes;
   env_.waiting_bytes_max = settings_.partition_queue_bytes_max;
+  env_.commit_overlap_bytes = settings_.commit_overlap_bytes;
   env_.parked_fetches_max = settings_.parked_fetches_max;
   env_.replica_lag_max = settings_.replica_lag_max;
   env_.node_lost_after = settings_.node_lost_after;
@@ -367,7 +377,7 @@ result<void> running_node::start_actors() {
   // Before it first runs, so that a simulated crash does not leave it alive to see its children end.
   if (env_.born) env_.born(services_.supervisor.address());
   services_.elsewhere = std::make_shared<elsewhere_by_loop>();
-  services_.outboxes = std::make_shared<outbox_by_loop>(env_.direct);
+  services_.outboxes = std::make_shared<outbox_by_loop>(env_);
   services_.members = std::make_shared<member_registry>(*system_, &env_);
   services_.cluster = directory_->identity().cluster;
   services_.auto_create = settings_.auto_create;
@@ -534,6 +544,7 @@ void running_node::serve_http() {
   keep(counter_metrics(metrics_, counters_));
   keep(recovery_metrics(metrics_, recovery_));
   keep(storage_metrics(metrics_, env_));
+  keep(page_cache_metrics(metrics_, page_cache_.get()));
   keep(peer_metrics(metrics_, *peers_));
   keep(health_metrics(metrics_, env_));
   if (!http_socket_) return;

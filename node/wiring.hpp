@@ -16,6 +16,7 @@
 #include "node/settings/settings.hpp"
 #include "node/stream/byte_budget.hpp"
 #include "persistence/data_directory.hpp"
+#include "persistence/log/page_cache.hpp"
 #include "persistence/log/set_aside.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/seams/io_loop.hpp"
@@ -137,6 +138,7 @@ private:
   std::atomic<bool> other_voters_{false}, ballast_{false}; // as they are to be in the directory
   uint64_t starts_ = 0;
   std::unique_ptr<persistence::set_aside_store> set_aside_;
+  std::unique_ptr<persistence::page_cache> page_cache_; // null: switched off
   std::unique_ptr<thread_pool> commit_pool_, read_pool_;
   std::unique_ptr<persistence::commit_service> commits_;
   actors::routing_table routes_;

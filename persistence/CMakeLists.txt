@@ -28,6 +28,7 @@ pessoa_library(pessoa_persistence PLANTED
     log/log_verify.cpp
     log/log_writer.cpp
     log/open_segments.cpp
+    log/page_cache.cpp
     log/partition_log.cpp
     log/producer_replay.cpp
     log/producer_snapshots.cpp

@@ -232,7 +232,7 @@ void leader_state::carry_out(protocol::effects effects) {
   log_->marks().note_high_watermark(leader_->high_watermark());
   reporter_->update(leader_->transactions());
   next_job();
-  if (!committing_) late_sync_->look(env_->time->now());
+  if (commits_ == 0) late_sync_->look(env_->time->now());
   schedule_tick();
 }
 
@@ -341,7 +341,8 @@ void leader_state::perform(answer_fetch& answer) {
 // -- the log: one job at a time ---
 
 void leader_state::next_job() {
-  if (committing_ || upkeep_running_) return;
+  if (wants_second_commit()) return write_waiting();
+  if (commits_ > 0 || upkeep_running_) return;
   if (new_config_) log_->apply(env_->logs.with(*std::exchange(new_config_, std::nullopt)));
   if (!log_->failed()) delete_waiting();
   if (!upkeep_running_ && !log_->failed() && retention_ && *retention_ <= leader_->removable())
@@ -351,9 +352,16 @@ void leader_state::next_job() {
   if (!upkeep_running_) write_waiting();
 }
 
+// Not while other work waits for the log, or that would never get its turn.
+bool leader_state::wants_second_commit() const {
+  if (commits_ != 1 || refusal_ || waiting_bytes_ < env_->commit_overlap_bytes) return false;
+  return !new_config_ && waiting_deletes_.empty() && !retention_ && !upkeep_due_
+         && !compactor_->wants_to_be_alone();
+}
+
 void leader_state::write_waiting() {
   if (waiting_.empty()) return;
-  committing_ = true;
+  ++commits_;
   used_since_upkeep_ = files_open_ = true;
   if (!leader_->in_sync().followers().empty() || leader_->parked_fetches() > 0) tail_.add(waiting_);
   auto size = std::exchange(waiting_bytes_, 0);
@@ -365,13 +373,18 @@ void leader_state::write_waiting() {
 }
 
 void leader_state::commit_finished(const commit_done& done) {
-  committing_ = false;
+  --commits_;
   late_sync_->look(env_->time->now());
   auto& outcome = done.outcome;
   // A stale generation speaks of a log that was truncated since (failures R25).
   if (outcome.generation != log_->generation()) return carry_out({});
-  if (outcome.durable_end) return carry_out(leader_->committed(*outcome.durable_end, env_->time->now()));
-  auto why = outcome.durable_end.error();
+  // A commit behind a refused one fails with `internal`, as it does not fit the end of the log.
+  if (!outcome.durable_end && (!refusal_ || refusal_->code == ec::internal))
+    refusal_ = outcome.durable_end.error();
+  if (outcome.durable_end) perform(leader_->committed(*outcome.durable_end, env_->time->now()));
+  if (!refusal_ || commits_ > 0) return carry_out({});
+  auto why = *std::exchange(refusal_, std::nullopt);
+  if (auto failure = log_->failed(); failure && why.code == ec::disk_full) why = *failure;
   // Batches behind the refused write were never passed to the log.
   waiting_.clear();
   waiting_bytes_ = 0;
@@ -394,7 +407,7 @@ void leader_state::log_failed(const error& why) {
 
 void leader_state::upkeep() {
   // Only a sync beside the writer can have failed unseen.
-  if (auto why = log_->failed(); why && !committing_ && !upkeep_running_ && !leader_->failure())
+  if (auto why = log_->failed(); why && commits_ == 0 && !upkeep_running_ && !leader_->failure())
     return log_failed(*why);
   upkeep_due_ = true;
   carry_out(leader_->tick(env_->time->now(), env_->time->wall()));
@@ -558,7 +571,7 @@ void leader_state::schedule_tick() {
   for (auto& [node, added] : added_)
     if (added.held && (!due || added.due < *due)) due = added.due;
   // While a job runs, its end looks at them.
-  if (!waiting_deletes_.empty() && !upkeep_running_ && !committing_ && !log_->failed())
+  if (!waiting_deletes_.empty() && !upkeep_running_ && commits_ == 0 && !log_->failed())
     due = due ? std::min(*due, waiting_deletes_.front().deadline) : waiting_deletes_.front().deadline;
   timer_.schedule(self, due, *env_->time);
 }

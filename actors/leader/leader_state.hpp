@@ -1,8 +1,8 @@
 // The state behind the LEADER role: carries out the decisions of protocol::partition_leader on the borrowed
 // log.
 //
-// Holds per open request its responder and, until it is handed to the commit service, its batch. One commit
-// or one upkeep job at most is in flight, never both (a log has one writer). Work for the writer is done in
+// Holds per open request its responder and, until it is handed to the commit service, its batch. Up to two
+// commits or one upkeep job are in flight, never both kinds. Work for the writer is done in
 // this order: new settings, DeleteRecords, upkeep, compaction, batches; so upkeep is not starved by a busy
 // partition. Reads for followers need no turn. Old records go last here: first the in-sync replicas remove them.
 #pragma once
@@ -130,6 +130,7 @@ private:
   bool answer_from_tail(const protocol::read_log& read, fetch_command& command);
   void tell_of_late_syncs() const;
   void next_job();
+  [[nodiscard]] bool wants_second_commit() const;
   void write_waiting();
   void announce_deletions();
   void delete_waiting();
@@ -155,7 +156,8 @@ private:
   size_t waiting_bytes_ = 0;
   tail_cache tail_;
   std::map<node_id, added_replica> added_; // by a move
-  bool committing_ = false;
+  size_t commits_ = 0;                     // in flight
+  std::optional<error> refusal_;           // of one of them; acted on when none is left
   bool acknowledged_any_ = false;
   bool upkeep_running_ = false;
   std::deque<waiting_deletion> waiting_deletes_;

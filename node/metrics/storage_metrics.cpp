@@ -1,6 +1,7 @@
 #include "node/metrics/storage_metrics.hpp"
 
 #include "node/node_view.hpp"
+#include "persistence/log/page_cache.hpp"
 
 namespace pessoa::node {
 
@@ -60,6 +61,22 @@ metric_handles storage_metrics(metrics_registry& registry, const actors::environ
             &persistence::space_info::total_bytes),
       registry.gauge("pessoa_storage_disk_alert", "1 while writes are refused because the disk is full.", {},
                      [commits] { return commits->refusing() ? 1.0 : 0.0; }),
+  };
+}
+
+metric_handles page_cache_metrics(metrics_registry& registry, const persistence::page_cache* cache) {
+  using usage = persistence::page_cache::usage;
+  auto value = [cache](uint64_t usage::*field) {
+    return [cache, field] {
+      return cache != nullptr ? static_cast<double>(cache->current_usage().*field) : 0.0;
+    };
+  };
+  return {
+      registry.gauge("pessoa_storage_page_cache_bytes",
+                     "Bytes of segments that count against `--page-cache`.", {}, value(&usage::cached_bytes)),
+      registry.counter("pessoa_storage_page_cache_missed_bytes_total",
+                       "Bytes read from behind the cached end of their log.", {},
+                       value(&usage::cold_read_bytes)),
   };
 }
 

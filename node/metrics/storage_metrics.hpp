@@ -8,6 +8,8 @@ namespace pessoa::node {
 
 // pessoa_storage_...
 metric_handles storage_metrics(metrics_registry& registry, const actors::environment& env);
+// pessoa_storage_page_cache_...; all are 0 without a cache.
+metric_handles page_cache_metrics(metrics_registry& registry, const persistence::page_cache* cache);
 
 // The work of recovery at the start.
 struct recovery_figures {

@@ -5,7 +5,11 @@
 // that once, and lets the segments follow in the background; then the journal is trimmed. So a thousand
 // partitions with little traffic cost one sync.
 //
-// Callers keep one commit per log in flight. `done` runs on a storage thread, exactly once per request, or is
+// Up to two rounds are in flight: while a large one is synced, the next is written, if it is large too. So a caller may have
+// two commits of a log in flight. They are written in order; the second always syncs the segment, which covers the first,
+// and fails if the first was refused or its sync has failed. Their answers may come in either order.
+//
+// `done` runs on a storage thread, exactly once per request, or is
 // destroyed unrun when the service dies first. A commit that `done` requests goes with the next round.
 #pragma once
 
@@ -29,7 +33,9 @@ struct commit_settings {
   // The journal is used in rounds of at least so many dirty logs, with at most so many bytes for each on average: more
   // bytes cost more when they are written twice than the syncs they save (docs/performance.md).
   size_t journal_from_logs = 4;
-  uint64_t journal_bytes_per_log_max = 80u << 10;
+  uint64_t journal_bytes_per_log_max = 32u << 10;
+  // Smaller rounds do not overlap: more rounds would cost them more than the waiting does.
+  uint64_t overlap_bytes_min = 256u << 10;
   uint64_t journal_bytes_max = 256u << 20; // beyond it, segments are synced until it can be trimmed
   uint64_t reserve_bytes = 64u << 20;      // free space below which writes are refused with ec::disk_full
 };
@@ -63,6 +69,8 @@ public:
   // `done` runs.
   virtual void commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
                       std::function<void(commit_outcome)> done) = 0;
+  // The commits that this thread requests during `requests` go into the same round.
+  virtual void together(const std::function<void()>& requests) { requests(); }
   // Syncs every segment that leans on the journal, and trims it: before a clean stop. Blocking.
   virtual result<void> flush() = 0;
   // A log is about to be closed or deleted: its segments no longer lean on the journal when this returns.

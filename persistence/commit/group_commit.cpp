@@ -13,6 +13,8 @@ namespace {
 
 constexpr duration space_probe_interval = 1s; // while writes are refused
 
+thread_local const group_commit* collecting_for = nullptr; // within together()
+
 std::string mib(uint64_t bytes) { return std::to_string(bytes >> 20) + " MiB"; }
 
 } // namespace
@@ -61,62 +63,129 @@ void group_commit::commit(std::shared_ptr<partition_log> log, std::vector<frame_
     bytes += frame.batch.size();
   std::lock_guard lock{mutex_};
   ++counters_.requests;
-  waiting_.push_back({std::move(log), std::move(frames), std::move(done), bytes});
-  if (!running_ && !stopping_) post_round();
+  const auto* of = log.get();
+  waiting_.push_back({std::move(log), std::move(frames), std::move(done), bytes, of});
+  waiting_bytes_ += bytes;
+  if (collecting_for != this) post_round_if_due();
 }
 
-// Requires: mutex_ held, no round running.
-void group_commit::post_round() {
-  running_ = true;
+// A round that another thread begins meanwhile takes those that are there: no thread holds up the others.
+void group_commit::together(const std::function<void()>& requests) {
+  const auto* outer = std::exchange(collecting_for, this);
+  requests();
+  collecting_for = outer;
+  std::lock_guard lock{mutex_};
+  post_round_if_due();
+}
+
+// Requires: mutex_ held.
+void group_commit::post_round_if_due() {
+  if (stopping_ || writing_ || waiting_.empty()) return;
+  if (rounds_ > 1 || (rounds_ == 1 && waiting_bytes_ < settings_.overlap_bytes_min)) return;
+  writing_ = true;
+  ++rounds_;
   auto current = std::make_shared<round>(*this);
   pool_.post([this, current] { run_round(current); },
-             [this, current] {
-               for (auto* r : current->own)
-                 answer(*r);
-               answered(*current, current->own.size());
-             });
+             [this, current] { share_written(current, current->shares.front()); });
 }
 
-void group_commit::answered(round& current, size_t count) {
-  if (current.unanswered.fetch_sub(count) != count || count == 0) return;
+// -- a round ---
+
+void group_commit::take_waiting(round& current) {
   std::lock_guard lock{mutex_};
-  running_ = false;
-  if (!waiting_.empty() && !stopping_) post_round();
+  // A log's second request waits for the next round.
+  std::set<const partition_log*> seen;
+  std::vector<request> later;
+  for (auto& r : waiting_)
+    (seen.insert(r.of).second ? current.requests : later).push_back(std::move(r));
+  waiting_ = std::move(later);
+  ++counters_.rounds;
+  uint64_t bytes = 0;
+  for (auto& r : current.requests) {
+    r.follows = ++in_flight_[r.of] > 1;
+    counters_.frames += r.frames.size();
+    bytes += r.bytes;
+  }
+  counters_.bytes += bytes;
+  waiting_bytes_ -= bytes;
+  current.overlaps = bytes >= settings_.overlap_bytes_min;
 }
 
-void group_commit::answer(request& r) {
-  auto done = std::move(r.done);
-  r.done = nullptr;
-  done(std::move(r.outcome));
+void group_commit::divide(round& current) const {
+  constexpr size_t file_shares_max = 4; // their syncs overlap
+  std::vector<request*> synced, others;
+  uint64_t bytes = 0;
+  for (auto& r : current.requests) {
+    const bool needs_sync = r.log && r.log->unsynced_max() == 0s;
+    (needs_sync ? synced : others).push_back(&r);
+    bytes += needs_sync ? r.bytes : 0;
+  }
+  // These do not wait for the syncs of the rest.
+  if (!others.empty()) current.shares.push_back({std::move(others)});
+  const auto logs = synced.size();
+  if (logs == 0) return;
+  const bool pays =
+      logs >= settings_.journal_from_logs && bytes <= logs * settings_.journal_bytes_per_log_max;
+  if (pays && journal_->usable() && !journal_->full() && !refusing())
+    return current.shares.push_back({std::move(synced), true});
+  const auto first = current.shares.size(), count = std::min(logs, file_shares_max);
+  current.shares.resize(first + count);
+  for (size_t i = 0; i < logs; ++i)
+    current.shares[first + i % count].requests.push_back(synced[i]);
 }
 
-void group_commit::run_round(const std::shared_ptr<round>& current) {
+// This job takes the first share.
+void group_commit::run_round(const round_ptr& current) {
+  take_waiting(*current);
+  check_space(*current);
+  divide(*current);
+  current->unwritten = current->unanswered = current->shares.size();
+  for (auto& part : std::span{current->shares}.subspan(1))
+    pool_.post([this, current, &part] { run_share(*current, part); },
+               [this, current, &part] { share_written(current, part); });
+  run_share(*current, current->shares.front());
+}
+
+void group_commit::run_share(const round& current, share& part) {
+  if (part.uses_journal)
+    write_for_journal(part);
+  else
+    write_to_files(part);
+  if (!current.overlaps) sync_share(part);
+}
+
+void group_commit::share_written(const round_ptr& current, share& part) {
+  if (!current->overlaps) return answer_share(*current, part);
+  pool_.post([this, current, &part] { sync_share(part); },
+             [this, current, &part] { answer_share(*current, part); });
+  std::lock_guard lock{mutex_};
+  if (--current->unwritten > 0) return;
+  writing_ = false;
+  post_round_if_due();
+}
+
+void group_commit::sync_share(share& part) {
+  if (part.uses_journal) sync_journal(part);
+  for (auto* r : part.to_sync)
+    sync(*r);
+  for (auto* r : part.requests)
+    r->log.reset();
+}
+
+void group_commit::answer_share(round& current, share& part) {
   {
     std::lock_guard lock{mutex_};
-    // A log's second request waits for the next round.
-    std::set<const partition_log*> seen;
-    std::vector<request> later;
-    for (auto& r : waiting_)
-      (seen.insert(r.log.get()).second ? current->requests : later).push_back(std::move(r));
-    waiting_ = std::move(later);
-    ++counters_.rounds;
-    for (auto& r : current->requests) {
-      counters_.frames += r.frames.size();
-      counters_.bytes += r.bytes;
-    }
+    for (const auto* r : part.requests)
+      if (auto found = in_flight_.find(r->of); --found->second == 0) in_flight_.erase(found);
   }
-  current->unanswered = current->requests.size();
-  check_space(*current);
-  run_unsynced(current);
-  uint64_t bytes = 0;
-  for (auto* r : current->to_commit)
-    bytes += r->bytes;
-  auto logs = current->to_commit.size();
-  bool pays = logs >= settings_.journal_from_logs && bytes <= logs * settings_.journal_bytes_per_log_max;
-  if (pays && journal_->usable() && !journal_->full() && !refusing())
-    run_journal(*current);
-  else
-    run_files(current);
+  together([&] {
+    for (auto* r : part.requests)
+      std::exchange(r->done, nullptr)(std::move(r->outcome));
+    std::lock_guard lock{mutex_};
+    if (--current.unanswered > 0) return;
+    --rounds_;
+    if (!current.overlaps) writing_ = false;
+  });
 }
 
 // -- room on the disk ---
@@ -137,7 +206,7 @@ std::optional<error> group_commit::short_of_space(uint64_t bytes) const {
                                   + " are kept in reserve"};
 }
 
-// Refuses what does not fit; answers it with this job.
+// Refuses what does not fit.
 void group_commit::check_space(round& current) {
   uint64_t bytes = 0;
   for (auto& r : current.requests)
@@ -156,12 +225,9 @@ void group_commit::check_space(round& current) {
     auto is_marker = [](const frame_input& frame) { return read_marker(frame.batch).has_value(); };
     // Retention waits for markers.
     if (!refused || r.log->may_use_reserve()
-        || (!r.frames.empty() && std::ranges::all_of(r.frames, is_marker))) {
-      current.to_commit.push_back(&r);
+        || (!r.frames.empty() && std::ranges::all_of(r.frames, is_marker)))
       continue;
-    }
     PESSOA_PROBE("full_disk_refused");
-    current.own.push_back(&r);
     r.outcome = {*refused, r.log->generation()};
     r.log.reset();
     std::lock_guard lock{mutex_};
@@ -204,56 +270,20 @@ void group_commit::probe_space() const {
   refusing_.reset();
 }
 
-// -- without a sync ---
-
-// They do not wait for the syncs of others.
-void group_commit::run_unsynced(const std::shared_ptr<round>& current) {
-  auto& all = current->to_commit;
-  auto late =
-      std::stable_partition(all.begin(), all.end(), [](auto* r) { return r->log->unsynced_max() == 0s; });
-  if (late == all.end()) return;
-  current->unsynced.assign(late, all.end());
-  all.erase(late, all.end());
-  auto commit_all = [this, current] {
-    for (auto* r : current->unsynced)
-      commit_one(*r);
-  };
-  if (all.empty()) {
-    current->own.insert(current->own.end(), current->unsynced.begin(), current->unsynced.end());
-    return commit_all();
-  }
-  pool_.post(commit_all, [this, current] {
-    for (auto* r : current->unsynced)
-      answer(*r);
-    answered(*current, current->unsynced.size());
-  });
-}
-
 // -- the files path ---
 
-void group_commit::run_files(const std::shared_ptr<round>& current) {
-  // This job takes the first log, others the rest: their syncs overlap.
-  if (current->to_commit.empty()) return;
-  current->own.push_back(current->to_commit[0]);
-  for (size_t i = 1; i < current->to_commit.size(); ++i) {
-    auto* r = current->to_commit[i];
-    pool_.post([this, current, r] { commit_one(*r); },
-               [this, current, r] {
-                 answer(*r);
-                 answered(*current, 1);
-               });
+// All are written before the first sync, so that the disk gets their data together.
+void group_commit::write_to_files(share& part) {
+  for (auto* r : part.requests) {
+    if (!r->log || !write(*r)) continue;
+    if (auto end = r->log->end_without_sync()) {
+      r->outcome.durable_end = *end;
+      continue;
+    }
+    part.to_sync.push_back(r);
+    if (auto handle = r->log->background_sync(); handle && part.requests.size() > 1)
+      handle->start_write_back();
   }
-  commit_one(*current->to_commit[0]);
-}
-
-void group_commit::commit_one(request& r) {
-  if (write(r)) {
-    if (auto end = r.log->end_without_sync())
-      r.outcome.durable_end = *end;
-    else
-      sync(r);
-  }
-  r.log.reset();
 }
 
 bool group_commit::write(request& r) {
@@ -261,10 +291,11 @@ bool group_commit::write(request& r) {
   auto written = r.log->write(r.frames);
   write_times_.add(time_.now() - begin);
   r.outcome.generation = r.log->generation();
+  r.end = r.log->log_end();
   r.frames.clear();
   if (written.ok()) return true;
   r.outcome.durable_end = written.error();
-  count_failure();
+  if (written.error().code != ec::internal) count_failure(); // that one comes behind a refused commit
   return false;
 }
 
@@ -272,6 +303,9 @@ void group_commit::sync(request& r) {
   auto begin = time_.now();
   r.outcome.durable_end = r.log->sync();
   sync_times_.add(time_.now() - begin);
+  // The sync may have covered a part of the next commit, which a full disk can still undo.
+  if (r.outcome.durable_end.ok()) r.outcome.durable_end = std::min(*r.outcome.durable_end, r.end);
+  if (r.follows) PESSOA_PROBE("commits_overlapped");
   std::lock_guard lock{mutex_};
   ++counters_.segment_syncs;
   if (!r.outcome.durable_end.ok()) ++counters_.failures;
@@ -285,8 +319,7 @@ void group_commit::count_failure() {
 commit_counters group_commit::counters() const {
   std::lock_guard lock{mutex_};
   auto all = counters_;
-  for (auto& r : waiting_)
-    all.queued_bytes += r.bytes;
+  all.queued_bytes = waiting_bytes_;
   all.sync_micros_histogram = sync_times_.counts();
   all.write_micros_histogram = write_times_.counts();
   return all;

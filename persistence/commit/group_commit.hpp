@@ -1,8 +1,8 @@
-// The commit service behind commit_service.hpp: a queue, and one round at a time over the pool.
+// The commit service behind commit_service.hpp: a queue, and its rounds on the pool.
 //
-// A round takes everything that waits. Each of its pool jobs holds the round, so that a pool which drops its
-// jobs drops the round and every answer in it, unrun. Files path: group_commit.cpp. Journal path:
-// group_commit_journal.cpp.
+// A round takes everything that waits, and divides it into shares, which are written, synced and answered side by side.
+// Only one round writes at a time. Each pool job holds its round, so that a pool which drops its jobs drops the round and
+// every answer in it, unrun. Files path: group_commit.cpp. Journal path: group_commit_journal.cpp.
 #pragma once
 
 #include "persistence/commit/commit_service.hpp"
@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <map>
 #include <mutex>
 
 namespace pessoa::persistence {
@@ -28,6 +29,7 @@ public:
   result<void> recovery_complete() override;
   void commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
               std::function<void(commit_outcome)> done) override;
+  void together(const std::function<void()>& requests) override;
   result<void> flush() override;
   result<void> detach(partition_log& log) override;
   [[nodiscard]] commit_counters counters() const override;
@@ -41,7 +43,18 @@ private:
     std::vector<frame_input> frames;
     std::function<void(commit_outcome)> done;
     uint64_t bytes = 0;
+    const partition_log* of = nullptr; // outlasts the loan; only compared
+    bool follows = false;              // an earlier commit of its log is in flight
+    offset end{0};                     // once it is written
     commit_outcome outcome{offset{0}, 0};
+  };
+  struct share {
+    std::vector<request*> requests; // without a log: refused
+    bool uses_journal = false;
+    // -- once it is written ---
+    std::vector<request*> to_sync = {};
+    std::vector<request*> journalled = {};
+    std::vector<journal::entry> entries = {}; // one for each of `journalled`
   };
   // One per posted job; the destructor of the service waits until there is none.
   class job_count {
@@ -64,24 +77,27 @@ private:
     explicit round(const group_commit& service) : alive(service) {}
     job_count alive;
     std::vector<request> requests;
-    std::vector<request*> to_commit; // those that were not refused
-    std::vector<request*> unsynced;  // of them, those that may be answered without a sync
-    std::vector<request*> own;       // those that the round's first job answers
-    std::atomic<size_t> unanswered{0};
+    std::vector<share> shares;
+    bool overlaps = false;                // the next round may be written while this one is synced
+    size_t unwritten = 0, unanswered = 0; // shares; under mutex_
   };
+  using round_ptr = std::shared_ptr<round>;
 
-  void post_round();
-  void run_round(const std::shared_ptr<round>& current);
-  void run_unsynced(const std::shared_ptr<round>& current);
-  void run_files(const std::shared_ptr<round>& current);
-  void run_journal(round& current);
+  void post_round_if_due();
+  void take_waiting(round& current);
+  void divide(round& current) const;
+  void run_round(const round_ptr& current);
+  void run_share(const round& current, share& part);
+  void share_written(const round_ptr& current, share& part);
+  void write_to_files(share& part);
+  void write_for_journal(share& part);
+  void sync_share(share& part);
+  void sync_journal(share& part);
+  void answer_share(round& current, share& part);
   void trim();
   void trim_if_wanted();
-  void commit_one(request& r);
   bool write(request& r);
   void sync(request& r);
-  void answer(request& r);
-  void answered(round& current, size_t count);
   void count_failure();
   void check_space(round& current);
   void probe_soon() const;
@@ -97,7 +113,10 @@ private:
   mutable std::mutex mutex_;
   mutable std::condition_variable idle_;
   std::vector<request> waiting_;
-  bool running_ = false;
+  uint64_t waiting_bytes_ = 0;
+  size_t rounds_ = 0;    // in flight
+  bool writing_ = false; // one of them, or it does not overlap
+  std::map<const partition_log*, int> in_flight_;
   bool stopping_ = false;
   mutable size_t jobs_ = 0;
   mutable std::optional<error> refusing_;

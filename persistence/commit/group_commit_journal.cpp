@@ -5,19 +5,17 @@
 
 namespace pessoa::persistence {
 
-void group_commit::run_journal(round& current) {
-  std::vector<journal::entry> entries;
-  std::vector<request*> journalled;
-  entries.reserve(current.to_commit.size());
-  for (auto* r : current.to_commit) {
-    current.own.push_back(r);
+void group_commit::write_for_journal(share& part) {
+  part.entries.reserve(part.requests.size());
+  for (auto* r : part.requests) {
     auto base = r->log->log_end();
     auto count = static_cast<uint32_t>(r->frames.size());
     if (!write(*r)) continue;
     auto handle = r->log->background_sync();
     // If the segment lacked frames below these, there would be a hole between it and the journal.
-    if (!handle || count == 0 || r->log->durable_end() < base) {
-      sync(*r);
+    const bool may_leave_hole = r->follows || r->log->durable_end() < base;
+    if (!handle || count == 0 || may_leave_hole) {
+      part.to_sync.push_back(r);
       continue;
     }
     journal::entry entry;
@@ -28,9 +26,14 @@ void group_commit::run_journal(round& current) {
     entry.record.end = r->log->log_end();
     entry.frames = r->log->last_written_frames();
     entry.log = std::move(handle);
-    entries.push_back(std::move(entry));
-    journalled.push_back(r);
+    part.entries.push_back(std::move(entry));
+    part.journalled.push_back(r);
   }
+}
+
+void group_commit::sync_journal(share& part) {
+  auto entries = std::move(part.entries);
+  const auto& journalled = part.journalled;
   auto begin = time_.now();
   auto written = entries.empty() ? result<uint64_t>{uint64_t{0}} : journal_->append(entries);
   if (!entries.empty()) {
@@ -52,8 +55,6 @@ void group_commit::run_journal(round& current) {
       sync(r); // the journal is over, the segments are not
     }
   }
-  for (auto* r : current.to_commit)
-    r->log.reset();
   trim_if_wanted();
 }
 

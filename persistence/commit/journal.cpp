@@ -116,7 +116,7 @@ result<uint64_t> journal::write(std::vector<entry>& round) {
       if (entry.record.kind == journal_kind::frames) to->holds[entry.record.key] = true;
   }
   PESSOA_PROBE("journal_written");
-  PESSOA_CHECK(to->open->write_at(to->size, parts));
+  PESSOA_CHECK(write_with_write_back(*to->open, to->size, parts));
   PESSOA_CHECK(to->open->sync());
   std::lock_guard lock{mutex_};
   to->size += bytes;
@@ -224,6 +224,7 @@ result<bool> journal::step(bool keep_spares) {
     // before it, and these frames were.
     auto known = behind->second.log->synced_end();
     bool must_sync = !known.ok() || *known < behind->second.end;
+    if (must_sync && !behind->second.written_back) write_back_next_logs(*oldest);
     auto synced = must_sync ? behind->second.log->sync() : known;
     std::lock_guard lock{mutex_};
     if (!synced.ok()) {
@@ -240,6 +241,20 @@ result<bool> journal::step(bool keep_spares) {
   bytes_ -= oldest->room;
   files_.pop_front();
   return true;
+}
+
+void journal::write_back_next_logs(file& oldest) {
+  constexpr size_t logs_max = 64;
+  std::vector<lean> next;
+  {
+    std::lock_guard lock{mutex_};
+    for (auto at = oldest.leans.begin(); at != oldest.leans.end() && next.size() < logs_max; ++at) {
+      at->second.written_back = true;
+      next.push_back(at->second);
+    }
+  }
+  for (const auto& each : next)
+    if (auto known = each.log->synced_end(); known.ok() && *known < each.end) each.log->start_write_back();
 }
 
 // Durably and in order: a file that came back after a crash could bring back a deleted log.

@@ -65,6 +65,7 @@ private:
   struct lean {
     offset end;
     std::shared_ptr<segment_sync> log;
+    bool written_back = false; // its write-back was started
   };
   struct file {
     uint64_t number;
@@ -86,6 +87,7 @@ private:
                                                  const std::optional<spare>& old);
   result<uint64_t> write(std::vector<entry>& round);
   result<bool> step(bool keep_spares);
+  void write_back_next_logs(file& oldest);
   result<void> remove(const file& oldest, bool keep_spare);
   [[nodiscard]] std::string path(uint64_t number) const {
     return directory_ + "/" + journal_file_name(number);

@@ -2,6 +2,20 @@
 
 namespace pessoa::persistence {
 
+result<void> write_with_write_back(random_file& file, uint64_t position, std::span<const byte_view> parts) {
+  constexpr size_t piece_bytes_min = 256u << 10;
+  while (!parts.empty()) {
+    size_t count = 0, bytes = 0;
+    for (; count < parts.size() && bytes < piece_bytes_min; ++count)
+      bytes += parts[count].size();
+    PESSOA_CHECK(file.write_at(position, parts.first(count)));
+    position += bytes;
+    parts = parts.subspan(count);
+    if (bytes >= piece_bytes_min) file.start_write_back();
+  }
+  return {};
+}
+
 std::string parent_directory(const std::string& path) {
   auto end = path.find_last_not_of('/');
   if (end == std::string::npos) return path.empty() ? "." : "/";

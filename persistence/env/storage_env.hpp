@@ -42,6 +42,8 @@ public:
   virtual result<void> sync() = 0;
   // A hint: the disk may begin to write what is not synced. Promises nothing; the next sync reports errors.
   virtual void start_write_back() {}
+  // A hint: it is read from the disk in order, so more read-ahead pays.
+  virtual void expect_sequential_reads() {}
   virtual result<void> truncate(uint64_t size) = 0;
   virtual result<uint64_t> size() const = 0;
 
@@ -92,6 +94,9 @@ public:
   // A text that differs between a file and any copy of it; empty: unknown.
   [[nodiscard]] virtual std::string fingerprint(const std::string& /*path*/) { return {}; }
 
+  // A hint: the page cache need not keep the bytes [begin, end) of a file. Those that are not synced may stay.
+  virtual void evict(const std::string& /*path*/, uint64_t /*begin*/, uint64_t /*end*/) {}
+
   // An exclusive lock on a file that dies with the process. ec::directory_in_use when another holds it.
   class lock {
   public:
@@ -130,6 +135,9 @@ private:
 
 // Turns LevelDB's status into an error; codes that to_status() put there survive.
 error to_error(const leveldb::Status& status);
+
+// As write_at, for data that will be synced next: the disk begins with the first parts while the later ones are copied.
+result<void> write_with_write_back(random_file& file, uint64_t position, std::span<const byte_view> parts);
 
 // "a/b" of "a/b/c"; "." where there is none, "/" of "/a".
 std::string parent_directory(const std::string& path);

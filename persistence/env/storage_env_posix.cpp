@@ -132,6 +132,9 @@ public:
   // Without the flags that wait, the call leaves a write error for fdatasync to report.
   void start_write_back() override { (void)::sync_file_range(*fd_, 0, 0, SYNC_FILE_RANGE_WRITE); }
 
+  // Not POSIX_FADV_WILLNEED, which reads into single pages: that costs more than three times the CPU.
+  void expect_sequential_reads() override { (void)::posix_fadvise(*fd_, 0, 0, POSIX_FADV_SEQUENTIAL); }
+
   result<void> truncate(uint64_t size) override {
     int done;
     do
@@ -249,6 +252,20 @@ public:
     if (::statvfs(path.c_str(), &about) != 0) return failure("free space of", path, errno);
     uint64_t unit = about.f_frsize;
     return space_info{about.f_bavail * unit, about.f_blocks * unit};
+  }
+
+  // The kernel keeps a folio that reaches over either end, so the range starts early enough to cover one that the
+  // previous call has left. The last partial page stays, or the next append would have to read it.
+  void evict(const std::string& path, uint64_t begin, uint64_t end) override {
+    constexpr uint64_t folio_bytes_max = 2u << 20;
+    static const auto page_bytes = static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+    begin -= begin % folio_bytes_max;
+    end -= end % page_bytes;
+    if (begin >= end) return; // a length of 0 would mean the whole file
+    descriptor fd{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+    if (fd.ok())
+      (void)::posix_fadvise(*fd, static_cast<off_t>(begin), static_cast<off_t>(end - begin),
+                            POSIX_FADV_DONTNEED);
   }
 
   result<std::unique_ptr<lock>> lock_exclusively(const std::string& path) override {

@@ -33,7 +33,8 @@ result<offset> sync_segments(shared_log& log) {
     PESSOA_PROBE("sync_failed");
     // A sync that finds no space fails like any other: the kernel drops the pages, and the next sync succeeds
     // without them. The code disk_full would let the log go on, as after a write that did not fit.
-    return error{ec::storage_failed, synced.error().message};
+    // Under the lock, so that a sync that waits for this one fails too.
+    return log.fail({ec::storage_failed, synced.error().message});
   }
   {
     mutex_lock lock{log.mutex};
@@ -67,6 +68,14 @@ result<offset> background_log_sync::sync() {
   auto synced = sync_segments(*log_);
   if (!synced.ok()) return log_->fail(synced.error());
   return synced;
+}
+
+void background_log_sync::start_write_back() {
+  mutex_lock attached{mutex_};
+  if (log_ == nullptr) return;
+  const auto active = log_->active_segment().file;
+  if (!active->is_open()) return; // it was synced before it was closed
+  if (auto file = active->file()) (*file)->start_write_back();
 }
 
 result<offset> background_log_sync::synced_end() {

@@ -17,6 +17,7 @@ public:
   explicit background_log_sync(shared_log& log) : log_(&log) {}
 
   result<offset> sync() override;
+  void start_write_back() override;
   result<offset> synced_end() override;
   // Before the log is destroyed. Waits for a running sync.
   void detach();

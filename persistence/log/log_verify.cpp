@@ -42,6 +42,8 @@ result<void> verify_log(const shared_log& log, verify_cursor& cursor, uint64_t b
   auto defect = walked->defect == frame_defect::none && !advanced ? frame_defect::incomplete : walked->defect;
   if (defect != frame_defect::none)
     return error{ec::corrupt_data, describe_damage(*current.file, walked->position, defect)};
+  if (auto* cache = log.current_settings().cache)
+    cache->read(current.file, {start.position, walked->position});
   cursor.bytes_read += walked->position - start.position;
   cursor.position = walked->position;
   cursor.next = *walked->next;

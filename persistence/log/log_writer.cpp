@@ -28,6 +28,7 @@ int64_t segment_age_max_ms(const log_settings& settings, const partition_key& ke
 // -- append ---
 
 result<void> log_writer::write(const std::vector<frame_input>& frames) {
+  std::lock_guard writing{commit_mutex_};
   written_.clear();
   PESSOA_CHECK(log_.check_writable());
   PESSOA_TRY(auto batches, check(frames));
@@ -170,16 +171,25 @@ result<void> log_writer::write_frames(std::span<const checked_batch> batches, co
       written_.push_back(piece);
     }
   }
-  PESSOA_CHECK(file->write_at(active.facts.size, parts));
+  const auto position = active.facts.size;
+  const bool syncs_later = settings.flush_messages > 1;
+  const auto written =
+      syncs_later ? file->write_at(position, parts) : write_with_write_back(*file, position, parts);
+  PESSOA_CHECK(written);
   for (auto& view : views)
     tail_.add_frame(active, view, active.facts.size, settings);
   tail_.last_crc = previous_crc;
   log_.producers.apply(views);
-  mutex_lock lock{log_.mutex};
-  log_.segments.active().facts = active.facts;
-  log_.log_end = active.facts.end;
-  for (auto& view : views)
-    if (log_.epochs.note(view.header.epoch, view.header.base)) log_.epochs_saved = false;
+  {
+    mutex_lock lock{log_.mutex};
+    log_.segments.active().facts = active.facts;
+    log_.log_end = active.facts.end;
+    for (auto& view : views)
+      if (log_.epochs.note(view.header.epoch, view.header.base)) log_.epochs_saved = false;
+  }
+  // Recovery tolerates no sync beside it.
+  if (settings.cache != nullptr && !recovering_)
+    settings.cache->written(active.file, {position, active.facts.size}, active.facts.end, log_.background);
   return {};
 }
 
@@ -286,13 +296,14 @@ result<void> log_writer::add_segment(offset base) {
 result<offset> log_writer::sync() {
   PESSOA_CHECK(log_.check_writable());
   auto synced = sync_segments(log_);
-  written_.clear();
   if (!synced.ok()) return log_.fail(synced.error());
-  snapshot_producers_if_due();
+  // Beside the next write it is left to that commit, and the answer does not wait.
+  if (std::unique_lock idle{commit_mutex_, std::try_to_lock}) after_durable();
   return synced;
 }
 
 std::optional<offset> log_writer::end_without_sync() {
+  std::lock_guard writing{commit_mutex_};
   mutex_lock lock{log_.mutex};
   if (log_.log_end.value() - log_.synced_end.value() >= log_.settings.flush_messages) return std::nullopt;
   if (transactional_end_ > log_.synced_end) return std::nullopt;
@@ -301,29 +312,49 @@ std::optional<offset> log_writer::end_without_sync() {
 }
 
 void log_writer::note_durable_in_journal(offset end) {
+  {
+    mutex_lock lock{log_.mutex};
+    log_.durable_end = std::max(log_.durable_end, std::min(end, log_.log_end));
+  }
+  std::unique_lock idle{commit_mutex_, std::try_to_lock};
+  if (!idle) return;
   for (auto& piece : written_)
     journalled_bytes_ += piece.size();
   if (journalled_bytes_ >= write_back_bytes) {
     journalled_bytes_ = 0;
     if (auto file = log_.active_segment().file->file()) (*file)->start_write_back();
   }
+  after_durable();
+}
+
+void log_writer::after_durable() {
   written_.clear();
-  {
-    mutex_lock lock{log_.mutex};
-    log_.durable_end = std::max(log_.durable_end, std::min(end, log_.log_end));
-  }
   snapshot_producers_if_due();
 }
 
 // -- producer snapshots ---
 
 void log_writer::snapshot_producers_if_due() {
-  if (!recovering_ && log_.producers.snapshot_is_due(log_.current_settings(), log_.directory.key().index))
-    snapshot_producers();
+  const auto settings = log_.current_settings();
+  if (recovering_ || !log_.producers.snapshot_is_due(settings, log_.directory.key().index)) return;
+  // The size bounds the pause too, because the wall clock may stand still or go back.
+  constexpr uint64_t intervals_per_pause_max = 64;
+  const bool pauses =
+      log_.active_segment().facts.last_append - snapshot_time_ < settings.producer_snapshot_pause_ms
+      && log_.producers.lag().replay_bytes < intervals_per_pause_max * settings.producer_snapshot_bytes;
+  if (settings.producer_snapshot_pause_ms > 0 && pauses) return;
+  bool all_durable = false;
+  {
+    mutex_lock lock{log_.mutex};
+    all_durable = log_.durable_end == log_.log_end;
+  }
+  // The table includes the next commit, if that is written already. Its own sync reports an error.
+  if (all_durable || sync_segments(log_).ok()) snapshot_producers();
 }
 
 void log_writer::snapshot_producers() {
-  log_.producers.expire(log_.active_segment().facts.last_append, log_.current_settings());
+  snapshot_time_ = log_.active_segment().facts.last_append;
+  log_.producers.expire(snapshot_time_, log_.current_settings());
   // A failed snapshot only makes the next start slower.
   if (!save_producers(false).ok()) return;
   PESSOA_PROBE("producers_saved");

@@ -1,5 +1,6 @@
 // Appends frames to the active segment of a log, rolls it, and writes the snapshots and the checkpoint that
-// shorten the next start. One caller at a time; everything blocks.
+// shorten the next start. One caller at a time, but sync() and note_durable_in_journal() may run beside write().
+// Everything blocks.
 #pragma once
 
 #include "persistence/log/segment_tail.hpp"
@@ -66,15 +67,19 @@ private:
   result<void> write_frames(std::span<const checked_batch> batches, const log_settings& settings);
   [[nodiscard]] undo_point current_undo_point() const;
   result<void> undo(const undo_point& before);
+  void after_durable();
   void snapshot_producers_if_due();
   void snapshot_producers();
   void prepare_for_idle();
 
   shared_log& log_;
+  // Held by a write, and by what follows a sync. Taken before the locks of the log.
+  std::mutex commit_mutex_;
   segment_tail tail_;
   std::vector<bytes> written_;    // of the last write, until it is durable
   uint64_t journalled_bytes_ = 0; // since the last write-back began
   offset transactional_end_{0};   // never acknowledged without a sync
+  timestamp snapshot_time_{0};    // the append time of the last producer snapshot
   bool recovering_ = true;
 };
 

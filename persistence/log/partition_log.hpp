@@ -4,8 +4,8 @@
 // at a time, lends it to an epoch and gets it back. Indexes, lineage and producer snapshots lie beside the
 // segments and are rebuilt from them when in doubt. docs/formats/segment.md describes the files.
 //
-// Threads: write, sync, truncate, remove_before, roll and close are called by one thread at a time (one
-// commit job in flight per log); read, offset_for_time and the getters may run beside them.
+// Threads: write, sync, truncate, remove_before, roll and close are called by one thread at a time, except that
+// sync and note_durable_in_journal may run beside the next commit's write; read, offset_for_time and the getters may run beside them.
 //
 // Blocking: everything that says so touches files and belongs on the storage pool. Getters never block on
 // I/O.
@@ -47,6 +47,8 @@ struct epoch_start {
   friend bool operator==(const epoch_start&, const epoch_start&) = default;
 };
 
+class page_cache;
+
 struct log_settings {
   int64_t segment_bytes = 1ll << 30;
   int64_t segment_ms = 7ll * 24 * 3600 * 1000;
@@ -61,6 +63,9 @@ struct log_settings {
   // So many records, and for so long, may be acknowledged before they are synced; 1, 0: none.
   int64_t flush_messages = 1;
   int64_t flush_ms = 0;
+  // A busy log takes a producer snapshot at most this often, so a start may also have to read that much of it.
+  int64_t producer_snapshot_pause_ms = 0;
+  page_cache* cache = nullptr; // the node's; null: the kernel decides alone
 
   // These settings, with those of a topic over them.
   [[nodiscard]] log_settings with(const topic_config& config) const;
@@ -102,6 +107,8 @@ public:
   // Syncs all that was written before the call. The end that is now synced in the segments. Blocking. Errors:
   // storage_failed (the log has failed), not_found (the log is gone).
   virtual result<offset> sync() = 0;
+  // A hint before sync(): the syncs of many logs take less time when the disk has their data together. Blocking.
+  virtual void start_write_back() {}
   // The last known synced end, without I/O.
   [[nodiscard]] virtual result<offset> synced_end() = 0;
 };

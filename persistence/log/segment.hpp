@@ -6,6 +6,7 @@
 #pragma once
 
 #include "persistence/log/log_files.hpp"
+#include "persistence/log/page_cache.hpp"
 #include "persistence/log/segment_file.hpp"
 #include "persistence/log/segment_index.hpp"
 
@@ -28,6 +29,7 @@ public:
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] const std::string& index_path() const { return index_path_; }
   [[nodiscard]] segment_index& index() { return index_; }
+  [[nodiscard]] segment_pages& pages() { return pages_; }
 
   // Makes the file. Its name is durable after a sync of the directory. Error if it exists.
   result<void> create();
@@ -56,6 +58,7 @@ private:
   std::string path_;
   std::string index_path_;
   segment_index index_;
+  segment_pages pages_;
   mutable std::mutex mutex_;
   std::shared_ptr<segment_file> file_;
   bool synced_ =

@@ -23,6 +23,7 @@ public:
   result<size_t> read_at(uint64_t position, uint8_t* into, size_t size) const override;
   result<void> sync() override;
   void start_write_back() override { file_->start_write_back(); }
+  void expect_sequential_reads() override { file_->expect_sequential_reads(); }
   result<void> truncate(uint64_t size) override;
   result<uint64_t> size() const override;
 

@@ -11,7 +11,9 @@ namespace pessoa::persistence {
 
 segmented_log::segmented_log(log_directory directory, log_settings settings)
     : log_(std::move(directory), marks(), settings),
-      background_sync_(std::make_shared<background_log_sync>(log_)) {}
+      background_sync_(std::make_shared<background_log_sync>(log_)) {
+  log_.background = background_sync_;
+}
 
 segmented_log::~segmented_log() { background_sync_->detach(); }
 

@@ -23,6 +23,7 @@ struct shared_log {
   replica_marks& marks;
   producer_state producers;
   mutable transaction_index transactions{directory};
+  std::weak_ptr<segment_sync> background; // set before the first write
 
   // Never held over I/O.
   mutable checked_mutex mutex;

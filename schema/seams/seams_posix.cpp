@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <sys/random.h>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace pessoa {
@@ -44,9 +45,9 @@ public:
     PESSOA_ASSERT(threads > 0);
     name.resize(std::min<size_t>(name.size(), 12));
     for (size_t i = 0; i < threads; ++i) {
-      threads_.emplace_back([this, label = name + "-" + std::to_string(i)] {
+      threads_.emplace_back([this, &wake = wakes_.emplace_back(), label = name + "-" + std::to_string(i)] {
         pthread_setname_np(pthread_self(), label.c_str());
-        run();
+        run(wake);
       });
     }
   }
@@ -54,22 +55,27 @@ public:
     {
       std::lock_guard guard{mutex_};
       stopping_ = true;
+      for (auto* each : std::exchange(idle_, {}))
+        each->notify_one();
     }
-    wake_.notify_all();
     for (auto& thread : threads_)
       thread.join();
   }
 
   void post(std::function<void()> job, std::function<void()> done) override {
-    {
-      std::lock_guard guard{mutex_};
-      jobs_.push_back({std::move(job), std::move(done)});
-    }
+    std::unique_lock lock{mutex_};
+    jobs_.push_back({std::move(job), std::move(done)});
     // A thread in `done` is about to look for work, so it takes one job that it posts without a wake-up.
-    if (finishing_for_ == this)
+    if (finishing_for_ == this) {
       finishing_for_ = nullptr;
-    else
-      wake_.notify_one();
+      return;
+    }
+    if (idle_.empty()) return;
+    // The one that worked last: its stack and its share of the heap are still in the processor's cache.
+    auto* wake = idle_.back();
+    idle_.pop_back();
+    lock.unlock();
+    wake->notify_one();
   }
 
 private:
@@ -77,12 +83,16 @@ private:
     std::function<void()> job, done;
   };
 
-  void run() {
+  void run(std::condition_variable& wake) {
     for (;;) {
       work next;
       {
         std::unique_lock lock{mutex_};
-        wake_.wait(lock, [this] { return stopping_ || !jobs_.empty(); });
+        while (!stopping_ && jobs_.empty()) {
+          idle_.push_back(&wake);
+          wake.wait(lock);
+          std::erase(idle_, &wake); // after a spurious wake-up
+        }
         if (jobs_.empty()) return;
         next = std::move(jobs_.front());
         jobs_.pop_front();
@@ -97,7 +107,8 @@ private:
   static inline thread_local const thread_pool_posix* finishing_for_ = nullptr;
 
   std::mutex mutex_;
-  std::condition_variable wake_;
+  std::deque<std::condition_variable> wakes_; // one for each thread
+  std::vector<std::condition_variable*> idle_;
   std::deque<work> jobs_;
   bool stopping_ = false;
   std::vector<std::thread> threads_;

@@ -149,9 +149,10 @@ void node_checks::look_at_turns(const actors::leader_state& partition) {
   auto& seen = deletions_[leader.key()];
   if (waits == nullptr || waits != seen.deletion) {
     seen = {waits, leader.durable_end()};
-  } else if (leader.durable_end() > seen.since) {
+  } else if (leader.durable_end() > std::exchange(seen.since, leader.durable_end()) && ++seen.commits == 2) {
     world_.fail("deletions_have_their_turn",
-                to_string(leader.key()) + ": DeleteRecords still waits, although a commit has ended since");
+                to_string(leader.key())
+                    + ": DeleteRecords still waits, although two commits have ended since");
   }
 }
 

@@ -78,7 +78,8 @@ private:
   std::map<partition_key, served> epochs_;
   struct waiting {
     const void* deletion = nullptr;
-    offset since{0}; // what was on the leader's disk when it was first seen
+    offset since{0}; // what was on the leader's disk at the last look
+    int commits = 0; // that have ended since; two may have been in flight
   };
   std::map<partition_key, waiting> deletions_;
   struct disk_progress {

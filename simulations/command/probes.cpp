@@ -28,6 +28,9 @@ const named_list& probes() {
       {"retry_acknowledged", "a duplicate batch was acknowledged"},
       {"sequences_settled", "a producer renumbered its batches after one was lost"},
       // -- persistence ---
+      {"commits_overlapped", "a log's commit was written while the one before was in flight"},
+      {"cold_read", "a reader was behind the cached end of its log"},
+      {"synced_for_eviction", "a log was synced so that its pages could be evicted"},
       {"doubtful_frames_written_again", "frames not known to be synced were written again"},
       {"full_disk_ended", "there was room again after writes had been refused"},
       {"full_disk_refused", "a write was refused because the disk was nearly full"},

@@ -280,6 +280,48 @@ TEST_CASE_METHOD(replica_fixture, "replica: a full disk refuses what was not wri
   CHECK(third->front()->base == offset{0});
 }
 
+TEST_CASE_METHOD(replica_fixture, "replica: two commits are in flight at most, and a refusal undoes both",
+                 "[actors][partition]") {
+  env.commit_overlap_bytes = 1;
+  lead(0);
+  const std::vector heard{produce(leader(), "a"), produce(leader(), "b"), produce(leader(), "c")};
+  REQUIRE(commits.waiting.size() == 2);
+  if (GENERATE(false, true)) { // the second answer comes first
+    std::swap(commits.waiting[0], commits.waiting[1]);
+    commits.refuse({ec::internal, "a gap"});
+    run();
+    CHECK(heard[0]->empty());
+    commits.refuse({ec::disk_full, "12 bytes are free"});
+  } else {
+    commits.refuse({ec::disk_full, "12 bytes are free"});
+    run();
+    CHECK(heard[0]->empty());
+    commits.refuse({ec::internal, "a gap"});
+  }
+  run();
+  for (const auto& one : heard)
+    CHECK(one->at(0).error().code == ec::disk_full);
+  CHECK(commits.waiting.empty());
+  auto next = produce(leader(), "d");
+  commits.finish();
+  run();
+  CHECK(next->at(0)->base == offset{0});
+}
+
+TEST_CASE_METHOD(replica_fixture, "replica: a refused second commit leaves the first one stored",
+                 "[actors][partition]") {
+  env.commit_overlap_bytes = 1;
+  lead(0);
+  auto first = produce(leader(), "a"), second = produce(leader(), "b");
+  std::swap(commits.waiting.at(0), commits.waiting.at(1));
+  commits.refuse({ec::disk_full, "12 bytes are free"});
+  run();
+  commits.finish();
+  run();
+  CHECK(first->at(0)->base == offset{0});
+  CHECK(second->at(0).error().code == ec::disk_full);
+}
+
 // failures S6, R15: an error means unknown, and the first one ends the store.
 TEST_CASE_METHOD(replica_fixture,
                  "replica: a failed write takes the partition offline and is told as unknown",

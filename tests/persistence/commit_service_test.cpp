@@ -770,3 +770,55 @@ TEST_CASE_METHOD(service_fixture, "commit: the journal holds no frames behind ot
   start(5);
   CHECK(logs[0]->log_end() == offset{2});
 }
+
+TEST_CASE_METHOD(service_fixture, "commit: a second round is written before the first is synced",
+                 "[persistence][commit]") {
+  settings.overlap_bytes_min = 1;
+  settings.journal_from_logs = GENERATE(1, 100);
+  start(1);
+  auto first = commit(0);
+  pool.run_job();
+  pool.run_answer();
+  auto second = commit(0);
+  pool.run_job(1);
+  pool.run_answer();
+  auto third = commit(0);
+  CHECK(logs[0]->log_end() == offset{2});
+  CHECK(logs[0]->durable_end() == offset{0});
+  REQUIRE(pool.jobs() == 2); // the two syncs; the third round waits
+
+  SECTION("each is answered with its own end, in either order") {
+    pool.run_job(GENERATE(0, 1));
+    pool.run();
+    CHECK(first->outcome.durable_end.value() == offset{1});
+    CHECK(second->outcome.durable_end.value() == offset{2});
+    CHECK(third->outcome.durable_end.value() == offset{3});
+    crash();
+    start(1);
+    CHECK(logs[0]->log_end() == offset{3});
+  }
+  SECTION("a failed sync of the segment fails the later commits, although their sync would succeed") {
+    disk.faults().inject({sim::disk_operation::sync, sim::disk_fault::error, 1, 1, to_string(keys[0])});
+    pool.run();
+    CHECK(first->outcome.durable_end.ok() == (settings.journal_from_logs == 1));
+    CHECK_FALSE(second->outcome.durable_end.ok());
+    CHECK_FALSE(third->outcome.durable_end.ok());
+  }
+  SECTION("a power cut before the syncs is no loss") {
+    crash();
+    start(1);
+    CHECK_FALSE(logs[0]->failed());
+  }
+}
+
+TEST_CASE_METHOD(service_fixture, "commit: requests made together begin one round", "[persistence][commit]") {
+  start(2);
+  service->together([&] {
+    commit(0);
+    commit(1);
+    CHECK(pool.jobs() == 0);
+  });
+  pool.run();
+  CHECK(service->counters().rounds == 1);
+  CHECK(logs[1]->durable_end() == offset{1});
+}

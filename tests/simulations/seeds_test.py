@@ -22,7 +22,8 @@ CLUSTER_PLANTS = ["admit_who_lags", "fenced_stays_in_sync", "move_before_it_has_
                   "ignore_the_start_count", "elect_the_first_witness", "truncate_without_setting_aside", "first_election_by_majority",
                   "follow_any_history", "late_down_hits_next_process", "store_a_moved_commit", "found_by_majority",
                   "found_without_listening", "serve_before_formed", "trust_stored_addresses", "end_answered_early",
-                  "stale_marker_written", "unstable_offsets", "aborted_keys_replace", "transactions_not_synced"]
+                  "stale_marker_written", "unstable_offsets", "aborted_keys_replace", "transactions_not_synced",
+                  "second_commit_not_synced", "idle_partition_stays_idle"]
 
 
 def sim(*arguments):

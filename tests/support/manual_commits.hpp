@@ -15,7 +15,7 @@ public:
   result<void> recovery_complete() override { return {}; }
   void commit(std::shared_ptr<persistence::partition_log> log, std::vector<persistence::frame_input> frames,
               std::function<void(persistence::commit_outcome)> done) override {
-    PESSOA_ASSERT(std::none_of(waiting.begin(), waiting.end(), [&](auto& r) { return r.log == log; }));
+    PESSOA_ASSERT(std::count_if(waiting.begin(), waiting.end(), [&](auto& r) { return r.log == log; }) < 2);
     waiting.push_back({std::move(log), std::move(frames), std::move(done)});
   }
   result<void> flush() override { return {}; }

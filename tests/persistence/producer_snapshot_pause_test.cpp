@@ -1,0 +1,29 @@
+#include "persistence/log/log_files.hpp"
+#include "tests/support/log_fixture.hpp"
+
+using namespace pessoa;
+using namespace pessoa::tests;
+
+TEST_CASE_METHOD(log_fixture, "log: a busy log pauses between producer snapshots, up to a size",
+                 "[persistence]") {
+  settings.producer_snapshot_bytes = 1024;
+  settings.producer_snapshot_pause_ms = 1000;
+  open();
+  auto commit = [&](int count, int64_t time) {
+    for (int i = 0; i < count; ++i) {
+      append(1, 1, leader_epoch{0}, 200, timestamp{time});
+      log->sync().value();
+    }
+    offset newest{0};
+    for (const auto& name : disk.names_in(directory))
+      newest = std::max(
+          newest, persistence::parse_file_name(name, persistence::producers_suffix).value_or(offset{0}));
+    return newest;
+  };
+  const auto first = commit(20, 5000);
+  CHECK(first > offset{0});
+  CHECK(commit(20, 5999) == first);
+  const auto second = commit(1, 6000);
+  CHECK(second == offset{41});
+  CHECK(commit(600, 6000) > second);
+}
