@@ -26,6 +26,10 @@ pessoa_bench(restart SOURCES restart.cpp support/log_doubt.cpp support/processes
 pessoa_bench(compaction SOURCES compaction.cpp support/processes.cpp LINK pessoa_client)
 pessoa_bench(growth SOURCES growth.cpp support/processes.cpp LINK pessoa_client pessoa_kafka_codec)
 pessoa_bench(kafka_fetch SOURCES kafka_fetch.cpp support/processes.cpp LINK pessoa_kafka_codec)
+pessoa_bench(cold_reader SOURCES cold_reader.cpp support/processes.cpp)
+
+# A client for bench/compare.
+pessoa_bench(waiting_clients SOURCES waiting_clients.cpp support/processes.cpp LINK pessoa_kafka_codec)
 
 # Loaded into processes that are measured, by LD_PRELOAD.
 foreach(name slow_disk probe)

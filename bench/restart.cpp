@@ -9,17 +9,16 @@
 // memory and the median start may each grow 12 times, as in `growth`.
 #include "bench/support/command.hpp"
 #include "bench/support/log_doubt.hpp"
+#include "bench/support/page_cache.hpp"
 #include "bench/support/processes.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
-#include <fcntl.h>
 #include <filesystem>
 #include <stdexcept>
 #include <thread>
-#include <unistd.h>
 
 namespace {
 
@@ -85,16 +84,6 @@ double bytes_below(const std::string& directory) {
   return bytes;
 }
 
-void empty_cache_of(const std::string& directory) {
-  each_file(directory, [](const fs::path& path, double) {
-    int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (fd < 0) throw std::runtime_error("cannot open " + path.string());
-    bool done = fdatasync(fd) == 0 && posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED) == 0;
-    close(fd);
-    if (!done) throw std::runtime_error("cannot empty the cache of " + path.string());
-  });
-}
-
 std::vector<std::string> produce(const node_process& node, const arguments& o,
                                  std::vector<std::string> bound) {
   std::vector<std::string> words = {pessoa_binary(),
@@ -136,7 +125,7 @@ kill_figures look_at(const std::string& data, const arguments& o) {
   out.segments = bytes_in_doubt(data + "/metadata");
   for (auto& log : fs::directory_iterator{data + "/topics"})
     out.segments += bytes_in_doubt(log.path());
-  if (o.cold) empty_cache_of(data);
+  if (o.cold) evict_files_below(data);
   return out;
 }
 

@@ -1,5 +1,4 @@
-#!/usr/bin/python3
-"""Runs the same Kafka clients against Apache Kafka and Pessoa in turn, and prints a table of medians.
+"""Runs the same Kafka clients against Apache Kafka and Pessoa in turn, prints a table of medians, and draws it.
 
 The ratios in brackets compare with the first column. Above 1 is better, whatever the unit.
 """
@@ -13,6 +12,7 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
+from chart import draw
 from loads import Contestant, Figures, Loads
 from servers import Cluster
 
@@ -25,14 +25,27 @@ ROWS: dict[str, Callable[[Loads, Contestant], Figures]] = {
     "waiting-1": partial(Loads.waiting, clients=1),
     "waiting-16": partial(Loads.waiting, clients=16),
     "waiting-100": partial(Loads.waiting, clients=100),
+    "wide-10": partial(Loads.wide, partitions=10),
+    "wide-2000": partial(Loads.wide, partitions=2000),
+}
+CHART_LABELS = {
+    "flat-1: write, MB/s": "Write, 1 partition",
+    "flat-100: write, MB/s": "Write, 100 partitions",
+    "large-batches: write, MB/s": "Write, large batches",
+    "flat-1: read, MB/s": "Read, 1 partition",
+    "flat-100: read, MB/s": "Read, 100 partitions",
+    "waiting-1: records/s": "1 waiting client",
+    "waiting-16: records/s": "16 waiting clients",
+    "waiting-100: records/s": "100 waiting clients",
 }
 NEVER = str(2**63 - 1)  # Kafka's default of both settings
 MODES: dict[str, dict[str, str]] = {"synced": {}, "unsynced": {"flush.messages": NEVER, "flush.ms": NEVER}}
 
 
 def read_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("tools", type=Path, help="the directory with Kafka's jars and the clients (bench/README.md)")
+    parser = argparse.ArgumentParser(prog="bench/compare", description=__doc__)
+    parser.add_argument("--jars", required=True, help=argparse.SUPPRESS)
+    parser.add_argument("--chart", type=Path, default=Path("build/beside_kafka/chart.svg"), help="(default: %(default)s)")
     parser.add_argument("--pessoa", action="append", metavar="NAME=COMMAND",
                         help="a build or settings to measure; may be repeated (default: 'Pessoa=build/release/pessoa start')")
     parser.add_argument("--no-kafka", action="store_true", help="compare only the builds of Pessoa")
@@ -42,8 +55,6 @@ def read_arguments() -> argparse.Namespace:
     parser.add_argument("--rows", nargs="+", choices=ROWS, default=list(ROWS))
     parser.add_argument("--modes", nargs="+", choices=MODES, default=list(MODES))
     arguments = parser.parse_args()
-    if not (arguments.tools / "kafka" / "lib").is_dir():
-        parser.error(f"{arguments.tools} has no kafka/lib: bench/README.md says how to make this directory")
     if min(arguments.rounds, arguments.records) < 1:
         parser.error("--rounds and --records must be at least 1")
     if not all("=" in each for each in arguments.pessoa or []):
@@ -85,7 +96,8 @@ def print_line(title: str, values: list[float]) -> None:
 
 def main() -> None:
     arguments = read_arguments()
-    loads = Loads(arguments.tools, arguments.records)
+    loads = Loads(arguments.jars, arguments.records)
+    throughputs: dict[str, list[float]] = {}
     with ExitStack() as cleanup:
         contestants = start_contestants(arguments, loads, cleanup)
         print(f"| | {' | '.join(who.name for who in contestants)} |\n|---|{'---:|' * len(contestants)}")
@@ -97,8 +109,16 @@ def main() -> None:
                     runs[column].append(ROWS[row](loads, contestants[column]))
                     print(row, contestants[column].name, runs[column][-1], file=sys.stderr)
             for figure in runs[0][0]:
-                print_line(f"{row}: {figure}", [statistics.median(run[figure] for run in of_one) for of_one in runs])
+                title, medians = f"{row}: {figure}", [statistics.median(run[figure] for run in of_one) for of_one in runs]
+                print_line(title, medians)
+                if title in CHART_LABELS:
+                    throughputs[CHART_LABELS[title]] = medians
         print_line("resident memory at the end, MB", [who.cluster.resident_mb() for who in contestants])
+    if throughputs and len(contestants) > 1:
+        setup = "one node" if arguments.nodes == 1 else "three nodes, three replicas"
+        ordered = {label: throughputs[label] for label in CHART_LABELS.values() if label in throughputs}
+        arguments.chart.write_text(draw(f"Throughput against {contestants[0].name}, {setup}", [who.name for who in contestants], ordered))
+        print(f"the chart is in {arguments.chart}", file=sys.stderr)
 
 
 if __name__ == "__main__":

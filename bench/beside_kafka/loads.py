@@ -6,11 +6,11 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from pathlib import Path
 
 from servers import HOST, PATIENCE_SECONDS, Cluster
 
 RECORD_BYTES = 1024
+WAITING_CLIENTS = "build/release/bench/waiting_clients"
 Figures = dict[str, float]
 
 
@@ -37,10 +37,9 @@ class Contestant:
 
 
 class Loads:
-    def __init__(self, tools: Path, records: int) -> None:
-        self.jars = f"{tools}/classes:{tools}/kafka/lib/*"
+    def __init__(self, jars: str, records: int) -> None:
+        self.jars = jars
         self.java = ["java", "-Xms512M", "-Xmx1G", "-cp", self.jars]
-        self.bare_client = tools / "bin" / "thin"
         self.records = records
 
     def flat_out(self, who: Contestant, partitions: int, batch_bytes: int = 16384, read: bool = True) -> Figures:
@@ -56,23 +55,28 @@ class Loads:
             figures = {"write, MB/s": float(total[1]) * RECORD_BYTES / 1e6, "write, CPU s/GB": cpu / gigabytes}
             if read:
                 passes = 2  # the first one warms the client
-                text, cpu = who.measure(*self.java, "Perf", "consume", who.cluster.bootstrap, topic, partitions, self.records, passes)
-                figures |= {"read, MB/s": json.loads(text)["mb_s"][-1], "read, CPU s/GB": cpu / gigabytes / passes}
+                text, cpu = who.measure(*self.java, "Clients", "read", who.cluster.bootstrap, topic, partitions, self.records)
+                figures |= {"read, MB/s": json.loads(text)["mb_s"], "read, CPU s/GB": cpu / gigabytes / passes}
             return figures
 
     def steady(self, who: Contestant, partitions: int) -> Figures:
-        seconds, warm_up, linger_ms = 5, 3, 0
+        seconds, warm_up = 5, 3
         with who.topic(partitions) as topic:
-            text, _ = who.measure(*self.java, "Perf", "rate", who.cluster.bootstrap, topic, round(10e6 / RECORD_BYTES), seconds, warm_up,
-                                  RECORD_BYTES, linger_ms)
+            text, _ = who.measure(*self.java, "Clients", "steady", who.cluster.bootstrap, topic, round(10e6 / RECORD_BYTES), RECORD_BYTES,
+                                  seconds, warm_up)
             return {f"{key}, ms": json.loads(text)[key] for key in ("p50", "p99")}
 
+    def wide(self, who: Contestant, partitions: int) -> Figures:
+        seconds, warm_up = 4, 8
+        with who.topic(partitions) as topic:
+            text, _ = who.measure(*self.java, "Clients", "wide", who.cluster.bootstrap, topic, partitions, seconds, warm_up)
+            return {"p50, ms": json.loads(text)["p50"]}
+
     def waiting(self, who: Contestant, clients: int) -> Figures:
-        seconds, warm_up, record_bytes = 2, 0.3, 200
         # The bare client reads no metadata, so all its partitions need the same leader.
         partitions = 16 if len(who.cluster.processes) == 1 else 1
         with who.topic(partitions) as topic:
-            text, cpu = who.measure(self.bare_client, "sync", HOST, who.cluster.leader_port(topic), topic, partitions, clients,
-                                    record_bytes, seconds, warm_up)
+            text, cpu = who.measure(WAITING_CLIENTS, f"{HOST}:{who.cluster.leader_port(topic)}", topic, "--partitions", partitions,
+                                    "--clients", clients)
             seen = json.loads(text)
             return {"records/s": seen["per_s"], "CPU us/record": cpu * 1e6 / seen["requests"]}

@@ -34,6 +34,7 @@ public:
   kafka_wire(const kafka_wire&) = delete;
   kafka_wire& operator=(const kafka_wire&) = delete;
 
+  [[nodiscard]] int descriptor() const { return socket_; }
   void send(const std::vector<uint8_t>& message) {
     for (size_t sent = 0; sent < message.size();) {
       auto n = write(socket_, message.data() + sent, message.size() - sent);
