@@ -61,7 +61,7 @@ const named_list& checkers() {
         {"correct_clients_go_on", "no client gets an error that blames its request"},
         {"deleted_is_gone", "nothing is left on the disk of topics that were deleted"},
         {"deletions_have_their_turn",
-         "a removal of records waits for the commit that runs, and for no other"},
+         "a removal of records waits for the commits in flight, and for no other"},
         {"epoch_is_served_once",
          "an epoch of a partition has one leader, and later leaders have higher ones"},
         {expectations_check, "the run meets the 'expect' table of its scenario"},
