@@ -105,7 +105,8 @@ void log_reader::keep_few_open(const location& used) {
     previous = open_sealed_.lock();
     open_sealed_ = used.file;
   }
-  if (previous && previous != used.file) previous->release();
+  // A truncation may have made it active again. Closed with unsynced frames, it would hide a failed write-back.
+  if (previous && previous != used.file && previous != log_.active_segment().file) previous->release();
 }
 
 bool log_reader::is_empty_range(offset from, offset& limit) const {

@@ -12,6 +12,7 @@ pessoa_test(persistence
     log_rewrite_test.cpp
     log_transactions_test.cpp
     partition_log_test.cpp
+    reopened_segment_test.cpp
     page_cache_test.cpp
     producer_snapshot_pause_test.cpp
     set_aside_test.cpp
