@@ -147,6 +147,14 @@ void group_engine::subscribe(std::vector<std::string> topics) {
   place_ ? tell_topics() : join();
 }
 
+void group_engine::subscribe_bundles(std::vector<std::vector<std::string>> bundles) {
+  bundles_ = std::move(bundles);
+  std::vector<std::string> topics;
+  for (const auto& bundle : bundles_)
+    topics.insert(topics.end(), bundle.begin(), bundle.end());
+  subscribe(std::move(topics));
+}
+
 void group_engine::tell_topics() {
   told_topics_ = topics_;
   auto call = place_->member.subscribeRequest();
@@ -221,6 +229,9 @@ kj::Promise<group_engine::joining> group_engine::ask_to_join(std::shared_ptr<lin
   request.setGroup(text(config_.group));
   told_topics_ = topics_;
   write(topics_, request.initTopics(static_cast<unsigned>(topics_.size())));
+  auto bundles = request.initBundles(static_cast<unsigned>(bundles_.size()));
+  for (unsigned i = 0; i < bundles.size(); ++i)
+    write(bundles_[i], bundles.init(i, static_cast<unsigned>(bundles_[i].size())));
   request.setMemberId(text(member_));
   request.setInstanceId(text(config_.group_instance));
   request.setEpoch(epoch_);

@@ -57,6 +57,8 @@ public:
 
   // -- the loop ---
   void subscribe(std::vector<std::string> topics);
+  // Partitions of one number go to one member for all topics of a bundle, and come without offsets. Once.
+  void subscribe_bundles(std::vector<std::vector<std::string>> bundles);
   // Topics whose whole name matches; looked for again now and then.
   void subscribe(const std::regex& pattern);
   kj::Promise<result<bool>> commit(std::vector<group_position> processed);
@@ -112,6 +114,7 @@ private:
 
   // -- the loop ---
   std::vector<std::string> topics_, told_topics_;
+  std::vector<std::vector<std::string>> bundles_;
   std::optional<std::regex> pattern_;
   std::shared_ptr<place> place_;
   uint64_t life_ = 0; // of the membership; messages of an earlier one are ignored

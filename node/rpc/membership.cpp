@@ -1,6 +1,7 @@
 #include "node/rpc/membership.hpp"
 
 #include "api/groups.hpp"
+#include "api/operator_requests.hpp"
 #include "node/rpc/coordinator_route.hpp"
 #include "node/rpc/relayed_membership.hpp"
 #include "node/rpc/requests.hpp"
@@ -67,6 +68,8 @@ public:
   kj::Promise<void> subscribe(SubscribeContext context) override {
     auto topics = read_topics(context.getParams().getTopics());
     if (!topics) return fail(context, topics.error());
+    if (member_.has_bundles())
+      return fail(context, error{ec::invalid_argument, "a member with bundles cannot change its topics"});
     return unless_over(context, [&] { member_.subscribe(std::move(*topics)); });
   }
 
@@ -110,6 +113,7 @@ private:
     out.who.member = asked.member;
     if (!asked.instance.empty()) out.who.instance = asked.instance;
     out.rack = asked.rack;
+    out.bundles = asked.bundles;
     out.session = asked.session;
     out.release = asked.release;
     return out;
@@ -196,7 +200,8 @@ private:
     for (auto& [topic, partition] : parts)
       if (routes->find(topic) == nullptr && now() < until)
         return to_->after(pause).then([this, parts, until] { return assign(parts, until); });
-    if (parts.empty()) {
+    // Stable offsets would wait for a dead owner's transaction, which only the new owner can abort early.
+    if (parts.empty() || member_.has_bundles()) {
       send_assignment(parts, {}, *routes);
       return kj::READY_NOW;
     }
@@ -359,6 +364,9 @@ private:
 kj::Promise<void> join_group(const std::shared_ptr<rpc_caller>& caller, join_group_context context) {
   auto asked = read_join_group_request(context.getParams().getRequest());
   if (!asked) return fail(context, asked.error());
+  if (auto level = asked->bundles.empty() ? result<void>{} : api::check_upgraded(*caller->to.routes());
+      !level)
+    return fail(context, level.error());
   context.allowCancellation();
   auto routed = ensure_coordinator(*caller, asked->group);
   return routed.then([caller, context,

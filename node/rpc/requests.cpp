@@ -290,6 +290,23 @@ result<std::vector<std::string>> read_topics(capnp::List<capnp::Text>::Reader in
   return out;
 }
 
+static result<protocol::topic_bundles> read_bundles(capnp::List<capnp::List<capnp::Text>>::Reader in,
+                                                    const std::vector<std::string>& topics) {
+  const error mismatch{ec::invalid_argument, "each of the member's topics must be in exactly one bundle"};
+  if (in.size() == 0) return protocol::topic_bundles{};
+  std::set<std::string> left{topics.begin(), topics.end()};
+  protocol::topic_bundles out;
+  for (auto names : in) {
+    PESSOA_TRY(auto bundle, read_topics(names));
+    if (bundle.empty()) return mismatch;
+    for (const auto& topic : bundle)
+      if (left.erase(topic) == 0) return mismatch;
+    out.push_back(std::move(bundle));
+  }
+  if (!left.empty()) return mismatch;
+  return out;
+}
+
 result<join_group_request> read_join_group_request(wire::JoinGroupRequest::Reader in) {
   using namespace std::chrono_literals;
   constexpr size_t name_bytes_max = 4096; // of a group, a member, an instance, a rack
@@ -306,6 +323,7 @@ result<join_group_request> read_join_group_request(wire::JoinGroupRequest::Reade
   out.client_address = text_of(in.getClientAddress());
   if (out.group.empty()) return error{ec::invalid_argument, "the consumer group has no name"};
   PESSOA_TRY(out.topics, read_topics(in.getTopics()));
+  PESSOA_TRY(out.bundles, read_bundles(in.getBundles(), out.topics));
   PESSOA_CHECK(check_list(in.getHeld(), "partitions"));
   PESSOA_CHECK(check_entries(in.getHeld()));
   for (auto part : in.getHeld()) {

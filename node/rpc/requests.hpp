@@ -112,6 +112,7 @@ struct join_group_request {
   std::string group, member, instance, rack;
   std::string client_id, client_address; // as a relaying node reports them
   std::vector<std::string> topics;
+  protocol::topic_bundles bundles;
   protocol::topic_parts held;
   int32_t epoch = -1;
   duration session{}, release{};

@@ -1,6 +1,7 @@
 // The metadata with which classic members join, and the subscriptions in it.
 #include "protocol/group/classic_members.hpp"
 
+#include "protocol/group/partition_shares.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/records/consumer_assignment.hpp"
 
@@ -59,7 +60,8 @@ bool classic_members::has_same_subscription(const member& former, const join_gro
 bool classic_members::was_revoking(const member& former) const {
   if (header_.protocol_type != "consumer") return false;
   if (former.protocols.empty() && former.known.metadata.empty())
-    return header_.protocol.find("cooperative") != std::string::npos;
+    return header_.protocol.find("cooperative") != std::string::npos
+           || header_.protocol.starts_with(bundle_strategy_prefix);
   const auto subscription = read_consumer_subscription(metadata_of(former)).value_or(consumer_subscription{});
   for (const auto& [topic, indexes] : subscription.owned)
     for (const auto index : indexes)

@@ -10,7 +10,7 @@ namespace {
 
 constexpr duration pause = std::chrono::milliseconds{100}; // before a question is repeated
 constexpr std::string_view cooperative = "cooperative-sticky";
-// Kafka's names, the best first. The leading member here always assigns in one way, which suits all of them.
+// Kafka's names, the best first. Only "range" promises more than an even share: equal numbers stay together.
 constexpr std::string_view strategies[] = {cooperative, "range", "roundrobin"};
 
 partitions_by_topic by_topic(const topic_parts& parts) {
@@ -171,6 +171,7 @@ join_group group_member::join() const {
   auto said = write_consumer_subscription({topics_, by_topic(held_), generation_, options_.rack});
   for (auto name : strategies)
     out.protocols.push_back({std::string{name}, said});
+  if (has_bundles()) out.protocols = {{bundle_strategy(options_.bundles), said}};
   return out;
 }
 
@@ -191,8 +192,13 @@ sync_group group_member::sync(const topic_sizes& sizes, const replica_racks& rac
   }
   for (auto& [topic, size] : sizes_)
     size = sizes(topic);
-  auto known = [this](const std::string& topic) { return sizes_.at(topic); };
-  for (auto& [member, parts] : share_partitions(claims, known, racks))
+  auto known_or_none = [this](const std::string& topic) {
+    return sizes_.contains(topic) ? sizes_.at(topic) : 0;
+  };
+  const auto shares = has_bundles() ? share_bundles(claims, options_.bundles, known_or_none, racks)
+                      : by_range_   ? share_by_range(claims, known_or_none)
+                                    : share_partitions(claims, known_or_none, racks);
+  for (const auto& [member, parts] : shares)
     out.assignments.emplace_back(member, write_consumer_assignment(by_topic(parts)));
   return out;
 }
@@ -252,6 +258,11 @@ bool group_member::react(group_error why, instant now) {
                         + " in consumer group " + options_.group);
     return true;
   case group_error::inconsistent_group_protocol:
+    if (has_bundles()) {
+      end(ec::invalid_argument, "the members of consumer group " + options_.group
+                                    + " read other topics, or bundle them differently");
+      return true;
+    }
     end(ec::invalid_argument, "the members of consumer group " + options_.group
                                   + " use an assignor that this client does not support: let them use range,"
                                     " roundrobin or cooperative-sticky, and Kafka's classic protocol");
@@ -273,7 +284,8 @@ void group_member::heard_of(const group_joined& answer, instant now) {
   options_.who.member = answer.member;
   if (must_come_again) return;
   generation_ = answer.generation;
-  eager_ = answer.protocol != cooperative;
+  eager_ = answer.protocol != cooperative && !has_bundles();
+  by_range_ = answer.protocol == "range";
   members_ = answer.members;
   step_ = step::syncing;
 }

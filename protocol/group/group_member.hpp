@@ -32,6 +32,7 @@ struct member_options {
   std::string rack;                           // empty: unknown
   duration session = std::chrono::seconds{3}; // after its connection broke
   duration release = std::chrono::minutes{5}; // for giving partitions up
+  topic_bundles bundles = {};                 // none: each partition is assigned by itself
 };
 
 class group_member {
@@ -67,6 +68,7 @@ public:
 
   [[nodiscard]] const std::string& id() const { return options_.who.member; }
   [[nodiscard]] int32_t generation() const { return generation_; }
+  [[nodiscard]] bool has_bundles() const { return !options_.bundles.empty(); }
   [[nodiscard]] bool over() const { return step_ == step::over; }
   // Another member has its partitions, and the client has not given them up yet: its commits are refused.
   [[nodiscard]] bool lost() const { return lost_; }
@@ -107,9 +109,10 @@ private:
   std::vector<std::string> topics_;
   step step_ = step::joining;
   int32_t generation_;
-  bool eager_ = false; // members of the group give up everything before they join
-  bool lost_ = false;  // other members have its partitions: the client gives everything up, then joins anew
-  bool told_ = false;  // the client knows that it is in
+  bool eager_ = false;    // members of the group give up everything before they join
+  bool by_range_ = false; // the group has chosen that strategy
+  bool lost_ = false; // other members have its partitions: the client gives everything up, then joins anew
+  bool told_ = false; // the client knows that it is in
 
   topic_parts held_;    // by the client, as far as it was told and has not confirmed otherwise
   topic_parts leaving_; // of those: it was asked to give them up

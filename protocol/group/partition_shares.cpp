@@ -1,5 +1,7 @@
 #include "protocol/group/partition_shares.hpp"
 
+#include "schema/base/crc32c.hpp"
+
 #include <algorithm>
 #include <optional>
 #include <queue>
@@ -189,6 +191,36 @@ private:
 std::map<std::string, topic_parts> share_partitions(const std::vector<share_claim>& members,
                                                     const topic_sizes& sizes, const replica_racks& racks) {
   return sharing{members, sizes, racks}.run(false);
+}
+
+std::string bundle_strategy(const topic_bundles& bundles) {
+  std::set<std::string> lists;
+  for (const auto& bundle : bundles) {
+    std::string list;
+    for (const auto& topic : bundle)
+      list += topic + ',';
+    lists.insert(std::move(list));
+  }
+  std::string all;
+  for (const auto& list : lists)
+    all += list + ';';
+  return std::string{bundle_strategy_prefix} + std::to_string(crc32c(as_bytes(all)));
+}
+
+std::map<std::string, topic_parts> share_bundles(std::vector<share_claim> members,
+                                                 const topic_bundles& bundles, const topic_sizes& sizes,
+                                                 const replica_racks& racks) {
+  std::map<std::string, const std::vector<std::string>*> by_first;
+  for (const auto& bundle : bundles)
+    by_first.emplace(bundle.front(), &bundle);
+  for (auto& member : members)
+    std::erase_if(member.topics, [&](const auto& topic) { return !by_first.contains(topic); });
+  auto shares = share_partitions(members, sizes, racks);
+  for (auto& [member, share] : shares)
+    for (const auto& [first, partition] : topic_parts{share})
+      for (const auto& topic : *by_first.at(first))
+        if (partition < sizes(topic)) share.emplace(topic, partition);
+  return shares;
 }
 
 std::map<std::string, topic_parts> share_all_partitions(const std::vector<share_claim>& members,

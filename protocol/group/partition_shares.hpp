@@ -13,6 +13,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -40,7 +41,17 @@ std::map<std::string, topic_parts> share_partitions(const std::vector<share_clai
                                                     const topic_sizes& sizes,
                                                     const replica_racks& racks = {});
 
-// The same, for a coordinator that itself ensures one reader per partition: partitions that move are in the new owner's part
+// Topics whose partitions of one number belong to one member.
+using topic_bundles = std::vector<std::vector<std::string>>;
+// The only assignment strategy of members with these bundles. It is cooperative.
+inline constexpr std::string_view bundle_strategy_prefix = "pessoa-tasks-";
+std::string bundle_strategy(const topic_bundles& bundles);
+// Shares the first topic of each bundle as share_partitions() does; the other topics follow it.
+std::map<std::string, topic_parts> share_bundles(std::vector<share_claim> members,
+                                                 const topic_bundles& bundles, const topic_sizes& sizes,
+                                                 const replica_racks& racks = {});
+
+// The same as share_partitions(), for a coordinator that itself ensures one reader per partition: partitions that move are in the new owner's part
 // at once.
 std::map<std::string, topic_parts> share_all_partitions(const std::vector<share_claim>& members,
                                                         const topic_sizes& sizes,

@@ -81,6 +81,9 @@ struct JoinGroupRequest {
   rack @8 :Text;                 # where the client runs: it is given partitions with a replica there, where that is even
   clientId @9 :Text;             # these two are read only from a relaying node (Hello.relayed): the client that it speaks for
   clientAddress @10 :Text;
+  # Topics whose partitions of one number go to one member; together they are `topics`. All members must name the same. Such a
+  # member is assigned without offsets: it fences the former owner, and then asks stableOffsets.
+  bundles @11 :List(List(Text));
 }
 
 # On the member's side. Calls arrive in order; an answer to one does not hold up the next.

@@ -24,6 +24,7 @@ pessoa_test(node_rpc CAF
     peer_dispatch_test.cpp
     rpc_admin_test.cpp
     rpc_consumer_test.cpp
+    join_request_test.cpp
     rpc_producer_test.cpp
     rpc_many_test.cpp
     rpc_session_test.cpp

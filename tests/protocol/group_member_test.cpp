@@ -426,3 +426,21 @@ TEST_CASE("group member: a refused commit is not repeated while the group waits 
   auto& member = *w.clients[1].member;
   CHECK_FALSE(member.may_pass(group_error::illegal_generation, member.generation()));
 }
+
+TEST_CASE("group member: a leader assigns by range when the group has chosen that", "[group]") {
+  const instant now{1s};
+  const p::topic_sizes three = [](const std::string&) { return 3; };
+  p::group_member leader{{.group = "g"}, {"t", "u"}, {}, -1, now};
+  REQUIRE(leader.next(now, three).ask);
+  p::group_joined joined;
+  joined.member = "a";
+  joined.protocol = "range";
+  for (const auto* id : {"a", "b"}) {
+    joined.members.emplace_back().member = id;
+    joined.members.back().metadata = write_consumer_subscription({{"t", "u"}});
+  }
+  leader.answered(p::group_answer{joined}, now);
+  const auto sync = std::get<p::sync_group>(*leader.next(now, three).ask);
+  CHECK(read_consumer_assignment(sync.assignments.at(0).second)
+        == partitions_by_topic{{"t", {0, 1}}, {"u", {0, 1}}});
+}

@@ -188,3 +188,20 @@ TEST_CASE("shares: members give a newcomer only what is above their fair share",
     kept += parts.size();
   CHECK(kept == 900 - 900 / 11);
 }
+
+TEST_CASE("shares: the topics of a bundle follow its first, also when a partition moves", "[group]") {
+  const p::topic_bundles bundles{{"orders", "users"}, {"words"}};
+  const std::vector<std::string> topics{"orders", "users", "words"};
+  const auto known = sizes({{"orders", 2}, {"users", 2}, {"words", 2}});
+  auto got = p::share_bundles({{"a", topics, {}}}, bundles, known);
+  CHECK(got["a"].size() == 6);
+  for (int round = 0; round < 2; ++round)
+    got = p::share_bundles({{"a", topics, got["a"]}, {"b", topics, got["b"]}}, bundles, known);
+  CHECK(got["a"].size() + got["b"].size() == 6);
+  CHECK(!got["b"].empty());
+  for (const auto& [member, share] : got)
+    for (const int32_t partition : {0, 1})
+      CHECK(share.contains({"orders", partition}) == share.contains({"users", partition}));
+  CHECK(p::bundle_strategy(bundles) == p::bundle_strategy({bundles[1], bundles[0]}));
+  CHECK(p::bundle_strategy(bundles) != p::bundle_strategy({{"orders"}, {"users", "words"}}));
+}
