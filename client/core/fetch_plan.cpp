@@ -147,6 +147,7 @@ void fetch_plan::forget(part& p) {
   p.empty = 0;
   p.not_before = {};
   p.fetch_epoch = -1;
+  p.at_end_as_of.reset();
 }
 
 // A node that has no place for another waiting fetch answers at once (`parked-fetches-max`), and so it does when
@@ -281,6 +282,9 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
   }
   p.failures = 0;
   troubles_.clear();
+  p.end = answer->readable_end;
+  p.at_end_as_of.reset();
+  if (p.end >= 0 && std::max(p.fetch_next, answer->next_offset) >= p.end) p.at_end_as_of = p.asked_at;
   bool forward = answer->next_offset > p.fetch_next;
   if (answer->batches.empty()) {
     if (forward) {
@@ -395,6 +399,29 @@ std::optional<chunk> fetch_plan::take() {
   p.buffered -= taken.data.size(); // `buffered_` keeps it until release()
   line_up(p);
   return taken;
+}
+
+result<partition_read> fetch_plan::take_from(const topic_partition& at) {
+  auto& p = parts_.at(at);
+  partition_read out;
+  if (!p.chunks.empty()) {
+    const lining_up after{*this, p};
+    out.data = std::move(p.chunks.front());
+    p.chunks.pop_front();
+    p.buffered -= out.data->data.size();
+    if (!p.paused) buffered_ -= out.data->data.size();
+    p.position = out.data->next;
+  } else if (p.failure) {
+    const lining_up after{*this, p};
+    return *std::exchange(p.failure, std::nullopt);
+  }
+  if (p.chunks.empty() && p.position) {
+    p.position = p.fetch_next;
+    out.at_end_as_of = p.at_end_as_of;
+  }
+  out.position = p.position;
+  out.end = p.end;
+  return out;
 }
 
 bool fetch_plan::advance(const chunk& taken, int64_t position) {

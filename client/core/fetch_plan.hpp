@@ -47,7 +47,8 @@ struct fetched {
   int64_t high_watermark = -1;
   int64_t log_start = -1;
   int64_t next_offset = -1;
-  int32_t last_epoch = -1; // leader epoch of the last batch in it
+  int32_t last_epoch = -1;   // leader epoch of the last batch in it
+  int64_t readable_end = -1; // the last stable offset of a committed fetch, else the high watermark
 };
 
 // A piece of a partition that was fetched: whole batches, of which records below `from` are to be left out.
@@ -57,6 +58,15 @@ struct chunk {
   int64_t from = 0;
   int64_t next = 0; // where the partition goes on behind it
   bytes data;
+};
+
+// The next piece of one partition, and how much lies behind it.
+struct partition_read {
+  std::optional<chunk> data;
+  std::optional<int64_t> position; // behind `data`; none: still to be found
+  int64_t end = -1;                // readable end, by the last answer; -1: unknown
+  // Nothing is left behind `data`: the partition had no more when a fetch was sent at this moment.
+  std::optional<instant> at_end_as_of;
 };
 
 class fetch_plan {
@@ -119,6 +129,8 @@ public:
   // The chunk's memory is free.
   void release(const chunk& taken);
   std::optional<error> take_error();
+  // Instead of the four above: the chunk counts as handed out and released. The partition's error comes once.
+  result<partition_read> take_from(const topic_partition& at);
   [[nodiscard]] std::vector<std::string> troubles() const { return troubles_.list(); }
   [[nodiscard]] size_t buffered_bytes() const { return buffered_; }
 
@@ -138,6 +150,8 @@ private:
     bool dead = false;  // told an error that ends reading here, until a seek
     uint64_t asked = 0; // the question under way
     instant asked_at{};
+    int64_t end = -1;
+    std::optional<instant> at_end_as_of;
     size_t reserved = 0;
     uint32_t failures = 0;
     uint32_t empty = 0;  // answers without records since the last with some

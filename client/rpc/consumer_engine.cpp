@@ -185,6 +185,15 @@ result<records> consumer_engine::take() {
   return records{std::move(entries), std::move(owners)};
 }
 
+result<partition_read> consumer_engine::take_from(const topic_partition& at) {
+  std::unique_lock lock{mutex_};
+  if (closed_) return *closed_;
+  auto read = plan_.take_from(at);
+  lock.unlock();
+  if (read.ok() && read->data) wake();
+  return read;
+}
+
 void consumer_engine::changed() {
   {
     std::lock_guard lock{wait_mutex_};

@@ -49,6 +49,8 @@ public:
   [[nodiscard]] int32_t epoch(const topic_partition& at) const;
   // The records that are there now, up to "max.poll.records"; may be empty.
   result<records> take();
+  // For a reader that chooses the partition itself, instead of take(). Requires: it is assigned.
+  result<partition_read> take_from(const topic_partition& at);
   [[nodiscard]] std::vector<std::string> troubles() const;
 
   [[nodiscard]] uint64_t changes() const { return changes_.load(); }
@@ -80,7 +82,7 @@ private:
   void fetch_one(const call_ptr& call);
   void fetch_many(const std::shared_ptr<link>& at, std::span<const call_ptr> calls);
   void write_request(const fetch_call& call, wire::FetchRequest::Builder out) const;
-  static result<fetched> read_fetched(fetch_call& call, wire::Fetched::Reader in);
+  result<fetched> read_fetched(fetch_call& call, wire::Fetched::Reader in) const;
   // Adds the consequences to `effect`.
   void take_outcome(const call_ptr& call, const result<fetched>& outcome, fetch_plan::effect& effect);
 

@@ -51,7 +51,7 @@ void consumer_engine::write_request(const fetch_call& call, wire::FetchRequest::
 }
 
 // While `call.parts` is not empty afterwards, the result says nothing.
-result<fetched> consumer_engine::read_fetched(fetch_call& call, wire::Fetched::Reader in) {
+result<fetched> consumer_engine::read_fetched(fetch_call& call, wire::Fetched::Reader in) const {
   fetched out;
   auto data = in.getBatches(); // once: each look is charged
   byte_view got{data.begin(), data.size()};
@@ -68,6 +68,8 @@ result<fetched> consumer_engine::read_fetched(fetch_call& call, wire::Fetched::R
   }
   out.batches = without_aborted(std::move(out.batches), in);
   out.high_watermark = in.getHighWatermark();
+  out.readable_end =
+      in.getLastStable() >= 0 && config_.read_committed ? in.getLastStable() : out.high_watermark;
   out.log_start = in.getLogStart();
   out.next_offset = in.getNextOffset();
   out.last_epoch = last_epoch_in(out.batches);
@@ -79,9 +81,10 @@ void consumer_engine::fetch_one(const call_ptr& call) {
     KJ_REQUIRE(call->at->ready(), "the connection has ended");
     auto request = call->at->consumer().fetchRequest(capnp::MessageSize{48, 0});
     write_request(*call, request.initRequest());
-    return request.send().then([call](capnp::Response<wire::Consumer::FetchResults>&& in) -> result<fetched> {
+    return request.send().then([self = shared_from_this(),
+                                call](capnp::Response<wire::Consumer::FetchResults>&& in) -> result<fetched> {
       if (in.hasError()) return error_of(in.getError());
-      return read_fetched(*call, in.getResult());
+      return self->read_fetched(*call, in.getResult());
     });
   });
   const auto wait = call->what.wait;
@@ -104,9 +107,10 @@ void consumer_engine::fetch_many(const std::shared_ptr<link>& at, std::span<cons
   call_type::handlers to;
   to.answered = [self, state](size_t index, call_type::outcome_reader in) {
     const auto& call = state->calls[index];
-    self->take_outcome(
-        call, in.hasError() ? result<fetched>{error_of(in.getError())} : read_fetched(*call, in.getResult()),
-        state->effect);
+    self->take_outcome(call,
+                       in.hasError() ? result<fetched>{error_of(in.getError())}
+                                     : self->read_fetched(*call, in.getResult()),
+                       state->effect);
   };
   to.failed = [self, state](size_t index, const error& why) {
     self->take_outcome(state->calls[index], why, state->effect);

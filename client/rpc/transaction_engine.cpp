@@ -117,6 +117,7 @@ transaction_engine::outcome transaction_engine::commit() {
   if (phase_ == phase::committing) return exclusively(send_commit());
   return exclusively(
       send_everything().then([self = shared_from_this()](std::optional<error> failure) -> outcome {
+        self->abort_cause_ = failure;
         self->close(failure ? phase::aborting : phase::committing);
         if (!failure) return self->send_commit();
         return self->send_abort().then([self, failure](const result<bool>&) -> result<bool> {

@@ -26,6 +26,8 @@ public:
   outcome commit();
   outcome abort();
 
+  // The error of a record or an offset that made the last commit() abort.
+  [[nodiscard]] const std::optional<error>& abort_cause() const { return abort_cause_; }
   [[nodiscard]] bool needs_abort() const {
     return !busy_ && (phase_ == phase::open || phase_ == phase::aborting);
   }
@@ -60,7 +62,7 @@ private:
   std::map<std::string, group_offsets> offsets_;
   bool sent_offsets_ = false;
   uint32_t commits_sent_ = 0;
-  std::optional<error> fatal_;
+  std::optional<error> fatal_, abort_cause_;
 };
 
 } // namespace pessoa::client

@@ -4,6 +4,7 @@
 
 #include <leveldb/cache.h>
 #include <leveldb/db.h>
+#include <leveldb/filter_policy.h>
 #include <leveldb/write_batch.h>
 
 #include <algorithm>
@@ -55,12 +56,15 @@ private:
 
 // -- batch ---
 
-void table_batch::put(std::string_view key, std::string_view value) { change(key, std::string{value}); }
-void table_batch::remove(std::string_view key) { change(key, std::nullopt); }
+void table_batch::put(std::string_view key, std::string_view value) { change(key, {std::string{value}}); }
+void table_batch::insert(std::string_view key, std::string_view value) {
+  change(key, {std::string{value}, true});
+}
+void table_batch::remove(std::string_view key) { change(key, {}); }
 
-void table_batch::change(std::string_view key, std::optional<std::string> value) {
-  bytes_ += key.size() + (value ? value->size() : 0);
-  if (bytes_ <= table_batch_bytes_max) changes_.insert_or_assign(std::string{key}, std::move(value));
+void table_batch::change(std::string_view key, key_change to) {
+  bytes_ += key.size() + (to.value ? to.value->size() : 0);
+  if (bytes_ <= table_batch_bytes_max) changes_.insert_or_assign(std::string{key}, std::move(to));
 }
 
 // -- opening ---
@@ -127,6 +131,8 @@ result<table::finding> table::start(const table_options& options) {
   leveldb_options.max_open_files = 100;
   cache_.reset(leveldb::NewLRUCache(options.cache_bytes));
   leveldb_options.block_cache = cache_.get();
+  if (options.bloom_filters) filter_.reset(leveldb::NewBloomFilterPolicy(10));
+  leveldb_options.filter_policy = filter_.get();
   leveldb::DB* raw = nullptr;
   auto status = leveldb::DB::Open(leveldb_options, path_, &raw);
   db_.reset(raw);
@@ -235,8 +241,9 @@ error table::end_with(error why) {
 result<table_head> table::head_after(const table_batch& batch) {
   auto head = head_;
   std::string former;
-  for (auto& [key, value] : batch.changes_) {
-    auto status = db_->Get(checked_read(), stored_key(key), &former);
+  for (auto& [key, change] : batch.changes_) {
+    auto& value = change.value;
+    auto status = change.is_new ? Status::NotFound({}) : db_->Get(checked_read(), stored_key(key), &former);
     if (!status.ok() && !status.IsNotFound()) return to_error(status);
     if (status.ok()) head.remove(as_bytes(key), as_bytes(former));
     if (value) head.add(as_bytes(key), as_bytes(*value));
@@ -259,9 +266,9 @@ result<void> table::write(const table_batch& batch, int64_t applied, table_sync 
   head->applied = applied;
 
   leveldb::WriteBatch changes;
-  for (auto& [key, value] : batch.changes_) {
-    if (value) {
-      changes.Put(stored_key(key), *value);
+  for (auto& [key, change] : batch.changes_) {
+    if (change.value) {
+      changes.Put(stored_key(key), *change.value);
     } else {
       changes.Delete(stored_key(key));
     }

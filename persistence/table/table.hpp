@@ -31,6 +31,7 @@
 namespace leveldb {
 class Cache;
 class DB;
+class FilterPolicy;
 } // namespace leveldb
 
 namespace pessoa::persistence {
@@ -42,6 +43,7 @@ struct table_options {
   size_t write_buffer_bytes = 4 << 20;
   size_t cache_bytes = 8 << 20;
   size_t file_bytes = 2 << 20;
+  bool bloom_filters = false; // for users that often look for absent keys
   // The position that the table had reached, if the caller knows it: an older table has lost writes.
   std::optional<int64_t> applied_at_least;
 };
@@ -50,14 +52,20 @@ struct table_options {
 class table_batch {
 public:
   void put(std::string_view key, std::string_view value);
+  // Saves the search for the former value. Requires: the table lacks the key; else the next open discards it.
+  void insert(std::string_view key, std::string_view value);
   void remove(std::string_view key);
   [[nodiscard]] bool empty() const { return changes_.empty(); }
 
 private:
   friend class table;
-  void change(std::string_view key, std::optional<std::string> value);
+  struct key_change {
+    std::optional<std::string> value; // nullopt: removed
+    bool is_new = false;
+  };
+  void change(std::string_view key, key_change to);
 
-  std::map<std::string, std::optional<std::string>, std::less<>> changes_; // nullopt: removed
+  std::map<std::string, key_change, std::less<>> changes_;
   size_t bytes_ = 0;
 };
 
@@ -122,6 +130,7 @@ private:
   storage_env& env_;
   std::string path_;
   std::unique_ptr<leveldb::Cache> cache_;
+  std::unique_ptr<const leveldb::FilterPolicy> filter_;
   std::unique_ptr<leveldb::DB> db_;
   table_head head_;
   std::optional<table_head> closing_note_;

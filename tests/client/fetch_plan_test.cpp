@@ -316,4 +316,29 @@ TEST_CASE("fetch plan: gaps at the end of a fetch move the position on", "[clien
   CHECK_FALSE(plan.take().has_value());
 }
 
+TEST_CASE("fetch plan: a partition is at its end as of the fetch that reached the stable end",
+          "[client][consumer]") {
+  fetch_plan plan{{}};
+  seeded_random random{1};
+  plan.assign(partitions(1));
+  plan.seek(t0, 0);
+  auto answer = [&](instant asked, size_t size, int64_t next, int64_t end) {
+    const fetched got{
+        .batches = bytes::take(std::vector<uint8_t>(size)), .next_offset = next, .readable_end = end};
+    (void)plan.fetch_answered(plan.questions(asked).at(0).id, got, asked + 1s, random);
+  };
+  CHECK(!plan.take_from(t0)->at_end_as_of);
+  answer(instant{10s}, 100, 5, 9);
+  answer(instant{20s}, 100, 9, 9);
+  const auto first = plan.take_from(t0).value();
+  CHECK(first.position == 5);
+  CHECK(!first.at_end_as_of);
+  CHECK(plan.take_from(t0)->at_end_as_of == instant{20s});
+  answer(instant{30s}, 0, 12, 15);
+  const auto behind_a_gap = plan.take_from(t0).value();
+  CHECK(behind_a_gap.position == 12);
+  CHECK(!behind_a_gap.at_end_as_of);
+  CHECK(!plan.check_invariants());
+}
+
 } // namespace pessoa::client::test
