@@ -29,6 +29,21 @@ pessoa_library(pessoa_cli_words
 
 pessoa_precompiled(pessoa_cli_headers PRIVATE_LINK nlohmann_json::nlohmann_json fmt::fmt
   HEADERS ${PESSOA_COMMON_HEADERS} <nlohmann/json.hpp> <fmt/format.h>)
+# The console, the options and the connection: what every program of ours has.
+pessoa_library(pessoa_cli_base PRECOMPILED pessoa_cli_headers
+  SOURCES
+    command/console.cpp
+    command/files.cpp
+    command/interrupt.cpp
+    command/options.cpp
+    command/program.cpp
+    command/status.cpp
+    connection.cpp
+    profile.cpp
+  LINK pessoa_cli_words pessoa_client
+  PRIVATE_LINK CLI11::CLI11)
+target_compile_definitions(pessoa_cli_base PUBLIC PESSOA_VERSION="${PROJECT_VERSION}")
+
 pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
   SOURCES
     backup/backup.cpp
@@ -52,12 +67,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     operations.cpp
     command/command.cpp
     command/completion.cpp
-    command/console.cpp
-    command/files.cpp
-    command/interrupt.cpp
-    command/options.cpp
-    command/status.cpp
-    connection.cpp
+    command/sibling.cpp
     event_order.cpp
     dev/dev.cpp
     dev/dev_cluster.cpp
@@ -67,7 +77,6 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     group/group.cpp
     group/group_describe.cpp
     group/group_seek.cpp
-    profile.cpp
     profile_command.cpp
     records/assignment_wait.cpp
     records/atomic_write.cpp
@@ -84,6 +93,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     set_aside.cpp
     simulate.cpp
     start.cpp
+    streams/launcher.cpp
     topic/topic.cpp
     topic/topic_alter.cpp
     topic/topic_create.cpp
@@ -94,10 +104,24 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_move.cpp
     txn/txn.cpp
     version.cpp
-  LINK pessoa_cli_words pessoa_client pessoa_node
-  PRIVATE_LINK CLI11::CLI11)
-target_compile_definitions(pessoa_cli_core PUBLIC PESSOA_VERSION="${PROJECT_VERSION}")
+  LINK pessoa_cli_base pessoa_node)
 
 add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)
 set_target_properties(pessoa PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
+# `pessoa streams`, a program of its own beside it.
+pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
+  SOURCES
+    streams/administration.cpp
+    streams/metrics_page.cpp
+    streams/pipeline.cpp
+    streams/preview.cpp
+    streams/record_query.cpp
+    streams/run.cpp
+    streams/totals.cpp
+  LINK pessoa_cli_base pessoa_streams pessoa_node_io
+  PRIVATE_LINK pessoa_sqlite)
+add_executable(pessoa-streams streams/main.cpp)
+target_link_libraries(pessoa-streams PRIVATE -Wl,--as-needed pessoa_cli_streams)
+set_target_properties(pessoa-streams PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

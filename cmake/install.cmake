@@ -5,7 +5,7 @@
 include(CMakePackageConfigHelpers)
 
 if(TARGET pessoa)
-  install(TARGETS pessoa RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT command)
+  install(TARGETS pessoa pessoa-streams RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT command)
 endif()
 
 # The schema for other languages. It goes without its C++ namespace: the import for that annotation fails in loaders that
@@ -22,7 +22,7 @@ endif()
 
 include(cmake/public_words.cmake)
 
-file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/generated/client_shared.cpp CONTENT "// All of it comes from pessoa_client and pessoa_schema.\n")
+file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/generated/client_shared.cpp CONTENT "// All of a shared library comes from static ones.\n")
 add_library(pessoa_client_shared SHARED ${CMAKE_BINARY_DIR}/generated/client_shared.cpp)
 # Whole, also what the client itself does not call: the program may.
 target_link_libraries(pessoa_client_shared PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_client,pessoa_schema>)
@@ -33,10 +33,17 @@ target_compile_features(pessoa_client_shared INTERFACE cxx_std_20)
 set_target_properties(pessoa_client_shared PROPERTIES
   OUTPUT_NAME pessoa_client EXPORT_NAME client VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 
+# Streams are a library of their own, so that the client stays without LevelDB. The shared client comes first: nothing of it is
+# linked a second time.
+add_library(pessoa_streams_shared SHARED ${CMAKE_BINARY_DIR}/generated/client_shared.cpp)
+target_link_libraries(pessoa_streams_shared PUBLIC pessoa_client_shared PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_streams>)
+set_target_properties(pessoa_streams_shared PROPERTIES INSTALL_RPATH "$ORIGIN"
+  OUTPUT_NAME pessoa_streams EXPORT_NAME streams VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/pessoa)
-install(TARGETS pessoa_client_shared EXPORT pessoa-targets
+install(TARGETS pessoa_client_shared pessoa_streams_shared EXPORT pessoa-targets
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client NAMELINK_COMPONENT client)
-install(DIRECTORY client/include/pessoa DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client FILES_MATCHING PATTERN "*.hpp")
+install(DIRECTORY client/include/pessoa streams/include/pessoa DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client FILES_MATCHING PATTERN "*.hpp")
 foreach(word IN LISTS words)
   get_filename_component(folder ${word} DIRECTORY)
   install(FILES ${word} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/pessoa/words/${folder} COMPONENT client)

@@ -41,6 +41,7 @@ void add_profile(command root, invocation& inv);
 void add_set_aside(command root, invocation& inv);
 void add_simulate(command root, invocation& inv);
 void add_start(command root, invocation& inv);
+void add_streams(command root, invocation& inv);
 void add_topic(command root, invocation& inv);
 void add_version(command root, invocation& inv);
 
@@ -56,5 +57,8 @@ void add_output(command app, bool& json);
 
 // Parses `arguments` (without the program's name), runs the command, returns the exit status.
 int run_command(const std::vector<std::string>& arguments, console& term);
+// The same for a program whose tree `add` declares.
+int run_program(std::string name, std::string about, void (*add)(command, invocation&),
+                const std::vector<std::string>& arguments, console& term);
 
 } // namespace pessoa::cli

@@ -74,7 +74,15 @@ class Client(World):
     def test_the_package_is_all_that_a_program_needs(self) -> None:
         [package] = glob.glob(os.path.join(PACKAGES, "libpessoa-dev_*.deb"))
         run("dpkg-deb", "-x", package, self.path("system"))
-        self.write_and_read(self.project("../../examples", f"-DCMAKE_PREFIX_PATH={self.path('system', 'usr')}"))
+        programs = self.project("../../examples", f"-DCMAKE_PREFIX_PATH={self.path('system', 'usr')}")
+        self.write_and_read(programs)
+        command = [os.path.join(programs, "word_count"), self.nodes[0].rpc, "first", "counts"]
+        self.ok("topic", "create", "counts", "-p", "1")
+        with subprocess.Popen(command, env=self.env) as worker:
+            try:
+                self.assertEqual(sorted(self.ok("consume", "counts", "-n", "2", "-f", "%k=%v ").out.split()), [b"one=1", b"two=1"])
+            finally:
+                worker.kill()
 
 
 if __name__ == "__main__":

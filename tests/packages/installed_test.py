@@ -109,6 +109,10 @@ class Installed(unittest.TestCase):
         self.assertIn('\ndata = "/var/lib/pessoa"\n', settings)
         self.assertIn('\n#kafka-listen = "127.0.0.1:9092"\n', settings)
 
+    def test_streams_run(self) -> None:
+        self.ready()
+        self.assertEqual(self.at.ok("pessoa", "streams", "run", "try", "--from", "first", "--value", "upper(value)", "-e"), "RECORD\n")
+
     def test_the_testkit_brings_the_simulator(self) -> None:
         self.assertIn(b"pessoa-testkit", self.at.run("pessoa", "simulate").stdout)
         [testkit] = glob.glob(os.path.join(PACKAGES, "pessoa-testkit_*.deb"))

@@ -16,20 +16,22 @@ SEES: dict[str, set[str]] = {
     "kafka": {"schema", "api"},
     "node": {"schema", "protocol", "persistence", "actors", "api", "kafka"},
     "client": {"schema"},
-    "cli": {"schema", "client", "node"},
-    "examples": {"client", "schema"},
+    "streams": {"schema", "persistence", "client"},
+    "cli": {"schema", "client", "streams", "node"},
+    "examples": {"client", "streams", "schema"},
 }
 # Parts of a folder that see less than the whole of it.
-SEES_LESS = {"kafka/codec/": {"kafka", "schema"}, "node/rpc/": {"schema", "protocol", "api"}}
+SEES_LESS = {"kafka/codec/": {"kafka", "schema"}, "node/rpc/": {"schema", "protocol", "api"},
+             "streams/core/": {"schema", "client"}}
 # The front and the protocols above it. They reach actors only through api/front.hpp.
 WITHOUT_CAF = ("api/", "kafka/", "node/kafka/", "node/rpc/")
 SEES_ALL = {"simulations", "tests", "bench"}
 
 LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), "leveldb": ("leveldb/",),
-             "re2": ("re2/",)}
+             "re2": ("re2/",), "sqlite": ("sqlite3.h",)}
 
 # Libraries that a single source wraps; no other file includes them.
-WRAPPED_BY = {"re2": "protocol/group/topic_pattern.cpp"}
+WRAPPED_BY = {"re2": "protocol/group/topic_pattern.cpp", "sqlite": "cli/streams/record_query.cpp"}
 
 # Libraries a folder's files do not include themselves.
 NOT_DIRECTLY = {
@@ -40,6 +42,7 @@ NOT_DIRECTLY = {
     "api": {"capnp", "leveldb"},
     "kafka": {"capnp", "leveldb"},
     "client": {"caf", "leveldb"},
+    "streams": {"caf", "leveldb"},
     "cli": {"caf", "leveldb"},
 }
 
@@ -73,9 +76,9 @@ def never_reached_from(file: File) -> set[str]:
     """Libraries a file may not see even through our own headers."""
     if is_words_header(file):
         return {"caf", "capnp", "kj", "leveldb"}
-    if file.folder == "protocol" or file.path.startswith("kafka/codec/"):
+    if file.folder == "protocol" or file.path.startswith(("kafka/codec/", "streams/core/")):
         return {"caf", "capnp", "kj", "leveldb"}
-    if file.path.startswith("client/include/"):
+    if file.path.startswith(("client/include/", "streams/include/")):
         return {"caf", "capnp", "kj", "leveldb"} if file.is_header else set()
     if file.folder == "client":
         return {"caf", "leveldb"}
@@ -98,7 +101,7 @@ def layers(tree: Tree, report: Report) -> None:
             if include.quoted:
                 report(file.path, include.line, f'"{include.name}" names no file from the root of the tree')
             continue
-        if include.quoted and path != include.name and path != "client/include/" + include.name \
+        if include.quoted and path not in (include.name, "client/include/" + include.name, "streams/include/" + include.name) \
                 and not path.endswith(".capnp.h"):
             report(file.path, include.line, f'write "{path}": includes start at the root of the tree')
         target = path.split("/")[0]

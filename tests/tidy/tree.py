@@ -121,7 +121,7 @@ class Tree:
         client/include, configured headers to where their .in stands, Kafka messages to themselves if they are defined.
         """
         name = include.name
-        for candidate in (name, "client/include/" + name):
+        for candidate in (name, "client/include/" + name, "streams/include/" + name):
             if candidate in self.by_path:
                 return candidate
         if name.endswith(".capnp.h"):

@@ -1,0 +1,40 @@
+# Stream processing: a core without I/O, a worker over the client's engines, and the typed API in include/pessoa.
+find_package(nlohmann_json REQUIRED)
+find_path(RAPIDJSON_INCLUDE rapidjson/reader.h)
+if(NOT RAPIDJSON_INCLUDE)
+  message(FATAL_ERROR "Pessoa needs RapidJSON, which is not installed. Run scripts/setup, or as root:\n  apt-get install rapidjson-dev")
+endif()
+pessoa_library(pessoa_streams PLANTED
+  SOURCES
+    administration.cpp
+    core/event_time.cpp
+    core/join_operator.cpp
+    core/keyed_operators.cpp
+    core/plan.cpp
+    core/process_operator.cpp
+    core/stateless_operators.cpp
+    core/store.cpp
+    core/task.cpp
+    core/task_context.cpp
+    core/task_input.cpp
+    core/timed_operator.cpp
+    core/window_operators.cpp
+    flat_json.cpp
+    run.cpp
+    settings.cpp
+    test_driver.cpp
+    worker/cluster_access.cpp
+    worker/local_state.cpp
+    worker/task_opening.cpp
+    worker/task_runner.cpp
+    worker/task_writer.cpp
+    worker/topic_setup.cpp
+    worker/topology_record.cpp
+    worker/worker.cpp
+  LINK pessoa_client pessoa_persistence nlohmann_json::nlohmann_json)
+target_include_directories(pessoa_streams PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # In a unity batch g++ takes each source for a header, and warns of every coroutine that has a lambda or a local type.
+  target_compile_options(pessoa_streams PRIVATE -Wno-subobject-linkage)
+  target_compile_options(pessoa_streams_planted PRIVATE -Wno-subobject-linkage)
+endif()

@@ -1,0 +1,107 @@
+// Describes and resets an application from outside, through the client's public calls.
+#include "pessoa/streams/run.hpp"
+#include "schema/base/result.hpp"
+#include "schema/topic_config.hpp"
+#include "streams/worker/topology_record.hpp"
+
+#include <algorithm>
+
+namespace pessoa::streams {
+
+namespace {
+
+error no_application(const std::string& application) {
+  return with_remedy(ec::not_found, "there is no stream application " + pessoa::quoted(application),
+                     "pessoa topic list shows a topic APP.topology for each one");
+}
+
+result<topology_record> fetch_record(const client::cluster& cluster, const std::string& application) {
+  const client::topic_partition at{topology_topic(application), 0};
+  if (!check_topic_name(at.topic)) return no_application(application);
+  PESSOA_TRY(auto reader, client::consumer::create(cluster, {}));
+  const auto assigned = reader.assign({at});
+  if (!assigned)
+    return assigned.error().code == ec::unknown_topic ? no_application(application) : assigned.error();
+  PESSOA_TRY(const auto range, reader.offsets(at));
+  PESSOA_CHECK(reader.seek(at, range.start));
+  topology_record recorded;
+  for (int polls = 0; polls < 1000; ++polls) {
+    PESSOA_TRY(const auto position, reader.position(at));
+    if (position >= range.end) return recorded;
+    PESSOA_TRY(const auto records, reader.poll(std::chrono::milliseconds{50}));
+    for (const auto& record : records)
+      PESSOA_CHECK(recorded.apply(record));
+  }
+  return {ec::timed_out, "topic " + at.topic + " could not be read to its end"};
+}
+
+// An application that has never joined has no group.
+result<client::group_description> fetch_group(const client::admin& admin, const std::string& application) {
+  auto group = admin.describe_group(application);
+  if (!group && group.error().code == ec::not_found)
+    return client::group_description{{application, "Empty", {}}};
+  return group;
+}
+
+void add_lag(const client::topic_description& input, const client::group_description& group,
+             stage_description& stage) {
+  for (const auto& each : input.partitions) {
+    const client::topic_partition at{input.topic.name, each.partition.index};
+    while (stage.tasks.size() <= static_cast<size_t>(at.partition))
+      stage.tasks.push_back({static_cast<int32_t>(stage.tasks.size()), {}, {}, 0});
+    auto& task = stage.tasks[static_cast<size_t>(at.partition)];
+    const auto stored = std::ranges::find(group.offsets, at, &client::group_offset::at);
+    const auto position = std::max(each.log_start, stored == group.offsets.end() ? 0 : stored->committed);
+    if (each.error) task.lag.reset();
+    if (task.lag) *task.lag += std::max<int64_t>(0, each.high_watermark - position);
+    for (const auto& member : group.members)
+      if (std::ranges::find(member.assignment, at) != member.assignment.end()) {
+        task.owner = member.id;
+        task.host = member.host;
+      }
+  }
+}
+
+} // namespace
+
+result<application_description> describe(const client::cluster& cluster, const std::string& application) {
+  PESSOA_TRY(const auto recorded, fetch_record(cluster, application));
+  const client::admin admin{cluster};
+  PESSOA_TRY(const auto group, fetch_group(admin, application));
+  application_description out{group.group.state, group.members.size(), {}, {}};
+  for (const auto& [inputs, outputs] : recorded.stages) {
+    auto& stage = out.stages.emplace_back(stage_description{inputs, outputs, {}});
+    for (const auto& topic : inputs) {
+      const auto input = admin.describe_topic(topic);
+      if (!input && input.error().code != ec::unknown_topic) return input.error();
+      if (input) add_lag(*input, group, stage);
+    }
+  }
+  for (const auto& [name, each] : recorded.names)
+    out.names.push_back({name, each.describe()});
+  return out;
+}
+
+// The record goes last: until then, a worker finds that its topics were deleted and refuses to run on half a reset.
+result<std::vector<std::string>> reset(const client::cluster& cluster, const std::string& application) {
+  PESSOA_CHECK(fetch_record(cluster, application));
+  const client::admin admin{cluster};
+  PESSOA_TRY(const auto group, fetch_group(admin, application));
+  if (!group.members.empty())
+    return with_remedy(ec::invalid_argument,
+                       joined("application ", application, " has workers: ", group.members.size()),
+                       "stop them first; one that was killed counts until its session has expired");
+  PESSOA_TRY(const auto topics, admin.list_topics());
+  std::vector<std::string> deleted;
+  for (const auto& topic : topics)
+    if (is_internal_topic_of(application, topic.name)) {
+      PESSOA_CHECK(admin.delete_topic(topic.name));
+      deleted.push_back(topic.name);
+    }
+  if (const auto gone = admin.delete_group(application); !gone && gone.error().code != ec::not_found)
+    return gone.error();
+  PESSOA_CHECK(admin.delete_topic(deleted.emplace_back(topology_topic(application))));
+  return deleted;
+}
+
+} // namespace pessoa::streams

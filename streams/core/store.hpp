@@ -1,0 +1,133 @@
+// An operator's state: decoded entries in memory, in front of the committed ones. docs/formats/streams.md has the bytes.
+//
+// The first byte of a key is its key space, which decides the type of its value. Errors are thrown as task_failure.
+#pragma once
+
+#include "pessoa/streams/graph.hpp"
+#include "streams/core/outbox.hpp"
+
+#include <unordered_map>
+
+namespace pessoa::streams {
+
+inline constexpr size_t key_bytes_max = 4 << 10;
+inline constexpr size_t state_bytes_max = 1 << 20;
+
+// The state as of the last commit.
+class committed_state {
+public:
+  using visitor = std::function<bool(std::string_view key, std::string_view value)>;
+  virtual ~committed_state() = default;
+  [[nodiscard]] virtual bool empty() const = 0;
+  virtual std::optional<std::string> get(std::string_view key) = 0;
+  // In order from `from` on, until `visit` returns false.
+  virtual void scan(std::string_view from, const visitor& visit) = 0;
+};
+
+class store {
+public:
+  struct entry {
+    int64_t time = 0;
+    int64_t extra = 0;
+    detail::box value; // may be null
+
+  private:
+    friend class store;
+    static constexpr uint32_t clean = UINT32_MAX;
+    origin changed_by;
+    uint32_t memory = 0;
+    uint32_t dirty_index = clean;
+    bool live = true;       // false: a deletion that is not committed yet
+    bool committed = false; // the committed state has the key
+    bool indexed = false;
+  };
+
+private:
+  using entries = std::map<std::string, entry, std::less<>>;
+
+public:
+  // Valid until the entry is erased, or flush() or trim() is called.
+  class slot {
+  public:
+    slot() = default;
+    explicit operator bool() const { return found_; }
+    entry* operator->() const { return &at_->second; }
+    [[nodiscard]] const std::string& key() const { return at_->first; }
+
+  private:
+    friend class store;
+    explicit slot(entries::iterator at) : at_(at), found_(true) {}
+    entries::iterator at_;
+    bool found_ = false;
+  };
+
+  // `present`: the record in hand; `uncommitted_bytes` grows with each changed key. Both outlive the store.
+  store(std::string name, committed_state& committed, const origin& present, size_t& uncommitted_bytes);
+  void set_type(char space, const detail::state_type& type) { types_[space] = type; }
+  [[nodiscard]] const std::string& name() const { return name_; }
+
+  slot find(std::string_view key);
+  // The first entry in [from, until). Requires: `until` is in the key space of `from`, or is its end.
+  slot first_in(std::string_view from, std::string_view until);
+
+  // Finds or creates an entry, and counts it as changed.
+  slot put(std::string_view key);
+  // Creates one without a look at the committed state. Requires: the store lacks the key.
+  slot insert(std::string_view key);
+  void changed(slot at);
+  void erase(slot at);
+
+  [[nodiscard]] bool has_changes() const { return !dirty_.empty(); }
+  // Adds the last value of each changed key. They count as committed from now on: if the commit fails, drop the store.
+  // `describe` names an input record.
+  void flush(outbox& out, outbox::address changelog, const std::function<std::string(origin)>& describe);
+  // Forgets the unchanged entries if they take more than this.
+  void trim(size_t cache_bytes);
+
+private:
+  struct key_range {
+    std::string from, until;
+  };
+
+  entries::iterator locate(std::string_view key);
+  entries::iterator load(std::string_view key, std::string_view bytes);
+  void load_range(std::string_view from, std::string_view until, key_range& loaded);
+  void encode(const entries::value_type& item, std::string& out) const;
+  void drop(entries::iterator at);
+
+  std::string name_;
+  committed_state& committed_;
+  const origin& present_;
+  size_t& uncommitted_bytes_;
+  std::map<char, detail::state_type> types_;
+  entries entries_;
+  std::unordered_map<std::string_view, entries::iterator> index_; // of the entries that find() was asked for
+  std::vector<entries::iterator> dirty_;
+  size_t clean_bytes_ = 0;
+  bool complete_;                    // memory has every committed entry
+  std::map<char, key_range> loaded_; // likewise, for one range of each key space
+};
+
+// Appends a number that is not negative, so that the bytes sort as the numbers do.
+inline void append_sortable(std::string& key, int64_t number) {
+  char bytes[8];
+  for (int i = 0; i < 8; ++i)
+    bytes[i] = static_cast<char>(static_cast<uint64_t>(number) >> (56 - 8 * i));
+  key.append(bytes, sizeof bytes);
+}
+
+inline int64_t read_sortable(std::string_view key, size_t at) {
+  uint64_t number = 0;
+  for (size_t i = 0; i < 8; ++i)
+    number = number << 8 | static_cast<uint8_t>(key.at(at + i));
+  return static_cast<int64_t>(number);
+}
+
+// Begins a key with a record's key, behind its length: no record key is then a prefix of another.
+inline void begin_key(std::string& key, char space, std::string_view record_key) {
+  key.assign({space, static_cast<char>(record_key.size() >> 8), static_cast<char>(record_key.size())});
+  key += record_key;
+}
+inline constexpr size_t key_prefix_bytes = 3;
+
+} // namespace pessoa::streams

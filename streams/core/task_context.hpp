@@ -1,0 +1,60 @@
+// The part of a task that its operators share: the record in hand, the outbox, the counters and the policy for bad records.
+#pragma once
+
+#include "pessoa/streams/settings.hpp"
+#include "streams/core/event_time.hpp"
+#include "streams/core/plan.hpp"
+
+namespace pessoa::streams {
+
+inline constexpr std::chrono::milliseconds default_idle_after = std::chrono::seconds{10};
+
+struct task_options {
+  std::shared_ptr<const plan> of;
+  size_t stage = 0;
+  int32_t partition = 0;
+  std::vector<int32_t> task_counts; // of each stage
+  bad_record_policy on_bad_record = bad_record_policy::stop;
+  std::optional<std::chrono::milliseconds> close_when_idle = {};
+  std::chrono::milliseconds idle_after = default_idle_after;
+  // An empty input is waited for unless it was at its end at most this long before the other's record arrived.
+  std::chrono::milliseconds end_validity{0};
+};
+
+// The records of one commit, by what became of them.
+struct record_counts {
+  struct skipped {
+    uint64_t count = 0;
+    origin last;
+  };
+  uint64_t read = 0, written = 0;
+  skipped late, nulls, bad;
+  std::string last_bad_reason;
+
+  void add_to(metrics& totals) const;
+};
+
+class task_context {
+public:
+  explicit task_context(task_options given) : options(std::move(given)) {}
+
+  [[nodiscard]] const streams::stage& stage() const { return options.of->stages[options.stage]; }
+  // "topic orders, partition 3, offset 17"
+  [[nodiscard]] std::string describe(origin record) const;
+
+  void count(record_counts::skipped& kind) const { kind = {kind.count + 1, present}; }
+  // Applies the policy to the record in hand. Throws task_failure if that is to stop.
+  void reject(ec code, std::string reason, const std::string& remedy);
+  // Whether an operator with state can take a record with this key and value. Counts or rejects it otherwise.
+  bool admits(const std::optional<std::string_view>& key, const void* value);
+
+  const task_options options;
+  origin present;
+  const client::received* original = nullptr; // of `present`; null while windows close
+  outbox out;
+  record_counts counts;
+  size_t state_bytes = 0; // changed since the last commit, by estimate
+  bool finishing = false; // no record can come any more
+};
+
+} // namespace pessoa::streams

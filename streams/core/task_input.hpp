@@ -1,0 +1,61 @@
+// One input partition of a task: its fetched records, the next of them decoded, its position and its share of event time.
+#pragma once
+
+#include "schema/seams/clock.hpp"
+#include "streams/core/operators.hpp"
+
+namespace pessoa::streams {
+
+class task_input final : public time_origin {
+public:
+  // `marks`: the store of a repartition that has some, else null.
+  task_input(task_context& context, uint32_t index, stream_operator& source, store* marks);
+
+  // -- from the fetcher ---
+  [[nodiscard]] bool empty() const { return next_ == records_.size(); }
+  // Requires: empty(). `position` lies behind the records, of which there may be none. `at_end_as_of`: see partition_read.
+  void feed(client::records records, std::optional<int64_t> position, std::optional<instant> at_end_as_of,
+            instant now);
+  // The first offset that is not processed; none: nothing was fed yet.
+  [[nodiscard]] std::optional<int64_t> position() const {
+    return empty() ? position_ : records_[next_].offset;
+  }
+
+  // -- for the task ---
+  // Decodes the next record unless that is done. False: it was rejected or skipped, and is gone. Requires: !empty().
+  bool decode_next(timestamp wall);
+  // Require: decode_next() was true.
+  [[nodiscard]] int64_t next_time() const { return head_->time; }
+  void process_next();
+  // Whether the task may process that input's next record although this one has none.
+  [[nodiscard]] bool was_at_end_for(const task_input& other) const;
+  [[nodiscard]] bool feeds_table() const { return spec_.feeds_table; }
+
+  [[nodiscard]] progress current() const override;
+  [[nodiscard]] bool behind_marks() const override { return marks_.has_value(); }
+
+private:
+  void take_in_hand();
+  bool decode_mark(const client::received& record);
+  bool decode_record(const client::received& record, timestamp wall);
+
+  task_context& context_;
+  uint32_t index_;
+  const stage_input& spec_;
+  const detail::source_node& node_;
+  stream_operator& source_;
+  std::optional<upstream_marks> marks_;
+
+  client::records records_;
+  size_t next_ = 0;
+  std::optional<int64_t> position_;
+  instant fed_at_{};
+  std::optional<detail::source_node::decoded> head_;
+  std::optional<mark> head_mark_;
+
+  int64_t time_ = no_time; // the greatest of its records
+  std::optional<instant> at_end_as_of_;
+  std::optional<instant> quiet_since_;
+};
+
+} // namespace pessoa::streams

@@ -1,0 +1,176 @@
+// A topology without its types: topology.hpp builds it, the library's tasks run it. Not for programs to use.
+#pragma once
+
+#include "pessoa/record.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+namespace pessoa::streams::detail {
+
+inline constexpr int64_t never = std::numeric_limits<int64_t>::max();
+
+struct box_deleter {
+  void (*destroy)(void*) = nullptr;
+  void operator()(void* value) const { destroy(value); }
+};
+// Owns a value of a type that only its node's functions know.
+using box = std::unique_ptr<void, box_deleter>;
+
+template <class T>
+box make_box(T value) {
+  return box{new T(std::move(value)), {[](void* held) { delete static_cast<T*>(held); }}};
+}
+
+// A record between two operators. Everything is borrowed for the length of a call.
+struct element {
+  std::optional<std::string_view> key;
+  const void* value = nullptr;
+  int64_t time = 0;
+  std::span<const client::header_ref> headers = {};
+};
+
+class emitter {
+public:
+  virtual void emit(const void* value) = 0;
+
+protected:
+  ~emitter() = default;
+};
+
+// The content of a std::optional, or nullptr; any other value itself.
+using unwrapper = const void* (*)(const void*);
+// Appends the bytes. False: the value is null.
+using encoder = bool (*)(const void*, std::string&);
+
+struct state_type {
+  encoder encode = nullptr;
+  box (*decode)(std::string_view) = nullptr;
+  box (*copy)(const void*) = nullptr;
+  int version = 1;
+};
+
+// -- nodes ---
+
+struct source_node {
+  struct decoded {
+    box value; // null: the record has no value, and the stream's type cannot say so
+    int64_t time = 0;
+  };
+  std::string topic;
+  std::string repartition; // the name of the key_by() that writes the topic, if one does
+  bool accepts_null_keys = false;
+  std::function<decoded(const client::received&)> decode;
+};
+
+struct transform_node {
+  std::function<void(const element&, emitter&)> apply;
+};
+
+struct sink_node {
+  std::string topic;
+  encoder encode = nullptr;
+};
+
+struct repartition_node {
+  std::string name;
+  std::function<bool(const element&, std::string&)> key; // as an encoder
+  encoder encode = nullptr;
+  int version = 1;
+};
+
+struct aggregate_node {
+  enum class shape : uint8_t { unwindowed, hopping, session };
+  std::string name;
+  shape windows = shape::unwindowed;
+  int64_t size = 0, advance = 0, grace = 0; // of a session, `size` is the gap
+  state_type type;
+  unwrapper unwrap = nullptr;
+  std::function<box()> initial;
+  std::function<void(void* state, const void* value)> add;
+  std::function<void(void* state, const void* later)> merge;
+  void (*emit_windowed)(int64_t start, int64_t end, const void* state, emitter&) = nullptr;
+};
+
+struct table_node {
+  std::string name;
+  state_type type;
+  unwrapper unwrap = nullptr;
+};
+
+// `right` is null where a left join has no match.
+using joiner = std::function<void(const void* left, const void* right, emitter&)>;
+
+struct table_join_node {
+  size_t table = 0;
+  bool keeps_unmatched = false;
+  unwrapper unwrap = nullptr;
+  joiner join;
+};
+
+struct stream_join_node {
+  std::string name;
+  int64_t within = 0, grace = 0;
+  bool keeps_unmatched = false;
+  state_type left, right;
+  unwrapper unwrap_left = nullptr, unwrap_right = nullptr;
+  joiner join;
+};
+
+struct process_node {
+  struct call {
+    std::string_view key;
+    const void* value; // null: the timer fires
+    int64_t time;
+    box& state;
+    int64_t& timer; // never: none
+    emitter& out;
+  };
+  std::string name;
+  state_type type;
+  unwrapper unwrap = nullptr;
+  std::function<void(const call&)> apply;
+};
+
+enum class output : uint8_t { main, updates, late, late_right };
+inline constexpr size_t output_count = 4;
+
+struct port {
+  size_t node = 0;
+  output from = output::main;
+};
+
+struct node {
+  std::variant<source_node, transform_node, sink_node, repartition_node, aggregate_node, table_node,
+               table_join_node, stream_join_node, process_node>
+      kind;
+  std::vector<port> inputs; // all of earlier nodes
+};
+
+struct graph {
+  std::string application;
+  std::vector<node> nodes;
+  std::set<std::string> forgotten;
+  std::map<std::string, std::string> tags; // by name
+  bool mixes_topologies = false;
+
+  port add(node added) {
+    nodes.push_back(std::move(added));
+    return {nodes.size() - 1};
+  }
+  [[nodiscard]] std::string repartition_topic(const std::string& name) const {
+    return application + "." + name + ".repartition";
+  }
+};
+
+} // namespace pessoa::streams::detail

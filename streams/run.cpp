@@ -1,0 +1,66 @@
+// Runs a worker on the calling thread, with the real disk.
+#include "pessoa/streams/run.hpp"
+
+#include "client/cluster_state.hpp"
+#include "pessoa/streams/topology.hpp"
+#include "streams/settings_check.hpp"
+#include "streams/worker/worker.hpp"
+
+#include <cstdlib>
+#include <iostream>
+
+namespace pessoa::streams {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+result<std::string> default_state_dir() {
+  for (const auto& [variable, below] : {std::pair{"XDG_STATE_HOME", ""}, {"HOME", "/.local/state"}})
+    if (const char* value = std::getenv(variable); value != nullptr && *value != '\0')
+      return joined(value, below, "/pessoa/streams");
+  return with_remedy(ec::invalid_config,
+                     "there is no place for local state: neither XDG_STATE_HOME nor HOME is set",
+                     "set state.dir");
+}
+
+result<worker_options> complete_options(const topology& app, const client::cluster& cluster,
+                                        const settings& given) {
+  PESSOA_CHECK(check_settings(given));
+  PESSOA_TRY(auto of, plan::make(app.internals()));
+  worker_options out{of, given, cluster.internals()->config};
+  if (given.state_dir.empty()) {
+    PESSOA_TRY(out.given.state_dir, default_state_dir());
+  }
+  if (!given.log)
+    out.given.log = [name = of->application()](const std::string& line) {
+      std::cerr << name + ": " + line + '\n';
+    };
+  // Readers of the output wait so long for the transaction of a dead worker that nobody replaces.
+  if (!cluster.settings().changed().contains("transaction.timeout.ms")) out.client.transaction_timeout = 10s;
+  return out;
+}
+
+} // namespace
+
+result<void> run(const topology& app, const client::cluster& cluster, const settings& options,
+                 const std::stop_token& stop) {
+  const auto& home = *cluster.internals();
+  PESSOA_CHECK(home.check_process());
+  if (home.on_loop()) return {ec::invalid_argument, "a blocking function was called from a callback"};
+  PESSOA_TRY(auto complete, complete_options(app, cluster, options));
+  const auto disk = persistence::make_posix_storage_env();
+  PESSOA_TRY(const auto running, worker::create(home.core, *disk, std::move(complete)));
+  const std::stop_callback wake_on_stop{stop, running->waker()};
+  for (auto report_at = home.core->now();; running->wait()) {
+    if (stop.stop_requested()) running->stop();
+    const auto ended = running->step();
+    if (options.on_metrics && (ended || home.core->now() >= report_at)) {
+      options.on_metrics(running->current_metrics());
+      report_at = home.core->now() + 1s;
+    }
+    if (ended) return *ended;
+  }
+}
+
+} // namespace pessoa::streams

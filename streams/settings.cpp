@@ -1,0 +1,115 @@
+#include "pessoa/streams/settings.hpp"
+
+#include "schema/base/result.hpp"
+#include "schema/topic_config.hpp"
+#include "streams/core/failure.hpp"
+#include "streams/settings_check.hpp"
+
+#include <charconv>
+
+namespace pessoa::streams {
+
+namespace {
+
+struct setting_range {
+  std::string_view key;
+  int64_t least, most;
+};
+constexpr int64_t day_ms = 86'400'000;
+constexpr setting_range commit_interval_range{"commit.interval.ms", 0, day_ms},
+    memory_range{"memory.bytes", 1 << 20, 1LL << 40},
+    close_when_idle_range{"close.when.idle.ms", 1, 366 * day_ms},
+    replicas_range{"replication.factor", 1, 32767};
+
+error out_of_range(const setting_range& range, std::string_view value) {
+  return with_remedy(ec::invalid_config, joined(range.key, " is ", pessoa::quoted(value)),
+                     joined("choose a whole number from ", range.least, " to ", range.most));
+}
+
+result<void> check_range(const setting_range& range, int64_t value) {
+  if (value < range.least || value > range.most) return out_of_range(range, std::to_string(value));
+  return {};
+}
+
+result<int64_t> parse_in_range(const setting_range& range, std::string_view text) {
+  int64_t value = 0;
+  const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (failed != std::errc{} || end != text.data() + text.size()) return out_of_range(range, text);
+  PESSOA_CHECK(check_range(range, value));
+  return value;
+}
+
+result<bad_record_policy> parse_policy(std::string_view text) {
+  if (text == "stop") return bad_record_policy::stop;
+  if (text == "skip") return bad_record_policy::skip;
+  if (text == "dead-letter") return bad_record_policy::dead_letter;
+  return with_remedy(ec::invalid_config, "on.bad.record is " + pessoa::quoted(text),
+                     "choose stop, skip or dead-letter");
+}
+
+} // namespace
+
+result<void> settings::set(std::string_view key, std::string_view value) {
+  if (key == commit_interval_range.key) {
+    PESSOA_TRY(const auto ms, parse_in_range(commit_interval_range, value));
+    commit_interval = std::chrono::milliseconds{ms};
+  } else if (key == close_when_idle_range.key) {
+    PESSOA_TRY(const auto ms, parse_in_range(close_when_idle_range, value));
+    close_when_idle = std::chrono::milliseconds{ms};
+  } else if (key == memory_range.key) {
+    PESSOA_TRY(const auto bytes, parse_in_range(memory_range, value));
+    memory_bytes = static_cast<size_t>(bytes);
+  } else if (key == replicas_range.key) {
+    PESSOA_TRY(const auto count, parse_in_range(replicas_range, value));
+    replicas = static_cast<int32_t>(count);
+  } else if (key == "on.bad.record") {
+    PESSOA_TRY(on_bad_record, parse_policy(value));
+  } else if (key == "state.dir") {
+    state_dir = value;
+  } else {
+    return with_remedy(ec::invalid_config, "streams have no setting " + pessoa::quoted(key),
+                       "there are commit.interval.ms, close.when.idle.ms, memory.bytes, on.bad.record, "
+                       "replication.factor and state.dir");
+  }
+  return {};
+}
+
+result<void> check_settings(const settings& given) {
+  PESSOA_CHECK(check_range(commit_interval_range, given.commit_interval.count()));
+  PESSOA_CHECK(check_range(memory_range, static_cast<int64_t>(given.memory_bytes)));
+  if (given.close_when_idle) PESSOA_CHECK(check_range(close_when_idle_range, given.close_when_idle->count()));
+  return check_range(replicas_range, given.replicas.value_or(1));
+}
+
+std::string to_prometheus(const metrics& values, std::string_view application) {
+  struct series {
+    std::string_view name;
+    uint64_t value;
+    std::string_view help;
+  };
+  const series all[] = {
+      {"records_read_total", values.records_read, "Records read from input and repartition topics."},
+      {"records_written_total", values.records_written, "Records written to output topics."},
+      {"late_records_total", values.late_records, "Records that came after their grace."},
+      {"null_records_total", values.null_records, "Records skipped for a null key or value."},
+      {"bad_records_total", values.bad_records,
+       "Bad records that were skipped or sent to the dead-letter topic."},
+      {"commits_total", values.commits, "Committed transactions."},
+      {"task_restarts_total", values.task_restarts, "Tasks opened again after a failure."},
+      {"restored_records_total", values.restored_records, "Changelog records applied to local state."},
+      {"tasks", values.tasks, "Tasks that this worker owns."},
+      {"running_tasks", values.running_tasks, "Tasks that have restored their state."},
+      {"lag", values.lag, "Input offsets of the running tasks that are not processed yet."},
+  };
+  std::string label;
+  for (const char c : application)
+    label += c == '\n' ? "\\n" : c == '"' || c == '\\' ? std::string{'\\', c} : std::string{c};
+  std::string out;
+  for (const auto& [name, value, help] : all)
+    out += joined("# HELP pessoa_streams_", name, ' ', help, "\n# TYPE pessoa_streams_", name,
+                  name.ends_with("_total") ? " counter" : " gauge", "\npessoa_streams_", name,
+                  "{application=\"", label, "\"} ", std::to_string(value), '\n');
+  return out;
+}
+
+} // namespace pessoa::streams

@@ -1,0 +1,11 @@
+// Checks the fields of settings that were assigned directly.
+#pragma once
+
+#include "pessoa/streams/settings.hpp"
+
+namespace pessoa::streams {
+
+// Error: invalid_config.
+client::result<void> check_settings(const settings& given);
+
+} // namespace pessoa::streams

@@ -1,0 +1,74 @@
+// The committed state of one store of one task: a LevelDB table that is a cache of its changelog partition.
+#pragma once
+
+#include "client/core/metadata_cache.hpp"
+#include "persistence/table/table.hpp"
+#include "streams/core/failure.hpp"
+#include "streams/core/store.hpp"
+
+namespace pessoa::streams {
+
+// The directory of one worker: ROOT/APP/slot-N, the first that no other process has locked.
+class state_directory {
+public:
+  static result<state_directory> open(persistence::storage_env& env, const std::string& root,
+                                      const std::string& application);
+
+  [[nodiscard]] persistence::storage_env& env() const { return *env_; }
+  [[nodiscard]] const std::string& path() const { return path_; }
+  static std::string table_name(const std::string& store, int32_t partition) {
+    return joined(store, '-', partition);
+  }
+  // Removes the tables that are not in use, and were not at the call before.
+  result<void> remove_unused(const std::set<std::string>& in_use);
+
+private:
+  state_directory(persistence::storage_env& env, std::string path,
+                  std::unique_ptr<persistence::storage_env::lock> lock)
+      : env_(&env), path_(std::move(path)), lock_(std::move(lock)) {}
+
+  persistence::storage_env* env_;
+  std::string path_;
+  std::unique_ptr<persistence::storage_env::lock> lock_;
+  std::set<std::string> unused_;
+};
+
+// All errors are those of the local disk, with the changelog's position and a remedy.
+class local_state final : public committed_state {
+public:
+  // `memory_bytes`: for LevelDB's buffers and cache.
+  local_state(const state_directory& in, const std::string& store, const client::known_topic& changelog,
+              int32_t partition, size_t memory_bytes);
+
+  // Opens the table unless it is open, and empties it unless the changelog can bring it up to date. That ends at `end`.
+  // Returns why a table was discarded, if one was.
+  result<std::optional<std::string>> prepare(int64_t end, timestamp now);
+  result<void> discard(timestamp now);
+  // The changelog offset from which records are missing; -1: its start.
+  [[nodiscard]] int64_t position() const { return table_->applied().value_or(-1); }
+  // Whether compaction may have removed deletions that it has not seen.
+  [[nodiscard]] bool may_have_missed_deletions(timestamp now) const;
+
+  // `current_at`: it then has every committed change, as of this time.
+  result<void> apply(persistence::table_batch& changes, int64_t position,
+                     std::optional<timestamp> current_at);
+
+  [[nodiscard]] bool empty() const override { return table_->head().entries <= 1; }
+  std::optional<std::string> get(std::string_view key) override;
+  void scan(std::string_view from, const visitor& visit) override;
+
+private:
+  result<std::optional<std::string>> open(timestamp now);
+  [[nodiscard]] error disk_error(const pessoa::error& cause) const;
+
+  persistence::storage_env& env_;
+  std::string path_;
+  client::topic_partition changelog_;
+  std::string changelog_id_, stored_id_;
+  int64_t deletions_kept_ms_ = 0;
+  persistence::table_options table_options_;
+  std::unique_ptr<persistence::table> table_;
+  timestamp current_at_{0};
+};
+
+} // namespace pessoa::streams

@@ -1,0 +1,124 @@
+// Takes a task over: fencing, offsets and state, in that order.
+#include "streams/worker/task_runner.hpp"
+
+#include <algorithm>
+
+namespace pessoa::streams {
+
+namespace {
+
+// No store has this key.
+constexpr std::string_view opening_key = "#open";
+
+pending<std::vector<client::group_position>> read_offsets(cluster_access& cluster, const std::string& group,
+                                                          const stage& of, int32_t partition) {
+  std::vector<client::topic_partition> inputs;
+  for (const auto& input : of.inputs)
+    inputs.push_back({input.topic, partition});
+  return cluster.call<std::vector<client::group_position>>(
+      [group, inputs](client::engine& core) { return client::stable_offsets(core, group, inputs); });
+}
+
+} // namespace
+
+routine<void> task_runner::open(session& at) {
+  const auto& group = worker_.of->application();
+  PESSOA_AWAIT_CHECK(at.writer.fence());
+  PESSOA_AWAIT_TRY(const auto offsets, read_offsets(worker_.cluster, group, stage_, partition_));
+  PESSOA_AWAIT_TRY(const auto ends, find_changelog_ends(at));
+  for (size_t store = tables_.size(); store < stage_.stores.size(); ++store)
+    tables_.emplace_back(worker_.directory, stage_.stores[store].name,
+                         worker_.layout.topics.at(stage_.stores[store].changelog), partition_,
+                         worker_.options.memory_bytes / 4 / worker_.stores);
+  for (size_t store = 0; store < tables_.size(); ++store)
+    PESSOA_AWAIT_CHECK(restore(store, ends[store]));
+  const auto started = start(at, offsets);
+  co_return started ? started : fatal(started.error());
+}
+
+// A deposed leader could tell an old high watermark, and the state would lack commits. The offset of a write cannot be old.
+routine<std::vector<int64_t>> task_runner::find_changelog_ends(session& at) {
+  if (stage_.stores.empty()) co_return std::vector<int64_t>{};
+  commit_batch batch;
+  batch.changelog_begins.push_back(0);
+  for (const auto& store : stage_.stores) {
+    batch.records.add({&store.changelog, partition_}, opening_key, std::nullopt);
+    batch.changelog_begins.push_back(batch.records.size());
+  }
+  const client::transaction_offsets no_offsets;
+  const auto describe = [this](origin) { return "opening task " + name_; };
+  PESSOA_AWAIT(auto ends, at.writer.commit(batch, no_offsets, describe));
+  co_return ends;
+}
+
+routine<void> task_runner::restore(size_t store, int64_t end) {
+  auto& table = tables_[store];
+  auto& cluster = worker_.cluster;
+  const client::topic_partition changelog{stage_.stores[store].changelog, partition_};
+  const auto discarded = table.prepare(end - 1, cluster.core()->wall());
+  if (!discarded) co_return fatal(discarded.error());
+  if (*discarded)
+    worker_.options.log("the local state of " + to_string(changelog) + " is rebuilt, because " + **discarded);
+
+  partition_reader reader{cluster, changelog, worker_.layout.topics.at(changelog.topic).id, table.position()};
+  while (table.position() < end) {
+    const auto slice = reader.read();
+    const auto wall = cluster.core()->wall();
+    const bool has_gap =
+        slice ? table.may_have_missed_deletions(wall) : slice.error().code == ec::offset_out_of_range;
+    if (has_gap) {
+      const auto emptied = table.discard(wall);
+      co_return emptied ? error{ec::timed_out, to_string(changelog) + " has moved on while it was restored"}
+                        : fatal(emptied.error());
+    }
+    if (!slice) co_return slice.error();
+    // Records from `end` on are a successor's, and do not fit the offsets that were read.
+    persistence::table_batch changes;
+    for (const auto& record : slice->records)
+      if (record.key && record.offset < end)
+        record.value ? changes.put(*record.key, *record.value) : changes.remove(*record.key);
+    const auto position = std::min(slice->position.value_or(-1), end);
+    if (position > table.position()) {
+      const auto applied =
+          table.apply(changes, position, position >= end ? std::optional{wall} : std::nullopt);
+      if (!applied) co_return fatal(applied.error());
+    }
+    worker_.totals.restored_records += slice->records.size();
+    if (position < end)
+      PESSOA_AWAIT_CHECK(cluster.yield(slice->records.empty() ? duration::max() : duration::zero()));
+  }
+  co_return result<void>{};
+}
+
+result<void> task_runner::start(session& at, const std::vector<client::group_position>& offsets) {
+  const auto& application = worker_.of->application();
+  if (std::ranges::none_of(offsets, [](const auto& stored) { return stored.offset >= 0; })
+      && !std::ranges::all_of(tables_, &local_state::empty))
+    return with_remedy(ec::offset_out_of_range,
+                       joined("topic ", stage_.inputs.front().topic, ", partition ", partition_,
+                              " has state but no committed offset: "
+                              "the offsets have expired or were deleted, or the topic is new"),
+                       "say where to go on with pessoa group seek " + application
+                           + ", or start over with: pessoa streams reset " + application + " --yes");
+  std::vector<committed_state*> state;
+  for (auto& table : tables_)
+    state.push_back(&table);
+  // An answer may have waited at the node for a whole fetch, and so may the next.
+  const auto end_validity =
+      std::chrono::duration_cast<std::chrono::milliseconds>(3 * worker_.cluster.config().fetch_wait);
+  PESSOA_TRY(at.core, task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,
+                                  worker_.options.on_bad_record, worker_.options.close_when_idle,
+                                  worker_.idle_after, end_validity},
+                                 state));
+  for (const auto& input : stage_.inputs) {
+    const client::topic_partition from{input.topic, partition_};
+    const auto stored = std::ranges::find(offsets, from, &client::group_position::at);
+    const auto position = stored == offsets.end() ? client::group_position{} : *stored;
+    at.committed.push_back(position.offset);
+    at.readers.emplace_back(worker_.cluster, from, worker_.layout.topics.at(input.topic).id, position.offset,
+                            position.epoch);
+  }
+  return {};
+}
+
+} // namespace pessoa::streams

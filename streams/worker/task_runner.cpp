@@ -1,0 +1,217 @@
+#include "streams/worker/task_runner.hpp"
+
+#include "client/rpc/admin_calls.hpp"
+
+#include <algorithm>
+
+namespace pessoa::streams {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr size_t commit_bytes_min = 64 << 10, commit_bytes_max = 8 << 20;
+constexpr duration deletion_interval = 10s;
+
+} // namespace
+
+void worker_context::log_sparingly(const std::string& subject, const std::string& message) {
+  const auto [at, is_first] = logged_at.try_emplace(subject, cluster.now());
+  if (!is_first && cluster.now() - at->second < 1min) return;
+  at->second = cluster.now();
+  options.log(message);
+}
+
+task_runner::task_runner(worker_context& worker, size_t stage, int32_t partition)
+    : worker_(worker), stage_(worker.of->stages[stage]), stage_index_(stage), partition_(partition),
+      name_(joined(worker.of->application(), '.', stage_.inputs.front().topic, '.', partition)),
+      deleted_below_(stage_.inputs.size()), life_(live()) {}
+
+std::optional<result<void>> task_runner::poll() {
+  if (closing_ && !running_) return result<void>{};
+  if (life_.poll()) return life_.take();
+  return std::nullopt;
+}
+
+error task_runner::fatal(error why) {
+  failed_for_good_ = true;
+  return why;
+}
+
+routine<void> task_runner::live() {
+  for (;;) {
+    PESSOA_AWAIT(const auto ended, serve());
+    running_ = false;
+    if (ended || failed_for_good_) co_return ended;
+    if (ended.error().code == ec::unknown_topic || ended.error().code == ec::unknown_topic_id)
+      PESSOA_AWAIT_CHECK(check_topics_exist());
+    else if (is_permanent(ended.error()))
+      co_return ended;
+    worker_.log_sparingly("restart " + name_,
+                          "task " + name_ + " goes back to its last commit: " + to_string(ended.error()));
+    if (closing_) co_return result<void>{};
+    ++worker_.totals.task_restarts;
+    PESSOA_AWAIT_CHECK(worker_.cluster.sleep(std::min<duration>(50ms * ++failures_, 1s)));
+  }
+}
+
+// A node that is behind does not know a new topic either. The client's metadata never goes back.
+routine<void> task_runner::check_topics_exist() {
+  auto names = stage_.outputs;
+  for (const auto& input : stage_.inputs)
+    names.push_back(input.topic);
+  for (const auto& store : stage_.stores)
+    names.push_back(store.changelog);
+  for (const auto& name : names) {
+    PESSOA_AWAIT(const auto found, find_topic(worker_.cluster, name));
+    const auto before = worker_.layout.topics.find(name);
+    const bool is_output = before == worker_.layout.topics.end();
+    if (found ? is_output || found->id == before->second.id : found.error().code != ec::unknown_topic)
+      continue;
+    co_return with_remedy(
+        ec::unknown_topic_id,
+        joined("topic ", name, ", partition ", partition_, " was deleted while the application ran"),
+        is_output ? "start the worker again; it creates the topic, without the earlier results"
+                  : "start over with: pessoa streams reset " + worker_.of->application() + " --yes");
+  }
+  co_return result<void>{};
+}
+
+routine<void> task_runner::serve() {
+  auto& cluster = worker_.cluster;
+  session at{cluster, name_};
+  PESSOA_AWAIT_CHECK(open(at));
+  running_ = true;
+  for (auto commit_due = cluster.now();;) {
+    const auto share = worker_.options.memory_bytes / 4 / worker_.tasks;
+    const task::limits limit{worker_.steps_per_turn, std::clamp(share, commit_bytes_min, commit_bytes_max),
+                             worker_.options.memory_bytes / 4 * stage_.stores.size()
+                                 / std::max<size_t>(worker_.stores, 1)};
+    PESSOA_CO_CHECK(feed(at));
+    const auto steps = at.core->run(cluster.core()->wall(), limit);
+    if (!steps && !at.core->intact()) co_return fatal(steps.error());
+    const bool ends = closing_ || !steps;
+    const bool is_due =
+        ends || cluster.now() >= commit_due || at.core->uncommitted_bytes() >= limit.uncommitted_bytes;
+    const bool commits = is_due && at.core->has_changes();
+    if (commits) {
+      commit_due = cluster.now() + worker_.options.commit_interval;
+      PESSOA_AWAIT_CHECK(commit(at));
+    }
+    if (ends) co_return steps ? result<void>{} : fatal(steps.error());
+    delete_consumed(at);
+    // Inputs that wait (S1) must not keep the fetch budget from the one that they wait for.
+    for (size_t i = 0; i < at.readers.size(); ++i)
+      at.readers[i].pause(*steps == 0 && !at.core->input(i).empty());
+    const auto until_commit = at.core->has_changes() ? commit_due - cluster.now() : duration::max();
+    PESSOA_AWAIT_CHECK(cluster.yield(*steps > 0 || commits ? duration::zero() : until_commit));
+  }
+}
+
+// -- running ---
+
+result<void> task_runner::feed(session& at) {
+  lag_ = 0;
+  for (size_t i = 0; i < at.readers.size(); ++i) {
+    auto& input = at.core->input(i);
+    if (input.empty()) {
+      auto slice = at.readers[i].read();
+      if (!slice) return on_read_error(at, i, slice.error());
+      input.feed(std::move(slice->records), slice->position, slice->at_end_as_of, worker_.cluster.now());
+    }
+    lag_ += static_cast<uint64_t>(
+        std::max<int64_t>(0, at.readers[i].end() - std::max(at.committed[i], input.position().value_or(0))));
+  }
+  return {};
+}
+
+// A successor may have deleted what it has committed: only a position that opening gives again is lost.
+result<void> task_runner::on_read_error(session& at, size_t input, const error& why) {
+  const std::pair place{input, at.core->input(input).position().value_or(at.committed[input])};
+  const auto where = at.core->context().describe({static_cast<uint32_t>(input), place.second});
+  const auto& application = worker_.of->application();
+  if (why.code != ec::offset_out_of_range || std::exchange(out_of_range_at_, place) != place) return why;
+  return fatal(with_remedy(why.code, where + " is gone, and was never processed: " + why.message,
+                           "to go on without the lost records: pessoa group seek " + application + " --topic "
+                               + stage_.inputs[input].topic + " --partition " + std::to_string(partition_)
+                               + " --to start"));
+}
+
+// -- committing ---
+
+routine<void> task_runner::commit(session& at) {
+  auto batch = at.core->prepare_commit();
+  if (!batch) co_return fatal(batch.error());
+  client::transaction_offsets offsets{worker_.of->application(), worker_.group.member_id(), {}};
+  for (size_t i = 0; i < at.readers.size(); ++i)
+    if (const auto& reader = at.readers[i]; batch->positions[i])
+      offsets.positions.push_back({reader.at(), worker_.layout.topics.at(reader.at().topic).id,
+                                   *batch->positions[i], false, reader.epoch()});
+  const auto describe = [&at](origin record) { return at.core->context().describe(record); };
+  PESSOA_AWAIT(const auto ends, at.writer.commit(*batch, offsets, describe));
+  if (!ends) {
+    auto why = ends.error();
+    if (is_permanent(why)
+        && !why.message.starts_with("topic " + stage_.inputs[at.core->context().present.input].topic
+                                    + ", partition"))
+      why.message =
+          "the results up to " + describe(at.core->context().present) + " were refused: " + why.message;
+    co_return why;
+  }
+  if (const auto applied = apply_to_tables(*batch, *ends); !applied) co_return fatal(applied.error());
+  for (size_t i = 0; i < at.committed.size(); ++i)
+    at.committed[i] = batch->positions[i].value_or(at.committed[i]);
+  failures_ = 0;
+  report(at, batch->counts);
+  co_return result<void>{};
+}
+
+result<void> task_runner::apply_to_tables(const commit_batch& batch, const std::vector<int64_t>& ends) {
+  std::vector<client::header_ref> headers;
+  for (size_t store = 0; store < tables_.size(); ++store) {
+    persistence::table_batch changes;
+    for (auto i = batch.changelog_begins[store]; i < batch.changelog_begins[store + 1]; ++i) {
+      const auto record = batch.records.record(i, headers);
+      if (!record.value)
+        changes.remove(*record.key);
+      else if (batch.records.address_of(i).new_key)
+        changes.insert(*record.key, *record.value);
+      else
+        changes.put(*record.key, *record.value);
+    }
+    if (!changes.empty())
+      PESSOA_CHECK(tables_[store].apply(changes, ends[store], worker_.cluster.core()->wall()));
+  }
+  return {};
+}
+
+void task_runner::report(const session& at, const record_counts& counts) {
+  auto& totals = worker_.totals;
+  counts.add_to(totals);
+  auto tell = [&](const record_counts::skipped& kind, const std::string& subject, uint64_t total,
+                  const std::string& reason = {}) {
+    if (kind.count > 0)
+      worker_.log_sparingly(subject, joined(subject, ": ", total, " so far, the last in ",
+                                            at.core->context().describe(kind.last), reason));
+  };
+  const bool keeps = worker_.options.on_bad_record == bad_record_policy::dead_letter;
+  tell(counts.late, "late records", totals.late_records);
+  tell(counts.nulls, "records skipped for a null key or value", totals.null_records);
+  tell(counts.bad, keeps ? "bad records sent to " + worker_.of->dead_letter_topic : "bad records skipped",
+       totals.bad_records, ": " + counts.last_bad_reason);
+}
+
+// The answer is not awaited: after a failure the next deletion covers these records too.
+void task_runner::delete_consumed(const session& at) {
+  if (worker_.cluster.now() < deleted_at_ + deletion_interval) return;
+  deleted_at_ = worker_.cluster.now();
+  for (size_t i = 0; i < at.readers.size(); ++i) {
+    if (!stage_.inputs[i].written_by || at.committed[i] <= deleted_below_[i]) continue;
+    deleted_below_[i] = at.committed[i];
+    worker_.cluster.call<int64_t>([from = at.readers[i].at(), below = at.committed[i]](client::engine& core) {
+      return client::delete_records(core, from, below);
+    });
+  }
+}
+
+} // namespace pessoa::streams

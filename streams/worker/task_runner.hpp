@@ -1,0 +1,88 @@
+// One task for as long as a worker owns it: opens it, feeds it and commits.
+//
+//   fence -> read the offsets -> find the changelogs' ends -> restore -> run, commit, run, commit, ...
+//
+// After a commit that was aborted, fenced or not answered, it drops everything in memory and opens the task again. There is no
+// other recovery.
+#pragma once
+
+#include "streams/worker/local_state.hpp"
+#include "streams/worker/task_writer.hpp"
+#include "streams/worker/topic_setup.hpp"
+
+namespace pessoa::streams {
+
+// The worker's part that its tasks share.
+struct worker_context {
+  std::shared_ptr<const plan> of;
+  settings options; // with a log
+  std::chrono::milliseconds idle_after;
+  size_t steps_per_turn;
+  cluster_access& cluster;
+  state_directory& directory;
+  client::group_engine& group;
+  topic_layout layout = {};
+  size_t tasks = 0, stores = 0; // that it owns, and that share its memory
+  metrics totals = {};
+  std::map<std::string, instant> logged_at = {};
+
+  // At most once a minute for each subject.
+  void log_sparingly(const std::string& subject, const std::string& message);
+};
+
+class task_runner {
+public:
+  task_runner(worker_context& worker, size_t stage, int32_t partition);
+
+  // Works for one turn. Returns the outcome when the task has ended: after close(), or with an error that stops the worker.
+  std::optional<result<void>> poll();
+  // It commits what it has processed, and ends.
+  void close() { closing_ = true; }
+
+  [[nodiscard]] bool closing() const { return closing_; }
+  [[nodiscard]] bool running() const { return running_; }
+  [[nodiscard]] uint64_t lag() const { return lag_; }
+
+private:
+  // Everything that a failure drops.
+  struct session {
+    session(cluster_access& cluster, const std::string& transactional_id)
+        : writer(cluster, transactional_id) {}
+    task_writer writer;
+    std::unique_ptr<task> core;
+    std::deque<partition_reader> readers;
+    std::vector<int64_t> committed; // offsets of the inputs; -1: none
+  };
+
+  routine<void> live();
+  routine<void> check_topics_exist();
+  routine<void> serve();
+  routine<void> open(session& at);
+  routine<std::vector<int64_t>> find_changelog_ends(session& at);
+  routine<void> restore(size_t store, int64_t end);
+  result<void> start(session& at, const std::vector<client::group_position>& offsets);
+  result<void> feed(session& at);
+  result<void> on_read_error(session& at, size_t input, const error& why);
+  routine<void> commit(session& at);
+  result<void> apply_to_tables(const commit_batch& batch, const std::vector<int64_t>& ends);
+  void report(const session& at, const record_counts& counts);
+  void delete_consumed(const session& at);
+  // Makes an error final, whatever its code.
+  error fatal(error why);
+
+  worker_context& worker_;
+  const stage& stage_;
+  size_t stage_index_;
+  int32_t partition_;
+  std::string name_; // its transactional id
+  std::deque<local_state> tables_;
+  bool closing_ = false, running_ = false, failed_for_good_ = false;
+  uint32_t failures_ = 0; // since the last commit
+  uint64_t lag_ = 0;
+  std::optional<std::pair<size_t, int64_t>> out_of_range_at_;
+  instant deleted_at_{};
+  std::vector<int64_t> deleted_below_;
+  routine<void> life_;
+};
+
+} // namespace pessoa::streams

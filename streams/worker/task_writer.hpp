@@ -1,0 +1,35 @@
+// A task's transactional producer: one transaction for each commit.
+#pragma once
+
+#include "client/rpc/transaction_engine.hpp"
+#include "streams/core/task.hpp"
+#include "streams/worker/cluster_access.hpp"
+
+namespace pessoa::streams {
+
+// After any error it must be replaced.
+class task_writer {
+public:
+  task_writer(cluster_access& cluster, const std::string& transactional_id);
+
+  // Fences the task's former owner, and ends its open transaction.
+  pending<bool> fence();
+
+  // Returns the offset behind the last record of each changelog; -1 for one without records. `describe` names an input
+  // record. The batch outlives the routine.
+  routine<std::vector<int64_t>> commit(const commit_batch& batch, client::transaction_offsets offsets,
+                                       std::function<std::string(origin)> describe);
+
+private:
+  using changelog_ends = std::vector<std::atomic<int64_t>>;
+
+  // Returns the index of the first record for which there was no room yet.
+  result<size_t> append(const commit_batch& batch, size_t from, const std::shared_ptr<changelog_ends>& ends,
+                        const std::function<std::string(origin)>& describe);
+
+  cluster_access& cluster_;
+  attached<client::producer_engine> records_;
+  std::shared_ptr<client::transaction_engine> transactions_;
+};
+
+} // namespace pessoa::streams

@@ -1,0 +1,105 @@
+#include "streams/worker/topology_record.hpp"
+
+#include "schema/topic_config.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace pessoa::streams {
+
+namespace {
+
+using nlohmann::json;
+
+constexpr std::string_view stages_key = "#stages";
+constexpr int record_version = 1;
+
+client::record json_record(std::string key, json value) {
+  value["version"] = record_version;
+  return {.key = std::move(key),
+          .value = value.dump(-1, ' ', false, json::error_handler_t::replace),
+          .partition = 0};
+}
+
+} // namespace
+
+topology_record topology_record::of(const plan& from, const std::vector<int32_t>& task_counts) {
+  topology_record out;
+  for (const auto& part : from.names) {
+    // As it will be read back, also if a tag is not UTF-8.
+    const auto definition =
+        json::parse(json(part.definition).dump(-1, ' ', false, json::error_handler_t::replace));
+    out.names[part.name] = {definition.get<std::string>(), task_counts[part.stage], {}};
+  }
+  for (const auto& each : from.stages) {
+    auto& added = out.stages.emplace_back(recorded_stage{{}, each.outputs});
+    for (const auto& input : each.inputs)
+      added.inputs.push_back(input.topic);
+  }
+  return out;
+}
+
+result<void> topology_record::apply(const client::received& record) {
+  const auto where =
+      joined("topic ", record.topic, ", partition ", record.partition, ", offset ", record.offset);
+  const std::string key{record.key.value_or("")};
+  if (!record.value) {
+    names.erase(key);
+    return {};
+  }
+  try {
+    const auto value = json::parse(*record.value);
+    if (value.at("version").get<int>() > record_version)
+      return with_remedy(ec::unsupported_version, where + " was written by a newer release",
+                         "upgrade this program");
+    if (key != stages_key) {
+      names[key] = {value.at("definition").get<std::string>(), value.at("partitions").get<int32_t>(),
+                    value.at("topics").get<std::map<std::string, std::string>>()};
+      return {};
+    }
+    stages.clear();
+    for (const auto& each : value.at("stages"))
+      stages.push_back({each.at("inputs").get<std::vector<std::string>>(),
+                        each.at("outputs").get<std::vector<std::string>>()});
+    return {};
+  } catch (const json::exception&) {
+    return with_remedy(ec::invalid_config, where + " does not describe a stream application",
+                       "choose another application id");
+  }
+}
+
+std::vector<client::record> topology_record::changes_to(const topology_record& next) const {
+  std::vector<client::record> out;
+  for (const auto& [name, recorded] : names)
+    if (!next.names.contains(name)) out.push_back({.key = name, .partition = 0});
+  for (const auto& [name, wanted] : next.names)
+    if (!names.contains(name) || names.at(name) != wanted)
+      out.push_back(json_record(name, {{"definition", wanted.definition},
+                                       {"partitions", wanted.partitions},
+                                       {"topics", wanted.topic_ids}}));
+  if (stages == next.stages) return out;
+  auto list = json::array();
+  for (const auto& each : next.stages)
+    list.push_back({{"inputs", each.inputs}, {"outputs", each.outputs}});
+  out.push_back(json_record(std::string{stages_key}, {{"stages", list}}));
+  return out;
+}
+
+result<void> topology_record::check_successor(const topology_record& next, const plan& of) const {
+  std::string differences;
+  for (const auto& [name, recorded] : names) {
+    const auto wanted = next.names.find(name);
+    const auto now = wanted == next.names.end() ? "gone" : wanted->second.describe();
+    if (now != recorded.describe() && !of.graph.forgotten.contains(name))
+      differences += joined("\n  ", name, " was: ", recorded.describe(), "\n  ", name, " is:  ", now);
+  }
+  if (differences.empty()) return {};
+  return with_remedy(
+      ec::invalid_config,
+      "the topology does not fit the state that " + topology_topic(of.application())
+          + " records:" + differences,
+      "undo the change; or give a changed operator a new name and forget() the old one; or start over with: "
+      "pessoa streams reset "
+          + of.application() + " --yes");
+}
+
+} // namespace pessoa::streams

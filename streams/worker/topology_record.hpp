@@ -1,0 +1,40 @@
+// The content of the topic APP.topology: what each name meant when its state was made. docs/formats/streams.md
+#pragma once
+
+#include "pessoa/record.hpp"
+#include "streams/core/plan.hpp"
+
+namespace pessoa::streams {
+
+struct recorded_name {
+  std::string definition;
+  int32_t partitions = 0;
+  std::map<std::string, std::string> topic_ids; // of its internal topics
+
+  [[nodiscard]] std::string describe() const {
+    return joined(definition, "; ", partitions, partitions == 1 ? " partition" : " partitions");
+  }
+  friend bool operator==(const recorded_name&, const recorded_name&) = default;
+};
+
+struct recorded_stage {
+  std::vector<std::string> inputs, outputs;
+  friend bool operator==(const recorded_stage&, const recorded_stage&) = default;
+};
+
+struct topology_record {
+  std::map<std::string, recorded_name> names;
+  std::vector<recorded_stage> stages;
+
+  // Without topic ids.
+  static topology_record of(const plan& from, const std::vector<int32_t>& task_counts);
+
+  // Errors: invalid_config; unsupported_version, for a record of a newer release.
+  result<void> apply(const client::received& record);
+  // The records that turn it into `next`.
+  [[nodiscard]] std::vector<client::record> changes_to(const topology_record& next) const;
+  // Error: invalid_config, with each name that has changed, or has vanished without being forgotten.
+  [[nodiscard]] result<void> check_successor(const topology_record& next, const plan& of) const;
+};
+
+} // namespace pessoa::streams

@@ -1,0 +1,215 @@
+"""pessoa streams run, describe and reset."""
+import json
+import re
+import shutil
+import subprocess
+import unittest
+import urllib.request
+from pathlib import Path
+
+from stream_world import StreamWorld
+from world import BINARY, PATIENCE
+
+REVENUE = ["--from", "orders", "--where", "value->>'paid'", "--key", "value->>'shop'", "--time", "value->>'at'",
+           "--window", "1m", "--grace", "10s", "--count", "orders", "--sum", "cents=value->>'cents'"]
+COUNT = ["count", "--from", "orders", "--to", "counts", "--key", "value->>'shop'", "--count", "n"]
+
+
+def order(shop, cents, at, paid=True):
+    return {"shop": shop, "cents": cents, "at": at, "paid": paid}
+
+
+class Orders(StreamWorld):
+    def setUp(self):
+        super().setUp()
+        self.ok("topic", "create", "orders", "-p", "2")
+
+    def orders(self, *values, partition=0):
+        self.produce("orders", values, "-p", str(partition))
+
+    def preview(self, *flags):
+        return self.ok("streams", "run", "try", "--from", "orders", "-e", *flags).out.decode().splitlines()
+
+
+class Preview(Orders):
+    def test_it_closes_all_windows_and_stores_nothing(self):
+        self.orders(order("Porto", 250, 1000), {"paid": False}, order("Porto", 50, "1970-01-01T00:01:01Z"))
+        self.orders(order("Porto", 1, 2000), partition=1)
+        self.assertEqual(self.preview(*REVENUE[2:]), ['Porto\t{"start":0,"end":60000,"orders":2,"cents":251}',
+                                                      'Porto\t{"start":60000,"end":120000,"orders":1,"cents":50}'])
+        self.assertNotIn(b"try", self.ok("topic", "list").out + self.ok("group", "list").out)
+
+    def test_the_tutorial_prints_what_it_shows(self):
+        manual = (Path(__file__).resolve().parents[2] / "docs" / "streams.md").read_text()
+        script, shown = re.search(r"(?s)```sh\npessoa dev up\n.*?\n(.*?)```\n\n(.*?)\n\n", manual).groups()
+        done = subprocess.run(["bash", "-ec", script], capture_output=True, text=True, timeout=PATIENCE, check=True,
+                              env={**self.env, "PATH": f"{Path(BINARY).parent}:{self.env['PATH']}"})
+        self.assertEqual(done.stdout.splitlines(), [line.strip() for line in shown.splitlines()])
+
+    def test_numbers_booleans_and_names_stay_exact(self):
+        self.orders('{"id":9007199254740993,"x":0.30000000000000004,"ok":true,"gr\\u00fc\\u00df":"a\\"b","list":[1,{"a":null}]}')
+        [line] = self.preview("--select", "id=value->>'id'", "--select", "x=value->>'x'", "--select", "ok=value->'ok'",
+                              "--select", "say \"hi\"=value->>'grüß'", "--select", "list=value->'list'", "--select", "none=value->>'no'")
+        self.assertEqual(line, '{"id":9007199254740993,"x":0.30000000000000004,"ok":true,"say \\"hi\\"":"a\\"b",'
+                               '"list":[1,{"a":null}],"none":null}')
+
+    def test_each_aggregate_and_each_kind_of_window(self):
+        self.orders(order("a", 2**63 - 1, 0), order("a", None, 1000), order("a", 1.5, 9000))
+        cents = "value->>'cents'"
+        common = ["--key", "'all'", "--time", "value->>'at'", "--count", "n"]
+
+        def results(*flags):
+            return [json.loads(line.split("\t")[1]) for line in self.preview(*common, *flags)]
+
+        totals = results("--sum", f"sum={cents}", "--min", f"min={cents}", "--max", f"max={cents}", "--mean", f"mean={cents}")
+        self.assertEqual(totals[1]["sum"], 2**63 - 1)
+        self.assertEqual(totals[2], {"n": 3, "sum": 2.0**63, "min": 1.5, "max": 2**63 - 1, "mean": 2.0**62})
+        self.assertEqual(results("--session", "5s", "--grace", "0s"),
+                         [{"start": 0, "end": 1000, "n": 2}, {"start": 9000, "end": 9000, "n": 1}])
+        self.assertEqual([each["n"] for each in results("--window", "10s", "--advance", "5s", "--grace", "0s")], [3, 1])
+        self.assertEqual([each["n"] for each in results("--window", "10s", "--grace", "0s", "--emit", "updates")], [1, 2, 3])
+
+    def test_a_record_is_never_part_of_a_statement(self):
+        self.orders("'); DROP TABLE x; --")
+        self.assertEqual(self.preview("--value", "topic || ':' || value"), ["orders:'); DROP TABLE x; --"])
+
+    def test_a_failing_expression_makes_a_bad_record(self):
+        cases = [("{", "malformed JSON"), ('{"n":"7"}', "instead of a number"), ('{"n":1e999}', "infinite"),
+                 ('{"n":1,"s":"a\\u0000"}', "u0000")]
+        flags = ["--key", "1", "--sum", "n=value->>'n'"]
+        for offset, (value, reason) in enumerate(cases):
+            self.ok("topic", "create", f"bad{offset}", "-p", "1")
+            self.produce(f"bad{offset}", ['{"n":1}'] * offset + [value])
+            self.fails(1, f"(?s)topic bad{offset}, partition 0, offset {offset}: .*{reason}.*--on-bad-record",
+                       "streams", "run", "try", "--from", f"bad{offset}", "-e", *flags)
+        skipped = self.ok("streams", "run", "try", "--from", "bad1", "-e", "--on-bad-record", "skip", *flags)
+        self.assertEqual((skipped.out, b"bad records skipped: 1" in skipped.err), (b'1\t{"n":1}\n', True))
+
+    def test_flags_that_cannot_work_are_refused_before_anything_is_read(self):
+        cases = [("no such column: vlaue", "--where", "vlaue"), ("no such column: Porto", "--where", 'key = "Porto"'),
+                 ("aggregate", "--select", "n=count(*)"), ("--where", "--where", "1); ATTACH 'x' AS x; SELECT (1"),
+                 ("not authorized", "--value", "load_extension('x')"), ("prohibited", "--value", "(SELECT name FROM sqlite_master)"),
+                 ("needs --grace", "--window", "1m", "--count", "n"), ("needs an aggregate", "--window", "1m", "--grace", "0s"),
+                 ("two members", "--count", "n", "--sum", "n=1"), ("for ever", "--to", "orders"), ("stop, skip", "--on-bad-record", "x")]
+        for reason, *flags in cases:
+            with self.subTest(flags=flags):
+                self.fails(2, reason, "streams", "run", "try", "--from", "orders", *flags)
+
+
+class Workers(Orders):
+    def describe(self, application):
+        return self.ok("streams", "describe", application, "--output", "json").json()
+
+    def test_workers_share_the_tasks_and_results_survive_their_end(self):
+        first = self.worker("revenue", "--to", "revenue", "--metrics-listen", "127.0.0.1:0", *REVENUE)
+        second = self.worker("revenue", "--to", "revenue", *REVENUE)
+        self.until(lambda: all("has 2 tasks" in each.log() for each in (first, second)), "each worker has two tasks")
+        described = self.describe("revenue")
+        self.assertEqual([(stage["inputs"], stage["outputs"]) for stage in described["stages"]],
+                         [(["orders"], ["revenue.by-key.repartition"]), (["revenue.by-key.repartition"], ["revenue"])])
+        self.assertEqual(len({task["owner"] for stage in described["stages"] for task in stage["tasks"]}), 2)
+        self.assertIn("tumbling window, size 60000 ms", self.ok("streams", "describe", "revenue").out.decode())
+        self.fails(1, "has workers: 2", "streams", "reset", "revenue", "--yes")
+        self.orders(order("Porto", 250, 1000))
+        self.assertEqual(second.stop(), 0, second.log())
+        self.orders(order("Porto", 50, 2000), order("Faro", 1, 70_000), partition=1)
+        self.orders(order("Faro", 1, 70_000))
+        self.assertEqual(self.read("revenue", 1), [("Porto", '{"start":0,"end":60000,"orders":2,"cents":300}')])
+        self.orders(order("Porto", 1, 0))
+        self.until(lambda: "late records: 1 so far" in first.log(), "the late record is reported")
+        address = re.search(r"http://\S+", first.log())[0]
+
+        def shown():
+            with urllib.request.urlopen(address, timeout=PATIENCE) as page:
+                return 'pessoa_streams_late_records_total{application="revenue"} 1' in page.read().decode()
+
+        self.until(shown, "the metrics have it")
+
+    def test_the_last_window_closes_when_idle(self):
+        self.orders(order("Porto", 1, 900))
+        self.worker("idle", "--from", "orders", "--to", "out", "--key", "1", "--time", "value->>'at'", "--count", "n",
+                    "--window", "1s", "--grace", "0s", "--close-when-idle", "300ms")
+        self.assertEqual(self.read("out", 1), [("1", '{"start":0,"end":1000,"n":1}')])
+
+    def count_once(self, total):
+        self.orders(order("Porto", 1, 0))
+        worker = self.worker(*COUNT)
+        results = self.read("counts", total)
+        self.assertEqual(worker.stop(), 0, worker.log())
+        return results[-1][1]
+
+    def test_state_comes_back_from_the_cluster_and_reset_starts_over(self):
+        self.count_once(1)
+        shutil.rmtree(self.path("home", ".local", "state", "pessoa", "streams"))
+        self.assertEqual(self.count_once(2), '{"n":2}')
+        self.fails(1, r"(?s)totals was: .*n=count.*totals is: .*m=count.*streams reset count", "streams", "run", *COUNT[:-1], "m")
+        self.fails(2, "--yes", "streams", "reset", "count")
+        self.ok("streams", "reset", "count", "--yes")
+        self.assertNotIn(b"count.", self.ok("topic", "list").out)
+        self.fails(4, "no stream application", "streams", "describe", "count")
+        self.assertEqual(self.count_once(5), '{"n":3}')
+
+    def test_lost_state_or_lost_offsets_stop_the_application(self):
+        self.count_once(1)
+        self.ok("group", "delete", "count", "--yes")
+        self.fails(1, "has state but no committed offset", "streams", "run", *COUNT)
+        self.ok("topic", "delete", "count.totals.changelog", "--yes")
+        for _ in range(2):
+            self.fails(1, "count.totals.changelog was deleted", "streams", "run", *COUNT)
+
+    def test_input_that_was_deleted_unread_stops_it_until_it_is_told_to_go_on(self):
+        self.count_once(1)
+        self.orders(order("Porto", 1, 0), order("Porto", 1, 0))
+        self.ok("topic", "alter", "orders", "-c", "retention.ms=1")
+        self.until(lambda: not self.ok("consume", "orders", "-e").out, "retention removes the records")
+        self.ok("topic", "alter", "orders", "-c", "retention.ms=-1")
+        stopped = self.fails(1, "topic orders, partition 0, offset 1 is gone", "streams", "run", *COUNT)
+        self.ok(*re.search(r"pessoa (group seek .*)", stopped.err.decode())[1].split())
+        self.assertEqual(self.count_once(2), '{"n":2}')
+
+    def test_a_bad_record_stops_it_behind_its_last_commit_and_can_become_a_dead_letter(self):
+        self.orders(order("Porto", 1, 0), "nonsense", order("Porto", 1, 0))
+        self.fails(1, "topic orders, partition 0, offset 1", "streams", "run", *COUNT)
+        self.assertEqual(self.describe("count")["stages"][0]["tasks"][0]["lag"], 2)
+        self.worker(*COUNT, "--on-bad-record", "dead-letter")
+        self.assertEqual([value for _, value in self.read("counts", 2)], ['{"n":1}', '{"n":2}'])
+        self.assertEqual(self.read("count.dead", 1), [("", "nonsense")])
+
+    def test_results_that_their_topic_refuses_stop_it(self):
+        self.orders("x")
+        self.ok("topic", "create", "compacted", "-c", "cleanup.policy=compact")
+        self.fails(1, "topic orders, partition 0, offset 0", "streams", "run", "a", "--from", "orders", "--to", "compacted")
+        self.fails(1, "(?s)topic orders, partition 0, offset 0.*max.message.bytes", "streams", "run", "b", "--from", "orders",
+                   "--to", "out", "--value", "hex(zeroblob(600000))")
+
+    def test_inputs_must_exist_and_fit_together(self):
+        self.fails(4, "input topic nothing does not exist", "streams", "run", "a", "--from", "nothing", "--to", "out")
+        self.ok("topic", "create", "more", "-p", "3")
+        self.fails(1, "have 3 and 2 partitions", "streams", "run", "a", "--from", "orders", "--from", "more", "--to", "out")
+        worker = self.worker("a", "--from", "orders", "--to", "out")
+        self.until(lambda: "has 2 tasks" in worker.log(), "the worker runs")
+        self.fails(1, "read other topics", "streams", "run", "a", "--from", "more", "--to", "out")
+
+    def test_new_partitions_are_taken_up_without_state_and_stop_a_stage_with_state(self):
+        stateless, stateful = self.worker(*COUNT), self.worker("direct", "--from", "orders", "--to", "out", "--count", "n")
+        self.until(lambda: all("tasks" in each.log() for each in (stateless, stateful)), "both run")
+        self.ok("topic", "alter", "orders", "-p", "3")
+        self.assertEqual(stateful.process.wait(PATIENCE), 1)
+        self.assertIn("new partition 2", stateful.log())
+        self.orders(order("Porto", 1, 0), partition=2)
+        self.assertEqual(self.read("counts", 1), [("Porto", '{"n":1}')])
+
+    def test_deleting_a_topic_stops_the_workers_that_need_it(self):
+        worker = self.worker(*COUNT)
+        self.orders(order("Porto", 1, 0))
+        self.read("counts", 1)
+        self.ok("topic", "delete", "orders", "--yes")
+        self.assertNotEqual(worker.process.wait(PATIENCE), 0)
+        self.assertRegex(worker.log(), "topic orders, partition . was deleted")
+
+    def test_the_node_does_not_link_sqlite(self):
+        self.assertNotIn("sqlite", subprocess.run(["ldd", BINARY], capture_output=True, text=True, check=True).stdout)
+
+
+if __name__ == "__main__":
+    unittest.main()
