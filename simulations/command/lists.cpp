@@ -17,6 +17,7 @@
 #include "simulations/workload/administrator.hpp"
 #include "simulations/workload/compacted_topic.hpp"
 #include "simulations/workload/group_churn.hpp"
+#include "simulations/workload/stream_application.hpp"
 #include "simulations/workload/transaction_history.hpp"
 
 namespace pessoa::sim {
@@ -55,6 +56,9 @@ const named_list& checkers() {
         {transaction_history::atomicity, transaction_history::atomicity_about},
         {transaction_history::isolation, transaction_history::isolation_about},
         {transaction_history::progress, transaction_history::progress_about},
+        {stream_application::exact, stream_application::exact_about},
+        {stream_application::complete, stream_application::complete_about},
+        {stream_workers::keep_running, stream_workers::keep_running_about},
         {table_checks::committed, table_checks::committed_about},
         {table_checks::match, table_checks::match_about},
         {group_churn::settles, group_churn::settles_about},

@@ -36,14 +36,20 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
     options.topic = to_create_.emplace_back("k" + std::to_string(i));
     compacted_.push_back(std::make_unique<compacted_topic>(world_, history_, options));
   }
+  if (what_.stream_workers > 0) {
+    auto settings = [this](const std::string& name) { return knobs_.of_client(name, bootstrap_of(name)); };
+    streams_.emplace(world_, settings, what_.stream_workers, what_.partitions);
+    std::ranges::copy(stream_application::topics(), std::back_inserter(to_create_));
+  }
   if (!what_.has_transactions()) return;
   to_create_.insert(to_create_.end(), {kept_topic, compacted_transactions_topic, trimmed_topic});
+  auto add_process = [this](const std::string& name,
+                            std::map<std::string, std::string> settings) -> client_process& {
+    return add(name, std::move(settings));
+  };
   transactions_.emplace(world_, history_,
-      transaction_clients_options{what_.transactors, what_.kafka_old_transactors, what_.kafka_transactors, what_.partitions,
-                                  [this](auto& name, auto settings) -> auto& { return add(name, std::move(settings));
-}
-} // namespace pessoa::sim
-);
+                        transaction_clients_options{what_.transactors, what_.kafka_old_transactors,
+                                                    what_.kafka_transactors, what_.partitions, add_process});
 }
 
 // Every node, and not always the same one first.
@@ -89,6 +95,8 @@ void clients::create_topic(size_t index) {
   if (topic.name == kept_topic || topic.name == compacted_transactions_topic || topic.name == trimmed_topic)
     for (const auto* key : {"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"})
       topic.config[key] = std::to_string(INT64_MAX);
+  if (auto own = streams_ ? stream_application::topic_settings(topic.name) : std::nullopt)
+    topic.config = *own;
   auto& in = *processes_.front();
   in.run(client::create_topic(*in.core(), topic)
              .then([this, &in, index](client::result<client::topic_info> made) {
@@ -180,6 +188,7 @@ void clients::work() {
   foreign_->add_hostile(what_.hostile);
   add_group();
   if (transactions_) transactions_->start();
+  if (streams_) streams_->start();
 }
 
 void clients::change_names() {
@@ -195,10 +204,12 @@ void clients::stop() {
     one->stop();
   if (group_) group_->settle();
   if (transactions_) transactions_->stop();
+  if (streams_) streams_->stop();
 }
 
 std::optional<std::string> clients::open() const {
   if (auto producer = transactions_ ? transactions_->open() : std::nullopt) return producer;
+  if (auto application = streams_ ? streams_->open() : std::nullopt) return application;
   size_t records = foreign_->open();
   for (auto& writer : writers_)
     records += writer->open();
@@ -212,6 +223,7 @@ std::optional<std::string> clients::open() const {
 
 void clients::end() {
   if (group_) group_->end();
+  if (streams_) streams_->end();
   for (auto& one : compacted_)
     one->end();
   foreign_.reset();

@@ -9,6 +9,7 @@
 #include "simulations/workload/foreign_clients.hpp"
 #include "simulations/workload/group_churn.hpp"
 #include "simulations/workload/reader.hpp"
+#include "simulations/workload/stream_application.hpp"
 #include "simulations/workload/transaction_clients.hpp"
 #include "simulations/workload/writer.hpp"
 
@@ -40,7 +41,8 @@ public:
   // Requests without an answer, and in words; nullopt: none.
   [[nodiscard]] std::optional<std::string> open() const;
   [[nodiscard]] uint64_t committed_records() const {
-    return transactions_ ? transactions_->committed_records() : 0;
+    return (transactions_ ? transactions_->committed_records() : 0)
+           + (streams_ ? streams_->committed_records() : 0);
   }
   // All clients have gone.
   void end();
@@ -75,6 +77,7 @@ private:
   std::unique_ptr<group_churn> group_;
   std::vector<std::unique_ptr<compacted_topic>> compacted_;
   std::optional<transaction_clients> transactions_;
+  std::optional<stream_application> streams_;
   std::vector<std::string> to_create_;
   bool created_ = false, looked_ = false;
 };
