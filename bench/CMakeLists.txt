@@ -31,6 +31,9 @@ pessoa_bench(cold_reader SOURCES cold_reader.cpp support/processes.cpp)
 # A client for bench/compare.
 pessoa_bench(waiting_clients SOURCES waiting_clients.cpp support/processes.cpp LINK pessoa_kafka_codec)
 
+# The worker of bench/nexmark.
+pessoa_bench(nexmark_worker SOURCES beside_streams/nexmark_worker.cpp LINK pessoa_streams)
+
 # Loaded into processes that are measured, by LD_PRELOAD.
 foreach(name slow_disk probe)
   add_library(${name} MODULE support/${name}_posix.cpp)

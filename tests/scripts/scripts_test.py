@@ -190,7 +190,8 @@ class Demo(unittest.TestCase):
                             ("loses-last-line", "not what went in"), ("forgets-on-restart", "not what went in"),
                             ("ends-with-3", "ended with status 3"), ("refuses-produce", "ended with status 4"),
                             ("no-cluster", "dev up ended with status 2"), ("cluster-loses-one", "not at its place"),
-                            ("cluster-doubles-one", "stored twice"), ("cluster-fails-producer", "ended with status 1")):
+                            ("cluster-doubles-one", "stored twice"), ("cluster-fails-producer", "ended with status 1"),
+                            ("streams-count-twice", "counts differ")):
             with self.subTest(fault=fault):
                 done = self.demo(fault)
                 self.assertEqual(done.returncode, 1, done.stdout)

@@ -3,8 +3,11 @@
 
 STUB_PESSOA_DIR holds what the pretended node shares with the pretended client. STUB_PESSOA_FAULT names one mistake:
 no-ready, odd-ready, drops-carriage-returns, loses-last-line, forgets-on-restart, ends-with-3, refuses-produce; and of its cluster,
-whose leaders, one after the other, are the digits in a file: no-cluster, cluster-loses-one, cluster-doubles-one, cluster-fails-producer.
+whose leaders, one after the other, are the digits in a file: no-cluster, cluster-loses-one, cluster-doubles-one, cluster-fails-producer,
+streams-count-twice.
 """
+import calendar
+import collections
 import json
 import os
 import signal
@@ -102,7 +105,25 @@ def consume_from_cluster():
     return 0
 
 
+def count_log():
+    """Produces to the topic of the log, or consumes its counts."""
+    path = os.path.join(shared, "log")
+    if sys.argv[1] == "produce":
+        with open(path, "ab") as log:
+            log.write(sys.stdin.buffer.read())
+    elif sys.argv[1] == "consume":
+        counts = collections.Counter()
+        with open(path, encoding="ascii") as log:
+            for day, clock, _, level, _ in map(str.split, log):
+                start = calendar.timegm(time.strptime("20" + day + clock[:4], "%Y%m%d%H%M")) * 1000
+                counts[level, start] += 2 if fault == "streams-count-twice" else 1
+                print(f'{level} {{"start":{start},"lines":{counts[level, start]}}}')
+    return 0
+
+
 verb = sys.argv[1]
+if {"log", "log-counts"} & set(sys.argv):
+    sys.exit(count_log())
 in_cluster = verb in ("dev", "cluster") or "takeover" in sys.argv
 assert in_cluster or verb == "start" or option("-b") == "127.0.0.1:4711"
 if in_cluster:
