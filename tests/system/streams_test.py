@@ -161,7 +161,8 @@ class Workers(Orders):
         self.count_once(1)
         self.orders(order("Porto", 1, 0), order("Porto", 1, 0))
         self.ok("topic", "alter", "orders", "-c", "retention.ms=1")
-        self.until(lambda: not self.ok("consume", "orders", "-e").out, "retention removes the records")
+        self.until(lambda: self.ok("topic", "describe", "orders", "--output", "json").json()["partitions"][0]["logStart"] == 3,
+                   "retention removes the records")
         self.ok("topic", "alter", "orders", "-c", "retention.ms=-1")
         stopped = self.fails(1, "topic orders, partition 0, offset 1 is gone", "streams", "run", *COUNT)
         self.ok(*re.search(r"pessoa (group seek .*)", stopped.err.decode())[1].split())
