@@ -19,6 +19,8 @@ public class Nexmark {
 
   static final ObjectMapper JSON = new ObjectMapper();
   static final Duration TEN = Duration.ofSeconds(10), GRACE = Duration.ofSeconds(1);
+  // After the pause, one side runs ahead by a whole fetch; with less grace, results are lost.
+  static final Duration JOIN_GRACE = Duration.ofMinutes(5);
 
   static <T> Serde<T> json(Class<T> type) {
     ObjectReader reader = JSON.readerFor(type);
@@ -40,7 +42,7 @@ public class Nexmark {
     if (query.equals("q8")) {
       read(builder, id + "-persons", Person.class, person -> person.time)
           .join(read(builder, id + "-auctions", Auction.class, auction -> auction.time), (seller, offer) -> seller.name + " " + offer.id,
-              JoinWindows.ofTimeDifferenceAndGrace(TEN, GRACE), StreamJoined.with(Serdes.String(), json(Person.class), json(Auction.class)))
+              JoinWindows.ofTimeDifferenceAndGrace(TEN, JOIN_GRACE), StreamJoined.with(Serdes.String(), json(Person.class), json(Auction.class)))
           .to(out);
       return;
     }
@@ -61,7 +63,8 @@ public class Nexmark {
           .groupByKey(Grouped.with(Serdes.String(), json(HotItem.class)))
           .reduce((best, next) -> next.bids > best.bids || (next.bids == best.bids && next.auction > best.auction) ? next : best)
           .toStream().to(out, Produced.valueSerde(json(HotItem.class)));
-      default -> bids.groupByKey().windowedBy(SessionWindows.ofInactivityGapAndGrace(TEN, GRACE))
+      // suppress() emits a session one millisecond before it closes.
+      default -> bids.groupByKey().windowedBy(SessionWindows.ofInactivityGapAndGrace(TEN, GRACE.plusMillis(1)))
           .count().suppress(whenClosed).toStream().filter((at, count) -> count != null)
           .map((at, count) -> KeyValue.pair(at.key(), "{\"start\":" + at.window().start() + ",\"end\":" + at.window().end() + ",\"value\":" + count + "}"))
           .to(out, Produced.with(Serdes.String(), Serdes.String()));
@@ -75,7 +78,6 @@ public class Nexmark {
     settings.put("state.dir", arguments[3]);
     settings.put("session.timeout.ms", arguments[4]);
     settings.put("heartbeat.interval.ms", 1000);
-    settings.put("max.task.idle.ms", 2000); // or one side of the join runs ahead after the pause, and results are lost
     settings.put("processing.guarantee", "exactly_once_v2");
     settings.put("default.key.serde", Serdes.StringSerde.class);
     settings.put("default.value.serde", Serdes.StringSerde.class);

@@ -61,7 +61,7 @@ topology build(const text& query, const text& id) {
     hot_items(bids(), out);
   else if (query == "q8")
     app.read<text, person>(id + "-persons", {.time = &person::time})
-        .join("sellers", app.read<text, auction>(id + "-auctions", {.time = &auction::time}), {10s, 1s},
+        .join("sellers", app.read<text, auction>(id + "-auctions", {.time = &auction::time}), {10s, 5min},
               [](const person& seller, const auction& offer) {
                 return seller.name + " " + std::to_string(offer.id);
               })

@@ -83,10 +83,7 @@ routine<void> task_runner::serve() {
   PESSOA_AWAIT_CHECK(open(at));
   running_ = true;
   for (auto commit_due = cluster.now();;) {
-    const auto share = worker_.options.memory_bytes / 4 / worker_.tasks;
-    const task::limits limit{worker_.steps_per_turn, std::clamp(share, commit_bytes_min, commit_bytes_max),
-                             worker_.options.memory_bytes / 4 * stage_.stores.size()
-                                 / std::max<size_t>(worker_.stores, 1)};
+    const auto limit = limits();
     PESSOA_CO_CHECK(feed(at));
     const auto steps = at.core->run(cluster.core()->wall(), limit);
     if (!steps && !at.core->intact()) co_return fatal(steps.error());
@@ -109,6 +106,18 @@ routine<void> task_runner::serve() {
 }
 
 // -- running ---
+
+// A quarter of the memory is for uncommitted changes and their copies during a commit, and a quarter for caches. LevelDB's filters
+// and indexes grow with the state, and take up to seven eighths of the latter.
+task::limits task_runner::limits() const {
+  const auto quarter = worker_.options.memory_bytes / 4;
+  const auto cache = quarter * tables_.size() / std::max<size_t>(worker_.stores, 1);
+  size_t indexes = 0;
+  for (const auto& table : tables_)
+    indexes += table.index_bytes();
+  return {worker_.steps_per_turn, std::clamp(quarter / 2 / worker_.tasks, commit_bytes_min, commit_bytes_max),
+          cache - std::min(indexes, cache / 8 * 7)};
+}
 
 result<void> task_runner::feed(session& at) {
   lag_ = 0;

@@ -61,6 +61,7 @@ private:
   routine<std::vector<int64_t>> find_changelog_ends(session& at);
   routine<void> restore(size_t store, int64_t end);
   result<void> start(session& at, const std::vector<client::group_position>& offsets);
+  [[nodiscard]] task::limits limits() const;
   result<void> feed(session& at);
   result<void> on_read_error(session& at, size_t input, const error& why);
   routine<void> commit(session& at);
