@@ -1,5 +1,7 @@
 #include "streams/core/store.hpp"
 
+#include "schema/base/bytes.hpp"
+#include "schema/base/varint.hpp"
 #include "schema/topic_config.hpp"
 #include "streams/core/failure.hpp"
 
@@ -14,22 +16,18 @@ uint32_t memory_of(size_t key_bytes, size_t value_bytes) {
   return static_cast<uint32_t>(entry_overhead + key_bytes + 2 * value_bytes);
 }
 
-void append_zigzag(std::string& out, int64_t number) {
-  auto rest = static_cast<uint64_t>(number) << 1 ^ static_cast<uint64_t>(number >> 63);
-  for (; rest >= 0x80; rest >>= 7)
-    out += static_cast<char>(rest | 0x80);
-  out += static_cast<char>(rest);
+void append_varlong(std::string& out, int64_t number) {
+  uint8_t bytes[varlong_bytes_max];
+  out.append(as_text(byte_view{bytes, write_varlong(bytes, number)}));
 }
 
-int64_t take_zigzag(std::string_view& in) {
-  uint64_t number = 0;
-  for (int shift = 0; shift < 64 && !in.empty(); shift += 7) {
-    const auto byte = static_cast<uint8_t>(in.front());
-    in.remove_prefix(1);
-    number |= static_cast<uint64_t>(byte & 0x7f) << shift;
-    if (byte < 0x80) return static_cast<int64_t>(number >> 1 ^ (0 - (number & 1)));
-  }
-  throw std::invalid_argument{"a number is cut off"};
+int64_t take_varlong(std::string_view& in) {
+  const auto bytes = as_bytes(in);
+  int64_t number = 0;
+  const auto* next = read_varlong(bytes.data(), bytes.data() + bytes.size(), number);
+  if (next == nullptr) throw std::invalid_argument{"a number is cut off"};
+  in.remove_prefix(static_cast<size_t>(next - bytes.data()));
+  return number;
 }
 
 } // namespace
@@ -45,8 +43,8 @@ store::entries::iterator store::load(std::string_view key, std::string_view byte
   loaded.committed = true;
   loaded.memory = memory_of(key.size(), bytes.size());
   try {
-    loaded.time = take_zigzag(bytes);
-    loaded.extra = take_zigzag(bytes);
+    loaded.time = take_varlong(bytes);
+    loaded.extra = take_varlong(bytes);
     if (!bytes.empty()) loaded.value = types_.at(key.at(0)).decode(bytes.substr(1));
   } catch (const std::exception& e) {
     throw task_failure{with_remedy(
@@ -164,8 +162,8 @@ void store::drop(entries::iterator at) {
 
 void store::encode(const entries::value_type& item, std::string& out) const {
   out.clear();
-  append_zigzag(out, item.second.time);
-  append_zigzag(out, item.second.extra);
+  append_varlong(out, item.second.time);
+  append_varlong(out, item.second.extra);
   if (!item.second.value) return;
   out += '=';
   types_.at(item.first.front()).encode(item.second.value.get(), out);

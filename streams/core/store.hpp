@@ -64,7 +64,6 @@ public:
   // `present`: the record in hand; `uncommitted_bytes` grows with each changed key. Both outlive the store.
   store(std::string name, committed_state& committed, const origin& present, size_t& uncommitted_bytes);
   void set_type(char space, const detail::state_type& type) { types_[space] = type; }
-  [[nodiscard]] const std::string& name() const { return name_; }
 
   slot find(std::string_view key);
   // The first entry in [from, until). Requires: `until` is in the key space of `from`, or is its end.

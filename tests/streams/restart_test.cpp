@@ -1,4 +1,4 @@
-// Whatever is in memory and whatever only committed, the results are the same.
+// Results do not depend on which part of the state is cached.
 #include "schema/seams/random.hpp"
 #include "tests/streams/streams_fixture.hpp"
 

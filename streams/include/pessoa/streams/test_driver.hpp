@@ -4,7 +4,7 @@
 //   test.send("orders", "7", order{.shop = "Porto"}, at(2s));
 //   CHECK(test.values<std::string>("receipts") == std::vector{"Ana: Porto"s});
 //
-// Whatever would make run() return an error throws `stopped`.
+// Each error that run() would return is thrown as `stopped`.
 #pragma once
 
 #include "pessoa/streams/erasure.hpp"
