@@ -63,6 +63,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     cluster_events.cpp
     cluster_moves.cpp
     cluster_verify.cpp
+    connect.cpp
     node.cpp
     operations.cpp
     command/command.cpp
@@ -110,18 +111,23 @@ add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)
 set_target_properties(pessoa PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
+# Expressions and a metrics page, for the workers of streams and connectors.
+pessoa_library(pessoa_cli_worker PRECOMPILED pessoa_cli_headers
+  SOURCES
+    worker/metrics_page.cpp
+    worker/record_query.cpp
+  LINK pessoa_cli_base pessoa_node_io
+  PRIVATE_LINK pessoa_sqlite)
+
 # `pessoa streams`, a program of its own beside it.
 pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
   SOURCES
     streams/administration.cpp
-    streams/metrics_page.cpp
     streams/pipeline.cpp
     streams/preview.cpp
-    streams/record_query.cpp
     streams/run.cpp
     streams/totals.cpp
-  LINK pessoa_cli_base pessoa_streams pessoa_node_io
-  PRIVATE_LINK pessoa_sqlite)
+  LINK pessoa_cli_worker pessoa_streams)
 add_executable(pessoa-streams streams/main.cpp)
 target_link_libraries(pessoa-streams PRIVATE -Wl,--as-needed pessoa_cli_streams)
 set_target_properties(pessoa-streams PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -34,6 +34,11 @@ client::result<client::cluster> connect(const connection_options& options, conso
 
 // Cause and remedy on stderr; returns the exit status.
 int fail(console& term, const client::error& e);
+// As fail(), for an error that only the cluster's state shows: it is no mistake in the command line.
+inline int fail_at_runtime(console& term, const client::error& e) {
+  const int status = fail(term, e);
+  return status == exit_usage ? exit_failed : status;
+}
 // Before a change: "cluster ID (ADDRESS)" on stderr.
 void announce(console& term, const client::cluster& cluster);
 

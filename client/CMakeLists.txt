@@ -41,3 +41,12 @@ foreach(variant IN ITEMS pessoa_client pessoa_client_planted)
     target_compile_options(${variant} PRIVATE -Wno-maybe-uninitialized)
   endif()
 endforeach()
+
+# What the workers of streams and connectors share: routines over the engines.
+pessoa_library(pessoa_client_worker
+  SOURCES
+    worker/cluster_access.cpp
+    worker/record_writer.cpp
+    worker/topic_access.cpp
+  LINK pessoa_client)
+pessoa_has_coroutines(pessoa_client_worker)

@@ -5,6 +5,7 @@ include(cmake/dependencies.cmake)
 pessoa_precompiled(pessoa_common_headers ONLY_GNU HEADERS ${PESSOA_COMMON_HEADERS})
 add_subdirectory(schema)
 add_subdirectory(client)
+set_target_properties(pessoa_client_worker PROPERTIES EXCLUDE_FROM_ALL ON)
 
 include(cmake/public_words.cmake)
 foreach(word IN LISTS words)

@@ -6,6 +6,7 @@ include(CMakePackageConfigHelpers)
 
 if(TARGET pessoa)
   install(TARGETS pessoa pessoa-streams RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT command)
+  install(TARGETS pessoa-connect RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT connect)
 endif()
 
 # The schema for other languages. It goes without its C++ namespace: the import for that annotation fails in loaders that
@@ -40,10 +41,18 @@ target_link_libraries(pessoa_streams_shared PUBLIC pessoa_client_shared PRIVATE 
 set_target_properties(pessoa_streams_shared PROPERTIES INSTALL_RPATH "$ORIGIN"
   OUTPUT_NAME pessoa_streams EXPORT_NAME streams VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 
+# The runtime of connectors and its command line, without the built-in connectors and their libraries.
+add_library(pessoa_connect_shared SHARED ${CMAKE_BINARY_DIR}/generated/client_shared.cpp)
+target_link_libraries(pessoa_connect_shared PUBLIC pessoa_client_shared PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_connect_command>)
+target_link_options(pessoa_connect_shared PRIVATE -Wl,--as-needed)
+set_target_properties(pessoa_connect_shared PROPERTIES INSTALL_RPATH "$ORIGIN"
+  OUTPUT_NAME pessoa_connect EXPORT_NAME connect VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/pessoa)
-install(TARGETS pessoa_client_shared pessoa_streams_shared EXPORT pessoa-targets
+install(TARGETS pessoa_client_shared pessoa_streams_shared pessoa_connect_shared EXPORT pessoa-targets
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client NAMELINK_COMPONENT client)
-install(DIRECTORY client/include/pessoa streams/include/pessoa DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client FILES_MATCHING PATTERN "*.hpp")
+install(DIRECTORY client/include/pessoa streams/include/pessoa connect/include/pessoa
+  DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client FILES_MATCHING PATTERN "*.hpp")
 foreach(word IN LISTS words)
   get_filename_component(folder ${word} DIRECTORY)
   install(FILES ${word} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/pessoa/words/${folder} COMPONENT client)

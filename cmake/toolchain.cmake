@@ -195,3 +195,10 @@ function(pessoa_library name)
   endif()
   pessoa_unity_batches(batch ${shared})
 endfunction()
+
+# In a unity batch g++ takes each source for a header, and warns of every coroutine that has a lambda or a local type.
+function(pessoa_has_coroutines)
+  foreach(target IN LISTS ARGN)
+    target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+  endforeach()
+endfunction()

@@ -56,6 +56,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     storage/storage_run.cpp
     workload/administrator.cpp
     workload/compacted_topic.cpp
+    workload/connect_application.cpp
     workload/foreign_clients.cpp
     workload/group_churn.cpp
     workload/group_history.cpp
@@ -73,14 +74,15 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/kafka_session.cpp
     workload/kafka_transactions.cpp
     workload/kafka_writer.cpp
+    workload/memory_connectors.cpp
     workload/native_transactions.cpp
     workload/reader.cpp
     workload/stream_application.cpp
     workload/stream_model.cpp
-    workload/stream_workers.cpp
     workload/transaction_clients.cpp
     workload/transaction_history.cpp
     workload/transaction_writer.cpp
+    workload/worker_hosts.cpp
     workload/writer.cpp
     world/client_process.cpp
     world/connection.cpp
@@ -93,8 +95,8 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     world/story.cpp
     world/world.cpp
   LINK
-    $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted,pessoa_actors_planted,pessoa_routing_planted,pessoa_client_planted,pessoa_streams_planted,pessoa_kafka_planted>
-    pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_streams pessoa_client)
+    $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted,pessoa_actors_planted,pessoa_routing_planted,pessoa_client_planted,pessoa_streams_planted,pessoa_connect_runtime_planted,pessoa_kafka_planted>
+    pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_streams pessoa_connect_runtime pessoa_client)
 target_compile_definitions(pessoa_sim_world PRIVATE PESSOA_PROBES) # it has probes of its own
 
 # The command that `pessoa simulate` runs, built beside it. Scenarios are built in.

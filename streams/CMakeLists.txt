@@ -23,7 +23,6 @@ pessoa_library(pessoa_streams PLANTED
     run.cpp
     settings.cpp
     test_driver.cpp
-    worker/cluster_access.cpp
     worker/local_state.cpp
     worker/task_opening.cpp
     worker/task_runner.cpp
@@ -31,10 +30,6 @@ pessoa_library(pessoa_streams PLANTED
     worker/topic_setup.cpp
     worker/topology_record.cpp
     worker/worker.cpp
-  LINK pessoa_client pessoa_persistence nlohmann_json::nlohmann_json)
+  LINK pessoa_client_worker pessoa_persistence nlohmann_json::nlohmann_json)
 target_include_directories(pessoa_streams PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # In a unity batch g++ takes each source for a header, and warns of every coroutine that has a lambda or a local type.
-  target_compile_options(pessoa_streams PRIVATE -Wno-subobject-linkage)
-  target_compile_options(pessoa_streams_planted PRIVATE -Wno-subobject-linkage)
-endif()
+pessoa_has_coroutines(pessoa_streams pessoa_streams_planted)

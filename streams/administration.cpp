@@ -1,4 +1,5 @@
 // Describes and resets an application from outside, through the client's public calls.
+#include "client/worker/topic_access.hpp"
 #include "pessoa/streams/run.hpp"
 #include "schema/base/result.hpp"
 #include "schema/topic_config.hpp"
@@ -18,21 +19,10 @@ error no_application(const std::string& application) {
 result<topology_record> fetch_record(const client::cluster& cluster, const std::string& application) {
   const client::topic_partition at{topology_topic(application), 0};
   if (!check_topic_name(at.topic)) return no_application(application);
-  PESSOA_TRY(auto reader, client::consumer::create(cluster, {}));
-  const auto assigned = reader.assign({at});
-  if (!assigned)
-    return assigned.error().code == ec::unknown_topic ? no_application(application) : assigned.error();
-  PESSOA_TRY(const auto range, reader.offsets(at));
-  PESSOA_CHECK(reader.seek(at, range.start));
   topology_record recorded;
-  for (int polls = 0; polls < 1000; ++polls) {
-    PESSOA_TRY(const auto position, reader.position(at));
-    if (position >= range.end) return recorded;
-    PESSOA_TRY(const auto records, reader.poll(std::chrono::milliseconds{50}));
-    for (const auto& record : records)
-      PESSOA_CHECK(recorded.apply(record));
-  }
-  return {ec::timed_out, "topic " + at.topic + " could not be read to its end"};
+  const auto read = read_partition(cluster, at, [&](const auto& record) { return recorded.apply(record); });
+  if (read) return recorded;
+  return read.error().code == ec::unknown_topic ? no_application(application) : read.error();
 }
 
 // An application that has never joined has no group.

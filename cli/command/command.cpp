@@ -13,6 +13,7 @@ void add_commands(command root, invocation& inv) {
   add_group(root, inv);
   add_txn(root, inv);
   add_streams(root, inv);
+  add_connect(root, inv);
   add_cluster(root, inv);
   add_node(root, inv);
   add_backup(root, inv);

@@ -31,6 +31,7 @@ void add_cluster_events(command parent, invocation& inv);
 void add_cluster_moves(command parent, invocation& inv);
 void add_cluster_verify(command parent, invocation& inv);
 void add_completion(command root, invocation& inv);
+void add_connect(command root, invocation& inv);
 void add_consume(command parent, invocation& inv);
 void add_dev(command root, invocation& inv);
 void add_group(command root, invocation& inv);
@@ -58,7 +59,7 @@ void add_output(command app, bool& json);
 // Parses `arguments` (without the program's name), runs the command, returns the exit status.
 int run_command(const std::vector<std::string>& arguments, console& term);
 // The same for a program whose tree `add` declares.
-int run_program(std::string name, std::string about, void (*add)(command, invocation&),
+int run_program(std::string name, std::string about, const std::function<void(command, invocation&)>& add,
                 const std::vector<std::string>& arguments, console& term);
 
 } // namespace pessoa::cli

@@ -15,7 +15,7 @@ void add_output(command app, bool& json) {
       "How to print: table or json");
 }
 
-int run_program(std::string name, std::string about, void (*add)(command, invocation&),
+int run_program(std::string name, std::string about, const std::function<void(command, invocation&)>& add,
                 const std::vector<std::string>& arguments, console& term) {
   using enum parsed_line::outcome;
   invocation inv{term, {}};

@@ -2,7 +2,7 @@
 
 #include "cli/command/values.hpp"
 #include "cli/json.hpp"
-#include "cli/streams/record_query.hpp"
+#include "cli/worker/record_query.hpp"
 #include "schema/topic_config.hpp"
 
 #include <cmath>
@@ -54,12 +54,6 @@ number number_of(const sql_value& value, const std::string& flag) {
   const auto* real = std::get_if<double>(&value);
   if (real != nullptr && !std::isfinite(*real)) throw std::runtime_error{flag + " gives an infinite number"};
   return real != nullptr ? number{*real} : number{};
-}
-
-std::optional<std::string> bytes_of(const sql_value& value, const std::string& flag) {
-  if (const auto* text = std::get_if<sql_text>(&value)) return std::string{text->bytes};
-  if (std::holds_alternative<std::monostate>(value)) return std::nullopt;
-  return number_as_json(number_of(value, flag));
 }
 
 std::string json_of(const sql_value& value, const std::string& flag) {

@@ -4,9 +4,9 @@
 #include "cli/command/values.hpp"
 #include "cli/connection.hpp"
 #include "cli/streams/commands.hpp"
-#include "cli/streams/metrics_page.hpp"
 #include "cli/streams/pipeline.hpp"
 #include "cli/streams/preview.hpp"
+#include "cli/worker/metrics_page.hpp"
 
 #include <algorithm>
 

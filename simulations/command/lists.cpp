@@ -16,6 +16,7 @@
 #include "simulations/storage/storage_run.hpp"
 #include "simulations/workload/administrator.hpp"
 #include "simulations/workload/compacted_topic.hpp"
+#include "simulations/workload/connect_application.hpp"
 #include "simulations/workload/group_churn.hpp"
 #include "simulations/workload/stream_application.hpp"
 #include "simulations/workload/transaction_history.hpp"
@@ -58,7 +59,9 @@ const named_list& checkers() {
         {transaction_history::progress, transaction_history::progress_about},
         {stream_application::exact, stream_application::exact_about},
         {stream_application::complete, stream_application::complete_about},
-        {stream_workers::keep_running, stream_workers::keep_running_about},
+        {stream_application::keep_running, stream_application::keep_running_about},
+        {memory_systems::exact, memory_systems::exact_about},
+        {connect_application::complete, connect_application::complete_about},
         {table_checks::committed, table_checks::committed_about},
         {table_checks::match, table_checks::match_about},
         {group_churn::settles, group_churn::settles_about},

@@ -36,9 +36,15 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
     options.topic = to_create_.emplace_back("k" + std::to_string(i));
     compacted_.push_back(std::make_unique<compacted_topic>(world_, history_, options));
   }
+  auto worker_settings = [this](const std::string& name) {
+    return knobs_.of_client(name, bootstrap_of(name));
+  };
+  if (what_.connect_workers > 0) {
+    connectors_.emplace(world_, worker_settings, what_.connect_workers, what_.partitions);
+    to_create_.push_back(connect_application::topic());
+  }
   if (what_.stream_workers > 0) {
-    auto settings = [this](const std::string& name) { return knobs_.of_client(name, bootstrap_of(name)); };
-    streams_.emplace(world_, settings, what_.stream_workers, what_.partitions);
+    streams_.emplace(world_, worker_settings, what_.stream_workers, what_.partitions);
     std::ranges::copy(stream_application::topics(), std::back_inserter(to_create_));
   }
   if (!what_.has_transactions()) return;
@@ -97,6 +103,8 @@ void clients::create_topic(size_t index) {
       topic.config[key] = std::to_string(INT64_MAX);
   if (auto own = streams_ ? stream_application::topic_settings(topic.name) : std::nullopt)
     topic.config = *own;
+  if (connectors_ && topic.name == connect_application::topic())
+    topic.config = connect_application::topic_settings();
   auto& in = *processes_.front();
   in.run(client::create_topic(*in.core(), topic)
              .then([this, &in, index](client::result<client::topic_info> made) {
@@ -189,6 +197,7 @@ void clients::work() {
   add_group();
   if (transactions_) transactions_->start();
   if (streams_) streams_->start();
+  if (connectors_) connectors_->start();
 }
 
 void clients::change_names() {
@@ -205,11 +214,13 @@ void clients::stop() {
   if (group_) group_->settle();
   if (transactions_) transactions_->stop();
   if (streams_) streams_->stop();
+  if (connectors_) connectors_->stop();
 }
 
 std::optional<std::string> clients::open() const {
   if (auto producer = transactions_ ? transactions_->open() : std::nullopt) return producer;
   if (auto application = streams_ ? streams_->open() : std::nullopt) return application;
+  if (auto moving = connectors_ ? connectors_->open() : std::nullopt) return moving;
   size_t records = foreign_->open();
   for (auto& writer : writers_)
     records += writer->open();
@@ -224,6 +235,7 @@ std::optional<std::string> clients::open() const {
 void clients::end() {
   if (group_) group_->end();
   if (streams_) streams_->end();
+  if (connectors_) connectors_->end();
   for (auto& one : compacted_)
     one->end();
   foreign_.reset();

@@ -6,6 +6,7 @@
 #include "simulations/run/scenario.hpp"
 #include "simulations/workload/administrator.hpp"
 #include "simulations/workload/compacted_topic.hpp"
+#include "simulations/workload/connect_application.hpp"
 #include "simulations/workload/foreign_clients.hpp"
 #include "simulations/workload/group_churn.hpp"
 #include "simulations/workload/reader.hpp"
@@ -42,7 +43,8 @@ public:
   [[nodiscard]] std::optional<std::string> open() const;
   [[nodiscard]] uint64_t committed_records() const {
     return (transactions_ ? transactions_->committed_records() : 0)
-           + (streams_ ? streams_->committed_records() : 0);
+           + (streams_ ? streams_->committed_records() : 0)
+           + (connectors_ ? connectors_->committed_records() : 0);
   }
   // All clients have gone.
   void end();
@@ -78,6 +80,7 @@ private:
   std::vector<std::unique_ptr<compacted_topic>> compacted_;
   std::optional<transaction_clients> transactions_;
   std::optional<stream_application> streams_;
+  std::optional<connect_application> connectors_;
   std::vector<std::string> to_create_;
   bool created_ = false, looked_ = false;
 };

@@ -238,8 +238,9 @@ void run::rest() {
   if (what_.nodes > 1 && !world_.failed()) become_whole("the_cluster_heals", "after the work was over");
   if (!world_.failed())
     resources::watch_rest(world_, resources_,
-                          what_.has_transactions() || what_.stream_workers > 0 ? transaction_clients::open_max
-                                                                               : 0);
+                          what_.has_transactions() || what_.stream_workers + what_.connect_workers > 0
+                              ? transaction_clients::open_max
+                              : 0);
   // Only what was acknowledged in the last moment may be on no disk (flush.ms).
   if (!world_.failed() && what_.topic.count("flush.messages") > 0) world_.run_until(world_.now() + second);
 }

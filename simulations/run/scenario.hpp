@@ -59,7 +59,8 @@ struct scenario {
   int32_t compacted_topics = 0;       // with a writer of their own each
   // Transactional producers: ours, and Kafka's with the old protocol and with version 2.
   int32_t transactors = 0, kafka_old_transactors = 0, kafka_transactors = 0;
-  int32_t stream_workers = 0; // of one application, with topics of its own
+  int32_t stream_workers = 0;  // of one application, with topics of its own
+  int32_t connect_workers = 0; // each with a source and two sinks
   // Data directories that are driven alone, one after the other; then there is nothing else of all this.
   int64_t directories = 0, first_directory = 0;
   bool final_crash = true;                                        // before the last look

@@ -1,5 +1,7 @@
 #include "simulations/workload/stream_application.hpp"
 
+#include "streams/worker/worker.hpp"
+
 #include <algorithm>
 
 namespace pessoa::sim {
@@ -12,6 +14,22 @@ constexpr world_time results_wait_max = 140 * second, afterthought = 3 * second;
 std::string stream_record_text(const std::string& topic, const stream_record& record) {
   return joined(topic, " {", record.key, ", ", record.value, ", at ", record.time, "}");
 }
+
+class hosted_stream_worker final : public hosted_worker {
+public:
+  explicit hosted_stream_worker(std::unique_ptr<streams::worker> worker) : worker_(std::move(worker)) {}
+
+  // A node that has just started may not know the input yet.
+  std::optional<client::result<void>> step() override {
+    const auto ended = worker_->step();
+    return ended && !*ended && ended->error().message.starts_with("the input topic") ? client::result<void>{}
+                                                                                     : ended;
+  }
+  void stop() override { worker_->stop(); }
+
+private:
+  std::unique_ptr<streams::worker> worker_;
+};
 
 } // namespace
 
@@ -58,7 +76,26 @@ void stream_application::start() {
   process_ =
       std::make_unique<client_process>(world_, world_.add_machine("10.0.7.100"), "stream input", given);
   process_->connect([this] { assign(0); });
-  if (!backlog_) workers_.emplace(world_, settings_, worker_count_, false);
+  if (!backlog_) start_workers();
+}
+
+// A backlog is complete: workers take it slowly, and may become idle.
+void stream_application::start_workers() {
+  auto launch = [this, plan = stream_plan()](client_process& in, sim_disk& disk,
+                                             std::function<void(const std::string&)> log) {
+    auto& knobs = world_.random().knobs;
+    streams::worker_options options{plan, {}, in.config()};
+    options.given.state_dir = worker_hosts::state_dir;
+    options.given.commit_interval = std::chrono::milliseconds{between(knobs, 100, 800)};
+    options.given.memory_bytes = chance(knobs, 50) ? 16 << 10 : 4 << 20;
+    options.given.log = std::move(log);
+    if (backlog_) options.steps_per_turn = 1;
+    if (!backlog_) options.idle_after = std::chrono::hours{1}; // a fault may stall the writer for long
+    return std::make_unique<hosted_stream_worker>(
+        streams::worker::create(in.core(), disk.env(), std::move(options)).value());
+  };
+  workers_.emplace(world_, settings_, worker_count_,
+                   worker_kind{"stream worker", "10.0.7.", keep_running, launch});
 }
 
 void stream_application::stop() {
@@ -166,7 +203,7 @@ void stream_application::read() {
     }
   if (has_all_input() && !workers_)
     world_.time().after(0, [this] {
-      if (process_ && !workers_) workers_.emplace(world_, settings_, worker_count_, true);
+      if (process_ && !workers_) start_workers();
     });
   if (calm_since_ && workers_ && has_all_input()) {
     workers_->calm();

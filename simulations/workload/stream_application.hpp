@@ -3,7 +3,7 @@
 
 #include "client/rpc/producer_engine.hpp"
 #include "simulations/workload/stream_model.hpp"
-#include "simulations/workload/stream_workers.hpp"
+#include "simulations/workload/worker_hosts.hpp"
 
 namespace pessoa::sim {
 
@@ -15,6 +15,9 @@ public:
   static constexpr const char* complete = "stream_results_come";
   static constexpr const char* complete_about =
       "after the faults, all results come without a wait for a transaction's timeout";
+  static constexpr const char* keep_running = "stream_workers_keep_running";
+  static constexpr const char* keep_running_about =
+      "no failure of a node or of another worker stops a stream worker";
 
   stream_application(world& of, client_settings_source settings, int32_t workers, int32_t partitions);
   ~stream_application();
@@ -39,6 +42,7 @@ private:
     int64_t speed;
   };
 
+  void start_workers();
   void write();
   bool append(const input_partition& to, std::string_view key, int64_t time);
   void assign(size_t topic);
@@ -54,7 +58,7 @@ private:
   std::unique_ptr<client_process> process_;
   std::shared_ptr<client::producer_engine> writer_;
   std::shared_ptr<client::consumer_engine> reader_;
-  std::optional<stream_workers> workers_;
+  std::optional<worker_hosts> workers_;
 
   std::vector<input_partition> inputs_;
   size_t written_ = 0, unanswered_ = 0;

@@ -6,13 +6,6 @@ namespace pessoa::streams {
 
 namespace {
 
-constexpr duration buffer_pause = std::chrono::milliseconds{1};
-
-client::client_config with_id(client::client_config config, const std::string& transactional_id) {
-  config.transactional_id = transactional_id;
-  return config;
-}
-
 error refused_result(const error& why, const std::string& cause, const std::string& topic) {
   return with_remedy(
       why.code, cause + ": its result cannot be written to topic " + topic + ": " + why.message,
@@ -22,17 +15,6 @@ error refused_result(const error& why, const std::string& cause, const std::stri
 }
 
 } // namespace
-
-task_writer::task_writer(cluster_access& cluster, const std::string& transactional_id)
-    : cluster_(cluster),
-      records_(cluster.core(), std::make_shared<client::producer_engine>(
-                                   cluster.core(), with_id(cluster.config(), transactional_id))),
-      transactions_(std::make_shared<client::transaction_engine>(cluster.core(), records_.shared())) {}
-
-pending<bool> task_writer::fence() {
-  return cluster_.call<bool>(
-      [transactions = transactions_](client::engine&) { return transactions->start(); });
-}
 
 result<size_t> task_writer::append(const commit_batch& batch, size_t from,
                                    const std::shared_ptr<changelog_ends>& ends,
@@ -47,10 +29,10 @@ result<size_t> task_writer::append(const commit_batch& batch, size_t from,
         if (stored) (*ends)[store] = stored->offset + 1;
       };
     const auto& to = batch.records.address_of(from);
-    const auto taken = records_->append(*to.topic, batch.records.record(from, headers), std::move(on_stored));
-    if (taken) continue;
-    if (taken.error().code == ec::overloaded) break;
-    const auto why = records_->transaction_failure().value_or(taken.error());
+    const auto taken = writer_.append(*to.topic, batch.records.record(from, headers), std::move(on_stored));
+    if (taken && *taken) continue;
+    if (taken) break;
+    const auto& why = taken.error();
     return is_permanent(why) ? refused_result(why, describe(to.cause), *to.topic) : why;
   }
   return from;
@@ -59,8 +41,7 @@ result<size_t> task_writer::append(const commit_batch& batch, size_t from,
 routine<std::vector<int64_t>> task_writer::commit(const commit_batch& batch,
                                                   client::transaction_offsets offsets,
                                                   std::function<std::string(origin)> describe) {
-  PESSOA_AWAIT_CHECK(
-      cluster_.call<bool>([transactions = transactions_](client::engine&) { return transactions->begin(); }));
+  PESSOA_AWAIT_CHECK(writer_.begin());
   const auto ends = std::make_shared<changelog_ends>(batch.changelog_begins.size() - 1);
   for (auto& end : *ends)
     end = -1;
@@ -68,23 +49,13 @@ routine<std::vector<int64_t>> task_writer::commit(const commit_batch& batch,
     const auto appended = append(batch, next, ends, describe);
     if (!appended) {
       // Readers of the records that were sent need not wait for the transaction's timeout.
-      PESSOA_AWAIT([[maybe_unused]] const auto aborted,
-                   cluster_.call<bool>(
-                       [transactions = transactions_](client::engine&) { return transactions->abort(); }));
+      PESSOA_AWAIT([[maybe_unused]] const auto aborted, writer_.abort());
       co_return appended.error();
     }
     next = *appended;
-    if (next < batch.records.size()) PESSOA_AWAIT_CHECK(cluster_.yield(buffer_pause));
+    if (next < batch.records.size()) PESSOA_AWAIT_CHECK(cluster_.yield(client::buffer_pause));
   }
-  auto end_transaction = [transactions = transactions_,
-                          offsets](client::engine&) -> kj::Promise<result<bool>> {
-    if (auto added = transactions->add_offsets(offsets); !added) return added;
-    return transactions->commit().then([transactions](result<bool> done) {
-      const auto& cause = transactions->abort_cause();
-      return !done && cause && is_permanent(*cause) ? *cause : done;
-    });
-  };
-  PESSOA_AWAIT_CHECK(cluster_.call<bool>(end_transaction));
+  PESSOA_AWAIT_CHECK(writer_.commit(offsets));
   co_return std::vector<int64_t>(ends->begin(), ends->end());
 }
 

@@ -1,19 +1,20 @@
 // A task's transactional producer: one transaction for each commit.
 #pragma once
 
-#include "client/rpc/transaction_engine.hpp"
+#include "client/worker/record_writer.hpp"
 #include "streams/core/task.hpp"
-#include "streams/worker/cluster_access.hpp"
+#include "streams/worker/client_parts.hpp"
 
 namespace pessoa::streams {
 
 // After any error it must be replaced.
 class task_writer {
 public:
-  task_writer(cluster_access& cluster, const std::string& transactional_id);
+  task_writer(cluster_access& cluster, const std::string& transactional_id)
+      : cluster_(cluster), writer_(cluster, transactional_id) {}
 
   // Fences the task's former owner, and ends its open transaction.
-  pending<bool> fence();
+  pending<bool> fence() { return writer_.fence(); }
 
   // Returns the offset behind the last record of each changelog; -1 for one without records. `describe` names an input
   // record. The batch outlives the routine.
@@ -28,8 +29,7 @@ private:
                         const std::function<std::string(origin)>& describe);
 
   cluster_access& cluster_;
-  attached<client::producer_engine> records_;
-  std::shared_ptr<client::transaction_engine> transactions_;
+  client::transaction_writer writer_;
 };
 
 } // namespace pessoa::streams

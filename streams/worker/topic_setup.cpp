@@ -1,8 +1,7 @@
 #include "streams/worker/topic_setup.hpp"
 
 #include "client/rpc/admin_calls.hpp"
-#include "client/rpc/place_questions.hpp"
-#include "client/rpc/producer_engine.hpp"
+#include "client/worker/record_writer.hpp"
 #include "streams/worker/topology_record.hpp"
 
 namespace pessoa::streams {
@@ -10,10 +9,7 @@ namespace pessoa::streams {
 namespace {
 
 using client::engine;
-using client::known_topic;
 using topic_settings = std::map<std::string, std::string>;
-
-constexpr duration setup_pause = std::chrono::milliseconds{20};
 
 topic_settings internal_settings(bool compacted) {
   const auto unlimited = std::to_string(INT64_MAX);
@@ -27,68 +23,6 @@ topic_settings internal_settings(bool compacted) {
           {"message.timestamp.after.max.ms", unlimited}};
 }
 
-struct ensured_topic {
-  known_topic topic;
-  bool created = false;
-};
-
-routine<ensured_topic> ensure_topic(cluster_access& cluster, client::new_topic wanted) {
-  for (bool created = false;;) {
-    PESSOA_AWAIT(auto found, find_topic(cluster, wanted.name));
-    if (found) co_return ensured_topic{std::move(*found), created};
-    if (found.error().code != ec::unknown_topic) co_return found.error();
-    PESSOA_AWAIT(const auto made, cluster.call<client::topic_info>(
-                                      [wanted](engine& core) { return client::create_topic(core, wanted); }));
-    if (!made && made.error().code != ec::topic_exists) co_return made.error();
-    created = created || made.ok();
-    if (!made) PESSOA_AWAIT_CHECK(cluster.sleep(setup_pause));
-  }
-}
-
-routine<topology_record> read_record(cluster_access& cluster, known_topic topic) {
-  const client::topic_partition at{topic.info.name, 0};
-  PESSOA_AWAIT_TRY(const auto ends, cluster.call<std::vector<client::place_found>>([at](engine& core) {
-    return client::find_places(core, {{at, client::at_end{}}});
-  }));
-  topology_record recorded;
-  partition_reader reader{cluster, at, topic.id, -1};
-  for (int64_t position = 0; position < ends.front().offset.value_or(0);) {
-    PESSOA_CO_TRY(const auto slice, reader.read());
-    for (const auto& record : slice.records)
-      PESSOA_CO_CHECK(recorded.apply(record));
-    position = slice.position.value_or(0);
-    PESSOA_AWAIT_CHECK(cluster.yield(slice.records.empty() ? setup_pause : duration::zero()));
-  }
-  co_return recorded;
-}
-
-routine<void> write_records(cluster_access& cluster, std::string topic, std::vector<client::record> records) {
-  if (records.empty()) co_return result<void>{};
-  const attached<client::producer_engine> producer{
-      cluster.core(), std::make_shared<client::producer_engine>(cluster.core(), cluster.config())};
-  PESSOA_AWAIT_CHECK(cluster.call<bool>([records = producer.shared()](engine&) {
-    auto pair = kj::newPromiseAndFulfiller<result<bool>>();
-    records->start(
-        [started = std::make_shared<decltype(pair.fulfiller)>(kj::mv(pair.fulfiller))](
-            const result<void>& done) { (*started)->fulfill(done ? result<bool>{true} : done.error()); });
-    return kj::mv(pair.promise);
-  }));
-  for (size_t next = 0; next < records.size();) {
-    client::record_ref record;
-    record.key = records[next].key;
-    record.value = records[next].value;
-    record.partition = records[next].partition;
-    const auto taken = producer->append(topic, record, {});
-    if (!taken && taken.error().code != ec::overloaded) co_return taken.error();
-    if (taken) ++next;
-    if (!taken) PESSOA_AWAIT_CHECK(cluster.yield(setup_pause));
-  }
-  for (auto marks = producer->flush(); !client::producer_engine::all_told(marks);)
-    PESSOA_AWAIT_CHECK(cluster.yield(setup_pause));
-  const auto failed = producer->take_first_error();
-  co_return failed ? *failed : result<void>{};
-}
-
 class topic_preparation {
 public:
   topic_preparation(cluster_access& cluster, const plan& of, const settings& options)
@@ -99,7 +33,8 @@ public:
     PESSOA_CO_TRY(layout_.task_counts, count_tasks(plan_, partitions));
     const auto record_topic = topology_topic(plan_.application());
     PESSOA_AWAIT_TRY(const auto home, ensure_topic(cluster_, internal_topic(record_topic, 1, true)));
-    PESSOA_AWAIT_TRY(recorded_, read_record(cluster_, home.topic));
+    const client::record_visitor apply = [this](const auto& record) { return recorded_.apply(record); };
+    PESSOA_AWAIT_CHECK(read_up_to(cluster_, home.topic, 0, std::nullopt, apply));
     wanted_ = topology_record::of(plan_, layout_.task_counts);
     PESSOA_CO_CHECK(recorded_.check_successor(wanted_, plan_));
     for (const auto& part : plan_.names) {
@@ -110,7 +45,8 @@ public:
     }
     PESSOA_AWAIT_CHECK(ensure_outputs());
     PESSOA_AWAIT_CHECK(delete_forgotten());
-    PESSOA_AWAIT_CHECK(write_records(cluster_, record_topic, recorded_.changes_to(wanted_)));
+    client::record_writer writer{cluster_};
+    PESSOA_AWAIT_CHECK(writer.write(record_topic, recorded_.changes_to(wanted_)));
     report_new_names();
     co_return layout_;
   }
@@ -210,15 +146,6 @@ private:
 };
 
 } // namespace
-
-pending<known_topic> find_topic(cluster_access& cluster, const std::string& name) {
-  return cluster.call<known_topic>([name](engine& core) {
-    return core.topic(name).then([&core, name](result<known_topic> found) {
-      if (found) core.follow(name);
-      return found;
-    });
-  });
-}
 
 routine<topic_layout> set_up_topics(cluster_access& cluster, const plan& of, const settings& options) {
   topic_preparation preparation{cluster, of, options};

@@ -10,7 +10,7 @@ endif()
 # One source per header, so that each compiles alone.
 get_target_property(include_dirs pessoa::client INTERFACE_INCLUDE_DIRECTORIES)
 list(GET include_dirs 0 include_dir)
-file(GLOB headers CONFIGURE_DEPENDS ${include_dir}/pessoa/*.hpp ${include_dir}/pessoa/streams/*.hpp)
+file(GLOB headers CONFIGURE_DEPENDS ${include_dir}/pessoa/*.hpp ${include_dir}/pessoa/streams/*.hpp ${include_dir}/pessoa/connect/*.hpp)
 if(NOT headers)
   message(FATAL_ERROR "the package has no headers in ${include_dir}/pessoa")
 endif()

@@ -19,6 +19,7 @@ from service import Service
 
 TAR, PACKAGES = sys.argv[1:3]
 PACKAGE = "/tmp/pessoa.deb"
+CONNECT_PACKAGE = "/var/tmp/pessoa-connect.deb"
 
 
 class Installed(unittest.TestCase):
@@ -32,6 +33,10 @@ class Installed(unittest.TestCase):
         began = time.monotonic()
         bare.ok("apt-get", "install", "-y", "--no-install-recommends", PACKAGE)
         installed = time.monotonic()
+        [connectors] = glob.glob(os.path.join(PACKAGES, "pessoa-connect_*.deb"))
+        shutil.copy(connectors, bare.at(CONNECT_PACKAGE))
+        bare.ok("apt-get", "install", "-y", "--no-install-recommends", "--download-only", CONNECT_PACKAGE)
+        downloaded = time.monotonic()
         debian_root.leave_network()
         service = Service(bare)
         service.start()
@@ -40,7 +45,7 @@ class Installed(unittest.TestCase):
         bare.ok("pessoa", "produce", "first", stdin=b"record\n")
         assert bare.ok("pessoa", "consume", "first", "-e") == "record\n"
         done = time.monotonic()
-        print(f"apt install took {installed - began:.1f} s, from there to the first record read back {done - installed:.1f} s", flush=True)
+        print(f"apt install took {installed - began:.1f} s, from there to the first record read back {done - downloaded:.1f} s", flush=True)
         assert service.stop() == 0, service.status()
         assert service.told() == "STOPPING=1"
         service.manager.close()
@@ -113,6 +118,14 @@ class Installed(unittest.TestCase):
         self.ready()
         self.assertEqual(self.at.ok("pessoa", "streams", "run", "try", "--from", "first", "--value", "upper(value)", "-e"), "RECORD\n")
 
+    def test_the_connect_package_brings_the_connectors_and_a_unit(self) -> None:
+        self.assertIn(b"install the package pessoa-connect", self.at.run("pessoa", "connect").stdout)
+        self.at.ok("apt-get", "install", "-y", "--no-install-recommends", CONNECT_PACKAGE)
+        self.ready()
+        self.at.ok("pessoa", "produce", "logs", "--create", stdin=b"line\n")
+        self.assertIn("1 records written", self.at.ok("sh", "-c", "pessoa connect run /usr/share/pessoa/connect/file-sink.toml -e 2>&1"))
+        self.verify_unit("pessoa-connect.service")
+
     def test_the_testkit_brings_the_simulator(self) -> None:
         self.assertIn(b"pessoa-testkit", self.at.run("pessoa", "simulate").stdout)
         [testkit] = glob.glob(os.path.join(PACKAGES, "pessoa-testkit_*.deb"))
@@ -122,10 +135,13 @@ class Installed(unittest.TestCase):
         self.assertIn('"verdict":"ok"', self.at.ok("pessoa", "simulate", "--scenario", "/usr/share/pessoa/scenarios/example.toml"))
 
     def test_systemd_takes_the_unit(self) -> None:
+        self.verify_unit("pessoa.service")
+
+    def verify_unit(self, name: str) -> None:
         if shutil.which("systemd-analyze") is None:
             self.skipTest("systemd-analyze is not installed")
         shutil.copytree("/lib/systemd/system", self.at.at("lib/systemd/system"), symlinks=True, dirs_exist_ok=True)
-        done = subprocess.run(["systemd-analyze", "verify", f"--root={self.at.path}", "--man=no", "pessoa.service"], capture_output=True,
+        done = subprocess.run(["systemd-analyze", "verify", f"--root={self.at.path}", "--man=no", name], capture_output=True,
                               text=True, check=False)
         self.assertEqual((done.returncode, [line for line in done.stderr.splitlines() if "pessoa" in line]), (0, []), done.stderr)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
-from tree import File, Include, Report, Tree
+from tree import PUBLIC_INCLUDES, File, Include, Report, Tree
 
 # Each folder may include itself and these. Folders that are not listed may include everything, but no listed one may include them.
 SEES: dict[str, set[str]] = {
@@ -18,20 +18,22 @@ SEES: dict[str, set[str]] = {
     "client": {"schema"},
     "streams": {"schema", "persistence", "client"},
     "cli": {"schema", "client", "streams", "node"},
-    "examples": {"client", "streams", "schema"},
+    "connect": {"schema", "client", "cli"},
+    "examples": {"client", "streams", "connect", "schema"},
 }
 # Parts of a folder that see less than the whole of it.
 SEES_LESS = {"kafka/codec/": {"kafka", "schema"}, "node/rpc/": {"schema", "protocol", "api"},
-             "streams/core/": {"schema", "client"}}
+             "streams/core/": {"schema", "client"}, "connect/runtime/": {"schema", "client"}}
 # The front and the protocols above it. They reach actors only through api/front.hpp.
 WITHOUT_CAF = ("api/", "kafka/", "node/kafka/", "node/rpc/")
 SEES_ALL = {"simulations", "tests", "bench"}
 
 LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), "leveldb": ("leveldb/",),
-             "re2": ("re2/",), "sqlite": ("sqlite3.h",)}
+             "re2": ("re2/",), "sqlite": ("sqlite3.h",), "libpq": ("libpq-fe.h",), "curl": ("curl/",)}
 
 # Libraries that a single source wraps; no other file includes them.
-WRAPPED_BY = {"re2": "protocol/group/topic_pattern.cpp", "sqlite": "cli/streams/record_query.cpp"}
+WRAPPED_BY = {"re2": "protocol/group/topic_pattern.cpp", "sqlite": "cli/worker/record_query.cpp",
+              "libpq": "connect/connectors/postgres/pg_connection.cpp", "curl": "connect/connectors/http/http_client.cpp"}
 
 # Libraries a folder's files do not include themselves.
 NOT_DIRECTLY = {
@@ -44,6 +46,7 @@ NOT_DIRECTLY = {
     "client": {"caf", "leveldb"},
     "streams": {"caf", "leveldb"},
     "cli": {"caf", "leveldb"},
+    "connect": {"caf", "leveldb"},
 }
 
 
@@ -78,7 +81,7 @@ def never_reached_from(file: File) -> set[str]:
         return {"caf", "capnp", "kj", "leveldb"}
     if file.folder == "protocol" or file.path.startswith(("kafka/codec/", "streams/core/")):
         return {"caf", "capnp", "kj", "leveldb"}
-    if file.path.startswith(("client/include/", "streams/include/")):
+    if file.path.startswith(PUBLIC_INCLUDES):
         return {"caf", "capnp", "kj", "leveldb"} if file.is_header else set()
     if file.folder == "client":
         return {"caf", "leveldb"}
@@ -101,7 +104,7 @@ def layers(tree: Tree, report: Report) -> None:
             if include.quoted:
                 report(file.path, include.line, f'"{include.name}" names no file from the root of the tree')
             continue
-        if include.quoted and path not in (include.name, "client/include/" + include.name, "streams/include/" + include.name) \
+        if include.quoted and path not in (root + include.name for root in ("", *PUBLIC_INCLUDES)) \
                 and not path.endswith(".capnp.h"):
             report(file.path, include.line, f'write "{path}": includes start at the root of the tree')
         target = path.split("/")[0]

@@ -8,6 +8,7 @@ import subprocess
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
+PUBLIC_INCLUDES = ("client/include/", "streams/include/", "connect/include/")
 CODE = {".cpp", ".hpp", ".h", ".cc"}
 TEXT = CODE | {".py", ".sh", ".cmake", ".md", ".txt", ".json", ".capnp", ".toml", ".in", ".yml", ".yaml", ".html", ""}
 KAFKA_TABLES = {"all", "api_key"}  # what kafka/generate.py writes beside a header per definition
@@ -121,7 +122,7 @@ class Tree:
         client/include, configured headers to where their .in stands, Kafka messages to themselves if they are defined.
         """
         name = include.name
-        for candidate in (name, "client/include/" + name, "streams/include/" + name):
+        for candidate in (root + name for root in ("", *PUBLIC_INCLUDES)):
             if candidate in self.by_path:
                 return candidate
         if name.endswith(".capnp.h"):

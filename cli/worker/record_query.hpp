@@ -1,0 +1,56 @@
+// SQLite's expressions over one record, with the columns key, value, timestamp and topic. The only user of SQLite.
+//
+// The database is empty and in memory, and allows nothing but selecting and functions. Records are bound as parameters.
+#pragma once
+
+#include "pessoa/error.hpp"
+#include "pessoa/record.hpp"
+
+#include <variant>
+
+struct sqlite3;
+struct sqlite3_stmt;
+
+namespace pessoa::cli {
+
+struct expression {
+  std::string flag; // for messages: "--sum cents"
+  std::string text;
+};
+
+struct sql_text {
+  std::string_view bytes;
+  bool is_json = false; // made by -> or a JSON function
+};
+// NULL, or a value that is valid until the next evaluation. A blob counts as text.
+using sql_value = std::variant<std::monostate, int64_t, double, sql_text>;
+
+// As a key or a value; NULL is null. Throws std::runtime_error for an infinite number.
+std::optional<std::string> bytes_of(const sql_value& value, const std::string& flag);
+
+class record_query {
+public:
+  // Error: invalid_argument, naming the flag.
+  static client::result<std::shared_ptr<record_query>> prepare(const std::vector<expression>& columns,
+                                                               const std::optional<expression>& condition);
+
+  // False if the condition does not hold. Throws std::runtime_error if an expression fails.
+  bool evaluate(const client::received& record);
+  [[nodiscard]] sql_value column(size_t index) const;
+
+private:
+  struct closer {
+    void operator()(sqlite3* database) const;
+    void operator()(sqlite3_stmt* statement) const;
+  };
+  using statement = std::unique_ptr<sqlite3_stmt, closer>;
+
+  client::result<statement> compile(const std::string& columns, const std::string& condition) const;
+
+  std::unique_ptr<sqlite3, closer> database_;
+  statement select_;
+  bool extracts_text_ = false;
+  std::string normalised_;
+};
+
+} // namespace pessoa::cli

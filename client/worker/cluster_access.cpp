@@ -1,0 +1,105 @@
+#include "client/worker/cluster_access.hpp"
+
+#include <algorithm>
+
+namespace pessoa::client {
+
+namespace {
+
+constexpr duration step_interval_max = std::chrono::milliseconds{100};
+constexpr size_t slice_records = 1000;
+
+} // namespace
+
+cluster_access::cluster_access(std::shared_ptr<engine> core, client_config config)
+    : core_(std::move(core)), consumer_(core_, std::make_shared<consumer_engine>(core_, std::move(config))) {}
+
+step_end cluster_access::yield(duration at_most) {
+  step_within(at_most);
+  return {};
+}
+
+routine<void> cluster_access::sleep(duration time) {
+  for (const auto until = now() + time; now() < until;)
+    PESSOA_AWAIT_CHECK(yield(until - now()));
+  co_return result<void>{};
+}
+
+std::function<void()> cluster_access::waker() const {
+  return [weak = std::weak_ptr{consumer_.shared()}] {
+    if (const auto consumer = weak.lock()) consumer->changed();
+  };
+}
+
+void cluster_access::begin_step() {
+  seen_changes_ = consumer_->changes();
+  wait_max_ = step_interval_max;
+}
+
+void cluster_access::wait() {
+  if (wait_max_ > duration::zero()) consumer_->wait_for_change(seen_changes_, wait_max_);
+}
+
+// -- reading ---
+
+partition_reader::partition_reader(cluster_access& cluster, topic_partition at, topic_id topic,
+                                   int64_t offset, int32_t epoch)
+    : cluster_(cluster), at_(std::move(at)) {
+  const bool is_new = cluster_.assigned_.emplace(at_, topic).second;
+  PESSOA_ASSERT(is_new, to_string(at_));
+  assign();
+  (offset < 0 ? cluster_.consumer_->seek(at_, at_start{}) : cluster_.consumer_->seek(at_, offset, epoch))
+      .value();
+}
+
+partition_reader::~partition_reader() {
+  cluster_.assigned_.erase(at_);
+  assign();
+}
+
+void partition_reader::assign() {
+  cluster_.consumer_->assign({cluster_.assigned_.begin(), cluster_.assigned_.end()});
+}
+
+result<partition_reader::slice> partition_reader::read() {
+  std::vector<received> entries;
+  std::vector<std::shared_ptr<const void>> owners;
+  while (entries.empty()) {
+    if (!chunk_) {
+      PESSOA_TRY(fetched_, cluster_.consumer_->take_from(at_));
+      if (!fetched_.data) break;
+      chunk_.emplace(*std::exchange(fetched_.data, std::nullopt));
+    }
+    entries.reserve(slice_records);
+    PESSOA_CHECK(chunk_->read(slice_records, entries, owners));
+    if (chunk_->done()) chunk_.reset();
+  }
+  client::records records{std::move(entries), std::move(owners)};
+  if (chunk_) return slice{std::move(records), chunk_->position(), std::nullopt};
+  return slice{std::move(records), fetched_.position, fetched_.at_end_as_of};
+}
+
+void partition_reader::pause(bool paused) {
+  // It fails only after the cluster's end, which the next read reports.
+  if (std::exchange(paused_, paused) != paused) static_cast<void>(cluster_.consumer_->pause(at_, paused));
+}
+
+bool is_permanent(const error& e) {
+  constexpr ec permanent[] = {ec::invalid_topic_name,
+                              ec::invalid_config,
+                              ec::invalid_partitions,
+                              ec::invalid_replication_factor,
+                              ec::invalid_record,
+                              ec::invalid_timestamp,
+                              ec::message_too_large,
+                              ec::unsupported_version,
+                              ec::unsupported_compression,
+                              ec::unknown_topic,
+                              ec::unknown_topic_id,
+                              ec::wrong_cluster,
+                              ec::denied,
+                              ec::invalid_transaction_timeout};
+  return std::ranges::find(permanent, e.code) != std::end(permanent);
+}
+
+} // namespace pessoa::client

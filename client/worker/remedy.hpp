@@ -1,0 +1,14 @@
+// Errors that say what a person can do.
+#pragma once
+
+#include "pessoa/error.hpp"
+
+namespace pessoa::client {
+
+inline error with_remedy(ec code, std::string message, std::string remedy) {
+  error out{code, std::move(message)};
+  out.hint = std::move(remedy);
+  return out;
+}
+
+} // namespace pessoa::client

@@ -1,0 +1,26 @@
+// Finds and creates a worker's topics, and reads those in which it keeps its own records.
+#pragma once
+
+#include "client/worker/cluster_access.hpp"
+#include "pessoa/admin.hpp"
+
+namespace pessoa::client {
+
+// Asks for the topic now, and keeps its metadata up to date.
+pending<known_topic> find_topic(cluster_access& cluster, const std::string& name);
+
+struct ensured_topic {
+  known_topic topic;
+  bool created = false;
+};
+// An existing topic is left as it is.
+routine<ensured_topic> ensure_topic(cluster_access& cluster, new_topic wanted);
+
+using record_visitor = std::function<result<void>(const received&)>;
+// Visits the records below `end`, by default the high watermark.
+routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t partition,
+                         std::optional<int64_t> end, record_visitor visit);
+// Visits all records, also those of open and aborted transactions; for a thread that may block. Error also: unknown_topic.
+result<void> read_partition(const cluster& from, const topic_partition& at, const record_visitor& visit);
+
+} // namespace pessoa::client

@@ -1,0 +1,62 @@
+# The runtime, which sees only the client: the simulator runs it.
+find_package(nlohmann_json REQUIRED)
+pessoa_library(pessoa_connect_runtime PLANTED
+  SOURCES
+    runtime/connector.cpp
+    runtime/context.cpp
+    runtime/setup.cpp
+    runtime/sink_runner.cpp
+    runtime/source_runner.cpp
+    runtime/stored_state.cpp
+    runtime/task.cpp
+    runtime/worker.cpp
+  LINK pessoa_client_worker nlohmann_json::nlohmann_json)
+target_include_directories(pessoa_connect_runtime PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
+pessoa_has_coroutines(pessoa_connect_runtime pessoa_connect_runtime_planted)
+
+# The TOML file, threads and the verbs. With the runtime, this is pessoa::connect.
+pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
+  SOURCES
+    command/call_thread.cpp
+    command/command.cpp
+    command/config_file.cpp
+    command/description.cpp
+    command/expressions.cpp
+    command/maintenance.cpp
+    command/prometheus.cpp
+    command/run.cpp
+    command/settings.cpp
+    command/status.cpp
+  LINK pessoa_connect_runtime pessoa_cli_worker)
+
+pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connectors/postgres/row_encoder.cpp LINK pessoa_cli_words)
+
+pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
+  SOURCES
+    connectors/chain_sink.cpp
+    connectors/file/file_sink.cpp
+    connectors/file/file_source.cpp
+    connectors/file/tailed_file.cpp
+    connectors/http/elasticsearch_sink.cpp
+    connectors/http/http_client.cpp
+    connectors/http/http_sink.cpp
+    connectors/lines.cpp
+    connectors/names.cpp
+    connectors/postgres/captured_tables.cpp
+    connectors/postgres/change_decoder.cpp
+    connectors/postgres/pg_connection.cpp
+    connectors/postgres/postgres_sink.cpp
+    connectors/postgres/postgres_source.cpp
+    connectors/postgres/replication_slot.cpp
+    connectors/postgres/target_table.cpp
+    connectors/s3/object_reader.cpp
+    connectors/s3/restore_plan.cpp
+    connectors/s3/s3_client.cpp
+    connectors/s3/s3_sink.cpp
+    connectors/s3/s3_source.cpp
+  LINK pessoa_connect_command pessoa_pgoutput
+  PRIVATE_LINK PkgConfig::libpq PkgConfig::libcurl PkgConfig::libcrypto PkgConfig::pugixml PkgConfig::zlib PkgConfig::zstd)
+
+add_executable(pessoa-connect main.cpp)
+target_link_libraries(pessoa-connect PRIVATE -Wl,--as-needed pessoa_connectors)
+set_target_properties(pessoa-connect PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -1,0 +1,62 @@
+// pessoa connect run|check|status|reset
+#include "connect/command/verbs.hpp"
+
+#include <csignal>
+#include <unistd.h>
+
+namespace pessoa::connect {
+
+namespace {
+
+void add_verbs(cli::command root, cli::invocation& inv, const registry& types) {
+  root.require_subcommand();
+  const auto o = std::make_shared<command_options>();
+  const auto path = std::make_shared<std::string>();
+  const auto add_with_file = [&](const char* name, const char* about,
+                                 int (*action)(cli::console&, const command_options&, const config_file&)) {
+    auto verb = root.add_subcommand(name, about);
+    verb.add_text("FILE", *path, "The TOML file with the connectors").required();
+    cli::add_connection(verb, o->connection);
+    verb.callback([&inv, &types, o, path, action] {
+      inv.run = [&term = inv.term, &types, o, path, action] {
+        const auto config = load_config(*path, types);
+        return config ? action(term, *o, *config)
+                      : term.refuse(cli::exit_usage, config.error().message, config.error().hint);
+      };
+    });
+    return verb;
+  };
+
+  const auto run = add_with_file(
+      "run", "Run connectors until Ctrl-C; processes with the same file share the work", run_connectors);
+  run.add_flag("-e,--exit-at-end", o->ends,
+               "End when the sources, and then the sinks, have caught up; fail when one is blocked");
+  run.add_parsed("--http-listen", o->http_address, parse_host_port, "HOST:PORT for Prometheus");
+
+  add_with_file("check", "Test settings, connections and rights, and change nothing", check_connectors);
+
+  const auto status = root.add_subcommand("status", "The tasks of connectors: owner, lag and last error");
+  status.add_text("NAME", o->name, "One connector (all)");
+  cli::add_connection(status, o->connection);
+  cli::add_output(status, o->as_json);
+  status.callback([&inv, o] { inv.run = [&term = inv.term, o] { return show_status(term, *o); }; });
+
+  const auto reset = add_with_file(
+      "reset", "Forget the positions of a connector without workers, and drop its slot", reset_connector);
+  reset.add_text("NAME", o->name, "The connector").required();
+  reset.add_flag("--yes", o->yes, "Do not ask");
+}
+
+} // namespace
+
+int run_command(int argc, const char* const* argv, const registry& types) {
+  std::signal(SIGPIPE, SIG_IGN);
+  cli::console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, cli::process_environment()};
+  const std::string_view path = argv[0];
+  return cli::run_program(
+      std::string{path.substr(path.rfind('/') + 1)}, "Move records between topics and other systems",
+      [&types](cli::command root, cli::invocation& inv) { add_verbs(root, inv, types); },
+      {argv + 1, argv + argc}, term);
+}
+
+} // namespace pessoa::connect

@@ -1,0 +1,29 @@
+// The TOML file of a worker: its connectors, checked as far as that needs no connection.
+#pragma once
+
+#include "cli/connection.hpp"
+#include "connect/runtime/definition.hpp"
+#include "pessoa/connect.hpp"
+
+namespace pessoa::connect {
+
+struct config_file {
+  std::vector<std::shared_ptr<const definition>> connectors; // sources first
+  std::optional<std::string> bootstrap;
+  size_t memory_bytes = 64 << 20;
+  std::map<std::string, std::string> client_settings;
+};
+
+// Errors, with the line: invalid_config; those of reading the file.
+result<config_file> load_config(const std::string& path, const registry& types);
+
+// Flags win over the file's `bootstrap`, and that over the environment.
+result<client::cluster> connect_as_configured(const config_file& config, cli::connection_options flags,
+                                              cli::console& term);
+
+// An object for check() or reset().
+std::unique_ptr<connector> make_connector(const definition& of);
+
+bool is_connector_name(std::string_view name);
+
+} // namespace pessoa::connect

@@ -1,0 +1,12 @@
+// The settings `where`, `key` and `value`: SQLite's expressions, as in `pessoa streams`.
+#pragma once
+
+#include "connect/runtime/definition.hpp"
+#include "pessoa/connect/settings.hpp"
+
+namespace pessoa::connect {
+
+// Empty if none is given. A tombstone passes `where` and `value` unchanged.
+record_transform read_expressions(settings& given);
+
+} // namespace pessoa::connect

@@ -1,0 +1,41 @@
+#include "connect/command/prometheus.hpp"
+
+#include "schema/base/joined.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+std::string to_prometheus(const std::map<std::string, metrics>& by_connector) {
+  std::map<std::string, std::string> series; // its lines, by name
+  for (const auto& entry : by_connector) {
+    const auto& values = entry.second;
+    const auto add = [&](std::string name, auto value, std::string_view help) {
+      std::ranges::replace_if(
+          name, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
+      name.insert(0, "pessoa_connect_");
+      auto& lines = series[name];
+      if (lines.empty())
+        lines = joined("# HELP ", name, ' ', help, "\n# TYPE ", name,
+                       name.ends_with("_total") ? " counter\n" : " gauge\n");
+      lines += joined(name, "{connector=\"", entry.first, "\"} ", std::to_string(value), '\n');
+    };
+    add("records_written_total", values.records.written, "Records stored in a topic or at the destination.");
+    add("records_filtered_total", values.records.filtered, "Records that did not satisfy `where`.");
+    add("bad_records_total", values.records.bad,
+        "Bad records that were skipped or sent to the dead-letter topic.");
+    add("failures_total", values.failures, "Failures after which a task or the setup was tried again.");
+    add("tasks", values.tasks, "Tasks that this worker owns.");
+    add("blocked_tasks", values.blocked_tasks, "Tasks that need a person.");
+    add("retrying_tasks", values.retrying_tasks,
+        "Tasks whose last attempt failed for a reason that may pass.");
+    for (const auto& [name, value] : values.gauges)
+      add(name, value, "Summed over this worker's tasks; see docs/connect.md.");
+  }
+  std::string out;
+  for (const auto& [name, lines] : series)
+    out += lines;
+  return out;
+}
+
+} // namespace pessoa::connect

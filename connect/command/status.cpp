@@ -1,0 +1,151 @@
+// pessoa connect status [NAME]
+#include "cli/command/table.hpp"
+#include "cli/command/values.hpp"
+#include "cli/json.hpp"
+#include "connect/command/description.hpp"
+#include "connect/command/verbs.hpp"
+#include "schema/base/joined.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+using cli::json;
+
+struct task_row {
+  std::string task;
+  task_status status;
+  const client::group_member* owner = nullptr;
+  std::optional<int64_t> lag = {}; // of a sink, in offsets
+};
+
+task_row row_for(const description& of, const std::string& task, const client::topic_partition& at) {
+  task_row row{task};
+  if (const auto reported = of.state.tasks.find(task); reported != of.state.tasks.end())
+    row.status = reported->second.status;
+  row.status.gauges.erase("lag");
+  for (const auto& member : of.group.members)
+    if (std::ranges::find(member.assignment, at) != member.assignment.end()) row.owner = &member;
+  if (row.owner == nullptr) row.status.state = "stopped";
+  return row;
+}
+
+result<std::vector<task_row>> rows_for(const client::cluster& cluster, const std::string& name,
+                                       const description& of) {
+  std::vector<task_row> rows;
+  if (const auto setup = of.state.tasks.find(setup_task);
+      setup != of.state.tasks.end() && setup->second.status.state != "running")
+    rows.push_back({setup_task, setup->second.status});
+  for (int32_t number = 0; number < of.source_tasks; ++number)
+    rows.push_back(row_for(of, std::to_string(number), {state_topic_of(name), number}));
+  for (const auto& topic : of.state.topics) {
+    const auto input = client::admin{cluster}.describe_topic(topic);
+    if (!input && input.error().code == ec::unknown_topic) continue;
+    if (!input) return input.error();
+    for (const auto& each : input->partitions) {
+      const client::topic_partition at{topic, each.partition.index};
+      auto& row = rows.emplace_back(row_for(of, to_string(at), at));
+      const auto stored = std::ranges::find(of.group.offsets, at, &client::group_offset::at);
+      const auto position =
+          std::max(each.log_start, stored == of.group.offsets.end() ? 0 : stored->committed);
+      if (!each.error) row.lag = std::max<int64_t>(0, each.high_watermark - position);
+    }
+  }
+  return rows;
+}
+
+json row_as_json(const task_row& row) {
+  const auto& status = row.status;
+  return {{"task", row.task},
+          {"state", status.state},
+          {"owner", row.owner != nullptr ? json(row.owner->id) : json{}},
+          {"host", row.owner != nullptr ? json(row.owner->host) : json{}},
+          {"lag", row.lag ? json(*row.lag) : json{}},
+          {"gauges", status.gauges},
+          {"lastError",
+           status.error.empty()
+               ? json{}
+               : json{{"message", status.error}, {"remedy", status.remedy}, {"time", status.error_ms}}}};
+}
+
+std::string age_of(int64_t time_ms) {
+  const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::system_clock::now().time_since_epoch());
+  const auto seconds = std::max<int64_t>(0, now.count() - time_ms) / 1000;
+  return seconds < 120    ? joined(seconds, " s")
+         : seconds < 7200 ? joined(seconds / 60, " min")
+                          : joined(seconds / 3600, " h");
+}
+
+// An error may quote a record, or a server's answer.
+std::string without_control_characters(std::string text) {
+  std::ranges::replace_if(
+      text, [](unsigned char c) { return std::iscntrl(c) != 0; }, ' ');
+  return text;
+}
+
+std::string rows_as_text(const std::vector<task_row>& rows) {
+  cli::table tasks{{"task", "state", ">lag", "owner", "host"}};
+  std::string details;
+  for (const auto& [task, status, owner, lag] : rows) {
+    const auto bytes = status.gauges.find("lag_bytes");
+    tasks.row({task, status.state,
+               lag                            ? std::to_string(*lag)
+               : bytes != status.gauges.end() ? cli::format_bytes(static_cast<double>(bytes->second))
+                                              : "-",
+               owner != nullptr ? owner->id : "-", owner != nullptr ? owner->host : "-"});
+    for (const auto& [name, value] : status.gauges)
+      if (name != "lag_bytes") details += joined(task, ": ", name, ' ', value, '\n');
+    if (!status.error.empty())
+      details += without_control_characters(joined(task, ": last error, ", age_of(status.error_ms),
+                                                   " ago: ", status.error, status.remedy.empty() ? "" : "; ",
+                                                   status.remedy))
+                 + '\n';
+  }
+  return tasks.text() + details;
+}
+
+result<std::vector<std::string>> connector_names(const client::cluster& cluster) {
+  PESSOA_TRY(const auto topics, cluster.topics());
+  const auto prefix = state_topic_of("");
+  std::vector<std::string> names;
+  for (const auto& topic : topics)
+    if (topic.name.starts_with(prefix) && is_connector_name(topic.name.substr(prefix.size())))
+      names.push_back(topic.name.substr(prefix.size()));
+  return names;
+}
+
+result<void> print_status(cli::console& term, const command_options& o) {
+  PESSOA_TRY(const auto cluster, cli::connect(o.connection, term));
+  PESSOA_TRY(const auto names, o.name.empty() ? connector_names(cluster) : std::vector{o.name});
+  auto all = json::array();
+  std::vector<std::string> texts;
+  for (const auto& name : names) {
+    const auto found = describe_connector(cluster, name);
+    const bool is_foreign =
+        !found && (found.error().code == ec::invalid_config || found.error().code == ec::not_found);
+    if (is_foreign && o.name.empty()) continue;
+    if (!found) return found.error();
+    PESSOA_TRY(const auto rows, rows_for(cluster, name, *found));
+    const auto workers = found->group.members.size();
+    all.push_back(
+        {{"name", name}, {"type", found->state.type}, {"workers", workers}, {"tasks", json::array()}});
+    std::ranges::transform(rows, std::back_inserter(all.back()["tasks"]), row_as_json);
+    texts.push_back(joined(name, " (", found->state.type, "): ", workers,
+                           workers == 1 ? " worker\n" : " workers\n", rows_as_text(rows)));
+  }
+  if (texts.empty() && !o.as_json) term.say("no connector has run on this cluster");
+  term.write(o.as_json ? cli::print({{"connectors", all}}) + "\n" : cli::join(texts, "\n"));
+  return {};
+}
+
+} // namespace
+
+int show_status(cli::console& term, const command_options& o) {
+  const auto printed = print_status(term, o);
+  return printed ? cli::exit_ok : cli::fail(term, printed.error());
+}
+
+} // namespace pessoa::connect

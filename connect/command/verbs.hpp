@@ -1,0 +1,21 @@
+// The verbs of `pessoa connect`. Each returns the exit status.
+#pragma once
+
+#include "connect/command/config_file.hpp"
+#include "schema/host_port.hpp"
+
+namespace pessoa::connect {
+
+struct command_options {
+  cli::connection_options connection;
+  std::string name; // of a connector
+  std::optional<host_port> http_address;
+  bool ends = false, yes = false, as_json = false;
+};
+
+int run_connectors(cli::console& term, const command_options& o, const config_file& config);
+int check_connectors(cli::console& term, const command_options& o, const config_file& config);
+int reset_connector(cli::console& term, const command_options& o, const config_file& config);
+int show_status(cli::console& term, const command_options& o);
+
+} // namespace pessoa::connect

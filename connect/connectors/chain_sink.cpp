@@ -1,0 +1,116 @@
+#include "connect/connectors/chain_sink.hpp"
+
+#include "cli/command/values.hpp"
+#include "cli/json.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/batch/compression.hpp"
+
+#include <fmt/format.h>
+
+namespace pessoa::connect {
+
+namespace {
+
+constexpr size_t offset_digits = 20;
+constexpr const char* probe_name = ".pessoa-probe";
+
+std::string topic_directory(const client::topic_info& topic) { return topic.name + '/' + topic.id + '/'; }
+std::string partition_directory(const sink_partition& of) {
+  return joined(topic_directory(of.topic), of.index, '/');
+}
+
+class chain_sink final : public sink {
+public:
+  chain_sink(settings& given, std::unique_ptr<object_store> store)
+      : store_(std::move(store)), format_(read_line_format(given)),
+        compresses_(given.choice("compression", {"none", "zstd"}) == "zstd"),
+        limits_{given.bytes("object_size", 16 << 20, 1, 1 << 30),
+                given.duration("object_age", std::chrono::seconds{60})} {}
+
+  [[nodiscard]] std::string guarantee() const override { return "exactly once"; }
+  [[nodiscard]] batch_limits limits() const override { return limits_; }
+  result<notes> check() override { return store_->check(); }
+  result<notes> reset() override {
+    return notes{"no object was deleted, and the sink goes on behind the last one: to write all again, "
+                 "choose a new prefix or directory"};
+  }
+
+  result<std::optional<int64_t>> open(const sink_partition& partition) override {
+    PESSOA_CHECK(probe());
+    PESSOA_CHECK(describe(partition.topic));
+    const auto directory = partition_directory(partition);
+    std::string last;
+    PESSOA_CHECK(store_->list(directory, [&last](std::string_view name) {
+      if (chain_offset(name) && name > last) last = name;
+    }));
+    if (last.empty()) return std::optional<int64_t>{};
+    PESSOA_TRY(const auto next, store_->next_offset(directory + last));
+    if (next > chain_offset(last)) return next;
+    return blocked(directory + last + " has lost its next-offset attribute",
+                   "copy objects with their metadata, or choose a new prefix or directory");
+  }
+
+  result<rejections> write(const sink_batch& batch) override {
+    std::string lines;
+    if (auto refused = append_lines(lines, batch, format_); !refused.empty()) return refused;
+    std::vector<uint8_t> compressed;
+    if (compresses_) zstd_codec.compress(as_bytes(lines), 0, compressed);
+    const auto name = fmt::format("{}{:0{}}.jsonl{}", partition_directory(batch.of), batch.from,
+                                  offset_digits, compresses_ ? ".zst" : "");
+    PESSOA_TRY(const bool created,
+               store_->create(name, compresses_ ? as_text(compressed) : lines, batch.next));
+    if (!created) return unavailable("another worker has written " + name);
+    return rejections{};
+  }
+
+private:
+  result<void> probe() {
+    for (int i = 0; i < 2 && !probed_; ++i) {
+      PESSOA_TRY(const bool created, store_->create(probe_name, "", 0));
+      probed_ = !created;
+    }
+    if (probed_) return {};
+    return blocked("the server ignores If-None-Match, so records could be doubled or lost",
+                   "use a server with conditional writes");
+  }
+
+  result<void> describe(const client::topic_info& topic) {
+    auto& partitions = described_[topic.id];
+    if (partitions >= topic.partitions.size()) return {};
+    const cli::json description{{"version", 1},
+                                {"topic", topic.name},
+                                {"partitions", topic.partitions.size()},
+                                {"format", format_ == line_format::json ? "json" : "values"},
+                                {"config", topic.config}};
+    PESSOA_CHECK(store_->replace(joined(topic_directory(topic), topic_description_name),
+                                 cli::print(description) + '\n'));
+    partitions = topic.partitions.size();
+    return {};
+  }
+
+  std::unique_ptr<object_store> store_;
+  line_format format_;
+  bool compresses_;
+  batch_limits limits_;
+  bool probed_ = false;
+  std::map<std::string, size_t> described_; // partitions, by topic id
+};
+
+} // namespace
+
+std::unique_ptr<sink> make_chain_sink(settings& given, std::unique_ptr<object_store> store) {
+  return std::make_unique<chain_sink>(given, std::move(store));
+}
+
+std::optional<int64_t> parse_offset(std::string_view digits) {
+  const auto number = cli::parse_integer(digits, 0, INT64_MAX, "an offset");
+  return number ? std::optional{*number} : std::nullopt;
+}
+
+std::optional<int64_t> chain_offset(std::string_view file_name) {
+  const auto suffix = file_name.substr(std::min(offset_digits, file_name.size()));
+  return suffix == ".jsonl" || suffix == ".jsonl.zst" ? parse_offset(file_name.substr(0, offset_digits))
+                                                      : std::nullopt;
+}
+
+} // namespace pessoa::connect

@@ -1,0 +1,37 @@
+// Rows as JSON. Integers, finite floats, booleans and JSON keep their type; all else is PostgreSQL's text.
+#pragma once
+
+#include "connect/connectors/postgres/pgoutput.hpp"
+
+namespace pessoa::connect {
+
+// The id of a built-in type that keeps its type in JSON; 0 for the others.
+uint32_t json_type_named(std::string_view name);
+
+class row_encoder {
+public:
+  void add_column(std::string_view name, uint32_t type);
+  // False if there is no such column.
+  bool add_key(std::string_view name);
+
+  [[nodiscard]] size_t columns() const { return columns_.size(); }
+  [[nodiscard]] const std::vector<size_t>& key_columns() const { return key_; }
+  [[nodiscard]] const std::string& column_name(size_t index) const { return columns_[index].name; }
+  // Both require a cell for each column. Cells without a text are null.
+  [[nodiscard]] std::string key(const pgoutput::row& cells) const;
+  [[nodiscard]] std::string value(const pgoutput::row& cells) const;
+
+private:
+  enum class form : uint8_t { text, boolean, real, verbatim };
+  struct column {
+    std::string name, member; // "id", "\"id\":"
+    form is;
+  };
+  void append(std::string& out, size_t index, const pgoutput::cell& given) const;
+
+  std::vector<column> columns_;
+  std::vector<size_t> key_;
+  size_t frame_bytes_ = 2;
+};
+
+} // namespace pessoa::connect

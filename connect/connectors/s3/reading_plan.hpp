@@ -1,0 +1,35 @@
+// Which objects an S3 source reads, from where, and what their lines become.
+#pragma once
+
+#include "connect/connectors/lines.hpp"
+#include "connect/connectors/s3/s3_client.hpp"
+
+namespace pessoa::connect {
+
+// A plan keeps its positions in `stored`, and adds each change to the batch.
+class reading_plan {
+public:
+  virtual ~reading_plan() = default;
+
+  // For each object of a listing that belongs to the task, in the order of their keys.
+  virtual bool has_unread(const s3_object& object) = 0;
+  virtual void saw_description(const std::string& /*key*/) {} // of a topic.json, for every task
+  virtual void listing_ended(source_batch& /*batch*/) {}
+  // Returns the bytes of it that were taken before. After an error the object is left until the next listing.
+  virtual result<int64_t> begin(const s3_object& object, source_batch& batch) = 0;
+  virtual void convert(source_record& line) = 0;
+  virtual void advance(const s3_object& object, int64_t taken, bool finished, source_batch& batch) = 0;
+  [[nodiscard]] virtual size_t line_bytes_max() const { return default_line_bytes_max; }
+
+  positions stored;
+
+protected:
+  void store(const std::string& key, const std::string& value, source_batch& batch) {
+    batch.positions[key] = stored[key] = value;
+  }
+};
+
+// Follows the chains of an S3 sink. `topic_pattern` may have {topic}.
+std::unique_ptr<reading_plan> make_restore_plan(s3_client& client, std::string topic_pattern);
+
+} // namespace pessoa::connect

@@ -1,0 +1,131 @@
+#include "connect/connectors/s3/s3_client.hpp"
+
+#include "connect/connectors/chain_sink.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
+
+#include <fmt/format.h>
+#include <openssl/sha.h>
+#include <pugixml.hpp>
+
+#include <charconv>
+
+namespace pessoa::connect {
+
+namespace {
+
+std::string sha256_hex(std::string_view data) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
+  SHA256(as_bytes(data).data(), data.size(), digest.data());
+  return fmt::format("{:02x}", fmt::join(digest, ""));
+}
+
+// As listings encode keys: a plus is a space.
+std::string url_decode(std::string_view text) {
+  std::string out;
+  for (size_t i = 0; i < text.size(); ++i) {
+    unsigned char byte = 0;
+    const auto* digits = text.data() + i + 1;
+    const bool is_escape = text[i] == '%' && i + 2 < text.size()
+                           && std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
+    out += is_escape ? static_cast<char>(byte) : text[i] == '+' ? ' ' : text[i];
+    i += is_escape ? 2 : 0;
+  }
+  return out;
+}
+
+std::string read_plain_name(settings& given, const std::string& key, const std::string& fallback) {
+  auto name = fallback.empty() ? given.text(key) : given.text(key, fallback);
+  if (name.empty() || name.starts_with('.') || percent_encode(name) != name)
+    given.refuse(key, "must have only letters, digits, '.', '_' and '-'");
+  return name;
+}
+
+} // namespace
+
+s3_client::s3_client(settings& given)
+    : client_(given), region_(read_plain_name(given, "region", "us-east-1")),
+      bucket_(read_plain_name(given, "bucket", "")),
+      bucket_url_(read_base_url(given, "https://s3." + region_ + ".amazonaws.com")),
+      access_key_(given.text_or_secret("access_key")), secret_key_(given.secret("secret_key")),
+      session_token_(given.secret("session_token")) {
+  if (access_key_ || session_token_) given.require("secret_key");
+  if (secret_key_) given.require("access_key");
+  const auto host = bucket_url_.find("://");
+  if (given.choice("addressing", {"path", "host"}) == "host" && host != bucket_url_.npos)
+    bucket_url_.insert(host + 3, bucket_ + '.');
+  else
+    bucket_url_ += '/' + bucket_;
+}
+
+std::string s3_client::name_of(const std::string& key) const {
+  return pessoa::quoted("s3://" + bucket_ + '/' + key, 400);
+}
+
+// Concurrent conditional writes get 409.
+error s3_client::failure(const std::string& verb, const std::string& key, const http_response& answer) const {
+  auto brief = answer;
+  pugi::xml_document document;
+  if (const auto details = document.load_buffer(answer.body.data(), answer.body.size())
+                               ? document.child("Error")
+                               : pugi::xml_node{})
+    brief.body = joined(details.child_value("Code"), ": ", details.child_value("Message"));
+  auto why = client_.failure("cannot " + verb + ' ' + name_of(key), brief,
+                             "check url, region and bucket; the bucket must exist");
+  return answer.status == 409 || brief.body.starts_with("RequestTimeout:") ? unavailable(why.message) : why;
+}
+
+// curl signs the URL as it is written, so it must be canonical: encoded, and with sorted parameters.
+result<http_response> s3_client::send(const char* method, const std::string& key, headers extra,
+                                      std::optional<std::string_view> body,
+                                      const std::map<std::string, std::string>& query) {
+  http_request request{method, bucket_url_ + '/' + percent_encode(key, "/"), std::move(extra), body};
+  char separator = '?';
+  for (const auto& [name, value] : query)
+    request.url += joined(std::exchange(separator, '&'), name, '=', percent_encode(value));
+  if (access_key_ && secret_key_) {
+    PESSOA_TRY(request.user, client_.reveal(*access_key_));
+    PESSOA_TRY(request.password, client_.reveal(*secret_key_));
+    request.aws_signature = "aws:amz:" + region_ + ":s3";
+    request.headers.emplace_back("x-amz-content-sha256", sha256_hex(body.value_or("")));
+  }
+  if (session_token_) {
+    PESSOA_TRY(auto token, client_.reveal(*session_token_));
+    request.headers.emplace_back("x-amz-security-token", std::move(token));
+  }
+  return client_.send(request);
+}
+
+result<std::vector<s3_object>> s3_client::list_page(const std::string& prefix, std::string& token) {
+  std::map<std::string, std::string> query{{"list-type", "2"}, {"encoding-type", "url"}, {"prefix", prefix}};
+  if (!token.empty()) query["continuation-token"] = token;
+  PESSOA_TRY(const auto answer, send("GET", "", {}, {}, query));
+  if (!answer.succeeded()) return failure("list", prefix, answer);
+  pugi::xml_document document;
+  const auto listing = document.load_buffer(answer.body.data(), answer.body.size())
+                           ? document.child("ListBucketResult")
+                           : pugi::xml_node{};
+  const bool has_more = listing.child("IsTruncated").text().as_bool();
+  const std::string next = has_more ? listing.child_value("NextContinuationToken") : "";
+  if (!listing || (has_more && (next.empty() || next == token)))
+    return unavailable("the listing of " + name_of(prefix) + " is damaged: " + client_.describe(answer));
+  token = next;
+  const bool is_encoded = std::string_view{listing.child_value("EncodingType")} == "url";
+  std::vector<s3_object> objects;
+  for (const auto& entry : listing.children("Contents")) {
+    const std::string key = entry.child_value("Key");
+    objects.push_back({is_encoded ? url_decode(key) : key, entry.child_value("ETag"),
+                       entry.child("Size").text().as_llong()});
+    if (!objects.back().key.starts_with(prefix))
+      return unavailable("the listing of " + name_of(prefix) + " has a key from elsewhere");
+  }
+  return objects;
+}
+
+result<std::optional<int64_t>> s3_client::next_offset(const std::string& key) {
+  PESSOA_TRY(const auto answer, send("HEAD", key));
+  if (!answer.succeeded()) return failure("read", key, answer);
+  return parse_offset(answer.header(next_offset_header));
+}
+
+} // namespace pessoa::connect

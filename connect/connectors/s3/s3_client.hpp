@@ -1,0 +1,41 @@
+// The requests to one bucket of S3, signed with SigV4.
+#pragma once
+
+#include "connect/connectors/http/http_client.hpp"
+
+namespace pessoa::connect {
+
+struct s3_object {
+  std::string key;
+  std::string etag;
+  int64_t size = 0;
+};
+
+// The header of an object's metadata that has the chain's next offset.
+inline constexpr const char* next_offset_header = "x-amz-meta-next-offset";
+
+class s3_client {
+public:
+  // Reads url, region, bucket, addressing, access_key, secret_key, session_token and ca_file.
+  explicit s3_client(settings& given);
+
+  using headers = std::vector<std::pair<std::string, std::string>>;
+  result<http_response> send(const char* method, const std::string& key, headers extra = {},
+                             std::optional<std::string_view> body = {},
+                             const std::map<std::string, std::string>& query = {});
+  // Up to 1,000 objects in the order of their keys. `token` is empty at the beginning, and again at the end.
+  result<std::vector<s3_object>> list_page(const std::string& prefix, std::string& token);
+  // None: the object has no such header.
+  result<std::optional<int64_t>> next_offset(const std::string& key);
+
+  [[nodiscard]] std::string name_of(const std::string& key) const; // "s3://BUCKET/KEY"
+  [[nodiscard]] error failure(const std::string& verb, const std::string& key,
+                              const http_response& answer) const;
+
+private:
+  http_client client_;
+  std::string region_, bucket_, bucket_url_;
+  std::optional<secret> access_key_, secret_key_, session_token_;
+};
+
+} // namespace pessoa::connect

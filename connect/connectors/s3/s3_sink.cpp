@@ -1,0 +1,67 @@
+// A chain of objects in S3: PUT with If-None-Match, and the next offset as metadata.
+#include "connect/connectors/built_in.hpp"
+#include "connect/connectors/chain_sink.hpp"
+#include "connect/connectors/s3/s3_client.hpp"
+#include "schema/base/result.hpp"
+
+namespace pessoa::connect {
+
+namespace {
+
+class bucket_store final : public object_store {
+public:
+  explicit bucket_store(settings& given) : client_(given), prefix_(given.text("prefix", "")) {
+    if (!prefix_.empty() && !prefix_.ends_with('/')) prefix_ += '/';
+    if (prefix_.starts_with('/')) given.refuse("prefix", "cannot begin with a slash");
+  }
+
+  result<notes> check() override {
+    std::string token;
+    PESSOA_CHECK(client_.list_page(prefix_, token));
+    return notes{"the bucket can be listed; the right to write, and conditional writes, are tested when the "
+                 "sink starts"};
+  }
+
+  result<bool> create(const std::string& name, std::string_view content, int64_t next_offset) override {
+    const s3_client::headers headers{
+        {"Content-Type", name.ends_with(".zst") ? "application/zstd" : "application/x-ndjson"},
+        {"If-None-Match", "*"},
+        {next_offset_header, std::to_string(next_offset)}};
+    PESSOA_TRY(const auto answer, client_.send("PUT", prefix_ + name, headers, content));
+    if (answer.succeeded() || answer.status == 412) return answer.succeeded();
+    return client_.failure("write", prefix_ + name, answer);
+  }
+
+  result<void> replace(const std::string& name, std::string_view content) override {
+    PESSOA_TRY(const auto answer,
+               client_.send("PUT", prefix_ + name, {{"Content-Type", "application/json"}}, content));
+    return answer.succeeded() ? result<void>{} : client_.failure("write", prefix_ + name, answer);
+  }
+
+  result<void> list(const std::string& directory,
+                    const std::function<void(std::string_view)>& visit) override {
+    std::string token;
+    do {
+      PESSOA_TRY(const auto page, client_.list_page(prefix_ + directory, token));
+      for (const auto& object : page)
+        visit(std::string_view{object.key}.substr(prefix_.size() + directory.size()));
+    } while (!token.empty());
+    return {};
+  }
+
+  result<std::optional<int64_t>> next_offset(const std::string& name) override {
+    return client_.next_offset(prefix_ + name);
+  }
+
+private:
+  s3_client client_;
+  std::string prefix_;
+};
+
+} // namespace
+
+std::unique_ptr<sink> make_s3_sink(settings& given) {
+  return make_chain_sink(given, std::make_unique<bucket_store>(given));
+}
+
+} // namespace pessoa::connect

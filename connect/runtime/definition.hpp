@@ -1,0 +1,40 @@
+// One connector as the runtime sees it, however it was configured.
+#pragma once
+
+#include "pessoa/connect/connector.hpp"
+
+namespace pessoa::connect {
+
+enum class bad_record_policy : uint8_t { stop, skip, dead_letter };
+
+struct key_and_value {
+  std::optional<std::string> key, value;
+};
+// None: the record is filtered out. An error makes it a bad record. Runs on the connector's thread.
+using record_transform = std::function<result<std::optional<key_and_value>>(const client::received&)>;
+
+struct definition {
+  std::string name;
+  std::string type;                       // "source postgres"
+  std::map<std::string, uint32_t> digest; // a checksum of each setting that decides where records go
+  std::function<std::unique_ptr<source>()> make_source; // one of these two
+  std::function<std::unique_ptr<sink>()> make_sink;
+  int32_t tasks = 1;               // of a source
+  std::vector<std::string> topics; // of a sink
+  record_transform transform;      // may be empty
+  bad_record_policy on_bad_record = bad_record_policy::stop;
+  std::optional<int32_t> partitions, replicas; // of topics that it creates
+
+  [[nodiscard]] bool is_source() const { return make_source != nullptr; }
+};
+
+// Also the name of its group.
+inline std::string state_topic_of(const std::string& connector) { return "connect." + connector; }
+inline std::string dead_letter_topic_of(const std::string& connector) {
+  return state_topic_of(connector) + ".dead";
+}
+inline std::string reset_command(const std::string& connector) {
+  return "pessoa connect reset FILE " + connector + " --yes";
+}
+
+} // namespace pessoa::connect

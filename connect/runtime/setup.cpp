@@ -1,0 +1,122 @@
+#include "connect/runtime/setup.hpp"
+
+#include "client/rpc/group_calls.hpp"
+#include "client/rpc/place_questions.hpp"
+#include "client/worker/remedy.hpp"
+#include "schema/base/joined.hpp"
+
+namespace pessoa::connect {
+
+namespace {
+
+// A worker's clock may differ from a node's, and a dead letter keeps its timestamp.
+client::new_topic own_topic(std::string name, int32_t partitions, const definition& of,
+                            std::map<std::string, std::string> config) {
+  for (const auto* limit : {"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"})
+    config[limit] = std::to_string(INT64_MAX);
+  return {std::move(name), partitions, of.replicas, std::move(config)};
+}
+
+client::new_topic state_topic_for(const definition& of) {
+  return own_topic(state_topic_of(of.name), of.tasks, of,
+                   {{"cleanup.policy", "compact"}, {"segment.bytes", std::to_string(4 << 20)}});
+}
+
+client::new_topic dead_letter_topic_for(const definition& of) {
+  return own_topic(dead_letter_topic_of(of.name), 1, of,
+                   {{"retention.ms", "-1"}, {"max.message.bytes", std::to_string(record_bytes_max)}});
+}
+
+} // namespace
+
+result<void> check_state_topic(const client::topic_info& topic, const stored_state& stored,
+                               const definition& of) {
+  const auto start_over = "choose another name, or start over with: " + reset_command(of.name);
+  if (!stored.type.empty() && stored.type != of.type)
+    return blocked("connector " + of.name + " was a " + stored.type + ", and is now a " + of.type,
+                   start_over);
+  if (topic.partitions.size() != static_cast<size_t>(of.tasks))
+    return blocked(joined("the number of tasks of connector ", of.name, " was ", topic.partitions.size(),
+                          ", and is now ", of.tasks),
+                   start_over);
+  if (const auto policy = topic.config.find("cleanup.policy");
+      policy != topic.config.end() && policy->second != "compact")
+    return blocked("topic " + topic.name + " has cleanup.policy=" + policy->second
+                       + ", and would lose positions",
+                   "pessoa topic alter " + topic.name + " -c cleanup.policy=compact");
+  return {};
+}
+
+error missing_input(const std::string& topic) {
+  return client::with_remedy(ec::unknown_topic, "topic " + topic + " does not exist",
+                             "check its name, or create it: pessoa topic create " + topic);
+}
+
+// Settings and statuses are written outside transactions, and must not wait for the open one of a dead worker.
+routine<stored_state> read_state(context& shared) {
+  auto config = shared.cluster.config();
+  config.read_committed = false;
+  client::cluster_access uncommitted{shared.cluster.core(), config};
+  stored_state stored;
+  const client::record_visitor apply = [&stored](const auto& record) { return stored.apply(record); };
+  auto reading = read_up_to(uncommitted, shared.state_topic, 0, std::nullopt, apply);
+  while (!reading.poll())
+    PESSOA_AWAIT_CHECK(shared.cluster.yield(client::buffer_pause));
+  PESSOA_CO_CHECK(reading.take());
+  stored.positions.clear();
+  co_return stored;
+}
+
+result<void> check_same_settings(const stored_state& stored, const definition& of) {
+  const auto differences = stored.differences(of);
+  if (stored.type.empty() || differences.empty()) return {};
+  return blocked(
+      "running workers of connector " + of.name + " have other settings: " + differences,
+      "use their settings, or stop them first; one that was killed counts until its session has expired");
+}
+
+routine<stored_state> register_connector(context& shared) {
+  auto& cluster = shared.cluster;
+  const auto& of = shared.of();
+  PESSOA_AWAIT_TRY(const auto home, ensure_topic(cluster, state_topic_for(of)));
+  shared.state_topic = home.topic;
+  const auto name = home.topic.info.name;
+  PESSOA_AWAIT_TRY(auto stored, read_state(shared));
+  PESSOA_CO_CHECK(check_state_topic(home.topic.info, stored, of));
+  const auto same = check_same_settings(stored, of);
+  if (!same) {
+    PESSOA_AWAIT(const auto group, cluster.call<client::group_description>(
+                                       [name](client::engine& core) { return describe_group(core, name); }));
+    if (!group && group.error().code != ec::not_found) co_return group.error();
+    if (group && !group->members.empty()) co_return same.error();
+    shared.options.log("settings have changed since the last run: " + stored.differences(of));
+  }
+  if (!same || stored.type.empty()) {
+    const std::vector<client::record> settings(1, settings_record(of));
+    PESSOA_AWAIT_CHECK(shared.writer.write(name, settings));
+  }
+  if (of.on_bad_record == bad_record_policy::dead_letter)
+    PESSOA_AWAIT_CHECK(ensure_topic(cluster, dead_letter_topic_for(of)));
+  co_return stored;
+}
+
+routine<std::map<client::topic_partition, int64_t>> find_input_ends(context& shared) {
+  std::vector<client::place_question> questions;
+  for (const auto& name : shared.of().topics) {
+    PESSOA_AWAIT(const auto found, find_topic(shared.cluster, name));
+    if (!found && found.error().code == ec::unknown_topic) co_return missing_input(name);
+    if (!found) co_return found.error();
+    for (const auto& partition : found->info.partitions)
+      questions.push_back({{name, partition.index}, client::at_end{}});
+  }
+  std::map<client::topic_partition, int64_t> ends;
+  if (!shared.options.ends_when_caught_up) co_return ends;
+  PESSOA_AWAIT_TRY(const auto places,
+                   shared.cluster.call<std::vector<client::place_found>>(
+                       [questions](client::engine& core) { return find_places(core, questions); }));
+  for (size_t i = 0; i < places.size(); ++i)
+    ends[questions[i].at] = places[i].offset.value_or(0);
+  co_return ends;
+}
+
+} // namespace pessoa::connect

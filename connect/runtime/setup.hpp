@@ -1,0 +1,23 @@
+// Before a worker joins its group: the connector's topics, and the comparison of its settings with those of running workers.
+#pragma once
+
+#include "connect/runtime/context.hpp"
+
+namespace pessoa::connect {
+
+// The settings and statuses in the state topic, without positions.
+routine<stored_state> read_state(context& shared);
+
+// Creates the state and dead-letter topics, and records the settings. Error, beside the cluster's: invalid_config.
+routine<stored_state> register_connector(context& shared);
+// Error: invalid_config, if the connector's type or number of tasks has changed, or the topic would lose positions.
+result<void> check_state_topic(const client::topic_info& topic, const stored_state& stored,
+                               const definition& of);
+// Error: invalid_config, if another worker has recorded other settings.
+result<void> check_same_settings(const stored_state& stored, const definition& of);
+
+error missing_input(const std::string& topic);
+// Finds the topics of a sink; with -e, also the high watermark of each partition. Error, beside the cluster's: unknown_topic.
+routine<std::map<client::topic_partition, int64_t>> find_input_ends(context& shared);
+
+} // namespace pessoa::connect

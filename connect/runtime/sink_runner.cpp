@@ -1,0 +1,272 @@
+#include "connect/runtime/sink_runner.hpp"
+
+#include "client/rpc/place_questions.hpp"
+#include "client/worker/remedy.hpp"
+#include "schema/base/joined.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+// The records of one flush. While a call is under way, only the connector's thread touches it.
+struct sink_runner::buffer {
+  enum class fate : uint8_t { write, filtered, bad, set_aside };
+  struct entry {
+    const client::received* record;
+    fate is = fate::write;
+    const key_and_value* changed = nullptr;
+  };
+  std::deque<client::records> slices;
+  std::vector<entry> entries;
+  std::deque<key_and_value> changed;
+  std::map<size_t, std::string> reasons; // of bad entries
+
+  void refuse(size_t index, const std::string& reason) {
+    entries[index].is = fate::bad;
+    reasons[index] = reason;
+  }
+
+  void transform(const record_transform& apply) {
+    for (size_t i = 0; i < entries.size(); ++i) {
+      auto outcome = apply(*entries[i].record);
+      if (!outcome)
+        refuse(i, outcome.error().message);
+      else if (auto& output = *outcome)
+        entries[i].changed = &changed.emplace_back(std::move(*output));
+      else
+        entries[i].is = fate::filtered;
+    }
+  }
+
+  [[nodiscard]] std::vector<client::received> records_at(const std::vector<size_t>& indexes) const {
+    std::vector<client::received> out;
+    out.reserve(indexes.size());
+    for (const auto index : indexes) {
+      auto& added = out.emplace_back(*entries[index].record);
+      if (const auto* output = entries[index].changed) {
+        added.key = output->key;
+        added.value = output->value;
+      }
+    }
+    return out;
+  }
+};
+
+// Everything that a failure drops.
+struct sink_runner::session {
+  session(std::shared_ptr<sink_share> of, const task* by) : share(std::move(of)), owner(by) {}
+  session(const session&) = delete;
+  session& operator=(const session&) = delete;
+  ~session() { clear(); }
+
+  void clear() {
+    share->gathering.erase(owner);
+    share->buffered_bytes -= std::exchange(bytes, 0);
+    payload_bytes = 0;
+    since.reset();
+    gathered = std::make_shared<buffer>();
+  }
+
+  std::shared_ptr<sink_share> share;
+  const task* owner;
+  topic_id topic;
+  std::shared_ptr<const sink_partition> partition;
+  std::optional<client::partition_reader> reader;
+  bool at_end = false;
+  int64_t from = 0, next = 0; // the offsets that are gathered
+  std::shared_ptr<buffer> gathered = std::make_shared<buffer>();
+  size_t bytes = 0, payload_bytes = 0;
+  std::optional<instant> since;
+};
+
+std::string sink_runner::describe(int64_t offset) const {
+  return joined("topic ", at_.topic, ", partition ", at_.partition, ", offset ", offset);
+}
+
+routine<void> sink_runner::serve() {
+  auto& cluster = context_.cluster;
+  session at{share_, this};
+  PESSOA_AWAIT_CHECK(open(at));
+  is_open_ = true;
+  for (;;) {
+    PESSOA_CO_TRY(const bool advanced, gather(at));
+    const bool flushes = is_due(at);
+    if (flushes) PESSOA_AWAIT_CHECK(flush(at));
+    if (at.at_end && at.from == at.next) attempts_.succeeded();
+    if (!attempts_.failing()) attempts_.status.state = "running";
+    attempts_.status.gauges["lag"] = std::max<int64_t>(0, at.reader->end() - at.from);
+    if (closing() && at.from == at.next) co_return result<void>{};
+    const duration until_due = at.since ? *at.since + share_->limits.wait - cluster.now() : duration::max();
+    PESSOA_AWAIT_CHECK(cluster.yield(advanced || flushes ? duration::zero() : until_due));
+  }
+}
+
+// -- opening ---
+
+routine<void> sink_runner::open(session& at) {
+  PESSOA_AWAIT_TRY(auto topic, find_topic(context_.cluster, at_.topic));
+  at.topic = topic.id;
+  PESSOA_AWAIT_TRY(const auto group_offset, find_group_offset(at));
+  at.partition =
+      std::make_shared<sink_partition>(sink_partition{std::move(topic.info), at_.partition, group_offset});
+  PESSOA_AWAIT_TRY(const auto stored, context_.call<std::optional<int64_t>>(
+                                          [to = share_->destination, partition = at.partition] {
+                                            return to->open(*partition);
+                                          }));
+  at.from = at.next = stored.value_or(group_offset);
+  if (at.from != group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
+  at.reader.emplace(context_.cluster, at_, at.topic, at.from);
+  co_return result<void>{};
+}
+
+routine<int64_t> sink_runner::find_group_offset(const session& at) {
+  auto& cluster = context_.cluster;
+  PESSOA_AWAIT_TRY(const auto offsets,
+                   cluster.call<std::vector<client::group_position>>(
+                       [group = cluster.config().group, partition = at_](client::engine& core) {
+                         return stable_offsets(core, group, {partition});
+                       }));
+  if (!offsets.empty() && offsets.front().offset >= 0) co_return offsets.front().offset;
+  PESSOA_AWAIT_TRY(const auto places,
+                   cluster.call<std::vector<client::place_found>>([partition = at_](client::engine& core) {
+                     return client::find_places(core, {{partition, client::at_start{}}});
+                   }));
+  const auto start = places.front().offset.value_or(0);
+  PESSOA_AWAIT_CHECK(commit(at, start));
+  co_return start;
+}
+
+pending<bool> sink_runner::commit(const session& at, int64_t offset) {
+  const client::group_position position{at_, at.topic, offset};
+  return context_.cluster.call<bool>([group = context_.group.shared_from_this(), position](client::engine&) {
+    return group->commit({position});
+  });
+}
+
+// -- gathering ---
+
+// True if it has got further.
+result<bool> sink_runner::gather(session& at) {
+  const auto before = at.next;
+  while (!closing() && !memory_is_full() && at.payload_bytes < share_->limits.bytes) {
+    auto slice = at.reader->read();
+    if (!slice && slice.error().code == ec::offset_out_of_range)
+      return client::with_remedy(ec::offset_out_of_range,
+                                 describe(at.next)
+                                     + " is gone, and was never written: " + slice.error().message,
+                                 "to begin again at the oldest record: " + reset_command(context_.of().name));
+    if (!slice) return slice.error();
+    at.at_end = slice->at_end_as_of.has_value();
+    at.next = std::max(at.next, slice->position.value_or(0));
+    if (slice->records.empty()) break;
+    size_t payload = 0;
+    for (const auto& record : at.gathered->slices.emplace_back(std::move(slice->records))) {
+      at.gathered->entries.push_back({&record});
+      payload += record.key.value_or("").size() + record.value.value_or("").size() + 1;
+      for (const auto& header : record.headers)
+        payload += sizeof header + header.key.size() + header.value.value_or("").size();
+    }
+    const auto bytes = payload + at.gathered->slices.back().size() * 2 * sizeof(client::received);
+    at.payload_bytes += payload;
+    share_->buffered_bytes += bytes;
+    share_->gathering[this] = at.bytes += bytes;
+  }
+  if (at.next > at.from && !at.since) at.since = context_.cluster.now();
+  return at.next > before;
+}
+
+bool sink_runner::is_due(const session& at) const {
+  if (!at.since) return false;
+  const auto end = share_->ends.find(at_);
+  if (closing() || at.payload_bytes >= share_->limits.bytes
+      || context_.cluster.now() >= *at.since + share_->limits.wait || (at.at_end && attempts_.failing())
+      || (end != share_->ends.end() && at.next >= end->second))
+    return true;
+  return memory_is_full() && std::ranges::all_of(share_->gathering, [&](const auto& other) {
+           return other.second <= at.bytes;
+         });
+}
+
+// -- writing ---
+
+routine<void> sink_runner::flush(session& at) {
+  share_->gathering.erase(this);
+  if (context_.of().transform)
+    PESSOA_AWAIT_CHECK(context_.call<void>([gathered = at.gathered, of = context_.options.of] {
+      gathered->transform(of->transform);
+      return result<void>{};
+    }));
+  size_t count_max = SIZE_MAX;
+  for (size_t first = 0; at.from < at.next;) {
+    PESSOA_AWAIT_TRY(first, write_part(at, first, count_max));
+  }
+  at.clear();
+  context_.cluster.step_within(duration::zero());
+  co_return result<void>{};
+}
+
+// Offers up to `count_max` records from entry `first` on. Returns the first entry that is not stored yet.
+routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count_max) {
+  auto& gathered = *at.gathered;
+  const auto& entries = gathered.entries;
+  const bool stops = context_.of().on_bad_record == bad_record_policy::stop;
+  std::vector<size_t> offered;
+  auto last = first;
+  for (; last < entries.size() && offered.size() < count_max
+         && !(stops && entries[last].is == buffer::fate::bad);
+       ++last)
+    if (entries[last].is == buffer::fate::write) offered.push_back(last);
+  if (last == first && last < entries.size()) {
+    stopped_at_bad_record_ = true;
+    co_return context::stopped_at(describe(entries[first].record->offset), gathered.reasons.at(first));
+  }
+  PESSOA_AWAIT_CHECK(set_aside(at, first, last));
+
+  const auto next = last < entries.size() ? entries[last].record->offset : at.next;
+  auto write = [to = share_->destination, partition = at.partition, all = at.gathered, offered,
+                from = at.from, next] {
+    return to->write({*partition, from, next, all->records_at(offered)});
+  };
+  PESSOA_AWAIT_TRY(const auto refused, context_.call<rejections>(write));
+  for (const auto& [index, reason] : refused) {
+    if (index.value_or(0) >= offered.size())
+      co_return blocked("the destination refuses every batch: " + reason, "look at the destination's log");
+    if (index || offered.size() == 1)
+      gathered.refuse(offered[index.value_or(0)], reason);
+    else
+      count_max = (offered.size() + 1) / 2;
+  }
+  if (!refused.empty()) co_return first;
+
+  if (count_max < entries.size()) count_max *= 2;
+  at.from = next;
+  record_counts counts{.written = offered.size()};
+  for (auto i = first; i < last; ++i) {
+    counts.filtered += entries[i].is == buffer::fate::filtered ? 1 : 0;
+    if (entries[i].is != buffer::fate::set_aside) continue;
+    ++counts.bad;
+    counts.last_bad = describe(entries[i].record->offset) + ": " + gathered.reasons.at(i);
+  }
+  context_.count(counts);
+  PESSOA_AWAIT_CHECK(commit(at, at.from));
+  attempts_.succeeded();
+  co_return last;
+}
+
+// Dead letters are stored before the destination moves past them.
+routine<void> sink_runner::set_aside(session& at, size_t first, size_t last) {
+  auto& gathered = *at.gathered;
+  std::vector<client::record> letters;
+  for (auto bad = gathered.reasons.lower_bound(first); bad != gathered.reasons.end() && bad->first < last;
+       ++bad) {
+    auto& entry = gathered.entries[bad->first];
+    if (std::exchange(entry.is, buffer::fate::set_aside) == buffer::fate::bad
+        && context_.of().on_bad_record == bad_record_policy::dead_letter)
+      letters.push_back(
+          context::dead_letter(entry.record->to_record(), describe(entry.record->offset), bad->second));
+  }
+  PESSOA_AWAIT_CHECK(context_.writer.write(dead_letter_topic_of(context_.of().name), std::move(letters)));
+  co_return result<void>{};
+}
+
+} // namespace pessoa::connect

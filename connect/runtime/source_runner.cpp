@@ -1,0 +1,274 @@
+#include "connect/runtime/source_runner.hpp"
+
+#include "schema/base/joined.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+constexpr duration empty_read_pause = std::chrono::milliseconds{5};
+constexpr size_t warnings_remembered = 1000;
+
+// Returns how many records were filtered out.
+uint64_t transform_batch(const record_transform& transform, source_batch& batch, int64_t now_ms) {
+  std::vector<source_record> kept;
+  for (auto& each : batch.records) {
+    auto& record = each.record;
+    if (each.refusal.empty()) {
+      auto changed =
+          transform({each.topic, -1, -1, record.timestamp_ms.value_or(now_ms), record.key, record.value, {}});
+      if (!changed) {
+        each.refusal = changed.error().message;
+      } else if (auto& output = *changed) {
+        record.key = std::move(output->key);
+        record.value = std::move(output->value);
+      } else {
+        continue;
+      }
+    }
+    kept.push_back(std::move(each));
+  }
+  return std::exchange(batch.records, std::move(kept)).size() - batch.records.size();
+}
+
+} // namespace
+
+// Everything that a failure drops.
+struct source_runner::session {
+  session(context& of, const std::string& transactional_id)
+      : shared(of), writer(of.cluster, transactional_id) {}
+  session(const session&) = delete;
+  session& operator=(const session&) = delete;
+  ~session() { shared.release(std::move(from)); }
+
+  context& shared;
+  client::transaction_writer writer;
+  std::shared_ptr<std::unique_ptr<source>> from = std::make_shared<std::unique_ptr<source>>();
+  std::set<std::string> topics;                                                          // that exist
+  std::shared_ptr<std::atomic<int64_t>> end = std::make_shared<std::atomic<int64_t>>(0); // of the positions
+  // -- the open transaction ---
+  std::optional<instant> commit_due;
+  position_changes positions;
+  record_counts counts;
+  size_t bytes = 0;
+
+  [[nodiscard]] client::delivery_callback note_end() const {
+    return [end = end](const result<client::delivery>& stored) {
+      if (stored) *end = stored->offset + 1;
+    };
+  }
+};
+
+// The next read is under way while a batch is written.
+routine<void> source_runner::serve() {
+  auto& cluster = context_.cluster;
+  const auto& options = context_.options;
+  const auto commit_bytes = options.memory_bytes / 4 / static_cast<size_t>(context_.of().tasks);
+  session at{context_, joined(context_.state_topic.info.name, '.', number_)};
+  PESSOA_AWAIT_CHECK(open(at));
+  is_open_ = true;
+  std::optional<pending<read_batch>> reading;
+  bool caught_up = false;
+  for (auto read_due = cluster.now();;) {
+    if (!reading && cluster.now() >= read_due) {
+      reading = read(at);
+      read_due = cluster.now() + options.commit_interval;
+    }
+    if (reading && reading->poll()) {
+      auto got = std::exchange(reading, std::nullopt)->take();
+      if (!got) {
+        PESSOA_AWAIT_CHECK(commit(at));
+        co_return got.error();
+      }
+      caught_up = got->batch.caught_up;
+      if (!caught_up && got->batch.bytes > 0) reading = read(at);
+      if (!caught_up) read_due = cluster.now() + empty_read_pause;
+      PESSOA_AWAIT_CHECK(take(at, *got));
+    }
+    if (at.commit_due
+        && (closing() || caught_up || cluster.now() >= *at.commit_due || at.bytes >= commit_bytes))
+      PESSOA_AWAIT_CHECK(commit(at));
+    if (caught_up) attempts_.succeeded();
+    attempts_.status.caught_up = caught_up || (attempts_.status.caught_up && options.ends_when_caught_up);
+    if (closing() && !at.commit_due) co_return result<void>{};
+    const auto read_at = !reading ? read_due : reading->poll() ? cluster.now() : instant::max();
+    PESSOA_AWAIT_CHECK(
+        cluster.yield(std::min(read_at, at.commit_due.value_or(instant::max())) - cluster.now()));
+  }
+}
+
+// -- opening ---
+
+routine<void> source_runner::open(session& at) {
+  const auto& name = context_.state_topic.info.name;
+  PESSOA_AWAIT_TRY(const auto state_topic, find_topic(context_.cluster, name));
+  if (state_topic.id != context_.state_topic.id)
+    co_return blocked("topic " + name + " was deleted, with the connector's positions",
+                      "restart the worker to begin anew");
+  PESSOA_AWAIT_CHECK(at.writer.fence());
+  PESSOA_AWAIT_TRY(const auto end, find_end(at));
+  PESSOA_AWAIT_TRY(const auto committed, read_positions(end));
+  const source_task which{number_, context_.of().tasks, context_.options.ends_when_caught_up};
+  PESSOA_AWAIT_CHECK(context_.call<void>([from = at.from, of = context_.options.of, which, committed] {
+    *from = of->make_source();
+    return (*from)->open(which, committed);
+  }));
+  co_return result<void>{};
+}
+
+// A deposed leader could tell an old high watermark. The offset of a write cannot be old.
+routine<int64_t> source_runner::find_end(session& at) {
+  PESSOA_AWAIT_CHECK(at.writer.begin());
+  at.commit_due = context_.cluster.now();
+  PESSOA_AWAIT_CHECK(commit(at));
+  co_return at.end->load();
+}
+
+routine<positions> source_runner::read_positions(int64_t end) {
+  stored_state stored;
+  const client::record_visitor apply = [&stored](const auto& record) { return stored.apply(record); };
+  PESSOA_AWAIT_CHECK(read_up_to(context_.cluster, context_.state_topic, number_, end, apply));
+  co_return std::move(stored.positions);
+}
+
+// -- reading ---
+
+pending<source_runner::read_batch> source_runner::read(const session& at) {
+  const auto& options = context_.options;
+  const auto bytes =
+      std::min<size_t>(options.memory_bytes / 16 / static_cast<size_t>(options.of->tasks), 1 << 20);
+  return context_.call<read_batch>([from = at.from, of = options.of, bytes, wait = options.commit_interval,
+                                    now = context_.cluster.core()->wall()]() -> result<read_batch> {
+    read_batch out;
+    PESSOA_TRY(out.batch, (*from)->read(bytes, wait));
+    if (out.batch.bytes == 0) out.batch.bytes = out.batch.records.size() * sizeof(source_record);
+    if (of->transform) out.filtered = transform_batch(of->transform, out.batch, now.value());
+    return out;
+  });
+}
+
+routine<void> source_runner::take(session& at, read_batch& read) {
+  auto& batch = read.batch;
+  if (warned_.size() > warnings_remembered) warned_.clear();
+  for (const auto& warning : batch.warnings)
+    if (warned_.insert(warning).second) context_.options.log("warning: " + warning);
+  for (const auto& [name, value] : batch.gauges)
+    attempts_.status.gauges[name] = value;
+  for (const auto& wanted : batch.topics)
+    if (!at.topics.contains(wanted.name)) PESSOA_AWAIT_CHECK(ensure_topic_for(at, batch, wanted.name));
+  if (batch.records.empty() && batch.positions.empty()) co_return result<void>{};
+  if (!at.commit_due) {
+    PESSOA_AWAIT_CHECK(at.writer.begin());
+    at.commit_due = context_.cluster.now() + context_.options.commit_interval;
+  }
+  PESSOA_AWAIT(const auto appended, append_all(at, batch));
+  if (!appended) {
+    // Readers of the records that were sent need not wait for the transaction's timeout.
+    PESSOA_AWAIT([[maybe_unused]] const auto aborted, at.writer.abort());
+    co_return appended;
+  }
+  for (auto& [key, value] : batch.positions)
+    at.positions.insert_or_assign(key, std::move(value));
+  at.counts.filtered += read.filtered;
+  at.bytes += batch.bytes;
+  co_return result<void>{};
+}
+
+// -- writing ---
+
+routine<void> source_runner::ensure_topic_for(session& at, const source_batch& batch,
+                                              const std::string& name) {
+  const auto described = std::ranges::find(batch.topics, name, &client::new_topic::name);
+  auto wanted = described == batch.topics.end() ? client::new_topic{name} : *described;
+  const auto needed = wanted.partitions.value_or(1);
+  if (!wanted.partitions) wanted.partitions = context_.of().partitions;
+  wanted.replicas = context_.of().replicas;
+  PESSOA_AWAIT_TRY(const auto found, ensure_topic(context_.cluster, wanted));
+  const auto partitions = found.topic.info.partitions.size();
+  if (found.created)
+    context_.options.log(
+        joined("created topic ", name, " with ", partitions, partitions == 1 ? " partition" : " partitions"));
+  if (partitions < static_cast<size_t>(needed))
+    co_return blocked(
+        joined("topic ", name, " has fewer partitions than the source: ", partitions, " of ", needed),
+        joined("pessoa topic alter ", name, " --partitions ", needed));
+  at.topics.insert(name);
+  co_return result<void>{};
+}
+
+routine<void> source_runner::append_all(session& at, const source_batch& batch) {
+  const std::string* checked = nullptr;
+  for (size_t next = 0; next < batch.records.size();) {
+    const auto& record = batch.records[next];
+    if ((checked == nullptr || *checked != record.topic) && !at.topics.contains(record.topic))
+      PESSOA_AWAIT_CHECK(ensure_topic_for(at, batch, record.topic));
+    checked = &record.topic;
+    PESSOA_CO_TRY(const bool taken, append(at, batch, record));
+    if (taken) ++next;
+    if (!taken) PESSOA_AWAIT_CHECK(context_.cluster.yield(client::buffer_pause));
+  }
+  co_return result<void>{};
+}
+
+// False: there is no room yet.
+result<bool> source_runner::append(session& at, const source_batch& batch, const source_record& next) {
+  auto reason = next.refusal;
+  if (reason.empty()) {
+    auto taken = at.writer.append(next.topic, borrow(next.record, headers_));
+    at.counts.written += taken && *taken ? 1 : 0;
+    if (taken || taken.error().code != ec::message_too_large) return taken;
+    reason = "it is too large for topic " + next.topic + " (max.message.bytes): " + taken.error().message;
+  }
+  const auto origin = joined(batch.origin.empty() ? "place" : batch.origin, ' ', next.place);
+  const auto policy = context_.of().on_bad_record;
+  stopped_at_bad_record_ = policy == bad_record_policy::stop;
+  if (stopped_at_bad_record_) return context::stopped_at(origin, reason);
+  if (policy == bad_record_policy::dead_letter) {
+    const auto letter = context::dead_letter(next.record, origin, reason);
+    PESSOA_TRY(const bool taken,
+               at.writer.append(dead_letter_topic_of(context_.of().name), borrow(letter, headers_)));
+    if (!taken) return false;
+  }
+  ++at.counts.bad;
+  at.counts.last_bad = origin + ": " + reason;
+  return true;
+}
+
+routine<void> source_runner::commit(session& at) {
+  if (!at.commit_due) co_return result<void>{};
+  std::vector<client::record> records;
+  for (const auto& [key, value] : at.positions)
+    records.push_back(position_record(number_, key, value));
+  if (!is_open_) records.push_back(opening_record(number_));
+  for (size_t next = 0; next < records.size();) {
+    PESSOA_CO_TRY(const bool taken, at.writer.append(context_.state_topic.info.name,
+                                                     borrow(records[next], headers_), at.note_end()));
+    if (taken) ++next;
+    if (!taken) PESSOA_AWAIT_CHECK(context_.cluster.yield(client::buffer_pause));
+  }
+  PESSOA_AWAIT_CHECK(at.writer.commit(ownership(*at.end)));
+  confirm(at, std::exchange(at.positions, {}));
+  if (is_open_) attempts_.succeeded();
+  context_.count(std::exchange(at.counts, {}));
+  at.commit_due.reset();
+  at.bytes = 0;
+  co_return result<void>{};
+}
+
+void source_runner::confirm(const session& at, position_changes stored) {
+  if (stored.empty()) return;
+  context_.call<void>([from = at.from, stored = std::move(stored)] {
+    (*from)->committed(stored);
+    return result<void>{};
+  });
+}
+
+// The coordinator takes the offset only from the member that has the partition.
+client::transaction_offsets source_runner::ownership(int64_t offset) const {
+  const auto& topic = context_.state_topic;
+  return {topic.info.name, context_.group.member_id(), {{{topic.info.name, number_}, topic.id, offset}}};
+}
+
+} // namespace pessoa::connect

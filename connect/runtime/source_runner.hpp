@@ -1,0 +1,39 @@
+// A source's task: each transaction has records, the positions behind them, and a group offset that proves ownership.
+//
+//   fence -> find the end of the positions -> read them -> open the source -> read, commit, read, commit, ...
+#pragma once
+
+#include "connect/runtime/task.hpp"
+
+namespace pessoa::connect {
+
+class source_runner final : public task {
+public:
+  source_runner(context& shared, int32_t number) : task(shared, std::to_string(number)), number_(number) {}
+
+private:
+  struct session;
+  struct read_batch {
+    source_batch batch;
+    uint64_t filtered = 0;
+  };
+
+  routine<void> serve() override;
+  routine<void> open(session& at);
+  routine<positions> read_positions(int64_t end);
+  routine<int64_t> find_end(session& at);
+  pending<read_batch> read(const session& at);
+  routine<void> take(session& at, read_batch& read);
+  routine<void> ensure_topic_for(session& at, const source_batch& batch, const std::string& name);
+  routine<void> append_all(session& at, const source_batch& batch);
+  result<bool> append(session& at, const source_batch& batch, const source_record& next);
+  routine<void> commit(session& at);
+  void confirm(const session& at, position_changes stored);
+  [[nodiscard]] client::transaction_offsets ownership(int64_t offset) const;
+
+  int32_t number_;
+  std::set<std::string> warned_;
+  std::vector<client::header_ref> headers_;
+};
+
+} // namespace pessoa::connect

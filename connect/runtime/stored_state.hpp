@@ -1,0 +1,45 @@
+// The records of the topic connect.NAME: settings, the status of tasks, and positions. docs/formats/connect.md
+#pragma once
+
+#include "connect/runtime/definition.hpp"
+
+namespace pessoa::connect {
+
+struct task_status {
+  std::string state = "starting"; // "running", "retrying" or "blocked"
+  bool caught_up = false;
+  std::string error, remedy; // the last ones, also after a recovery
+  int64_t error_ms = 0;      // since 1970
+  std::map<std::string, int64_t> gauges;
+
+  friend bool operator==(const task_status&, const task_status&) = default;
+};
+
+// The status of what a worker does before it has tasks.
+inline constexpr const char* setup_task = "setup";
+
+struct stored_state {
+  struct reported {
+    task_status status;
+    int64_t offset = -1;
+  };
+  std::string type; // empty: no worker has started yet
+  std::map<std::string, uint32_t> digest;
+  std::vector<std::string> topics;
+  std::map<std::string, reported> tasks;
+  connect::positions positions;
+  int64_t last_offset = -1;
+
+  // Errors: invalid_config; unsupported_version, for a record of a newer release.
+  result<void> apply(const client::received& record);
+  // The keys of the settings that differ, joined with commas.
+  [[nodiscard]] std::string differences(const definition& from) const;
+};
+
+client::record settings_record(const definition& of);
+client::record status_record(const std::string& task, const task_status& status);
+client::record position_record(int32_t task, const std::string& key, const std::optional<std::string>& value);
+// A task writes it to learn the end of its partition.
+client::record opening_record(int32_t task);
+
+} // namespace pessoa::connect

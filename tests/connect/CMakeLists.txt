@@ -1,0 +1,16 @@
+pessoa_test(connect
+  SOURCES
+    change_decoder_test.cpp
+    lines_test.cpp
+  LINK pessoa_connectors)
+
+# The program on real nodes and servers. MinIO and OpenSearch are in scripts/interop.
+find_program(PESSOA_PYTHON python3 REQUIRED)
+set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>" "PESSOA_EXAMPLES=${CMAKE_BINARY_DIR}/examples"
+  "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/chaos")
+foreach(part examples faults files http postgres)
+  add_test(NAME connect.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/connect_${part}_test.py)
+  set_tests_properties(connect.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 600)
+endforeach()
+set_tests_properties(connect.examples PROPERTIES FIXTURES_REQUIRED built_examples)
+set_tests_properties(connect.faults PROPERTIES LABELS chaos)

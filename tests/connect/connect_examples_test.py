@@ -1,0 +1,29 @@
+"""examples/own_connector.cpp, built against the installed package; and the files of examples/connect."""
+import os
+import subprocess
+import unittest
+from pathlib import Path
+
+from connect_world import ConnectWorld
+from world import PATIENCE
+
+FILES = Path(__file__).resolve().parents[2] / "examples" / "connect"
+
+
+class Examples(ConnectWorld):
+    def test_own_connectors_move_records_once(self):
+        command = [Path(os.environ["PESSOA_EXAMPLES"], "own_connector"), "run", FILES / "own.toml", "-e"]
+        printed = [subprocess.run(command, env=self.env, stdout=subprocess.PIPE, check=True, timeout=PATIENCE).stdout for _ in range(2)]
+        self.assertEqual(printed, [b"0\n250\n500\n750\n", b""])
+        self.assertEqual(self.values("numbers"), [str(n) for n in range(1000)])
+
+    def test_each_file_is_valid(self):
+        """`reset` loads the file before it looks for the name, and so reaches no server."""
+        paths = sorted(FILES.glob("*-s*.toml"))
+        self.assertEqual(len(paths), 8)
+        for path in paths:
+            self.fails(4, "the file has no connector", "connect", "reset", path, "absent")
+
+
+if __name__ == "__main__":
+    unittest.main()

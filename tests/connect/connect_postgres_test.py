@@ -1,0 +1,225 @@
+"""Change capture and the sink, on a real PostgreSQL."""
+import json
+import signal
+import unittest
+from pathlib import Path
+
+from connect_servers import Postgres
+from connect_world import ConnectWorld
+
+TYPES = """id bigint PRIMARY KEY, f float8, b boolean, n numeric, t text, j jsonb, at timestamptz, raw bytea, list int[], d positive,
+           twice bigint GENERATED ALWAYS AS (id % 7) STORED"""
+TYPED_ROW = r"""1e100, true, 0.10, E'a"\\\n\u00e9', '{"a": [1, 2.50]}', '2026-01-02 03:04:05.5+01', '\x00ff', '{1,NULL}', 7"""
+
+
+class OnPostgres(ConnectWorld):
+    @classmethod
+    def setUpClass(cls):
+        cls.server = Postgres(cls.addClassCleanup, "fsync=off", "wal_sender_timeout=3s", "timezone=Asia/Tokyo", "datestyle=German")
+        cls.databases = 0
+
+    def setUp(self):
+        super().setUp()
+        type(self).databases += 1
+        self.database = f"db{self.databases}"
+        self.server.sql("postgres", f"CREATE DATABASE {self.database}")
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, v int CHECK (v >= 0)); CREATE TABLE copy (LIKE t INCLUDING ALL)")
+
+    def sql(self, text):
+        return self.server.sql(self.database, text)
+
+    def source(self, **more):
+        return {"source.shop": {"type": "postgres", "url": self.server.url(self.database), "tables": ["t"], "topic": "shop.{table}",
+                                "slot": self.database, **more}}
+
+    def sink(self, **more):
+        return {"sink.copy": {"type": "postgres", "url": self.server.url(self.database), "topics": ["shop.t"], "table": "copy", **more}}
+
+    def changes(self, topic="shop.t"):
+        return [(each["headers"]["op"], each["key"], each["value"]) for each in self.records(topic)]
+
+    def differences(self, table="t", copy="copy"):
+        return self.sql(f"(TABLE {table} EXCEPT ALL TABLE {copy}) UNION ALL (TABLE {copy} EXCEPT ALL TABLE {table}) LIMIT 5")
+
+    def slot(self, column):
+        return self.sql(f"SELECT {column} FROM pg_replication_slots WHERE slot_name = '{self.database}'")
+
+    def await_free_slot(self):
+        self.until(lambda: self.slot("active") != ["t"], "the slot is free")
+
+    def test_snapshot_then_changes_with_keys_and_tombstones(self):
+        self.sql("INSERT INTO t VALUES (1, 10)")
+        self.assertIn("max_slot_wal_keep_size is unlimited", self.catch_up(self.source()))
+        self.sql("INSERT INTO t VALUES (2, NULL); UPDATE t SET v = 11 WHERE id = 1")
+        self.sql("UPDATE t SET id = 3 WHERE id = 2; DELETE FROM t WHERE id = 1")
+        self.catch_up({**self.source(), **self.sink()})
+        self.assertEqual(self.changes(), [
+            ("snapshot", '{"id":1}', '{"id":1,"v":10}'), ("insert", '{"id":2}', '{"id":2,"v":null}'),
+            ("update", '{"id":1}', '{"id":1,"v":11}'),
+            ("delete", '{"id":2}', None), ("update", '{"id":3}', '{"id":3,"v":null}'), ("delete", '{"id":1}', None)])
+        self.assertEqual(self.sql("TABLE copy"), ["3|"])
+
+    def test_types_are_the_same_in_snapshot_stream_and_copy(self):
+        self.sql(f"""CREATE DOMAIN positive AS int CHECK (VALUE > 0); CREATE TABLE typed ({TYPES}); CREATE TABLE typed_copy ({TYPES});
+                     ALTER TABLE typed REPLICA IDENTITY FULL; INSERT INTO typed VALUES (9007199254740993, {TYPED_ROW})""")
+        both = {**self.source(tables="typed"), **self.sink(topics="shop.typed", table="typed_copy")}
+        self.catch_up(both)
+        self.sql(f"INSERT INTO typed VALUES (2, {TYPED_ROW}); INSERT INTO typed (id, f) VALUES (3, 'NaN'), (4, '-Infinity')")
+        self.catch_up(both)
+        rows = [json.loads(value) for value in self.values("shop.typed")]
+        expected = {"f": 1e100, "b": True, "n": "0.10", "t": 'a"\\\né', "j": {"a": [1, 2.5]}, "at": "2026-01-02 02:04:05.5+00",
+                    "raw": "\\x00ff", "list": "{1,NULL}", "d": 7}
+        self.assertEqual(rows[:2], [{"id": 9007199254740993, **expected}, {"id": 2, **expected}])
+        self.assertEqual([row["f"] for row in rows[2:]], ["NaN", "-Infinity"])
+        self.assertEqual(self.differences("typed", "typed_copy"), [])
+
+    def test_hostile_names_and_values_stay_data(self):
+        table, copy = '"a""; DROP TABLE t; --"', '''"it's {table}"'''
+        columns = r'''("k"" $1" text PRIMARY KEY, "v\'); --" text, excluded int, target int)'''
+        self.sql(rf"""CREATE TABLE {table} {columns}; CREATE TABLE {copy} {columns}; ALTER TABLE {table} REPLICA IDENTITY FULL;
+                      INSERT INTO {table} VALUES ('x''); DROP TABLE t; --', '\'), ('"', '$1')""")
+        both = {**self.source(tables=[table], topic="odd"), **self.sink(topics="odd", table=copy)}
+        self.catch_up(both)
+        self.sql(f"UPDATE {table} SET target = 1; DELETE FROM {table} WHERE \"k\"\" $1\" LIKE 'x%'")
+        self.catch_up(both)
+        self.assertEqual(self.sql(f"TABLE {copy}; SELECT count(*) FROM t"), ['"|$1||1', "0"])
+
+    def test_large_values_need_full_identity_and_are_whole(self):
+        self.sql("""CREATE TABLE docs (id int PRIMARY KEY, n int, body text); ALTER TABLE docs ALTER body SET STORAGE EXTERNAL;
+                    INSERT INTO docs VALUES (1, 0, repeat('x', 50000))""")
+        self.check_finds(self.source(tables="docs"), "ALTER TABLE docs REPLICA IDENTITY FULL")
+        self.sql("ALTER TABLE docs REPLICA IDENTITY FULL")
+        self.catch_up(self.source(tables="docs"))
+        self.sql("UPDATE docs SET n = 1; ALTER TABLE docs REPLICA IDENTITY DEFAULT")
+        self.sql("UPDATE docs SET n = 2; ALTER TABLE docs REPLICA IDENTITY FULL")
+        self.is_blocked(self.source(tables="docs"), 'lacks the large value of column "body"')
+        self.catch_up(self.source(tables="docs", on_bad_record="skip"))
+        self.assertEqual([json.loads(value) for value in self.values("shop.docs")],
+                         [{"id": 1, "n": n, "body": "x" * 50000} for n in (0, 1)])
+
+    def test_partitioned_table_and_an_added_column(self):
+        self.sql("""CREATE TABLE p (id int PRIMARY KEY) PARTITION BY RANGE (id);
+                    CREATE TABLE low PARTITION OF p FOR VALUES FROM (0) TO (10);
+                    CREATE TABLE high PARTITION OF p DEFAULT; INSERT INTO p VALUES (1)""")
+        self.catch_up(self.source(tables="p"))
+        self.sql("INSERT INTO p VALUES (20); ALTER TABLE p ADD v int; INSERT INTO p VALUES (2, 5)")
+        self.catch_up(self.source(tables="p"))
+        self.assertEqual(self.values("shop.p"), ['{"id":1}', '{"id":20}', '{"id":2,"v":5}'])
+
+    def test_check_finds_problems_before_anything_is_created(self):
+        self.sql("""CREATE TABLE keyless (v int); CREATE TABLE late (id int PRIMARY KEY DEFERRABLE); CREATE VIEW seen AS TABLE t;
+                    CREATE ROLE capture LOGIN PASSWORD 'it''s \\ right'""")
+        self.check_finds(self.source(tables="absent"), "there is no table")
+        self.check_finds(self.source(tables="keyless"), "has no primary key")
+        self.check_finds(self.source(tables="late"), "deferrable")
+        self.check_finds(self.source(tables="seen"), "is a view")
+        self.check_finds(self.source(tables=["t", "copy"], topic="one"), "would meet in topic one")
+        self.check_finds(self.sink(table="absent", topics="connect.shop"), "there is no table")
+        login = self.source(url=self.server.url(self.database, "capture"), password={"env": "SHOP_PASSWORD"})
+        self.check_finds(login, "SHOP_PASSWORD. is not set")
+        self.env.update(SHOP_PASSWORD="wrong-one", PGPASSWORD="it's \\ right")
+        self.assertNotIn(b"wrong-one", self.check_finds(login, "password authentication failed").err)
+        self.check_finds(self.source(url=self.server.url(self.database, "capture")), "no password supplied")
+        self.env["SHOP_PASSWORD"] = "it's \\ right"
+        self.check_finds(login, 'GRANT SELECT ON "public"."t" TO "capture"')
+        self.sql("GRANT SELECT ON t TO capture")
+        statement = self.check_finds(login, "CREATE PUBLICATION").err.decode().split("run: ")[-1]
+        self.assertEqual(self.sql("SELECT count(*) FROM pg_publication") + self.slot("1"), ["0"])
+        self.sql(statement)
+        self.check_finds(login, "REPLICATION")
+        self.sql("ALTER ROLE capture REPLICATION; INSERT INTO t VALUES (1, 1)")
+        self.ok("connect", "check", self.config(login))
+        self.catch_up(login)
+        self.assertEqual(len(self.values("shop.t")), 1)
+
+    def test_blocked_task_recovers_when_its_secret_is_corrected(self):
+        self.sql("CREATE ROLE writer LOGIN SUPERUSER PASSWORD 'right'")
+        secret = Path(self.path("password"))
+        secret.write_text("not-this-one\n")
+        self.put_records("shop.t", ("1", '{"id":1}'))
+        self.worker(self.config(self.sink(url=self.server.url(self.database, "writer"), password={"file": "password"})))
+        self.await_state("copy", "blocked")
+        secret.write_text("right\r\n")
+        self.await_state("copy", "running")
+        self.until(lambda: self.sql("TABLE copy") == ["1|"], "the row arrives")
+        self.assertNotIn("not-this-one", json.dumps(self.records("connect.copy")))
+
+    def test_slot_that_is_foreign_ahead_or_dropped_blocks(self):
+        self.sql(f"SELECT pg_create_logical_replication_slot('{self.database}', 'pgoutput')")
+        self.is_blocked(self.source(), "exists, but this connector has no position in it")
+        self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
+        self.catch_up(self.source())
+        self.is_blocked(self.source(tables=["t", "copy"]), "lacks .public...copy")
+        self.await_free_slot()
+        self.sql(f"INSERT INTO t VALUES (1, 1); SELECT pg_replication_slot_advance('{self.database}', pg_current_wal_lsn())")
+        self.is_blocked(self.source(), "ahead of the connector's")
+        self.sql(f"SELECT pg_drop_replication_slot('{self.database}')")
+        self.is_blocked(self.source(), "was dropped, so changes are lost")
+        self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
+        self.catch_up(self.source())
+        self.assertEqual(self.values("shop.t"), ['{"id":1,"v":1}'])
+
+    def test_truncate_blocks_unless_it_is_skipped(self):
+        self.catch_up(self.source())
+        self.sql("INSERT INTO t VALUES (1, 1); TRUNCATE t; INSERT INTO t VALUES (2, 2)")
+        self.is_blocked(self.source(), "was truncated")
+        self.assertEqual(len(self.values("shop.t")), 1)
+        self.assertIn("was truncated", self.catch_up(self.source(truncate="skip")))
+        self.assertEqual(len(self.values("shop.t")), 2)
+
+    def test_slot_follows_the_log_of_another_database(self):
+        self.worker(self.config(self.source()))
+        self.await_state("shop", "running")
+        end = self.server.sql("postgres",
+                              "CREATE TABLE elsewhere AS SELECT generate_series(1, 10000); SELECT pg_current_wal_flush_lsn()")[0]
+        self.until(lambda: self.slot(f"confirmed_flush_lsn >= '{end}'") == ["t"], "the slot moves on")
+
+    def test_kills_in_a_snapshot_and_in_a_large_transaction(self):
+        rows = 150_000
+        self.sql(f"INSERT INTO t SELECT generate_series(1, {rows}), 0")
+        config = self.config(self.source())
+        Path(config).write_text('memory = "1MiB"\n' + Path(config).read_text())
+
+        def kill_after(records):
+            worker = self.worker(config)
+            self.until(lambda: self.run_command("consume", "shop.t", "-o", str(records), "-n", "1", "-e").out, "records arrive")
+            worker.process.kill()
+            return int(self.ok("topic", "describe", "shop.t", "--output", "json").json()["partitions"][0]["highWatermark"])
+
+        kill_after(0)
+        self.sql("DELETE FROM t WHERE id = 1")
+        self.ok("connect", "run", config, "-e")
+        self.sql("UPDATE t SET v = 1")
+        kill_after(self.records("shop.t")[-1]["offset"] + 2)
+        self.catch_up({**self.source(), **self.sink()})
+        self.assertEqual([key for operation, key, _ in self.changes() if operation == "update"],
+                         [f'{{"id":{n}}}' for n in range(2, rows + 1)])
+        self.assertEqual(self.differences(), [])
+
+    def test_sink_sets_refused_rows_aside(self):
+        good = [(None, json.dumps({"id": n, "v": n})) for n in range(40)]
+        bad = ['{"id":50,"v":-1}', '{"id":"x"}', '{"id":51,"w":1}', '{"v":1}', "[1]", "{"]
+        self.put_records("shop.t", *good[:20], *((None, value) for value in bad), *good[20:], (None, '{"id":"1","v":7}'), ("2", None))
+        self.is_blocked(self.sink(), "offset 20: PostgreSQL: .*check constraint")
+        self.assertEqual(self.sql("SELECT count(*) FROM copy"), ["20"])
+        self.catch_up(self.sink(on_bad_record="dead-letter"))
+        self.assertEqual(self.sql("SELECT count(*), sum(v) FROM copy"), [f"39|{sum(range(40)) + 6 - 2}"])
+        self.assertCountEqual(self.values("connect.copy.dead"), bad)
+
+    def test_paused_sink_appends_nothing_twice(self):
+        self.sql("CREATE TABLE events (n int)")
+        config = self.config(self.sink(table="events"))
+        self.produce("shop.t", [{"n": 0}])
+        first = self.worker(config)
+        self.until(lambda: self.sql("TABLE events"), "the first row")
+        self.produce("shop.t", [{"n": n} for n in range(1, 30_000)])
+        first.process.send_signal(signal.SIGSTOP)
+        self.ok("connect", "run", config, "-e")
+        first.process.send_signal(signal.SIGCONT)
+        self.produce("shop.t", [{"n": 30_000}])
+        self.until(lambda: self.sql("SELECT max(n) FROM events") == ["30000"], "the last row")
+        self.assertEqual(self.sql("SELECT count(*), count(DISTINCT n) FROM events"), ["30001|30001"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,179 @@
+"""Real servers on loopback, in directories of their own: PostgreSQL, MinIO and OpenSearch. Each dies with the test."""
+import hashlib
+import json
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+import urllib.error
+import urllib.parse
+import urllib.request
+from pathlib import Path
+
+from cluster import DIES_WITH_US, Trouble, loopback_places, until
+
+# PostgreSQL and OpenSearch refuse to run as root.
+UNPRIVILEGED = ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups") if os.geteuid() == 0 else ()
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+class Server:
+    def __init__(self, on_exit):
+        self.port = loopback_places(1)[0].port
+        self.root = Path(tempfile.mkdtemp(prefix="pessoa-server-"))
+        self.process = None
+        on_exit(self.remove)
+
+    def hand_over(self):
+        if UNPRIVILEGED:
+            subprocess.run(["chown", "-R", "nobody:nogroup", self.root], check=True)
+
+    def launch(self, command, env=None, prefix=UNPRIVILEGED):
+        with (self.root / "server.log").open("ab") as log:
+            self.process = subprocess.Popen([*prefix, *DIES_WITH_US, *map(str, command)], stdin=subprocess.DEVNULL, stdout=log,
+                                            stderr=log, cwd=self.root,
+                                            env={"PATH": os.environ["PATH"], "HOME": str(self.root), **(env or {})})
+
+    def await_ready(self, is_ready, patience=60):
+        def ready():
+            if self.process.poll() is not None:
+                raise Trouble(f"{type(self).__name__} has ended: {(self.root / 'server.log').read_text(errors='replace')[-2000:]}")
+            return is_ready()
+
+        until(ready, f"{type(self).__name__} is ready", patience)
+
+    def kill(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+        self.process = None
+
+    def remove(self):
+        self.kill()
+        shutil.rmtree(self.root, ignore_errors=True)
+
+
+class Postgres(Server):
+    """The user postgres needs no password, all others do."""
+
+    def __init__(self, on_exit, *settings):
+        super().__init__(on_exit)
+        self.bin = max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), key=lambda path: int(path.parts[-3])).parent
+        self.settings = ["wal_level=logical", "max_replication_slots=40", "max_wal_senders=40", *settings]
+        self.hand_over()
+        subprocess.run([*UNPRIVILEGED, self.bin / "initdb", "-D", "data", "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale",
+                        "-N"],
+                       check=True, capture_output=True, cwd=self.root, timeout=120)
+        (self.root / "data/pg_hba.conf").write_text("host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
+        self.start()
+
+    def start(self):
+        self.launch([self.bin / "postgres", "-D", "data", "-h", "127.0.0.1", "-p", self.port, "-k", "",
+                     *(word for setting in self.settings for word in ("-c", setting))])
+        self.await_ready(lambda: subprocess.run(self.command("pg_isready"), capture_output=True, check=False).returncode == 0, 300)
+
+    def kill(self):
+        """An immediate shutdown: all processes end at once, and the next start recovers from the log."""
+        if self.process:
+            self.process.send_signal(signal.SIGQUIT)
+            self.process.wait(60)
+        self.process = None
+
+    def command(self, program, *arguments):
+        return [str(self.bin / program), "-h", "127.0.0.1", "-p", str(self.port), "-U", "postgres", *arguments]
+
+    def url(self, database, user="postgres"):
+        return f"postgresql://{user}@127.0.0.1:{self.port}/{database}"
+
+    def sql(self, database, text):
+        """The lines that it prints, with | between columns."""
+        done = subprocess.run(self.command("psql", "-XqAt", "-v", "ON_ERROR_STOP=1", database), input=text, capture_output=True,
+                              encoding="utf-8", check=False, timeout=900, env={"PGCLIENTENCODING": "UTF8"})
+        if done.returncode != 0:
+            raise Trouble(f"{text[:200]}: {done.stderr}")
+        return done.stdout.splitlines()
+
+
+class Minio(Server):
+    USER, PASSWORD = "tester", "tester-secret"
+
+    def __init__(self, on_exit):
+        super().__init__(on_exit)
+        self.url = f"http://127.0.0.1:{self.port}"
+        self.start()
+
+    def start(self):
+        self.launch([os.environ["PESSOA_MINIO"], "server", "--address", f"127.0.0.1:{self.port}", "--certs-dir", "certs", "data"],
+                    {"MINIO_ROOT_USER": self.USER, "MINIO_ROOT_PASSWORD": self.PASSWORD, "MINIO_UPDATE": "off", "MINIO_BROWSER": "off",
+                     "MINIO_CALLHOME_ENABLE": "off", "MINIO_DOMAIN": "localhost"}, prefix=())
+        self.await_ready(lambda: self.request("PUT", "")[0] in (200, 409))
+
+    def request(self, method, key, body=b""):
+        """To the bucket `bucket`: status and body."""
+        done = subprocess.run(["curl", "-s", "--noproxy", "*", "--path-as-is", "-m", "60", "-X", method, "-w", "%{http_code}",
+                               "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", f"{self.USER}:{self.PASSWORD}",
+                               "-H", f"x-amz-content-sha256: {hashlib.sha256(body).hexdigest()}",
+                               *(["--data-binary", "@-"] if method == "PUT" else []), f"{self.url}/bucket/{urllib.parse.quote(key)}"],
+                              input=body, capture_output=True, check=False)
+        return int(done.stdout[-3:]), done.stdout[:-3]
+
+    def put(self, key, body):
+        status, answer = self.request("PUT", key, body)
+        if status != 200:
+            raise Trouble(f"PUT {key}: {answer}")
+
+    def keys(self, prefix):
+        data = self.root / "data/bucket"
+        return sorted(str(path.parent.relative_to(data)) for path in (data / prefix).rglob("xl.meta"))
+
+    def settings(self, secret_file):
+        Path(secret_file).write_text(self.PASSWORD + "\n")
+        return {"type": "s3", "url": self.url, "bucket": "bucket", "access_key": self.USER, "secret_key": {"file": str(secret_file)}}
+
+
+class Search(Server):
+    """OpenSearch or Elasticsearch, from the archive of its integration tests."""
+
+    def __init__(self, on_exit):
+        super().__init__(on_exit)
+        self.url = f"http://127.0.0.1:{self.port}"
+        subprocess.run(["unzip", "-q", os.environ["PESSOA_SEARCH_ZIP"], "-d", self.root], check=True)
+        self.home = next(self.root.iterdir())
+        self.hand_over()
+        self.start()
+
+    def start(self):
+        name = self.home.name.split("-")[0]
+        variable = "OPENSEARCH" if name == "opensearch" else "ES"
+        settings = ["discovery.type=single-node", "network.host=127.0.0.1", f"http.port={self.port}", f"transport.port={self.port + 1}",
+                    "cluster.routing.allocation.disk.threshold_enabled=false", "http.max_content_length=3mb"]
+        if name == "elasticsearch":
+            settings += ["xpack.security.enabled=false", "telemetry.metrics.enabled=false", "telemetry.tracing.enabled=false"]
+        java = os.environ.get("JAVA_HOME") or str(Path(shutil.which("java")).resolve().parents[1])
+        self.launch([self.home / "bin" / name, *("-E" + setting for setting in settings)],
+                    {f"{variable}_JAVA_HOME": java, f"{variable}_JAVA_OPTS": "-Xms384m -Xmx384m -XX:TieredStopAtLevel=1",
+                     f"{variable}_TMPDIR": str(self.root)})
+        self.await_ready(lambda: self.request("GET", "_cluster/health?wait_for_status=yellow&timeout=1s")[0] == 200, 300)
+
+    def request(self, method, path, body=None):
+        """Status and JSON; status 0 if it does not answer."""
+        request = urllib.request.Request(f"{self.url}/{path}", None if body is None else json.dumps(body).encode(),
+                                         {"Content-Type": "application/json"}, method=method)
+        try:
+            with DIRECT.open(request, timeout=60) as answer:
+                return answer.status, json.load(answer)
+        except urllib.error.HTTPError as refusal:
+            return refusal.code, {}
+        except OSError:
+            return 0, {}
+
+    def documents(self, index):
+        """By id."""
+        self.request("POST", f"{index}/_refresh")
+        found = {}
+        page = self.request("POST", f"{index}/_search?scroll=1m", {"size": 5000, "sort": ["_doc"]})[1]
+        while page.get("hits", {}).get("hits"):
+            found.update((hit["_id"], hit["_source"]) for hit in page["hits"]["hits"])
+            page = self.request("POST", "_search/scroll", {"scroll": "1m", "scroll_id": page["_scroll_id"]})[1]
+        return found
