@@ -1,6 +1,7 @@
 # Three nodes with one command line: scripts/package && podman compose up -d
 # Kafka's clients begin at localhost:9092 on this machine, and at node-1:9092 in other containers of this network.
 # The command runs in any node: podman compose exec node-1 pessoa cluster info
+# To secure it (docs/security.md), give each node PESSOA_SECRET: ${PESSOA_SECRET:?}, with the output of `pessoa security secret` in .env.
 services:
   node-1: &node
     build: {context: ., dockerfile: Containerfile}

@@ -90,6 +90,7 @@ struct routing_snapshot {
   cluster_recovered recovery;
   std::vector<records_lost> losses; // not acknowledged yet
   moves_configured move_settings;
+  std::shared_ptr<const protocol::access_state> access = std::make_shared<protocol::access_state>();
   std::vector<node_id> removed_nodes;
   std::map<node_id, node_route> nodes;
   protocol::reachability links; // of this node

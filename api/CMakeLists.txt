@@ -1,12 +1,15 @@
 # The requests of clients to a node, whatever their protocol. It links no actor and no CAF.
 pessoa_library(pessoa_api
   SOURCES
+    access.cpp
     actor_tree.cpp
     caller.cpp
     front.cpp
+    front_access.cpp
     front_restore.cpp
     groups.cpp
     health.cpp
+    login.cpp
     moves.cpp
     operator_requests.cpp
     produce_request.cpp

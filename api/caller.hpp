@@ -13,11 +13,28 @@ enum class client_protocol : uint8_t {
   internal // this node itself
 };
 
+// How a connection has shown who it is.
+enum class login_state : uint8_t {
+  open,        // the cluster has no secret, or the caller is this node: everything is allowed
+  required,    // it has not logged in yet: nothing is
+  anonymous,   // its listener asks for no login; the rules apply, as to the next two
+  certificate, // a password may still replace it
+  password,
+  secret // it holds the cluster's secret: everything is allowed
+};
+
 struct caller {
   client_protocol protocol = client_protocol::internal;
   std::string address = {};                 // "127.0.0.1:53122"
   std::string client_id = {};               // any text that the client chose
   std::string principal = "User:ANONYMOUS"; // Kafka's name for a client that has not authenticated
+  login_state login = login_state::open;
+  bool encrypted = false;
+  std::string credential = {}; // of a password: the verifier's key
+
+  [[nodiscard]] bool is_unrestricted() const {
+    return login == login_state::open || login == login_state::secret;
+  }
 
   // "/127.0.0.1", as Kafka shows the host of a group's member.
   [[nodiscard]] std::string host() const;

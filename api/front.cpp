@@ -50,6 +50,16 @@ create_topic_request as_internal_topic(create_topic_request request, int32_t off
   return request;
 }
 
+access_operation operation_of(const protocol::group_request& request) {
+  if (std::holds_alternative<protocol::delete_group>(request)
+      || std::holds_alternative<protocol::delete_offsets>(request))
+    return access_operation::remove;
+  if (std::holds_alternative<protocol::describe_group>(request)
+      || std::holds_alternative<protocol::fetch_offsets>(request))
+    return access_operation::describe;
+  return access_operation::read;
+}
+
 struct creation {
   std::set<std::string> names;
   instant deadline;
@@ -112,6 +122,7 @@ admission front::produce(produce_request request, actors::responder_ptr<protocol
   admission out;
   auto snapshot = routes();
   auto topic = writable_topic(*snapshot, request.to.topic);
+  if (auto allowed = permit_batch(request); !allowed) topic = allowed.error();
   if (topic && (*topic)->restore.running) topic = still_restoring(**topic);
   if (!topic) {
     reply->answer(topic.error());
@@ -155,6 +166,8 @@ kj::Promise<result<offset>> front::delete_records(const topic_id& topic, partiti
 
 kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& group,
                                                              protocol::group_request request) {
+  if (auto allowed = permit(operation_of(request), resource_kind::group, group); !allowed)
+    return result<protocol::group_answer>{allowed.error()};
   if (std::holds_alternative<protocol::delete_group>(request))
     return logged("deleted consumer group " + pessoa::quoted(group),
                   send_to_group(group, std::move(request)));
@@ -211,6 +224,11 @@ kj::Promise<result<protocol::transaction_answer>>
 front::ask_transaction(protocol::transaction_request request) {
   using outcome = result<protocol::transaction_answer>;
   const auto id = *protocol::transactional_id_of(request);
+  const bool describes = std::holds_alternative<protocol::describe_transaction>(request);
+  if (auto allowed = permit(describes ? access_operation::describe : access_operation::write,
+                            resource_kind::transactional_id, id);
+      !allowed)
+    return outcome{allowed.error()};
   const auto snapshot = routes();
   const auto* topic = snapshot->find(transactions_topic);
   if (topic == nullptr || snapshot->feature_level < feature_level_2)
@@ -229,6 +247,8 @@ void front::request_abort(const partition_key& key, const producer_identity& pro
 // -- the cluster ---
 
 kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request request) {
+  if (auto allowed = permit_creation(request.name); !allowed)
+    return result<controller_outcome>{allowed.error()};
   if (request.restore_source != 0) { // with all the settings that the topic had, Kafka's too
     if (auto level = check_upgraded(*routes()); !level) return result<controller_outcome>{level.error()};
     auto action = "began to restore topic " + pessoa::quoted(request.name);
@@ -258,6 +278,7 @@ kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request r
 }
 
 kj::Promise<result<controller_outcome>> front::delete_topic(std::string name) {
+  if (auto allowed = permit_deletion(name); !allowed) return result<controller_outcome>{allowed.error()};
   auto action = "deleted topic " + pessoa::quoted(name);
   return logged(action, send_to_controller(delete_topic_request{std::move(name), std::nullopt}));
 }
@@ -265,6 +286,11 @@ kj::Promise<result<controller_outcome>> front::delete_topic(std::string name) {
 kj::Promise<result<controller_outcome>> front::delete_topic(topic_id id) {
   auto snapshot = routes();
   auto* topic = snapshot->find(id);
+  if (auto allowed = topic != nullptr && may(access_operation::describe, resource_kind::topic, topic->name)
+                         ? permit_deletion(topic->name)
+                         : permit(access_operation::describe, id);
+      !allowed)
+    return result<controller_outcome>{allowed.error()};
   return logged("deleted topic " + (topic != nullptr ? pessoa::quoted(topic->name) : pessoa::to_string(id)),
                 send_to_controller(delete_topic_request{{}, id}));
 }

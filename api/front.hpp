@@ -11,7 +11,7 @@
 #include "actors/client_requests.hpp"
 #include "actors/events.hpp"
 #include "actors/routing.hpp"
-#include "api/caller.hpp"
+#include "api/access.hpp"
 #include "api/health.hpp"
 #include "api/operator_requests.hpp"
 #include "api/produce_request.hpp"
@@ -68,6 +68,17 @@ struct fetched_records {
   offset last_stable{0};
 };
 
+// What logins need of a secured node. For any thread.
+class security_services {
+public:
+  virtual ~security_services() = default;
+  virtual std::string nonce() = 0;       // random, and printable
+  virtual std::string decoy_key() = 0;   // secret, and alike on all nodes
+  virtual std::string authorities() = 0; // that a client must trust, in PEM; may be empty
+  // On another thread. It is dropped if too many wait.
+  virtual void run_costly(std::function<void()> work) = 0;
+};
+
 class front {
 public:
   explicit front(caller who) : who_(std::move(who)) {}
@@ -76,6 +87,35 @@ public:
   [[nodiscard]] const caller& who() const { return who_; }
   // A client names itself only after it has connected.
   void identify(client_protocol protocol, std::string client_id);
+
+  // -- access. Every decision for a caller is made here. produce(), ask_group(), ask_transaction(), change_access(), the fetches, create_topic() and delete_topic()
+  //    ask by themselves; each protocol has a table for its other requests ---
+  // Null on an open cluster.
+  [[nodiscard]] virtual security_services* security() const { return nullptr; }
+  // After a password's proof. Error: denied, if the connection has logged in as another user.
+  result<void> authenticate(const std::string& user, const std::string& credential);
+  // False before a required login, and after the user's deletion or a new password.
+  [[nodiscard]] bool has_login() const;
+  // Errors of these four: topic_denied, group_denied, transactional_id_denied; denied, for the cluster.
+  result<void> permit(access_operation operation, resource_kind kind,
+                      std::string_view name = cluster_resource) const;
+  // Error also: unknown_topic_id.
+  result<void> permit(access_operation operation, const topic_id& topic) const;
+  result<void> permit_some(access_operation operation, resource_kind kind) const;
+  result<void> permit_all(access_operation operation, resource_kind kind) const;
+  // For listings: a denial is not logged.
+  [[nodiscard]] bool may(access_operation operation, resource_kind kind,
+                         std::string_view name = cluster_resource) const;
+  // Describe on the cluster shows all groups.
+  void hide_groups(protocol::groups_listed& listed) const;
+  // Of the cluster, or of the topic. Error: topic_denied.
+  result<void> permit_creation(std::string_view topic) const;
+  result<void> permit_deletion(std::string_view topic) const;
+  result<void> permit_producer_id() const;
+  // The topic; and for a batch with the transactional bit, its transactional id.
+  result<void> permit_batch(const produce_request& request) const;
+  // Errors: denied (also on an open cluster), and those of protocol::access_state::check().
+  kj::Promise<result<controller_outcome>> change_access(access_changed change);
 
   // -- facts, at once ---
   // Topics, leaders, nodes as this node knows them now. Keep it for as long as you look at it.
@@ -229,8 +269,10 @@ private:
   kj::Promise<result<T>> logged(const std::string& action, kj::Promise<result<T>> done);
 
   caller who_;
+  mutable access_guard access_;
 };
 
+error no_security();
 error no_topic_with_id(const topic_id& id);
 error still_restoring(const actors::topic_route& topic);
 

@@ -32,6 +32,7 @@ pessoa_precompiled(pessoa_cli_headers PRIVATE_LINK nlohmann_json::nlohmann_json 
 # The console, the options and the connection: what every program of ours has.
 pessoa_library(pessoa_cli_base PRECOMPILED pessoa_cli_headers
   SOURCES
+    client_settings_file.cpp
     command/console.cpp
     command/files.cpp
     command/interrupt.cpp
@@ -46,6 +47,11 @@ target_compile_definitions(pessoa_cli_base PUBLIC PESSOA_VERSION="${PROJECT_VERS
 
 pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
   SOURCES
+    access/acl.cpp
+    access/login_text.cpp
+    access/rule_text.cpp
+    access/security.cpp
+    access/user.cpp
     backup/backup.cpp
     backup/backup_directory.cpp
     backup/batch_file.cpp

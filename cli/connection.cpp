@@ -1,5 +1,6 @@
 #include "cli/connection.hpp"
 
+#include "cli/client_settings_file.hpp"
 #include "cli/command/values.hpp"
 #include "cli/profile.hpp"
 #include "schema/host_port.hpp"
@@ -22,15 +23,26 @@ result<void> check_addresses(std::string_view text, std::string_view origin) {
   }
 }
 
-} // namespace
+using setting_map = std::map<std::string, std::string>;
 
-void add_connection(command app, connection_options& options) {
-  app.add_text("-b,--bootstrap,--bootstrap-server,--brokers,--broker-list", options.bootstrap,
-               "HOST:PORT[,...] of the cluster (PESSOA_BOOTSTRAP, the selected profile, 127.0.0.1:18880)");
-  app.add_text("--profile", options.profile, "The profile that names the cluster");
+result<setting_map> settings_of_files(const std::string& secret_file, const std::string& settings_file) {
+  PESSOA_TRY(auto out, settings_file.empty() ? result<setting_map>{setting_map{}}
+                                             : read_client_settings(settings_file));
+  if (!secret_file.empty()) out["cluster.secret.file"] = secret_file;
+  return out;
 }
 
-result<target> resolve(const connection_options& options, console& term) {
+result<setting_map> login_settings(const connection_options& options, const console& term) {
+  if (options.secret_file || options.client_settings)
+    return settings_of_files(options.secret_file.value_or(""), options.client_settings.value_or(""));
+  PESSOA_TRY(auto out,
+             settings_of_files(term.variable("PESSOA_SECRET_FILE"), term.variable("PESSOA_CLIENT_SETTINGS")));
+  if (const auto secret = term.variable("PESSOA_SECRET"); !secret.empty()) out["cluster.secret"] = secret;
+  return out;
+}
+
+result<target> resolve_address(const connection_options& options, console& term,
+                               const std::string& of_settings) {
   if (options.bootstrap) {
     PESSOA_CHECK(check_addresses(*options.bootstrap, "--bootstrap"));
     return target{*options.bootstrap, "--bootstrap", {}};
@@ -40,19 +52,48 @@ result<target> resolve(const connection_options& options, console& term) {
     PESSOA_CHECK(check_addresses(text, "PESSOA_BOOTSTRAP"));
     return target{text, "PESSOA_BOOTSTRAP", {}};
   }
+  if (!of_settings.empty() && !options.profile) {
+    PESSOA_CHECK(check_addresses(of_settings, "bootstrap.servers"));
+    return target{of_settings, "the client settings", {}};
+  }
   profile_store store{term.env()};
   auto name = options.profile ? *options.profile : store.selected();
   if (name.empty()) return target{"127.0.0.1:18880", "default", {}};
   PESSOA_TRY(auto found, store.load(name));
   auto addresses = join(found.bootstrap, ",");
   PESSOA_CHECK(check_addresses(addresses, "profile " + name));
-  return target{addresses, "profile " + name, found.cluster_id};
+  PESSOA_TRY(auto login, settings_of_files(found.secret_file, found.client_settings));
+  return target{addresses, "profile " + name, found.cluster_id, std::move(login)};
+}
+
+} // namespace
+
+void add_connection(command app, connection_options& options) {
+  app.add_text("-b,--bootstrap,--bootstrap-server,--brokers,--broker-list", options.bootstrap,
+               "HOST:PORT[,...] of the cluster (PESSOA_BOOTSTRAP, the selected profile, 127.0.0.1:18880)");
+  app.add_text("--profile", options.profile, "The profile that names the cluster");
+  app.add_text("--secret-file", options.secret_file, "Log in with the cluster's secret (PESSOA_SECRET_FILE)");
+  app.add_text("--client-settings", options.client_settings,
+               "Log in with the settings in this file (PESSOA_CLIENT_SETTINGS)");
+}
+
+result<target> resolve(const connection_options& options, console& term) {
+  PESSOA_TRY(auto login, login_settings(options, term));
+  const auto named = login.extract("bootstrap.servers");
+  PESSOA_TRY(auto out, resolve_address(options, term, named ? named.mapped() : ""));
+  for (const auto& [key, value] : login)
+    if (const auto valid = client::settings{}.set(key, value); !valid)
+      return error{ec::invalid_config, valid.error().message};
+  if (!login.empty()) out.settings = std::move(login);
+  out.settings.erase("bootstrap.servers");
+  return out;
 }
 
 client::settings settings_for(const target& to) {
   client::settings out;
   out.set("bootstrap.servers", to.bootstrap).value();
   out.set("client.id", "pessoa-cli").value();
+  out.set_all(to.settings).value();
   if (!to.cluster_id.empty()) out.set("cluster.id", to.cluster_id).value();
   return out;
 }

@@ -3,6 +3,8 @@
 // -b (also --bootstrap, --bootstrap-server, --brokers, --broker-list), else PESSOA_BOOTSTRAP, else --profile or the selected
 // profile, else 127.0.0.1:18880. A profile that knows its cluster's id refuses another cluster behind the
 // same address.
+//
+// The login: --secret-file or --client-settings, else PESSOA_SECRET_FILE, PESSOA_SECRET or PESSOA_CLIENT_SETTINGS, else the profile's.
 #pragma once
 
 #include "cli/command/command.hpp"
@@ -17,6 +19,7 @@ namespace pessoa::cli {
 struct connection_options {
   std::optional<std::string> bootstrap;
   std::optional<std::string> profile;
+  std::optional<std::string> secret_file = {}, client_settings = {};
 };
 void add_connection(command app, connection_options& options);
 
@@ -24,6 +27,7 @@ struct target {
   std::string bootstrap;  // HOST:PORT[,...]
   std::string origin;     // "--bootstrap", "PESSOA_BOOTSTRAP", "profile dev" or "default"
   std::string cluster_id; // empty: any
+  std::map<std::string, std::string> settings = {}; // checked; those of the login
 };
 // Errors: invalid_argument (an address that is none), not_found (no such profile).
 result<target> resolve(const connection_options& options, console& term);

@@ -63,6 +63,10 @@ result<profile> profile_store::load(const std::string& name) const {
   }
   if (auto id = parsed.find("clusterId"); id != parsed.end() && id->is_string())
     out.cluster_id = id->get<std::string>();
+  for (const auto& [key, into] :
+       {std::pair{"secretFile", &out.secret_file}, {"clientSettings", &out.client_settings}})
+    if (auto file = parsed.find(key); file != parsed.end() && file->is_string())
+      *into = file->get<std::string>();
   if (auto dev = parsed.find("dev"); dev != parsed.end()) out.dev = *dev;
   return out;
 }
@@ -71,6 +75,8 @@ result<void> profile_store::save(const profile& p) const {
   PESSOA_TRY(auto name, check_profile_name(p.name));
   json out{{"bootstrap", p.bootstrap}};
   if (!p.cluster_id.empty()) out["clusterId"] = p.cluster_id;
+  if (!p.secret_file.empty()) out["secretFile"] = p.secret_file;
+  if (!p.client_settings.empty()) out["clientSettings"] = p.client_settings;
   if (!p.dev.is_null()) out["dev"] = p.dev;
   return write_file(path(name), out.dump(2, ' ', false, json::error_handler_t::replace) + "\n");
 }

@@ -14,9 +14,10 @@ namespace pessoa::cli {
 
 struct profile {
   std::string name;
-  std::vector<std::string> bootstrap; // every address; all are tried
-  std::string cluster_id;             // empty: not known
-  json dev;                           // what `pessoa dev` remembers; null for others
+  std::vector<std::string> bootstrap;                 // every address; all are tried
+  std::string cluster_id;                             // empty: not known
+  json dev;                                           // what `pessoa dev` remembers; null for others
+  std::string secret_file = {}, client_settings = {}; // paths for the login; empty: none
 };
 
 class profile_store {

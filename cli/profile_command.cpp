@@ -2,7 +2,10 @@
 #include "cli/command/command.hpp"
 #include "cli/command/table.hpp"
 #include "cli/command/values.hpp"
+#include "cli/connection.hpp"
 #include "cli/profile.hpp"
+
+#include <filesystem>
 
 namespace pessoa::cli {
 
@@ -32,12 +35,19 @@ int list_profiles(console& term, bool as_json) {
   return exit_ok;
 }
 
-int use_profile(console& term, const std::string& name, const std::optional<std::string>& bootstrap) {
+int use_profile(console& term, const std::string& name, const connection_options& given) {
   profile_store store{term.env()};
-  if (bootstrap) {
+  if (given.bootstrap || given.client_settings || given.secret_file) {
+    const auto to =
+        given.client_settings ? resolve(given, term) : target{given.bootstrap.value_or(""), "", ""};
+    if (!to) return term.fail(to.error());
+    if (!given.bootstrap && to->origin != "the client settings")
+      return term.usage("a new profile needs -b HOST:PORT", "pessoa profile use");
     profile made;
     made.name = name;
-    std::string_view rest = *bootstrap;
+    if (given.secret_file) made.secret_file = std::filesystem::absolute(*given.secret_file);
+    if (given.client_settings) made.client_settings = std::filesystem::absolute(*given.client_settings);
+    std::string_view rest = to->bootstrap;
     while (true) {
       auto comma = rest.find(',');
       made.bootstrap.emplace_back(rest.substr(0, comma));
@@ -80,7 +90,7 @@ void add_profile(command root, invocation& inv) {
   struct options {
     bool as_json = false;
     std::string name;
-    std::optional<std::string> bootstrap;
+    connection_options connection;
   };
   auto o = std::make_shared<options>();
 
@@ -90,10 +100,13 @@ void add_profile(command root, invocation& inv) {
 
   auto use = app.add_subcommand("use", "Select a profile; with -b, create it first");
   use.add_text("NAME", o->name, "The profile").required();
-  use.add_text("-b,--bootstrap,--bootstrap-server,--brokers", o->bootstrap,
+  use.add_text("-b,--bootstrap,--bootstrap-server,--brokers", o->connection.bootstrap,
                "HOST:PORT[,...] of a new profile");
+  use.add_text("--secret-file", o->connection.secret_file, "The new profile logs in with this secret");
+  use.add_text("--client-settings", o->connection.client_settings,
+               "The new profile logs in with the settings in this file");
   use.callback(
-      [&inv, o] { inv.run = [&term = inv.term, o] { return use_profile(term, o->name, o->bootstrap); }; });
+      [&inv, o] { inv.run = [&term = inv.term, o] { return use_profile(term, o->name, o->connection); }; });
 
   auto show = app.add_subcommand("print", "One profile, by default the selected one");
   show.add_text("NAME", o->name, "The profile");

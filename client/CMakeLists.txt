@@ -1,6 +1,7 @@
 # The client: a pure core, a connection, and the public face in include/pessoa, which shows neither.
 pessoa_library(pessoa_client PLANTED
   SOURCES
+    access_control.cpp
     admin.cpp
     admin_operations.cpp
     backup_access.cpp
@@ -21,6 +22,7 @@ pessoa_library(pessoa_client PLANTED
     rpc/admin_calls.cpp
     rpc/consumer_engine.cpp
     rpc/consumer_engine_requests.cpp
+    rpc/credentials.cpp
     rpc/engine.cpp
     rpc/group_calls.cpp
     rpc/group_engine.cpp

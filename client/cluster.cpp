@@ -5,12 +5,13 @@
 
 namespace pessoa::client {
 
-cluster::state::state(network& net, std::unique_ptr<network> owned, client::settings s, client_config c)
+cluster::state::state(network& net, std::unique_ptr<network> owned, client::settings s, client_config c,
+                      const credentials& login)
     : settings(std::move(s)), config(std::move(c)), owned_network(std::move(owned)),
       time(make_system_clock()), random(make_system_random()), loop(net.make_loop("pessoa-client")) {
-  run_on(*loop, [this] {
+  run_on(*loop, [this, &login] {
     loop_thread_ = std::this_thread::get_id();
-    core = std::make_shared<engine>(environment{loop.get(), time.get(), random.get()}, config);
+    core = std::make_shared<engine>(environment{loop.get(), time.get(), random.get(), login}, config);
   });
 }
 
@@ -49,7 +50,8 @@ namespace {
 
 result<cluster> connect_with(network& net, std::unique_ptr<network> owned, const settings& settings) {
   PESSOA_TRY(auto config, client_config::from(settings));
-  auto state = std::make_shared<cluster::state>(net, std::move(owned), settings, config);
+  PESSOA_TRY(const auto login, load_credentials(settings));
+  auto state = std::make_shared<cluster::state>(net, std::move(owned), settings, config, login);
   auto slot = std::make_shared<answer_slot<std::string>>();
   auto future = slot->future();
   state->loop->post([core = state->core, slot] {

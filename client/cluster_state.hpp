@@ -37,7 +37,8 @@ private:
 
 struct cluster::state : std::enable_shared_from_this<cluster::state> {
   // `net` must outlive it.
-  state(network& net, std::unique_ptr<network> owned, client::settings s, client_config c);
+  state(network& net, std::unique_ptr<network> owned, client::settings s, client_config c,
+        const credentials& login);
   ~state();
 
   // Error: the process was forked since (home_process).

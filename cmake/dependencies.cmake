@@ -6,7 +6,7 @@ find_package(PkgConfig REQUIRED)
 # All that is missing for the client is said at once, in the names of packages.
 set(missing "")
 foreach(needed "zlib;zlib;zlib1g-dev" "snappy;snappy;libsnappy-dev" "zstd;libzstd;libzstd-dev" "lz4;liblz4;liblz4-dev"
-        "isal;libisal;libisal-dev" "capnp_rpc;capnp-rpc;libcapnp-dev")
+        "isal;libisal;libisal-dev" "openssl;openssl>=3;libssl-dev" "capnp_rpc;capnp-rpc;libcapnp-dev")
   list(GET needed 0 name)
   list(GET needed 1 module)
   pkg_check_modules(${name} QUIET IMPORTED_TARGET ${module})
@@ -53,7 +53,7 @@ endif()
 add_library(pessoa_sqlite INTERFACE)
 target_link_libraries(pessoa_sqlite INTERFACE PkgConfig::sqlite)
 
-foreach(needed "libpq;libpq-dev" "libcurl;libcurl4-openssl-dev" "libcrypto;libssl-dev" "pugixml;libpugixml-dev")
+foreach(needed "libpq;libpq-dev" "libcurl;libcurl4-openssl-dev" "pugixml;libpugixml-dev")
   list(GET needed 0 module)
   list(GET needed 1 package)
   pkg_check_modules(${module} QUIET IMPORTED_TARGET ${module})

@@ -45,6 +45,7 @@ add_dependencies(pessoa_kafka_draw pessoa_kafka_codec)
 pessoa_library(pessoa_kafka PLANTED
   SOURCES
     errors.cpp
+    handlers/acls.cpp
     handlers/alter_configs.cpp
     handlers/alter_partition_reassignments.cpp
     handlers/api_versions.cpp
@@ -86,6 +87,8 @@ pessoa_library(pessoa_kafka PLANTED
     handlers/offset_for_leader_epoch.cpp
     handlers/operator_calls.cpp
     handlers/produce.cpp
+    handlers/sasl.cpp
+    handlers/scram_credentials.cpp
     handlers/sliced_reply.cpp
     handlers/sync_group.cpp
     handlers/topic_settings.cpp

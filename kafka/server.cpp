@@ -16,62 +16,96 @@ kj::Promise<answer> decode_and_handle(exchange x, const request_head& head) {
   return Handler::handle(std::move(x), std::move(*asked));
 }
 
+// How an API is guarded; no row compiles without it. docs/security.md has the rights.
+enum class guard : uint8_t {
+  before_login,
+  login_only,
+  by_handler // or by the front: for each topic, group or transactional id
+};
+
 struct row {
   api_key key;
   version_range versions;
   kj::Promise<answer> (*serve)(exchange, const request_head&);
+  guard guarded;
 };
 
 template <class Handler>
-constexpr row row_of() {
-  return {Handler::key, Handler::versions, decode_and_handle<Handler>};
+constexpr row row_of(guard guarded) {
+  return {Handler::key, Handler::versions, decode_and_handle<Handler>, guarded};
+}
+
+// For an API that needs one right on the cluster.
+template <class Handler, class Response, access_operation Needed>
+constexpr row cluster_row() {
+  auto serve = [](exchange x, const request_head& head) -> kj::Promise<answer> {
+    const auto allowed = x.to().permit(Needed, resource_kind::cluster);
+    if (allowed) return decode_and_handle<Handler>(std::move(x), head);
+    Response out;
+    out.error_code = x.number_of(allowed.error().code);
+    if constexpr (requires { out.error_message; }) out.error_message = client_text(allowed.error());
+    return reply(x, out);
+  };
+  return {Handler::key, Handler::versions, serve, guard::login_only};
 }
 
 constexpr std::array rows{
-    row{produce_handler::key, produce_handler::versions, nullptr}, // serve_directly() takes it
-    row_of<fetch_handler>(),
-    row_of<list_offsets_handler>(),
-    row_of<metadata_handler>(),
-    row_of<find_coordinator_handler>(),
-    row_of<api_versions_handler>(),
-    row_of<create_topics_handler>(),
-    row_of<delete_topics_handler>(),
-    row_of<init_producer_id_handler>(),
-    row_of<offset_for_leader_epoch_handler>(),
-    row_of<describe_configs_handler>(),
-    row_of<offset_commit_handler>(),
-    row_of<offset_fetch_handler>(),
-    row_of<join_group_handler>(),
-    row_of<heartbeat_handler>(),
-    row_of<leave_group_handler>(),
-    row_of<sync_group_handler>(),
-    row_of<describe_groups_handler>(),
-    row_of<list_groups_handler>(),
-    row_of<delete_groups_handler>(),
-    row_of<offset_delete_handler>(),
-    row_of<describe_cluster_handler>(),
-    row_of<elect_leaders_handler>(),
-    row_of<alter_partition_reassignments_handler>(),
-    row_of<list_partition_reassignments_handler>(),
-    row_of<describe_quorum_handler>(),
-    row_of<unregister_broker_handler>(),
-    row_of<list_config_resources_handler>(),
-    row_of<describe_topic_partitions_handler>(),
-    row_of<delete_records_handler>(),
-    row_of<create_partitions_handler>(),
-    row_of<alter_configs_handler>(),
-    row_of<incremental_alter_configs_handler>(),
-    row_of<describe_log_dirs_handler>(),
-    row_of<consumer_group_heartbeat_handler>(),
-    row_of<consumer_group_describe_handler>(),
-    row_of<add_partitions_to_txn_handler>(),
-    row_of<add_offsets_to_txn_handler>(),
-    row_of<end_txn_handler>(),
-    row_of<write_txn_markers_handler>(),
-    row_of<txn_offset_commit_handler>(),
-    row_of<describe_producers_handler>(),
-    row_of<describe_transactions_handler>(),
-    row_of<list_transactions_handler>(),
+    row{produce_handler::key, produce_handler::versions, nullptr,
+        guard::by_handler}, // serve_directly() takes it
+    row_of<fetch_handler>(guard::by_handler),
+    row_of<list_offsets_handler>(guard::by_handler),
+    row_of<metadata_handler>(guard::by_handler),
+    row_of<find_coordinator_handler>(guard::by_handler),
+    row_of<api_versions_handler>(guard::before_login),
+    row_of<create_topics_handler>(guard::by_handler),
+    row_of<delete_topics_handler>(guard::by_handler),
+    row_of<init_producer_id_handler>(guard::by_handler),
+    row_of<offset_for_leader_epoch_handler>(guard::by_handler),
+    row_of<describe_configs_handler>(guard::by_handler),
+    row_of<offset_commit_handler>(guard::by_handler),
+    row_of<offset_fetch_handler>(guard::by_handler),
+    row_of<join_group_handler>(guard::by_handler),
+    row_of<heartbeat_handler>(guard::by_handler),
+    row_of<leave_group_handler>(guard::by_handler),
+    row_of<sync_group_handler>(guard::by_handler),
+    row_of<describe_groups_handler>(guard::by_handler),
+    row_of<list_groups_handler>(guard::by_handler),
+    row_of<delete_groups_handler>(guard::by_handler),
+    row_of<offset_delete_handler>(guard::by_handler),
+    row_of<describe_cluster_handler>(guard::login_only),
+    cluster_row<elect_leaders_handler, elect_leaders_response, access_operation::alter>(),
+    cluster_row<alter_partition_reassignments_handler, alter_partition_reassignments_response,
+                access_operation::alter>(),
+    cluster_row<list_partition_reassignments_handler, list_partition_reassignments_response,
+                access_operation::describe>(),
+    cluster_row<describe_quorum_handler, describe_quorum_response, access_operation::describe>(),
+    cluster_row<unregister_broker_handler, unregister_broker_response, access_operation::alter>(),
+    cluster_row<list_config_resources_handler, list_config_resources_response,
+                access_operation::describe_configs>(),
+    row_of<describe_topic_partitions_handler>(guard::by_handler),
+    row_of<delete_records_handler>(guard::by_handler),
+    row_of<create_partitions_handler>(guard::by_handler),
+    row_of<alter_configs_handler>(guard::by_handler),
+    row_of<incremental_alter_configs_handler>(guard::by_handler),
+    cluster_row<describe_log_dirs_handler, describe_log_dirs_response, access_operation::describe>(),
+    row_of<consumer_group_heartbeat_handler>(guard::by_handler),
+    row_of<consumer_group_describe_handler>(guard::by_handler),
+    row_of<add_partitions_to_txn_handler>(guard::by_handler),
+    row_of<add_offsets_to_txn_handler>(guard::by_handler),
+    row_of<end_txn_handler>(guard::by_handler),
+    row_of<write_txn_markers_handler>(guard::by_handler),
+    row_of<txn_offset_commit_handler>(guard::by_handler),
+    row_of<describe_producers_handler>(guard::by_handler),
+    row_of<describe_transactions_handler>(guard::by_handler),
+    row_of<list_transactions_handler>(guard::by_handler),
+    row_of<sasl_handshake_handler>(guard::before_login),
+    cluster_row<describe_acls_handler, describe_acls_response, access_operation::describe>(),
+    row_of<create_acls_handler>(guard::by_handler),
+    row_of<delete_acls_handler>(guard::by_handler),
+    row_of<sasl_authenticate_handler>(guard::before_login),
+    cluster_row<describe_user_scram_credentials_handler, describe_user_scram_credentials_response,
+                access_operation::describe>(),
+    row_of<alter_user_scram_credentials_handler>(guard::by_handler),
 };
 static_assert(rows.size() == api_promises.size(), "what is promised has a handler");
 
@@ -88,6 +122,12 @@ error unknown_request(const request_head& head) {
                                          + version + "): ApiVersions lists the supported ones"};
   return {ec::unsupported_version, "unsupported version " + version + " of " + std::string{head.api->name}
                                        + ": ApiVersions lists the supported ones"};
+}
+
+answer closing_without_login(api_key key) {
+  return closing(
+      {ec::denied, std::string{info(key).name}
+                       + " came without a valid login: set security.protocol and the sasl settings"});
 }
 
 // Gives the answer to a promise, for callers that want one.
@@ -127,12 +167,17 @@ public:
 
   bool serve_directly(const std::shared_ptr<caller>& from, request_frame& frame,
                       const std::shared_ptr<answer_listener>& to) override {
-    if (!is_produce(frame)) return false;
+    if (!is_produce(frame) || from->is_login_raw) return false;
     // Without an owner: what is read from it goes before the frame does.
     bytes message{nullptr, byte_view{frame.data.get(), frame.size}};
     auto head = read_request_head(message);
     if (!head || !is_served(*head)) return false;
     note_client(*from, *head);
+    if (!from->to->has_login()) {
+      options_->count_refused();
+      to->answered(closing_without_login(api_key::produce));
+      return true;
+    }
     auto asked = decode_request<produce_request>(message, *head);
     if (!asked) {
       options_->count_refused();
@@ -165,6 +210,7 @@ private:
   }
 
   kj::Promise<answer> begin(exchange x) {
+    if (x.from->is_login_raw) return serve_raw_login(x);
     auto head = read_request_head(x.frame.view());
     if (!head) return closing(head.error());
     x.key = static_cast<api_key>(head->key);
@@ -175,7 +221,9 @@ private:
       if (x.key == api_key::api_versions) return unknown_api_versions(x);
       return closing(unknown_request(*head));
     }
-    return find_row(head->key)->serve(std::move(x), *head);
+    const auto* found = find_row(head->key);
+    if (found->guarded != guard::before_login && !x.to().has_login()) return closing_without_login(x.key);
+    return found->serve(std::move(x), *head);
   }
 
   std::shared_ptr<const service_options> options_;

@@ -4,7 +4,7 @@
 // Commands to a partition are sent before serve() returns, so requests of one connection reach it in order.
 #pragma once
 
-#include "api/front.hpp"
+#include "api/login.hpp"
 #include "kafka/codec/writer.hpp"
 #include "schema/seams/io_loop.hpp"
 
@@ -33,6 +33,8 @@ struct caller {
   std::string software = "?";     // name and version as ApiVersions told them, quoted
   std::unique_ptr<api::front> to; // the node; it knows the client's address and id
   std::shared_ptr<fetch_session> fetches = nullptr;
+  std::shared_ptr<api::login_attempt> login = nullptr; // from SaslHandshake to its end
+  bool is_login_raw = false;
 };
 
 struct answer {

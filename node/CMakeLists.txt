@@ -42,8 +42,11 @@ pessoa_library(pessoa_node_kafka
 # The capabilities of the RPC protocol, over the front.
 pessoa_library(pessoa_node_rpc
   SOURCES
+    rpc/access_calls.cpp
     rpc/actors.cpp
     rpc/admin.cpp
+    rpc/bootstrap.cpp
+    rpc/call_rights.cpp
     rpc/consumer.cpp
     rpc/coordinator_route.cpp
     rpc/elsewhere.cpp
@@ -93,10 +96,13 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     outbox.cpp
     peer/dispatch.cpp
     recover.cpp
+    security/metrics_login.cpp
+    security/node_security_posix.cpp
     set_aside_reader.cpp
     wiring.cpp
     wiring_forming.cpp
     wiring_kafka.cpp
+    wiring_security.cpp
   LINK pessoa_node_settings pessoa_node_io pessoa_node_kafka pessoa_node_rpc pessoa_node_peer pessoa_actors
   PRIVATE_LINK spdlog::spdlog)
 target_compile_definitions(pessoa_node PRIVATE PESSOA_VERSION="${PROJECT_VERSION}")

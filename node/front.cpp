@@ -113,6 +113,8 @@ void front::send_batch(const actors::routing_snapshot& routes, const actors::top
 
 kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partition_id partition,
                                                   std::shared_ptr<actors::fetch_command> command) {
+  if (auto allowed = permit(access_operation::read, topic); !allowed)
+    return result<actors::fetched>{allowed.error()};
   auto leader = local_leader(topic, partition);
   if (!leader) return result<actors::fetched>{leader.error()};
   // Waiting here for new records is in vain once the node is cut off.
@@ -135,6 +137,7 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
       .then([this, answered, may_redirect, topic,
              partition](result<actors::fetched> outcome) -> result<actors::fetched> {
         *answered = true;
+        PESSOA_CHECK(permit(access_operation::read, topic)); // the rules may have changed while it was parked
         if (outcome && (!may_redirect || !outcome->batches.empty())) return outcome;
         if (!cut_off(topic, partition)) return outcome;
         note_cut_off_request();

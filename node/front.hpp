@@ -19,6 +19,7 @@ public:
       : api::front(std::move(who)), node_(node), loop_(loop), outbox_(node.outboxes->on(loop)),
         replies_(std::move(replies)), connection_(connection), opened_(node.env->time->now()) {}
 
+  [[nodiscard]] api::security_services* security() const override { return node_.security; }
   [[nodiscard]] io_loop& loop() const override { return loop_; }
   [[nodiscard]] log_sink& log() const override { return *node_.env->log; }
   [[nodiscard]] actors::event_log& events() const override { return *node_.env->events; }

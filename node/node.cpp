@@ -8,6 +8,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <future>
 #include <mutex>
 #include <optional>
@@ -66,6 +67,15 @@ ec fail(const error& why) {
   return why.code;
 }
 
+result<std::shared_ptr<node_security>> secure_node(const node_settings& settings,
+                                                   persistence::storage_env& disk, log_sink& log) {
+  if (!settings.is_secured()) return std::shared_ptr<node_security>{};
+  PESSOA_TRY(const auto kind, persistence::data_directory::inspect(disk, settings.data));
+  return load_node_security(
+      settings, kind != persistence::directory_kind::known && settings.begin_new && settings.join.empty(),
+      log);
+}
+
 } // namespace
 
 ec run_node(const node_settings& settings) {
@@ -83,7 +93,12 @@ ec run_node(const node_settings& settings) {
   auto disk = persistence::make_posix_storage_env();
   auto net = make_system_network();
 
+  auto security = secure_node(settings, *disk, *log);
+  if (!security) return fail(security.error());
+
   node_seams seams;
+  seams.security = *security;
+  seams.warns_if_open = true;
   seams.time = time.get();
   seams.random = random.get();
   seams.disk = disk.get();
@@ -111,6 +126,10 @@ ec run_node(const node_settings& settings) {
   auto node = running_node::start(settings, std::move(seams),
                                   [readiness_said](result<void> r) { readiness_said->say(std::move(r)); });
   if (!node) return fail(node.error());
+  std::error_code trouble;
+  if (*security) std::filesystem::permissions(settings.data, std::filesystem::perms::owner_all, trouble);
+  if (trouble)
+    log->warn("security", "other users may be able to read " + settings.data + ": " + trouble.message());
   std::optional<result<void>> up; // empty: told to stop while it recovers
   bool told_to_stop = false;
   while (!up && !told_to_stop) {

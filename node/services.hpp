@@ -12,6 +12,10 @@
 
 #include <string>
 
+namespace pessoa::api {
+class security_services;
+} // namespace pessoa::api
+
 namespace pessoa::node {
 
 class elsewhere_by_loop;
@@ -28,6 +32,7 @@ struct services {
   std::shared_ptr<elsewhere_by_loop> elsewhere; // the other nodes' sessions
   std::shared_ptr<outbox_by_loop> outboxes;     // batches on their way to partitions
   std::shared_ptr<member_registry> members;     // the actors of connected members of consumer groups
+  api::security_services* security = nullptr;   // null: the cluster is open
   cluster_id cluster;
   bool auto_create = false;
   int32_t default_partitions = 1;

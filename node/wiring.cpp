@@ -19,6 +19,7 @@
 #include "node/rpc/remote_nodes.hpp"
 #include "node/rpc/rpc_listener.hpp"
 #include "node/rpc/session.hpp"
+#include "node/security/caller_of.hpp"
 #include "protocol/metadata/node_rules.hpp"
 
 #include <caf/send.hpp>
@@ -62,6 +63,7 @@ running_node::running_node(const node_settings& settings, node_seams seams)
 
 running_node::~running_node() {
   env_.direct.close();
+  if (seams_.security) seams_.security->stop();
   // Listeners, actors, pending answers, loops: in this order.
   http_.reset();
   metric_handles_.clear();
@@ -101,6 +103,7 @@ result<void> running_node::open() {
   read_before_ = bytes_read_so_far();
   PESSOA_CHECK(lock_directory());
   PESSOA_CHECK(bind());
+  if (seams_.warns_if_open) warn_if_exposed();
   while (process_ == 0)
     process_ = seams_.random->next();
   read_pool_ = seams_.make_pool(settings_.io_threads, "pessoa-read");
@@ -129,6 +132,10 @@ result<void> running_node::lock_directory() {
   options.reserve_bytes = settings_.disk_reserve_bytes;
   options.boot = seams_.boot;
   PESSOA_TRY(directory_, data_directory::open(*seams_.disk, settings_.data, options));
+  if (!seams_.security && directory_->has(persistence::directory_flag::secured))
+    return error{ec::invalid_argument, "this node belongs to a secured cluster: start it with --secret-file. "
+                                       "To open the cluster to everyone, remove "
+                                           + settings_.data + "/secured on all nodes"};
   if (directory_->is_fresh() && settings_.join.empty() && listen_first() == duration{0})
     PESSOA_CHECK(directory_->initialise(persistence::directory_identity::draw(
         cluster_id{draw_uuid(*seams_.random)}, node_id{1}, *seams_.random)));
@@ -138,6 +145,8 @@ result<void> running_node::lock_directory() {
 result<void> running_node::open_stores() {
   bool clean = directory_->was_clean_stop();
   PESSOA_CHECK(directory_->begin_writing());
+  if (seams_.security && !directory_->has(persistence::directory_flag::secured))
+    PESSOA_CHECK(directory_->set(persistence::directory_flag::secured, true));
   PESSOA_TRY(starts_, directory_->count_start());
   set_aside_ = std::make_unique<persistence::set_aside_store>(*seams_.disk, directory_->path());
   PESSOA_CHECK(set_aside_->load());
@@ -376,7 +385,8 @@ result<void> running_node::start_actors() {
                      actors::supervised_actors{services_.broker, services_.controller, services_.gateway});
   // Before it first runs, so that a simulated crash does not leave it alive to see its children end.
   if (env_.born) env_.born(services_.supervisor.address());
-  services_.elsewhere = std::make_shared<elsewhere_by_loop>();
+  services_.elsewhere = std::make_shared<elsewhere_by_loop>(transport());
+  services_.security = seams_.security.get();
   services_.outboxes = std::make_shared<outbox_by_loop>(env_);
   services_.members = std::make_shared<member_registry>(*system_, &env_);
   services_.cluster = directory_->identity().cluster;
@@ -408,6 +418,7 @@ result<void> running_node::start_actors() {
 
 void running_node::link_peers(bool lacks_addresses) {
   peer_links_setup setup;
+  setup.limits.security.transport = transport();
   setup.join_list = settings_.join;
   setup.lacks_addresses = lacks_addresses;
   setup.socket = std::move(peer_socket_);
@@ -506,6 +517,8 @@ void running_node::serve_rpc() {
       http_address_.empty() ? std::string{"HTTP is off"} : "HTTP is served on " + http_address_;
   options.connections = {settings_.connections_max, settings_.connections_per_address_max};
   options.connection.slow_reader_deadline = settings_.slow_reader_deadline;
+  options.security.transport = transport();
+  if (seams_.security) options.connection.filter.bytes_before_login_max = secured_login_bytes_max;
   rpc_listener_hooks hooks;
   hooks.refused = [this](const std::string& peer, const error& why) {
     seams_.log->info("rpc", "refused a connection from " + peer + ": " + to_string(why));
@@ -515,9 +528,10 @@ void running_node::serve_rpc() {
     seams_.log->fail("rpc", to_string(why));
   };
   auto factory = [this](std::shared_ptr<connection_context> connection) -> capnp::Capability::Client {
-    auto to = std::make_unique<front>(services_, connection->loop(),
-                                      api::caller{api::client_protocol::rpc, connection->peer()},
-                                      byte_budget::make(connection_bytes_budget, services_.replies));
+    auto to =
+        std::make_unique<front>(services_, connection->loop(),
+                                caller_of(api::client_protocol::rpc, connection->origin(), {transport()}),
+                                byte_budget::make(connection_bytes_budget, services_.replies));
     return make_bootstrap(
         std::make_shared<rpc_caller>(rpc_node{services_.cluster, services_.version, services_.elsewhere},
                                      std::move(connection), std::move(to)));
@@ -547,6 +561,10 @@ void running_node::serve_http() {
   keep(page_cache_metrics(metrics_, page_cache_.get()));
   keep(peer_metrics(metrics_, *peers_));
   keep(health_metrics(metrics_, env_));
+  if (seams_.security)
+    keep({metrics_.gauge("pessoa_tls_certificate_expiry_timestamp_seconds",
+                         "When the certificate that clients are shown expires.", {},
+                         [this] { return static_cast<double>(seams_.security->certificate_expiry()); })});
   if (!http_socket_) return;
   http_handlers handlers;
   handlers.why_not_ready = [this] {
@@ -560,7 +578,9 @@ void running_node::serve_http() {
   auto lag = std::make_shared<group_lag>(std::move(internal), std::move(others), metrics_);
   handlers.before_metrics = [lag = std::move(lag)] { return lag->look(); };
   handlers.metrics = [this] { return metrics_.exposition(); };
+  if (seams_.security) secure_http(handlers);
   http_server_options options;
+  options.security = transport();
   options.rpc_hint = "clients are served on " + rpc_address_;
   options.on_refused = [this](const std::string& peer, const error& why) {
     seams_.log->info("http", "refused a connection from " + peer + ": " + to_string(why));

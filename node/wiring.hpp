@@ -12,6 +12,7 @@
 #include "kafka/server.hpp"
 #include "node/metrics/node_metrics.hpp"
 #include "node/metrics/storage_metrics.hpp"
+#include "node/security/node_security.hpp"
 #include "node/services.hpp"
 #include "node/settings/settings.hpp"
 #include "node/stream/byte_budget.hpp"
@@ -37,6 +38,7 @@ class http_server;
 class peer_links;
 class rpc_listener;
 struct cluster_entry;
+struct http_handlers;
 struct kafka_listener_budgets;
 class stream_listener;
 
@@ -59,6 +61,8 @@ struct node_seams {
   // The node must end, and a restart does not help. Must not return in production. May be empty: `fatal` is used.
   std::function<void(const error&)> halt;
   int32_t feature_level = newest_feature_level; // the simulator has nodes of earlier releases
+  std::shared_ptr<node_security> security;      // null: the cluster is open
+  bool warns_if_open = false;                   // beyond loopback
 };
 
 class running_node {
@@ -111,6 +115,11 @@ private:
   void serve_kafka();
   void serve_kafka(kafka_endpoint& endpoint, const kafka_listener_budgets& budgets);
   void serve_http();
+  void secure_http(http_handlers& handlers);
+  void warn_if_exposed() const;
+  [[nodiscard]] std::shared_ptr<transport_security> transport() const {
+    return seams_.security ? seams_.security->transport() : nullptr;
+  }
   result<void> delete_partition(const partition_key& key);
   result<void> free_deleted();
   void hand_over(std::function<void()> done);

@@ -18,6 +18,7 @@ void running_node::join(std::function<void(result<void>)> on_ready) {
   join_request request;
   request.addresses = settings_.join;
   request.process = process_;
+  request.limits.security.transport = transport();
   auto entered = [this, on_ready](result<cluster_entry> entry) {
     if (!entry) return on_ready(entry.error());
     read_pool_->post([this, on_ready, entry = std::move(*entry)] {

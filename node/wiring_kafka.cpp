@@ -56,6 +56,12 @@ void running_node::serve_kafka(kafka_endpoint& endpoint, const kafka_listener_bu
   service.advertised = advertised_by(endpoint.settings.advertise, *endpoint.socket);
   service.listener = endpoint.settings.name;
   kafka_listener_options options;
+  using enum listener_protocol;
+  const auto protocol = endpoint.settings.security;
+  options.security.transport = transport();
+  if (protocol == plaintext || protocol == sasl_plaintext)
+    options.security.admits = listener_security::admission::plaintext_too;
+  options.security.allows_anonymous = protocol == plaintext || protocol == ssl;
   options.connections = {settings_.connections_max, settings_.connections_per_address_max};
   options.connection.slow_reader_deadline = settings_.slow_reader_deadline;
   options.connection.idle_deadline = settings_.idle_deadline;

@@ -1,7 +1,7 @@
 // A node's data directory: its lock, its identity, how its last life ended, and where everything lies in it.
 //
 //   pessoa.lock  identity  clean-stop  boot     this file; docs/formats/data-directory.md
-//   starts  other-voters  recovering  ballast   likewise
+//   starts  other-voters  recovering  secured  ballast   likewise
 //   set-aside/                                  set_aside.hpp
 //   topics/TOPICID-INDEX/                       the log of one partition
 //   topics/deleted-*                            being deleted
@@ -46,6 +46,7 @@ std::optional<partition_key> parse_partition_name(std::string_view name);
 enum class directory_flag : uint8_t {
   other_voters, // other nodes vote on the metadata log, so it can be fetched from them
   recovering,   // the metadata log was lost, and this node must not vote yet
+  secured,      // the node has run with a secret, and must not serve without one
 };
 
 class data_directory {
@@ -127,7 +128,10 @@ private:
   [[nodiscard]] std::string mark_path() const { return path_ + "/clean-stop"; }
   [[nodiscard]] std::string boot_path() const { return path_ + "/boot"; }
   [[nodiscard]] std::string flag_path(directory_flag flag) const {
-    return path_ + (flag == directory_flag::other_voters ? "/other-voters" : "/recovering");
+    return path_
+           + (flag == directory_flag::other_voters ? "/other-voters"
+              : flag == directory_flag::secured    ? "/secured"
+                                                   : "/recovering");
   }
   [[nodiscard]] std::string own_boot_note() const;
   result<void> read_identity();

@@ -1,6 +1,9 @@
 # The rules. Pure decisions: it sees schema's words, and RE2 for topic patterns.
 pessoa_library(pessoa_protocol PLANTED
   SOURCES
+    access/access_state.cpp
+    access/decision.cpp
+    access/sasl_server.cpp
     coordinator/log_shortening.cpp
     coordinator/record_queue.cpp
     forming/founding.cpp

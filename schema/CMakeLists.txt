@@ -1,7 +1,11 @@
 # The words. Two libraries: words (standard C++ in its headers) and wire (Cap'n Proto and KJ).
 pessoa_library(pessoa_schema
   SOURCES
+    access/access_records.cpp
+    access/cluster_secret.cpp
+    access/scram.cpp
     base/assert.cpp
+    base/crypto.cpp
     batch/batch_filter.cpp
     batch/compression.cpp
     batch/compression_gzip.cpp
@@ -32,7 +36,7 @@ pessoa_library(pessoa_schema
     topic_config.cpp
     topic_text.cpp
   LINK Threads::Threads
-  PRIVATE_LINK PkgConfig::zlib PkgConfig::snappy PkgConfig::zstd PkgConfig::lz4 PkgConfig::isal)
+  PRIVATE_LINK PkgConfig::zlib PkgConfig::snappy PkgConfig::zstd PkgConfig::lz4 PkgConfig::isal PkgConfig::openssl)
 set_source_files_properties(batch/compression_gzip.cpp PROPERTIES COMPILE_DEFINITIONS ZLIB_CONST)
 
 set(CAPNPC_IMPORT_DIRS ${PROJECT_SOURCE_DIR})
@@ -45,11 +49,16 @@ pessoa_library(pessoa_wire
     ${wire_sources}
     seams/io_loop_posix.cpp
     seams/io_loop_socket_posix.cpp
+    tls/certificates.cpp
+    tls/tls_endpoint_posix.cpp
+    tls/tls_stream.cpp
+    wire/access_codec.cpp
     wire/convert.cpp
     wire/metadata_codec.cpp
     wire/metadata_snapshot.cpp
     wire/peer_codec.cpp
     wire/peer_signal_codec.cpp
     wire/peer_transaction_codec.cpp
-  LINK pessoa_schema CapnProto::capnp-rpc CapnProto::capnp CapnProto::kj-async CapnProto::kj)
+  LINK pessoa_schema CapnProto::capnp-rpc CapnProto::capnp CapnProto::kj-async CapnProto::kj
+  PRIVATE_LINK PkgConfig::openssl)
 target_include_directories(pessoa_wire PUBLIC $<BUILD_INTERFACE:${CAPNPC_OUTPUT_DIR}>)

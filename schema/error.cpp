@@ -75,6 +75,9 @@ constexpr error_info table[] = {
   {ec::transaction_aborted, "transaction_aborted", 120, c::request, "nothing of it is visible: repeat it in a new transaction"},
   {ec::unknown_producer, "unknown_producer", 49, c::fatal, "close this producer, and create a new one"},
   {ec::invalid_transaction_timeout, "invalid_transaction_timeout", 50, c::request, "lower transaction.timeout.ms, or raise the nodes' transaction-timeout-max"},
+  {ec::topic_denied, "topic_denied", 29, c::request, "an administrator can allow it with 'pessoa acl add'; 'pessoa acl check' names the deciding rule"},
+  {ec::group_denied, "group_denied", 30, c::request, "an administrator can allow it with 'pessoa acl add'; 'pessoa acl check' names the deciding rule"},
+  {ec::transactional_id_denied, "transactional_id_denied", 53, c::request, "an administrator can allow it with 'pessoa acl add'; 'pessoa acl check' names the deciding rule"},
 };
 // clang-format on
 

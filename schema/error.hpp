@@ -76,6 +76,10 @@ enum class ec : uint16_t {
   transaction_aborted,       // it is aborted, or has to be; the producer can go on
   unknown_producer,          // the transactional id has expired, or has another producer id
   invalid_transaction_timeout,
+  // -- access rules. The cluster's is `denied` ---
+  topic_denied,
+  group_denied,
+  transactional_id_denied,
   end_of_list_, // keep last: the number of entries
 };
 

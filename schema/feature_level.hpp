@@ -14,7 +14,7 @@ namespace pessoa {
 inline constexpr int32_t feature_level_1 = 1;
 // Stale replicas, recorded losses, marks of nodes, the history of terms, the repair of damaged replicas, the metadata of
 // group members in their records, the settings of schema/kafka_topic_config.hpp, moves, the removal of nodes, named
-// Kafka listeners, restores, and transactions.
+// Kafka listeners, restores, transactions, users and access rules.
 inline constexpr int32_t feature_level_2 = 2;
 inline constexpr int32_t newest_feature_level = feature_level_2;
 

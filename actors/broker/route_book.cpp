@@ -75,6 +75,7 @@ std::shared_ptr<const routing_snapshot> route_book::next(const protocol::metadat
   newest_.recovery = image.recovery();
   newest_.losses = image.losses();
   newest_.move_settings = image.move_settings();
+  newest_.access = image.access();
   newest_.removed_nodes = image.removed_nodes();
   newest_.voters.clear();
   for (auto& voter : image.voters().voters)

@@ -12,6 +12,9 @@ void add_commands(command root, invocation& inv) {
   add_consume(root, inv);
   add_group(root, inv);
   add_txn(root, inv);
+  add_user(root, inv);
+  add_acl(root, inv);
+  add_security(root, inv);
   add_streams(root, inv);
   add_connect(root, inv);
   add_cluster(root, inv);

@@ -21,6 +21,9 @@ struct invocation {
   std::function<int()> run;
 };
 
+void add_acl(command root, invocation& inv);
+void add_security(command root, invocation& inv);
+void add_user(command root, invocation& inv);
 void add_backup(command root, invocation& inv);
 void add_restore(command root, invocation& inv);
 void add_bench(command root, invocation& inv);

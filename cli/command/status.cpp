@@ -21,6 +21,9 @@ int status_of(ec code) {
   case ec::unknown_node:
     return exit_not_found;
   case ec::denied:
+  case ec::topic_denied:
+  case ec::group_denied:
+  case ec::transactional_id_denied:
     return exit_denied;
   default:
     return exit_failed;

@@ -28,6 +28,7 @@ struct dev_options {
   int64_t count = 0; // 0: not said
   int64_t id = 0;
   bool purge = false;
+  bool secure = false;
   bool as_json = false;
 };
 
@@ -69,8 +70,9 @@ void show(console& term, const dev_cluster& cluster, bool as_json) {
 }
 
 // Whether a node answers, and the id of its cluster.
-result<std::string> ask_for_id(const std::string& bootstrap) {
+result<std::string> ask_for_id(const dev_cluster& cluster, const std::string& bootstrap) {
   client::settings settings;
+  settings.set("cluster.secret.file", cluster.secret_file).value();
   settings.set("bootstrap.servers", bootstrap).value();
   settings.set("bootstrap.wait.ms", "10000").value();
   auto connected = client::cluster::connect(settings);
@@ -84,7 +86,7 @@ result<void> remember(console& term, dev_cluster& cluster) {
   for (auto& node : cluster.nodes)
     if (state_of(node.runs) == process_state::up) running += (running.empty() ? "" : ",") + node.at.rpc;
   if (!running.empty())
-    if (auto id = ask_for_id(running); id) cluster.id = *id;
+    if (auto id = ask_for_id(cluster, running); id) cluster.id = *id;
   return save_dev_cluster(profile_store{term.env()}, cluster);
 }
 
@@ -130,6 +132,7 @@ void next_steps(console& term, const dev_cluster& cluster) {
   term.say("  pessoa topic create hello");
   term.say("  seq 3 | pessoa produce hello");
   term.say("  pessoa consume hello -e");
+  if (!cluster.secret_file.empty()) term.say("  pessoa user create app --produce hello --for librdkafka");
   term.say("  pessoa dev kill 1; pessoa dev start 1; pessoa dev down");
 }
 
@@ -204,6 +207,12 @@ int up(console& term, const dev_options& o) {
   }
   cluster.name = o.name;
   cluster.directory = directory;
+  if (o.secure && cluster.secret_file.empty() && !cluster.nodes.empty())
+    return term.fail(
+        {ec::invalid_argument,
+         "cluster " + o.name
+             + " is open: 'pessoa dev down --purge' removes it, --name NAME starts a second one"});
+  if (cluster.nodes.empty()) cluster.secret_file = o.secure ? directory + "/secret" : "";
   cluster_lock lock{directory};
   if (auto selected = store.selected(); selected != o.name) cluster.former = selected;
   started_here started{cluster};
@@ -248,6 +257,7 @@ int down(console& term, const dev_options& o) {
     for (auto& node : cluster->nodes)
       std::filesystem::remove_all(std::filesystem::path{cluster->data_of(node)}.parent_path(), ignored);
     std::filesystem::remove(cluster->directory + "/lock", ignored);
+    if (!cluster->secret_file.empty()) std::filesystem::remove(cluster->directory + "/secret", ignored);
     std::filesystem::remove(cluster->directory, ignored);
     store.remove(o.name);
     cluster->nodes.clear();
@@ -273,7 +283,7 @@ result<void> do_resume(console&, dev_cluster& cluster, dev_node& node) {
                                        + std::to_string(node.id) + "'"};
   (void)await_paused(node.runs, false, std::chrono::seconds{10});
   // Ready means that it answers.
-  if (!ask_for_id(node.at.rpc))
+  if (!ask_for_id(cluster, node.at.rpc))
     return error{ec::timed_out, "node " + std::to_string(node.id) + " runs again but does not answer; see "
                                     + cluster.log_of(node)};
   return {};
@@ -411,6 +421,7 @@ void add_dev(command root, invocation& inv) {
       [](const std::string& t) { return parse_integer(t, 1, 100, "a number of nodes"); },
       "Minimum number of nodes (1; existing nodes are kept)");
   start.add_text("--dir", o->directory, "Directory for its data (~/.local/share/pessoa/NAME)");
+  start.add_flag("--secure", o->secure, "With TLS, login and access rules; its profile is an administrator");
   verb("status", "The nodes and their addresses", status);
   add_node_verb(app, inv, "kill", "SIGKILL; returns when the process is gone", do_kill);
   add_node_verb(app, inv, "pause", "SIGSTOP", do_pause);

@@ -78,6 +78,7 @@ result<dev_cluster> load_dev_cluster(const profile_store& store, const std::stri
   out.directory = dev["directory"].get<std::string>();
   out.former = read_address(dev, "former").value_or("");
   out.id = found->cluster_id;
+  out.secret_file = found->secret_file;
   for (auto& entry : dev["nodes"]) {
     auto number = [&](const char* key) {
       auto at = entry.find(key);
@@ -98,6 +99,7 @@ result<void> save_dev_cluster(const profile_store& store, const dev_cluster& clu
   profile p;
   p.name = cluster.name;
   p.cluster_id = cluster.id;
+  p.secret_file = cluster.secret_file;
   json nodes = json::array();
   for (auto& node : cluster.nodes) {
     if (!node.at.rpc.empty()) p.bootstrap.push_back(node.at.rpc);
@@ -185,7 +187,9 @@ result<begun> begin(const dev_cluster& cluster, const dev_node& node, bool dies_
   if (join.empty() && cluster.nodes.size() > 1)
     return error{ec::unsupported_version, "the other nodes were started by an older pessoa and have no peer "
                                           "listener: 'pessoa dev restart N' fixes that"};
-  PESSOA_TRY(out.runs, spawn({start_arguments(cluster.data_of(node), node.at, join), out.log, dies_with_us}));
+  auto arguments = start_arguments(cluster.data_of(node), node.at, join);
+  if (!cluster.secret_file.empty()) arguments.insert(arguments.end(), {"--secret-file", cluster.secret_file});
+  PESSOA_TRY(out.runs, spawn({arguments, out.log, dies_with_us}));
   return out;
 }
 

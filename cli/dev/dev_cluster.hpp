@@ -42,7 +42,8 @@ struct dev_cluster {
   std::string directory;
   std::string former; // the profile that was selected before; empty: none
   std::vector<dev_node> nodes;
-  std::string id; // that the profile pins; empty: not known
+  std::string id;               // that the profile pins; empty: not known
+  std::string secret_file = {}; // empty: the cluster is open
 
   [[nodiscard]] std::string data_of(const dev_node& node) const {
     return directory + "/node-" + std::to_string(node.place()) + "/data";

@@ -88,6 +88,32 @@ const std::vector<row>& table() {
        {},
        "500",
        "86400000"},
+      {{"security.protocol", "one of plaintext, ssl, sasl_ssl", "plaintext", "cluster",
+        "ssl logs in with a certificate, sasl_ssl with a password; neither falls back to plain text."},
+       kind::choice,
+       0,
+       0,
+       {"plaintext", "ssl", "sasl_ssl", "PLAINTEXT=plaintext", "SSL=ssl", "SASL_SSL=sasl_ssl"}},
+      {{"sasl.mechanism", "one of SCRAM-SHA-256, SCRAM-SHA-512, PLAIN", "SCRAM-SHA-256", "cluster",
+        "How the password is proved."},
+       kind::choice,
+       0,
+       0,
+       {"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"}},
+      {{"sasl.username", "text", "", "cluster", "The user's name."}, kind::text},
+      {{"sasl.password", "text", "", "cluster", "The user's password."}, kind::text},
+      {{"ssl.ca.location", "text", "", "cluster",
+        "A PEM file with the authorities to trust; empty trusts the system's."},
+       kind::text},
+      {{"ssl.ca.pem", "text", "", "cluster", "The same as text."}, kind::text},
+      {{"ssl.certificate.location", "text", "", "cluster",
+        "A PEM file with this client's certificate chain."},
+       kind::text},
+      {{"ssl.key.location", "text", "", "cluster", "A PEM file with its private key."}, kind::text},
+      {{"cluster.secret.file", "text", "", "cluster",
+        "A file with the cluster's secret: TLS and every right, without other settings."},
+       kind::text},
+      {{"cluster.secret", "text", "", "cluster", "The same as text."}, kind::text},
       // -- producer ---
       {{"acks", "one of all, 1, 0", "all", "producer",
         "When a record counts as stored: synced on the in-sync replicas, synced on the leader, or without "
@@ -297,7 +323,10 @@ error unknown_key(std::string_view key) {
 result<std::string> check(const row& r, std::string_view value) {
   switch (r.type) {
   case kind::text:
-    if (value.size() > 65'536) return bad_value(r, value.substr(0, 40), "at most 65536 bytes long");
+    if (value.size() > 65'536)
+      return bad_value(
+          r, r.info.name == "sasl.password" || r.info.name == "cluster.secret" ? "..." : value.substr(0, 40),
+          "at most 65536 bytes long");
     if (r.info.name == "client.id" && value.size() > 249)
       return bad_value(r, value, "at most 249 bytes long");
     return std::string{value};

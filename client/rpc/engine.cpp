@@ -133,7 +133,7 @@ kj::Promise<void> engine::change_or_pause(uint32_t failures) {
 std::shared_ptr<link> engine::control() const { return control_ && control_->ready() ? control_ : nullptr; }
 
 link_settings engine::settings_for_link() const {
-  return {config_.client_id, cluster_, config_.connect_timeout};
+  return {config_.client_id, cluster_, config_.connect_timeout, env_.login};
 }
 
 // First where it worked last, then what the user named, then what the cluster told; at last the one that has just failed.

@@ -31,6 +31,7 @@ struct environment {
   io_loop* loop = nullptr;
   clock* time = nullptr;
   random_source* random = nullptr;
+  credentials login = {};
 };
 
 // A part of the cluster that ends with it and is told of changes.

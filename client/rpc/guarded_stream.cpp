@@ -1,6 +1,7 @@
 #include "client/rpc/guarded_stream.hpp"
 
 #include "schema/base/endian.hpp"
+#include "schema/seams/transport_security.hpp"
 #include "schema/topic_config.hpp"
 
 #include <kj/debug.h>
@@ -22,15 +23,21 @@ public:
 
   kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override {
     return inner_->tryRead(buffer, min_bytes, max_bytes)
-        .then([this, buffer](size_t n) -> kj::Promise<size_t> {
-          findings_->bytes += n;
-          auto fine = guard_.feed(static_cast<const uint8_t*>(buffer), n);
-          if (fine.ok()) return n;
-          findings_->wrong = fine.error();
-          auto text = to_string(fine.error());
-          return kj::Exception{kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
-                               kj::heapString(text.data(), text.size())};
-        });
+        .then(
+            [this, buffer](size_t n) -> kj::Promise<size_t> {
+              findings_->bytes += n;
+              auto fine = guard_.feed(static_cast<const uint8_t*>(buffer), n);
+              if (fine.ok()) return n;
+              findings_->wrong = fine.error();
+              auto text = to_string(fine.error());
+              return kj::Exception{kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
+                                   kj::heapString(text.data(), text.size())};
+            },
+            [this](kj::Exception&& e) -> kj::Promise<size_t> {
+              // Cap'n Proto would report only a disconnect.
+              if (is_tls_refusal(e)) findings_->wrong = error{ec::denied, e.getDescription().cStr()};
+              return kj::mv(e);
+            });
   }
   kj::Promise<void> write(const void* buffer, size_t size) override { return inner_->write(buffer, size); }
   kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override {

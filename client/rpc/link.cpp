@@ -1,6 +1,7 @@
 #include "client/rpc/link.hpp"
 
 #include "client/rpc/wire_words.hpp"
+#include "schema/access/scram.hpp"
 #include "schema/limits.hpp"
 #include "schema/wire/convert.hpp"
 
@@ -43,10 +44,8 @@ std::shared_ptr<link> link::open(io_loop& loop, host_port address, link_role rol
 
 void link::dial() {
   auto limit = settings_.connect_timeout;
-  auto dialled =
-      loop_.connect(address_.host, address_.port, limit).then([this](kj::Own<kj::AsyncIoStream> stream) {
-        return log_in(kj::mv(stream));
-      });
+  auto dialled = connect_securely(loop_, settings_.login.transport, address_, limit)
+                     .then([this](kj::Own<kj::AsyncIoStream> stream) { return log_in(kj::mv(stream)); });
   auto late =
       loop_.timer().afterDelay(limit.count() * kj::NANOSECONDS).then([this, limit]() -> kj::Promise<void> {
         auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(limit).count();
@@ -86,20 +85,51 @@ kj::Promise<void> link::log_in(kj::Own<kj::AsyncIoStream> stream) {
   hello.setSoftware(software);
   if (!settings_.cluster.is_nil()) wire::write(settings_.cluster, hello.initClusterId());
   hello.setFollowsLeaders(true);
-  hello.getCredentials().setNone();
-  return request.send().then([this](capnp::Response<wire::Bootstrap::LoginResults>&& answer) {
-    auto done = greeted(answer);
+  const auto& login = settings_.login;
+  std::shared_ptr<scram_client> scram;
+  if (const auto digest = scram_digest(login.mechanism)) {
+    scram = std::make_shared<scram_client>(*digest, login.user, login.password, to_hex(secure_random(18)));
+    auto sasl = hello.getCredentials().initSasl();
+    sasl.setMechanism(text(login.mechanism));
+    sasl.setMessage(text(scram->first_message()).asBytes());
+  } else if (!login.mechanism.empty()) {
+    auto plain = hello.getCredentials().initPassword();
+    plain.setUser(text(login.user));
+    plain.setPassword(text(login.password));
+  }
+  return request.send().then([this, scram](capnp::Response<wire::Bootstrap::LoginResults>&& answer) {
+    auto done = scram && !answer.hasError() ? prove_password(answer, scram)
+                                            : greeted<wire::Bootstrap::LoginResults::Reader>(answer);
     return done.attach(kj::mv(answer));
   });
 }
 
-kj::Promise<void> link::greeted(wire::Bootstrap::LoginResults::Reader answer) {
+kj::Promise<void> link::prove_password(wire::Bootstrap::LoginResults::Reader answer,
+                                       const std::shared_ptr<scram_client>& scram) {
+  const auto challenge = answer.getChallenge().asChars();
+  const auto proof = scram->final_message({challenge.begin(), challenge.size()});
+  if (!proof) return refuse(proof.error());
+  auto request = answer.getNext().stepRequest();
+  request.setMessage(text(*proof).asBytes());
+  return request.send().then([this, scram](capnp::Response<wire::Login::StepResults>&& last) {
+    const auto signature = last.getChallenge().asChars();
+    const auto checked = scram->check_server({signature.begin(), signature.size()});
+    auto done = checked || last.hasError() ? greeted<wire::Login::StepResults::Reader>(last)
+                                           : refuse(checked.error());
+    return done.attach(kj::mv(last));
+  });
+}
+
+kj::Promise<void> link::refuse(error why) {
+  why.message = address_text_ + ": " + why.message;
+  refused_ = std::move(why);
+  return stopped();
+}
+
+template <class Answer>
+kj::Promise<void> link::greeted(Answer answer) {
   if (phase_ == phase::ended) return stopped();
-  if (answer.hasError()) {
-    refused_ = error_of(answer.getError());
-    refused_->message = address_text_ + ": " + refused_->message;
-    return stopped();
-  }
+  if (answer.hasError()) return refuse(error_of(answer.getError()));
   auto welcome = answer.getWelcome();
   cluster_ = wire::read<cluster_id>(welcome.getClusterId());
   node_ = welcome.getNodeId();
@@ -124,9 +154,7 @@ kj::Promise<void> link::greeted(wire::Bootstrap::LoginResults::Reader answer) {
 kj::Promise<void> link::take_capability() {
   auto take = [this](auto&& answer) -> kj::Promise<void> {
     if (!answer.hasError()) return kj::READY_NOW;
-    refused_ = error_of(answer.getError());
-    refused_->message = address_text_ + ": " + refused_->message;
-    return stopped();
+    return refuse(error_of(answer.getError()));
   };
   switch (role_) {
   case link_role::produce: {
@@ -164,6 +192,7 @@ error link::explain_end(const kj::Exception& e) const {
     return why;
   }
   if (refused_) return *refused_;
+  if (is_tls_refusal(e)) return {ec::denied, address_text_ + ": " + e.getDescription().cStr()};
   auto why = read_exception(e, address_text_);
   if (phase_ == phase::dialling && rpc_ && findings_->bytes == 0 && why.code == ec::disconnected)
     why = {ec::disconnected,

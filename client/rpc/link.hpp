@@ -7,6 +7,7 @@
 // gone.
 #pragma once
 
+#include "client/rpc/credentials.hpp"
 #include "client/rpc/guarded_stream.hpp"
 #include "pessoa/error.hpp"
 #include "schema/ids.hpp"
@@ -22,6 +23,10 @@
 #include <string>
 #include <vector>
 
+namespace pessoa {
+class scram_client;
+} // namespace pessoa
+
 namespace pessoa::client {
 
 enum class link_role { control, produce, consume };
@@ -30,6 +35,7 @@ struct link_settings {
   std::string client_id;
   cluster_id cluster;         // refuse any other; nil: take what comes
   duration connect_timeout{}; // for dialling, login and the capability together
+  credentials login = {};
 };
 
 class link : public std::enable_shared_from_this<link> {
@@ -84,7 +90,11 @@ private:
   link(io_loop& loop, host_port address, link_role role, link_settings settings);
   void dial();
   kj::Promise<void> log_in(kj::Own<kj::AsyncIoStream> stream);
-  kj::Promise<void> greeted(wire::Bootstrap::LoginResults::Reader answer);
+  kj::Promise<void> prove_password(wire::Bootstrap::LoginResults::Reader answer,
+                                   const std::shared_ptr<scram_client>& scram);
+  kj::Promise<void> refuse(error why);
+  template <class Answer>
+  kj::Promise<void> greeted(Answer answer);
   kj::Promise<void> take_capability();
   void become(phase next);
   [[nodiscard]] error explain_end(const kj::Exception& e) const;

@@ -33,6 +33,8 @@ error read_exception(const kj::Exception& e, const std::string& address) {
   constexpr std::string_view wrong_port = "wrong_protocol: ";
   if (what.rfind(wrong_port, 0) == 0)
     return {ec::wrong_protocol, address + ": " + what.substr(wrong_port.size())};
+  if (constexpr std::string_view denied = "denied: "; what.starts_with(denied))
+    return {ec::denied, address + ": " + what.substr(denied.size())};
   switch (e.getType()) {
   case kj::Exception::Type::DISCONNECTED:
     return {ec::disconnected, address + ": " + what};

@@ -98,6 +98,9 @@ bool is_permanent(const error& e) {
                               ec::unknown_topic_id,
                               ec::wrong_cluster,
                               ec::denied,
+                              ec::topic_denied,
+                              ec::group_denied,
+                              ec::transactional_id_denied,
                               ec::invalid_transaction_timeout};
   return std::ranges::find(permanent, e.code) != std::end(permanent);
 }

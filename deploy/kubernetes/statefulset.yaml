@@ -48,6 +48,8 @@ spec:
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: DOMAIN, value: pessoa.$(POD_NAMESPACE).svc}
             - {name: PESSOA_ADVERTISE, value: $(POD_NAME).$(DOMAIN)}
+            # To secure a new cluster: kubectl create secret generic pessoa --from-file=secret=<(pessoa security secret)
+            - {name: PESSOA_SECRET, valueFrom: {secretKeyRef: {name: pessoa, key: secret, optional: true}}}
             # Below the root of the volume, which may have files of its own.
             - {name: PESSOA_DATA, value: /var/lib/pessoa/data}
           ports:

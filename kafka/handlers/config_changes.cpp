@@ -115,11 +115,13 @@ result<alteration> read(const open_changes& r, const resource_change& in) {
 
 kj::Promise<void> change_next(const std::shared_ptr<open_changes>& r) {
   while (r->outcomes.size() < r->asked->resources.size()) {
-    if (changes_only_throttles(r->asked->resources[r->outcomes.size()])) {
-      r->outcomes.emplace_back();
+    const auto& in = r->asked->resources[r->outcomes.size()];
+    if (auto allowed = permit_settings(r->x.to(), access_operation::alter_configs, in.type, in.name);
+        !allowed || changes_only_throttles(in)) {
+      r->outcomes.push_back(std::move(allowed));
       continue;
     }
-    auto wanted = read(*r, r->asked->resources[r->outcomes.size()]);
+    auto wanted = read(*r, in);
     if (wanted)
       return r->x.to().alter_topic(std::move(*wanted)).then([r](result<controller_outcome> done) {
         r->outcomes.push_back(done ? result<void>{} : done.error());

@@ -30,6 +30,17 @@ void describe(const exchange& x, const protocol::group_description& known,
     return;
   }
   auto routes = x.to().routes();
+  const auto is_hidden = [&](const partition_key& key) {
+    const auto* topic = routes->find(key.topic);
+    return topic != nullptr && !x.sees_topic(topic->name);
+  };
+  if (std::ranges::any_of(known.members, [&](const auto& member) {
+        return std::ranges::any_of(member.owned, is_hidden) || std::ranges::any_of(member.target, is_hidden);
+      })) {
+    out.error_code = x.number_of(ec::topic_denied);
+    out.error_message = "the group reads a topic that this user may not describe";
+    return;
+  }
   out.group_state = known.state;
   out.group_epoch = out.assignment_epoch = known.generation;
   out.assignor_name = known.protocol;

@@ -39,12 +39,29 @@ answer refuse_until_upgraded(const exchange& x) {
   return reply(x, out);
 }
 
+// The coordinator matches a pattern against all topics, without knowing who asks.
+result<void> permit_subscription(const api::front& to, const consumer_group_heartbeat_request& asked) {
+  PESSOA_CHECK(to.permit(access_operation::read, resource_kind::group, asked.group_id));
+  if (asked.subscribed_topic_names)
+    for (const auto& name : *asked.subscribed_topic_names)
+      PESSOA_CHECK(to.permit(access_operation::describe, resource_kind::topic, name));
+  return asked.subscribed_topic_regex.value_or("").empty()
+             ? result<void>{}
+             : to.permit_all(access_operation::describe, resource_kind::topic);
+}
+
 } // namespace
 
 template <>
 kj::Promise<answer> consumer_group_heartbeat_handler::handle(exchange x,
                                                              consumer_group_heartbeat_request asked) {
   if (x.to().routes()->feature_level < feature_level_1) return refuse_until_upgraded(x);
+  if (const auto allowed = permit_subscription(x.to(), asked); !allowed) {
+    consumer_group_heartbeat_response out;
+    out.error_code = x.number_of(allowed.error().code);
+    out.error_message = client_text(allowed.error());
+    return reply(x, out);
+  }
   protocol::consumer_group_heartbeat request;
   request.group = asked.group_id;
   request.who = {std::move(asked.member_id), std::move(asked.instance_id)};

@@ -35,10 +35,12 @@ kj::Promise<outcome> remove(open_request& r, const wanted& topic, delete_topics_
     return refuse(ec::timed_out, "the topic was not deleted: the request timed out in the queue");
   auto routes = r.x.to().routes();
   if (topic.name) {
-    if (auto* route = routes->find(*topic.name)) out.topic_id = route->id;
+    if (auto* route = routes->find(*topic.name); route != nullptr && r.x.sees_topic(route->name))
+      out.topic_id = route->id;
     return r.x.to().delete_topic(*topic.name);
   }
-  if (auto* route = routes->find(topic.id)) out.name = route->name;
+  if (auto* route = routes->find(topic.id); route != nullptr && r.x.sees_topic(route->name))
+    out.name = route->name;
   return r.x.to().delete_topic(topic.id);
 }
 

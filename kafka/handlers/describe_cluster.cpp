@@ -30,7 +30,8 @@ kj::Promise<answer> describe_cluster_handler::handle(exchange x, describe_cluste
     entry.port = broker.at.port;
     if (!broker.rack.empty()) entry.rack = broker.rack;
   }
-  if (asked.include_cluster_authorized_operations) out.cluster_authorized_operations = cluster_operations;
+  if (asked.include_cluster_authorized_operations)
+    out.cluster_authorized_operations = x.allowed_of(cluster_operations, resource_kind::cluster);
   return reply(x, out);
 }
 

@@ -39,7 +39,7 @@ answer describe_page(const exchange& x, const describe_topic_partitions_request&
     names.insert(topic.name);
   if (asked.topics.empty())
     for (const auto& [name, id] : routes->by_name)
-      names.insert(name);
+      if (x.sees_topic(name)) names.insert(name);
   const auto& cursor = asked.cursor;
   const bool is_bad_cursor =
       cursor
@@ -48,7 +48,8 @@ answer describe_page(const exchange& x, const describe_topic_partitions_request&
   partition_page out;
   for (auto name : names) {
     if (!is_bad_cursor && cursor && name < cursor->topic_name) continue;
-    const auto* topic = is_bad_cursor ? nullptr : routes->find(name);
+    const auto denied = x.denial_of(access_operation::describe, resource_kind::topic, name);
+    const auto* topic = is_bad_cursor || denied != 0 ? nullptr : routes->find(name);
     if (topic != nullptr && room == 0) {
       out.next_cursor = {std::string{name}, 0};
       break;
@@ -56,14 +57,15 @@ answer describe_page(const exchange& x, const describe_topic_partitions_request&
     auto& entry = out.topics.emplace_back();
     entry.name = std::string{name};
     if (topic == nullptr) {
-      entry.error_code = is_bad_cursor            ? +number::invalid_request
+      entry.error_code = denied != 0              ? denied
+                         : is_bad_cursor          ? +number::invalid_request
                          : check_topic_name(name) ? +number::unknown_topic_or_partition
                                                   : x.number_of(ec::invalid_topic_name);
       continue;
     }
     entry.topic_id = topic->id;
     entry.is_internal = is_internal_topic(topic->name);
-    entry.topic_authorized_operations = topic_operations;
+    entry.topic_authorized_operations = x.allowed_of(topic_operations, resource_kind::topic, name);
     auto index = cursor && name == cursor->topic_name ? static_cast<size_t>(cursor->partition_index) : 0;
     for (; index < topic->partitions.size() && room > 0; ++index, --room)
       entry.partitions.push_back(describe_one_partition(index, topic->partitions[index], brokers));

@@ -33,20 +33,21 @@ kj::Promise<answer> ask_group(exchange x, const std::string& group, protocol::gr
       });
 }
 
-// Calls add(key, topic, partition) for each partition of the request that exists. Returns which do, by place in the request.
+// Calls add(key, topic, partition) for each partition of the request that exists and may be read. Returns the others' error numbers, by place in the request; 0 for those.
 template <class Topics, class Add>
-std::vector<bool> add_existing(const exchange& x, const Topics& topics, Add add) {
-  std::vector<bool> exists;
+std::vector<int16_t> add_existing(const exchange& x, const Topics& topics, Add add) {
+  std::vector<int16_t> refused;
   auto routes = x.to().routes();
   for (auto& topic : topics) {
-    auto* route = routes->find(topic.name);
+    const auto denied = x.denial_of(access_operation::read, resource_kind::topic, topic.name);
+    auto* route = denied == 0 ? routes->find(topic.name) : nullptr;
     for (auto& in : topic.partitions) {
       auto key = partition_of(route, in.partition_index);
-      exists.push_back(key.has_value());
+      refused.push_back(key || denied != 0 ? denied : +number::unknown_topic_or_partition);
       if (key) add(*key, topic, in);
     }
   }
-  return exists;
+  return refused;
 }
 
 // Groups with their members, in the response's `groups`. `describe` fills in an entry with what the group's coordinator has
@@ -65,7 +66,7 @@ kj::Promise<answer> describe_each(exchange x, std::vector<std::string> groups, b
         .then([x, group, with_rights, describe](result<protocol::group_answer> done) {
           entry out;
           out.group_id = group;
-          if (with_rights) out.authorized_operations = operations;
+          if (with_rights) out.authorized_operations = x.allowed_of(operations, resource_kind::group, group);
           if (done)
             describe(x, std::get<protocol::group_description>(*done), out);
           else

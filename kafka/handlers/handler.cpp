@@ -5,6 +5,25 @@
 
 namespace pessoa::kafka {
 
+result<const actors::topic_route*> exchange::topic_for(access_operation operation,
+                                                       const actors::routing_snapshot& routes,
+                                                       const std::string& name) const {
+  PESSOA_CHECK(to().permit(operation, resource_kind::topic, name));
+  return routes.topic_named(name);
+}
+
+int16_t exchange::denial_of(access_operation operation, resource_kind kind, std::string_view name) const {
+  const auto allowed = to().permit(operation, kind, name);
+  return allowed ? int16_t{0} : number_of(allowed.error().code);
+}
+
+int32_t exchange::allowed_of(int32_t offered, resource_kind kind, std::string_view name) const {
+  for (int each = 0; each <= static_cast<int>(access_operation::idempotent_write); ++each)
+    if ((offered & bit(each)) != 0 && !to().may(static_cast<access_operation>(each), kind, name))
+      offered &= ~bit(each);
+  return offered;
+}
+
 instant exchange::deadline_in(int32_t ms) const {
   return to().deadline_in(static_cast<uint32_t>(std::max(ms, 0)));
 }

@@ -30,6 +30,19 @@ struct exchange {
 
   [[nodiscard]] api::front& to() const { return *from->to; }
   [[nodiscard]] int16_t number_of(ec code) const { return kafka_number(code, key, version); }
+  // The right comes before the topic's existence. Errors: topic_denied, unknown_topic.
+  [[nodiscard]] result<const actors::topic_route*> topic_for(access_operation operation,
+                                                             const actors::routing_snapshot& routes,
+                                                             const std::string& name) const;
+  // 0, or Kafka's number of the denial.
+  [[nodiscard]] int16_t denial_of(access_operation operation, resource_kind kind,
+                                  std::string_view name = cluster_resource) const;
+  [[nodiscard]] bool sees_topic(std::string_view name) const {
+    return to().may(access_operation::describe, resource_kind::topic, name);
+  }
+  // Those of the bit set `offered` that the caller has the right to.
+  [[nodiscard]] int32_t allowed_of(int32_t offered, resource_kind kind,
+                                   std::string_view name = cluster_resource) const;
   // Now and `ms`, which a client chose: not negative, at most ten minutes.
   [[nodiscard]] instant deadline_in(int32_t ms) const;
   // The same, and at least a second: a change waits for disks, whatever the client thinks of it.
@@ -98,7 +111,7 @@ struct broker_address {
 std::vector<broker_address> broker_addresses(const exchange& x, const actors::routing_snapshot& routes);
 [[nodiscard]] bool is_among(const std::vector<broker_address>& brokers, node_id node);
 
-// Kafka's bit set of allowed operations: there are no access rights, so all that the APIs offer.
+// Kafka's bit set of operations: those that the APIs offer.
 constexpr int32_t bit(int operation) { return 1 << operation; }
 inline constexpr int32_t topic_operations =
     bit(3) | bit(4) | bit(5) | bit(6) | bit(7) | bit(8) | bit(10)

@@ -50,6 +50,13 @@ using txn_offset_commit_handler = handler<txn_offset_commit_request, 0, 5>;
 using describe_producers_handler = handler<describe_producers_request, 0, 0>;
 using describe_transactions_handler = handler<describe_transactions_request, 0, 0>;
 using list_transactions_handler = handler<list_transactions_request, 0, 1>;
+using sasl_handshake_handler = handler<sasl_handshake_request, 0, 1>;
+using describe_acls_handler = handler<describe_acls_request, 0, 3>;
+using create_acls_handler = handler<create_acls_request, 0, 3>;
+using delete_acls_handler = handler<delete_acls_request, 0, 3>;
+using sasl_authenticate_handler = handler<sasl_authenticate_request, 0, 2>;
+using describe_user_scram_credentials_handler = handler<describe_user_scram_credentials_request, 0, 0>;
+using alter_user_scram_credentials_handler = handler<alter_user_scram_credentials_request, 0, 0>;
 
 // Produce has no promise, but an answer_listener. An exception is a bug: answers after it are dropped.
 void serve_produce(exchange x, produce_request asked, const std::shared_ptr<answer_listener>& to);
@@ -147,6 +154,25 @@ template <>
 kj::Promise<answer> describe_transactions_handler::handle(exchange x, describe_transactions_request asked);
 template <>
 kj::Promise<answer> list_transactions_handler::handle(exchange x, list_transactions_request asked);
+template <>
+kj::Promise<answer> sasl_handshake_handler::handle(exchange x, sasl_handshake_request asked);
+template <>
+kj::Promise<answer> describe_acls_handler::handle(exchange x, describe_acls_request asked);
+template <>
+kj::Promise<answer> create_acls_handler::handle(exchange x, create_acls_request asked);
+template <>
+kj::Promise<answer> delete_acls_handler::handle(exchange x, delete_acls_request asked);
+template <>
+kj::Promise<answer> sasl_authenticate_handler::handle(exchange x, sasl_authenticate_request asked);
+template <>
+kj::Promise<answer>
+describe_user_scram_credentials_handler::handle(exchange x, describe_user_scram_credentials_request asked);
+template <>
+kj::Promise<answer> alter_user_scram_credentials_handler::handle(exchange x,
+                                                                 alter_user_scram_credentials_request asked);
+
+// A message of a login after SaslHandshake 0: the frame has no header, nor has its answer.
+kj::Promise<answer> serve_raw_login(const exchange& x);
 
 // The answer to an ApiVersions request of a version that we do not have (KIP-511).
 answer unknown_api_versions(const exchange& x);

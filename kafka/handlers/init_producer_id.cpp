@@ -35,6 +35,8 @@ kj::Promise<answer> init_producer_id_handler::handle(exchange x, init_producer_i
   // Both or none.
   if ((asked.producer_id < 0) != (asked.producer_epoch < 0)) return refuse(+number::invalid_request);
   if (asked.transactional_id) return init_transactions(x, asked);
+  if (const auto allowed = x.to().permit_producer_id(); !allowed)
+    return refuse(x.number_of(allowed.error().code));
   return x.to().new_producer_id().then([x](result<producer_id> id) {
     if (!id && x.to().routes()->links.isolated && x.to().note_cut_off_request()) return closing(id.error());
     init_producer_id_response out;

@@ -24,6 +24,7 @@ template <>
 kj::Promise<answer> list_groups_handler::handle(exchange x, list_groups_request asked) {
   x.frame = {};
   return x.to().list_groups().then([x, asked = std::move(asked)](result<protocol::groups_listed> listed) {
+    if (listed) x.to().hide_groups(*listed);
     auto found = std::make_shared<result<protocol::groups_listed>>(std::move(listed));
     return in_room(x, [x, asked, found] {
       list_groups_response out;

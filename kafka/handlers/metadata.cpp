@@ -118,24 +118,29 @@ public:
     }
     out.cluster_id = to_string(routes_->cluster);
     out.controller_id = reachable(routes_->controller) ? routes_->controller.value() : -1;
-    if (q_.cluster_rights) out.cluster_authorized_operations = cluster_operations;
+    if (q_.cluster_rights)
+      out.cluster_authorized_operations = exchange_.allowed_of(cluster_operations, resource_kind::cluster);
     if (q_.all)
       for (auto& [id, route] : routes_->topics)
-        out.topics.push_back(describe(*route));
-    else
-      for (auto& topic : q_.topics)
-        out.topics.push_back(find(topic));
+        if (exchange_.sees_topic(route->name)) out.topics.push_back(describe(*route));
+    for (auto& topic : q_.topics)
+      out.topics.push_back(find(topic));
     return out;
   }
 
 private:
   topic_entry find(const wanted& topic) {
     if (topic.name) {
+      if (const auto denied =
+              exchange_.denial_of(access_operation::describe, resource_kind::topic, *topic.name))
+        return missing(topic, denied);
       if (auto* route = routes_->find(*topic.name)) return describe(*route);
       return missing(topic, exchange_.number_of(why_missing(*topic.name)));
     }
     if (exchange_.version < 12) return missing({"", topic.id}, +number::invalid_request);
-    if (auto* route = routes_->find(topic.id)) return describe(*route);
+    if (auto* route = routes_->find(topic.id))
+      return exchange_.sees_topic(route->name) ? describe(*route)
+                                               : missing(topic, exchange_.number_of(ec::topic_denied));
     return missing(topic, exchange_.number_of(ec::unknown_topic_id));
   }
   ec why_missing(const std::string& name) const {
@@ -156,7 +161,9 @@ private:
     out.name = route.name;
     out.topic_id = route.id;
     out.is_internal = is_internal_topic(route.name);
-    if (q_.topic_rights) out.topic_authorized_operations = topic_operations;
+    if (q_.topic_rights)
+      out.topic_authorized_operations =
+          exchange_.allowed_of(topic_operations, resource_kind::topic, route.name);
     for (size_t i = 0; i < route.partitions.size(); ++i)
       out.partitions.push_back(describe(static_cast<int32_t>(i), route.partitions[i]));
     return out;
@@ -223,7 +230,8 @@ kj::Promise<answer> metadata_handler::handle(exchange x, metadata_request asked)
   if (q.create && x.to().auto_create()) {
     auto routes = x.to().routes();
     for (auto& topic : q.topics)
-      if (topic.name && routes->find(*topic.name) == nullptr && check_topic_name(*topic.name).ok())
+      if (topic.name && routes->find(*topic.name) == nullptr && check_topic_name(*topic.name).ok()
+          && x.sees_topic(*topic.name))
         missing.insert(*topic.name);
   }
   if (missing.empty()) return answer_after_failover(x, q, x.to().time().now() + failover_wait_max);

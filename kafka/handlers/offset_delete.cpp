@@ -8,7 +8,7 @@ namespace {
 
 struct open_request {
   offset_delete_request asked;
-  std::vector<bool> known; // by place in the request: the coordinator was asked about it
+  std::vector<int16_t> refused; // by place in the request; 0: the coordinator was asked about it
 
   answer operator()(const exchange& x, const group_reply<protocol::offsets_deleted>& done) const {
     offset_delete_response out;
@@ -17,7 +17,8 @@ struct open_request {
     size_t place = 0, sent = 0;
     answer_each(asked.topics, out.topics, [&](auto& partition, auto& told) {
       told.partition_index = partition.partition_index;
-      told.error_code = known[place++] ? +done.got->partitions[sent++] : +number::unknown_topic_or_partition;
+      told.error_code = refused[place++];
+      if (told.error_code == 0) told.error_code = +done.got->partitions[sent++];
     });
     return reply(x, out);
   }
@@ -30,13 +31,13 @@ kj::Promise<answer> offset_delete_handler::handle(exchange x, offset_delete_requ
   if (auto count = count_partitions(asked.topics); !count) return closing(count.error());
   protocol::delete_offsets request;
   request.group = asked.group_id;
-  auto known = add_existing(x, asked.topics, [&](auto& key, auto& topic, auto&) {
+  auto refused = add_existing(x, asked.topics, [&](auto& key, auto& topic, auto&) {
     request.partitions.emplace_back(topic.name, key);
   });
   x.frame = {};
   auto group = asked.group_id;
   return ask_group<protocol::offsets_deleted>(std::move(x), group, std::move(request),
-                                              open_request{std::move(asked), std::move(known)});
+                                              open_request{std::move(asked), std::move(refused)});
 }
 
 } // namespace pessoa::kafka

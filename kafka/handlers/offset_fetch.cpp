@@ -12,6 +12,7 @@ struct partition_question {
   std::string topic;
   int32_t index = 0;
   std::optional<partition_key> key; // nullopt: there is no such partition
+  int16_t denied = 0;
 };
 struct question {
   std::string group;
@@ -24,6 +25,7 @@ struct found_offset {
   std::string topic;
   int32_t index = 0;
   protocol::fetched_offset stored;
+  int16_t denied = 0;
 };
 struct outcome {
   std::vector<found_offset> offsets;
@@ -31,15 +33,16 @@ struct outcome {
 };
 
 template <class Topics>
-question read(const actors::routing_snapshot& routes, const std::string& group,
-              const std::optional<Topics>& topics) {
+question read(const exchange& x, const std::string& group, const std::optional<Topics>& topics) {
   question out{group, std::nullopt};
   if (!topics) return out;
   auto& partitions = out.partitions.emplace();
+  const auto routes = x.to().routes();
   for (auto& topic : *topics) {
-    auto* route = routes.find(topic.name);
+    const auto denied = x.denial_of(access_operation::describe, resource_kind::topic, topic.name);
+    auto* route = denied == 0 ? routes->find(topic.name) : nullptr;
     for (auto index : topic.partition_indexes)
-      partitions.push_back({topic.name, index, partition_of(route, index)});
+      partitions.push_back({topic.name, index, partition_of(route, index), denied});
   }
   return out;
 }
@@ -52,12 +55,12 @@ std::vector<found_offset> arrange(const exchange& x, const question& q,
     size_t i = 0;
     for (auto& partition : *q.partitions)
       out.push_back({partition.topic, partition.index,
-                     partition.key ? got.offsets.at(i++) : protocol::fetched_offset{}});
+                     partition.key ? got.offsets.at(i++) : protocol::fetched_offset{}, partition.denied});
     return out;
   }
   auto routes = x.to().routes();
   for (auto& stored : got.offsets)
-    if (auto* route = routes->find(stored.partition.topic))
+    if (auto* route = routes->find(stored.partition.topic); route != nullptr && x.sees_topic(route->name))
       out.push_back({route->name, stored.partition.index.value(), stored});
   return out;
 }
@@ -91,6 +94,7 @@ std::vector<Topic> topics_of(const std::vector<found_offset>& offsets,
     auto& entry = (out.back().*partitions).emplace_back();
     entry.partition_index = found.index;
     entry.committed_offset = found.stored.unstable ? -1 : found.stored.next.value();
+    entry.error_code = found.denied;
     if (found.stored.unstable) entry.error_code = +protocol::group_error::unstable_offset_commit;
     entry.committed_leader_epoch = found.stored.epoch.value();
     entry.metadata = found.stored.metadata;
@@ -116,7 +120,7 @@ answer refuse_each(const exchange& x, const offset_fetch_request& asked, int16_t
 }
 
 kj::Promise<answer> answer_one(exchange x, offset_fetch_request asked) {
-  auto q = read(*x.to().routes(), asked.group_id, asked.topics);
+  auto q = read(x, asked.group_id, asked.topics);
   q.stable = asked.require_stable;
   return ask(x, std::move(q)).then([x, asked = std::move(asked)](outcome done) -> kj::Promise<answer> {
     if (done.number != 0 && x.version < first_with_error) return refuse_each(x, asked, done.number);
@@ -151,7 +155,7 @@ kj::Promise<answer> offset_fetch_handler::handle(exchange x, offset_fetch_reques
   const size_t count = asked.groups.size();
   auto fetch_one = [x, groups = std::move(asked.groups), stable = asked.require_stable](size_t index) {
     auto& group = groups[index];
-    auto q = read(*x.to().routes(), group.group_id, group.topics);
+    auto q = read(x, group.group_id, group.topics);
     q.member = group.member_id.value_or("");
     q.epoch = group.member_epoch;
     q.stable = stable;

@@ -120,7 +120,7 @@ void open_produce::begin() {
 result<void> open_produce::send(const produce_request::topic& topic,
                                 const produce_request::topic::partition& in,
                                 const actors::routing_snapshot& routes, size_t place) {
-  PESSOA_TRY(auto* route, routes.topic_named(topic.name));
+  PESSOA_TRY(auto* route, exchange_.topic_for(access_operation::write, routes, topic.name));
   api::produce_request request;
   request.to = {route->id, partition_id{in.index}};
   if (in.records && !in.records->empty()) {
@@ -132,6 +132,8 @@ result<void> open_produce::send(const produce_request::topic& topic,
   request.acks = asked_.acks;
   bool own_disk_only = asked_.acks != -1 || has_one_replica(*route, in.index);
   request.deadline = own_disk_only ? own_disk_deadline_ : deadline_;
+  request.transactional_id =
+      asked_.transactional_id ? std::string_view{*asked_.transactional_id} : std::string_view{};
   request.kafka_checks = true;
   request.zstd_allowed = exchange_.version >= first_with_zstd;
   request.adds_partition = exchange_.version >= first_that_adds_partitions;

@@ -2,6 +2,7 @@
 // made from the table in schema/topic_config.cpp.
 #pragma once
 
+#include "api/front.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::kafka {
@@ -9,6 +10,10 @@ namespace pessoa::kafka {
 // Kafka's numbers (ConfigSource, ConfigResource.Type).
 enum class config_source : int8_t { topic = 1, broker = 4, default_value = 5 };
 inline constexpr int8_t topic_resource = 2, broker_resource = 4, logger_resource = 8, group_resource = 32;
+
+// The right on a resource of one of these types.
+result<void> permit_settings(const api::front& to, access_operation operation, int8_t type,
+                             const std::string& name);
 
 struct shown_setting {
   std::string_view name;

@@ -40,7 +40,7 @@ list_transactions_response filter_transactions(const exchange& x, const list_tra
       out.error_code = x.number_of(listing.error().code);
     if (!listing) continue;
     for (const auto& each : listing->listed)
-      if (matches(each))
+      if (matches(each) && x.to().may(access_operation::describe, resource_kind::transactional_id, each.id))
         out.transaction_states.push_back({each.id, each.producer.producer.value(), each.state});
   }
   return out;
@@ -95,6 +95,8 @@ kj::Promise<void> each_partition(Topics& topics, Visit visit, size_t topic = 0, 
 }
 
 kj::Promise<producers_outcome> producers_of(const exchange& x, const std::string& topic, int32_t index) {
+  if (const auto allowed = x.to().permit(access_operation::read, resource_kind::topic, topic); !allowed)
+    return producers_outcome{allowed.error()};
   const auto key = partition_of(x.to().routes()->find(topic), index);
   if (!key) return producers_outcome{ec::unknown_partition, "there is no such partition"};
   return x.to().producers(*key);
@@ -153,6 +155,7 @@ kj::Promise<answer> describe_transactions_handler::handle(exchange x, describe_t
           else
             out.error_code = done.error().code == ec::not_found ? +number::transactional_id_not_found
                                                                 : x.number_of(done.error().code);
+          std::erase_if(out.topics, [&x](const auto& topic) { return !x.sees_topic(topic.name); });
           return out;
         });
   };
@@ -192,6 +195,9 @@ kj::Promise<answer> write_txn_markers_handler::handle(exchange x, write_txn_mark
   constexpr size_t partitions_max = 100; // Kafka's tool sends one
   x.frame = {};
   const auto out = std::make_shared<write_txn_markers_response>();
+  const auto denied = x.to().may(access_operation::cluster_action, resource_kind::cluster)
+                          ? int16_t{0}
+                          : x.denial_of(access_operation::alter, resource_kind::cluster);
   size_t count = 0;
   for (const auto& marker : asked.markers) {
     auto& told = out->markers.emplace_back();
@@ -200,13 +206,13 @@ kj::Promise<answer> write_txn_markers_handler::handle(exchange x, write_txn_mark
       auto& entry = told.topics.emplace_back();
       entry.name = topic.name;
       for (const auto index : topic.partition_indexes)
-        entry.partitions.push_back({index, +number::invalid_request});
+        entry.partitions.push_back({index, denied != 0 ? denied : +number::invalid_request});
       count += topic.partition_indexes.size();
     }
   }
   kj::Vector<kj::Promise<void>> all;
   const auto routes = x.to().routes();
-  for (size_t i = 0; i < asked.markers.size() && count <= partitions_max; ++i) {
+  for (size_t i = 0; i < asked.markers.size() && count <= partitions_max && denied == 0; ++i) {
     const auto& marker = asked.markers[i];
     if (marker.transaction_result) continue;
     const producer_identity producer{producer_id{marker.producer_id}, producer_epoch{marker.producer_epoch}};

@@ -35,6 +35,10 @@ const char* reason_of(int status) {
     return "OK";
   case 400:
     return "Bad Request";
+  case 401:
+    return "Unauthorized";
+  case 403:
+    return "Forbidden";
   case 404:
     return "Not Found";
   case 405:
@@ -125,18 +129,20 @@ std::variant<http_request, http_reply> parse_http_request(std::string_view head)
   if (target.empty() || target[0] != '/' || target.find(' ') != std::string_view::npos)
     return refuse("the path does not begin with '/'");
   size_t lengths = 0, hosts = 0;
+  std::string authorization;
   while (!head.empty()) {
     auto line = take_line();
     if (auto bad = judge_header(line)) return *bad;
     auto name = line.substr(0, line.find(':'));
     if (same_ignoring_case(name, "Content-Length") && ++lengths > 1) return refuse("two lengths");
     if (same_ignoring_case(name, "Host")) ++hosts;
+    if (same_ignoring_case(name, "Authorization")) authorization = trimmed(line.substr(name.size() + 1));
   }
   if (hosts > 1 || (hosts == 0 && version != "HTTP/1.0"))
     return refuse("it needs exactly one Host header (Host: NAME)");
   const auto path = target.substr(0, target.find('?'));
   return http_request{std::string{method}, std::string{path},
-                      std::string{target.substr(std::min(path.size() + 1, target.size()))}};
+                      std::string{target.substr(std::min(path.size() + 1, target.size()))}, authorization};
 }
 
 std::string to_text(const http_reply& reply, bool head_only) {
@@ -145,6 +151,7 @@ std::string to_text(const http_reply& reply, bool head_only) {
       + "\r\nContent-Type: " + reply.type + "\r\nContent-Length: " + std::to_string(reply.body.size())
       + "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\nConnection: close\r\n";
   if (!reply.allow.empty()) out += "Allow: " + reply.allow + "\r\n";
+  if (reply.status == 401) out += "WWW-Authenticate: Basic realm=\"pessoa\", charset=\"UTF-8\"\r\n";
   out += "\r\n";
   if (!head_only) out += reply.body;
   return out;

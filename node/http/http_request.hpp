@@ -18,6 +18,7 @@ struct http_request {
   std::string method;     // "GET"
   std::string path;       // "/metrics", without the query
   std::string query = {}; // behind the '?'
+  std::string authorization = {};
 };
 
 struct http_reply {

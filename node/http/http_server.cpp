@@ -40,10 +40,10 @@ http_reply list_of(std::vector<std::string> problems, const char* fine) {
 // A connection: reads one head, writes one answer.
 class exchange {
 public:
-  exchange(kj::Own<kj::AsyncIoStream> stream, std::string peer, io_loop& loop, const http_handlers& handlers,
+  exchange(acceptor::connection accepted, io_loop& loop, const http_handlers& handlers,
            const http_server_options& options)
-      : stream_(kj::mv(stream)), peer_(std::move(peer)), loop_(loop), handlers_(handlers), options_(options) {
-  }
+      : stream_(kj::mv(accepted.stream)), origin_(kj::mv(accepted)), loop_(loop), handlers_(handlers),
+        options_(options) {}
 
   kj::Promise<void> run() {
     auto head = read_head().exclusiveJoin(
@@ -83,6 +83,15 @@ private:
     auto parsed = parse_http_request(std::string_view{head_}.substr(0, head_bytes));
     if (auto* refusal = std::get_if<http_reply>(&parsed)) return to_text(*refusal, false);
     auto& request = std::get<http_request>(parsed);
+    if (request.path != "/metrics" || !handlers_.admit_to_metrics) return answer_admitted(std::move(request));
+    return handlers_.admit_to_metrics(request, origin_)
+        .then([this, request](const std::optional<http_reply>& refusal) -> kj::Promise<std::string> {
+          if (refusal) return to_text(*refusal, request.method == "HEAD");
+          return answer_admitted(request);
+        });
+  }
+
+  kj::Promise<std::string> answer_admitted(http_request request) {
     auto looked_up = request.path == "/metrics" && handlers_.before_metrics
                          ? kj::evalNow([this] { return handlers_.before_metrics(); })
                          : kj::Promise<void>{kj::READY_NOW};
@@ -104,20 +113,27 @@ private:
     byte_view seen = as_bytes(head_);
     auto spoken = recognise(seen);
     std::string what = spoken != foreign_protocol::unknown ? name_of(spoken) : "no HTTP";
-    options_.on_refused(peer_, {ec::wrong_protocol, "the peer speaks " + what + " (" + quoted(seen)
-                                                        + "), but this port speaks HTTP"});
+    options_.on_refused(origin_.peer, {ec::wrong_protocol, "the peer speaks " + what + " (" + quoted(seen)
+                                                               + "), but this port speaks HTTP"});
     auto hint = options_.rpc_hint.empty() ? std::string{} : "; " + options_.rpc_hint;
     return to_text({400, "this port speaks HTTP" + hint + "\n"}, false);
   }
 
   kj::Own<kj::AsyncIoStream> stream_;
-  const std::string peer_;
+  const acceptor::connection origin_; // without its stream
   io_loop& loop_;
   const http_handlers& handlers_;
   const http_server_options& options_;
   std::string head_, answer_;
   kj::byte buffer_[2048];
 };
+
+kj::Promise<void> serve_accepted(acceptor::connection accepted, io_loop& loop, const http_handlers& handlers,
+                                 const http_server_options& options) {
+  auto connection = kj::heap<exchange>(kj::mv(accepted), loop, handlers, options);
+  auto run = kj::evalNow([&] { return connection->run(); });
+  return run.attach(kj::mv(connection));
+}
 
 } // namespace
 
@@ -137,9 +153,12 @@ http_reply answer_http(const http_request& request, const http_handlers& handler
 
 kj::Promise<void> serve_http(kj::Own<kj::AsyncIoStream> stream, std::string peer, io_loop& loop,
                              const http_handlers& handlers, const http_server_options& options) {
-  auto connection = kj::heap<exchange>(kj::mv(stream), std::move(peer), loop, handlers, options);
-  auto run = kj::evalNow([&] { return connection->run(); });
-  return run.attach(kj::mv(connection));
+  acceptor::connection accepted{kj::mv(stream), std::move(peer), {}};
+  if (!options.security) return serve_accepted(kj::mv(accepted), loop, handlers, options);
+  return loop.timer()
+      .timeoutAfter(to_kj(options.head_deadline), options.security->accept(kj::mv(accepted)))
+      .then(
+          [&](acceptor::connection known) { return serve_accepted(kj::mv(known), loop, handlers, options); });
 }
 
 class http_server::room final : kj::TaskSet::ErrorHandler {

@@ -1,13 +1,13 @@
 // The pages for probes, Prometheus and people: /livez, /readyz, /metrics, and / that lists them.
 //
 // One request per connection, without a body, from at most a few connections at a time, each with a deadline
-// for the whole of it: slow, idle and hostile clients hold few resources, and not for long. There is no
-// login, so it listens on loopback unless told otherwise. On a loop of its own, so that it answers when the
+// for the whole of it: slow, idle and hostile clients hold few resources, and not for long. It
+// listens on loopback unless told otherwise. On a loop of its own, so that it answers when the
 // others do not.
 #pragma once
 
 #include "node/http/http_request.hpp"
-#include "schema/seams/io_loop.hpp"
+#include "schema/seams/transport_security.hpp"
 
 #include <vector>
 
@@ -21,6 +21,9 @@ struct http_handlers {
       why_not_in_sync;                               // for /readyz?in-sync, beside those; may be empty
   std::function<std::string()> metrics;              // in the form metrics_registry::content_type names
   std::function<kj::Promise<void>()> before_metrics; // updates figures before a scrape; may be empty
+  // The refusal of a request for /metrics, or none; may be empty.
+  std::function<kj::Promise<std::optional<http_reply>>(const http_request&, const acceptor::connection&)>
+      admit_to_metrics;
 };
 
 struct http_server_options {
@@ -32,6 +35,7 @@ struct http_server_options {
   std::string rpc_hint; // for clients of another protocol: "clients are served on 127.0.0.1:18880"
   // For the log. Called on the loop, as often as peers cause it.
   std::function<void(const std::string& peer, const error& why)> on_refused = [](auto&, auto&) {};
+  std::shared_ptr<transport_security> security = nullptr; // with it, requests may come over TLS
 };
 
 // The page for a request, the same for GET and HEAD.

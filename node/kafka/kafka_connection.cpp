@@ -39,10 +39,11 @@ kafka_connection::kafka_connection(stream_arrival arrival, const kafka_connectio
       caller_(std::make_shared<kafka::caller>()), stream_(kj::mv(arrival.accepted.stream)),
       frames_(*stream_, loop_, options.frames, for_connection(budgets, options), traffic_),
       unsent_(budgets.unsent), muted_until_(loop_.timer().now()), write_began_(muted_until_),
-      last_written_(muted_until_) {
+      last_written_(muted_until_), opened_(muted_until_) {
   PESSOA_ASSERT(options_.open_requests_max > 0 && options_.write_bytes_max > 0);
   if (auto reached = parse_host_port(arrival.accepted.local)) caller_->reached = std::move(*reached);
   caller_->to = std::move(to);
+  if (!caller_->to->has_login()) frames_.limit_until_known(secured_login_bytes_max);
 }
 
 kafka_connection::~kafka_connection() noexcept(false) {
@@ -112,7 +113,7 @@ bool kafka_connection::serve(kafka_frame frame) {
 void kafka_connection::answered(turn& of, kafka::answer answer) {
   if (answer.close) {
     leaving_ = true; // later requests are not served
-  } else {
+  } else if (!known_ && caller_->to->has_login()) {
     known_ = true;
     frames_.set_known();
   }
@@ -240,6 +241,9 @@ void kafka_connection::check_deadlines() {
   if (ended_) return;
   if (auto late = frames_.overdue(); late && !leaving_) return refuse(std::move(*late));
   auto now = loop_.timer().now();
+  if (!caller_->to->has_login() && (known_ || now >= opened_ + to_kj(secured_login_deadline)))
+    return refuse(
+        {ec::denied, known_ ? "its user was deleted, or has another password" : "no login within 10 s"});
   bool short_of_memory = unsent_->bytes.load(std::memory_order_relaxed) > unsent_->many;
   auto patience = short_of_memory ? options_.slow_reader_deadline
                                   : std::max(options_.slow_reader_deadline, options_.idle_deadline);

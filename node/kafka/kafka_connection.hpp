@@ -123,10 +123,10 @@ private:
   kafka_frame_reader frames_;
   const std::shared_ptr<kafka_unsent> unsent_;
 
-  bool known_ = false;   // it has had an answer
+  bool known_ = false;   // it has logged in, and had an answer
   bool leaving_ = false; // nothing more is read; over when all is answered
   bool ended_ = false, peer_gone_ = false;
-  kj::TimePoint muted_until_, write_began_, last_written_;
+  kj::TimePoint muted_until_, write_began_, last_written_, opened_;
   kj::PromiseFulfillerPair<void> end_ = kj::newPromiseAndFulfiller<void>();
   kj::Own<kj::PromiseFulfiller<void>> wake_reader_;
 

@@ -78,6 +78,7 @@ public:
 
   // The peer has shown that it speaks Kafka: lifts the limits that hold before. Applies to requests that begin after this.
   void set_known() { known_ = true; }
+  void limit_until_known(size_t bytes_max) { options_.bytes_before_first_max = bytes_max; }
 
   // The error if the peer has exceeded a deadline; overloaded if this node had no room for its first request.
   [[nodiscard]] std::optional<error> overdue() const;
@@ -101,7 +102,7 @@ private:
 
   kj::AsyncIoStream& stream_;
   io_loop& loop_;
-  const kafka_frame_options options_;
+  kafka_frame_options options_;
   const kafka_request_budgets budgets_;
   stream_traffic& traffic_;
 

@@ -9,6 +9,7 @@ namespace pessoa::node {
 struct kafka_listener_options {
   connection_limits connections;
   kafka_connection_options connection;
+  listener_security security = {};
 };
 
 // The node as one connection sees it. Called on the connection's loop; an exception ends that connection.

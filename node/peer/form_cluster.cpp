@@ -20,6 +20,7 @@ public:
     shared_->door = this;
     stream_listener_options options;
     options.connections = shared_->limits.connections;
+    options.security = shared_->limits.security;
     const std::shared_ptr<io_loop> borrowed{std::shared_ptr<void>{}, &loop};
     listener_ =
         stream_listener::start(std::move(request_.socket), {borrowed}, make_peer_protocol(shared_), options);

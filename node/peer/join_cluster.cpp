@@ -56,9 +56,12 @@ private:
 std::string wrong_port_refusal(std::string_view listener, const std::string& peer_address) {
   auto port = peer_address.substr(peer_address.rfind(':') + 1);
   bool on_all_addresses = peer_address.starts_with("0.0.0.0:") || peer_address.starts_with("[::]:");
-  auto message = wire::encode_signal(
-      wire::link_refused{{ec::wrong_protocol, "that is " + std::string{listener} + "; use "
-                                                  + (on_all_addresses ? "port " + port : peer_address)}});
+  return refusal_frame({ec::wrong_protocol, "that is " + std::string{listener} + "; use "
+                                                + (on_all_addresses ? "port " + port : peer_address)});
+}
+
+std::string refusal_frame(const error& why) {
+  auto message = wire::encode_signal(wire::link_refused{why});
   auto head = encode_head({frame_head::kind::signal, peer::lane::control,
                            static_cast<uint32_t>(message.size()), 0, crc32c(message)});
   return std::string{as_text(byte_view{head})}.append(as_text(message));

@@ -15,5 +15,6 @@ namespace pessoa::node {
 // The frame with which another listener of a node answers a node that took it for the peer listener. `listener` is for
 // the message: "the port for clients".
 std::string wrong_port_refusal(std::string_view listener, const std::string& peer_address);
+std::string refusal_frame(const error& why);
 
 } // namespace pessoa::node

@@ -53,7 +53,8 @@ kj::Promise<join_answer> ask_to_join(io_loop& loop, const host_port& address, co
   hello.version_max = link_version_max;
   hello.process = request.process;
   auto asking = kj::evalNow([&] {
-                  return loop.connect(address.host, address.port, request.limits.connect_deadline);
+                  return connect_securely(loop, request.limits.security.transport, address,
+                                          request.limits.connect_deadline);
                 }).then([&request, &traffic, hello, address](kj::Own<kj::AsyncIoStream> stream) {
     return exchange_hello(
         kj::heap<frame_stream>(kj::mv(stream), peer::lane::control, request.limits, traffic), hello, address);
@@ -62,6 +63,7 @@ kj::Promise<join_answer> ask_to_join(io_loop& loop, const host_port& address, co
     return error{ec::timed_out, "no answer within " + std::to_string(join_answer_seconds) + " s"};
   });
   return asking.exclusiveJoin(kj::mv(late)).catch_([](kj::Exception&& e) -> join_answer {
+    if (is_tls_refusal(e)) return error{ec::denied, e.getDescription().cStr()};
     return stream_error(e);
   });
 }

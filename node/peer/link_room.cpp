@@ -1,6 +1,8 @@
 #include "node/peer/link_room.hpp"
 
 #include "node/peer/handshake.hpp"
+#include "node/peer/join_cluster.hpp"
+#include "node/stream/linger.hpp"
 
 namespace pessoa::node {
 
@@ -21,8 +23,14 @@ public:
     return kj::heap<incoming_lane>(std::move(arrival), std::shared_ptr<doorkeeper*>{shared_, &shared_->door},
                                    shared_->limits, shared_->traffic);
   }
-  kj::Promise<void> turn_away(kj::Own<kj::AsyncIoStream>, io_loop&, const error&) override {
-    return kj::READY_NOW;
+  kj::Promise<void> turn_away(kj::Own<kj::AsyncIoStream> stream, io_loop& loop, const error& why) override {
+    if (why.code != ec::denied) return kj::READY_NOW;
+    auto frame = std::make_unique<std::string>(refusal_frame(why));
+    auto said = stream->write(frame->data(), frame->size()).then([&to = *stream, &loop] {
+      to.shutdownWrite();
+      return linger(to, loop.timer(), std::chrono::seconds{1});
+    });
+    return said.attach(std::move(frame), kj::mv(stream));
   }
 
 private:
@@ -70,6 +78,7 @@ void link_room::listen(std::shared_ptr<listening_socket> socket) {
                                  + ": none can join this one until it is started with 'advertise'");
   stream_listener_options options;
   options.connections = shared_->limits.connections;
+  options.security = shared_->limits.security;
   stream_listener_hooks hooks;
   hooks.refused = [shared = shared_](const std::string& peer, const error& why) {
     if (shared->door != nullptr) shared->door->turned_away(peer, why);

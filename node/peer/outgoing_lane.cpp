@@ -16,8 +16,8 @@ bool says_refused(const error& e) { return e.message.find("refused") != std::str
 outgoing_lane::outgoing_lane(io_loop& loop, const peer_limits& limits, peer_traffic& traffic,
                              const host_port& address, wire::link_hello hello, callbacks to)
     : loop_(loop), limits_(limits), traffic_(traffic), hello_(std::move(hello)), to_(std::move(to)) {
-  auto connecting =
-      kj::evalNow([&] { return loop_.connect(address.host, address.port, limits_.connect_deadline); });
+  auto connecting = kj::evalNow(
+      [&] { return connect_securely(loop_, limits_.security.transport, address, limits_.connect_deadline); });
   running_ = connecting.then([this](kj::Own<kj::AsyncIoStream> stream) { return greet(kj::mv(stream)); })
                  .then([this](error why) { end(how_, std::move(why)); })
                  .eagerlyEvaluate([this](kj::Exception&& e) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/stream/connection_caps.hpp"
+#include "node/stream/listener_security.hpp"
 #include "protocol/liveness/node_liveness.hpp"
 #include "schema/limits.hpp"
 
@@ -25,7 +26,8 @@ struct peer_limits {
   // Waiting for the window or the socket. Above it the link is renewed, and all that was outstanding is lost.
   std::array<size_t, 2> queue_bytes_max{32u << 20, 64u << 20};
 
-  connection_limits connections{1'000, 1'000}; // that others make to us
+  connection_limits connections{1'000, 1'000};                                       // that others make to us
+  listener_security security{nullptr, listener_security::admission::secret_holders}; // also for dialling
 };
 
 } // namespace pessoa::node

@@ -2,7 +2,9 @@
 
 #include "api/reports.hpp"
 #include "api/verification.hpp"
+#include "node/rpc/access_calls.hpp"
 #include "node/rpc/actors.hpp"
+#include "node/rpc/call_rights.hpp"
 #include "node/rpc/events.hpp"
 #include "node/rpc/groups.hpp"
 #include "node/rpc/operations.hpp"
@@ -17,9 +19,9 @@ namespace {
 
 using actors::partition_status;
 
-class admin final : public wire::Admin::Server {
+class admin final : public guarded_server<wire::Admin> {
 public:
-  explicit admin(std::shared_ptr<rpc_caller> caller) : caller_(std::move(caller)) {}
+  explicit admin(std::shared_ptr<rpc_caller> caller) : guarded_server(*caller), caller_(std::move(caller)) {}
 
   kj::Promise<void> createTopic(CreateTopicContext context) override { return create(context, 0); }
 
@@ -191,6 +193,14 @@ public:
   kj::Promise<void> canStop(CanStopContext context) override { return operate(context); }
   kj::Promise<void> drainNode(DrainNodeContext context) override { return operate(context); }
   kj::Promise<void> removeNodes(RemoveNodesContext context) override { return operate(context); }
+
+  kj::Promise<void> access(AccessContext context) override { return list_access(caller_->to, context); }
+  kj::Promise<void> changeAccess(ChangeAccessContext context) override {
+    return change_access(caller_->to, context);
+  }
+  kj::Promise<void> checkAccess(CheckAccessContext context) override {
+    return check_access(caller_->to, context);
+  }
 
 private:
   template <class Context>

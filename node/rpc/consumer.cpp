@@ -1,5 +1,6 @@
 #include "node/rpc/consumer.hpp"
 
+#include "node/rpc/call_rights.hpp"
 #include "node/rpc/pending_outcomes.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
@@ -93,9 +94,10 @@ struct fetch_kind {
   }
 };
 
-class consumer final : public wire::Consumer::Server {
+class consumer final : public guarded_server<wire::Consumer> {
 public:
-  explicit consumer(std::shared_ptr<rpc_caller> caller) : caller_(std::move(caller)) {}
+  explicit consumer(std::shared_ptr<rpc_caller> caller)
+      : guarded_server(*caller), caller_(std::move(caller)) {}
 
   kj::Promise<void> fetch(FetchContext context) override {
     auto asked = read_fetch_request(context.getParams().getRequest());

@@ -36,12 +36,13 @@ struct other_node::connection {
   capnp::RpcSystem<capnp::rpc::twoparty::VatId> rpc;
 };
 
-other_node::other_node(io_loop& loop, cluster_id cluster, std::string address)
+other_node::other_node(io_loop& loop, cluster_id cluster, std::string address,
+                       const std::shared_ptr<transport_security>& security)
     : cluster_(cluster), address_(std::move(address)), session_(nullptr), end_(nullptr) {
   auto where = parse_host_port(address_);
   kj::Promise<kj::Own<kj::AsyncIoStream>> opened = nullptr;
   if (where)
-    opened = loop.connect(where->host, where->port, connect_deadline);
+    opened = connect_securely(loop, security, *where, connect_deadline);
   else
     opened = KJ_EXCEPTION(FAILED, "it has no address for clients");
   session_ = opened.then([this](kj::Own<kj::AsyncIoStream> stream) { return log_in(kj::mv(stream)); }).fork();
@@ -73,7 +74,8 @@ kj::Promise<wire::Session::Client> other_node::log_in(kj::Own<kj::AsyncIoStream>
       });
 }
 
-elsewhere::elsewhere(io_loop& loop, cluster_id cluster) : loop_(loop), cluster_(cluster) {}
+elsewhere::elsewhere(io_loop& loop, cluster_id cluster, std::shared_ptr<transport_security> security)
+    : loop_(loop), cluster_(cluster), security_(std::move(security)) {}
 elsewhere::~elsewhere() = default;
 
 error elsewhere::no_answer(const std::string& address, bool reached, ec if_lost, const kj::Exception& cause) {
@@ -85,7 +87,7 @@ error elsewhere::no_answer(const std::string& address, bool reached, ec if_lost,
 std::shared_ptr<other_node> elsewhere::link_to(node_id node, const std::string& address) {
   auto& found = links_[node];
   if (!found || found->broken() || found->address() != address)
-    found = std::make_shared<other_node>(loop_, cluster_, address);
+    found = std::make_shared<other_node>(loop_, cluster_, address, security_);
   return found;
 }
 
@@ -93,7 +95,7 @@ std::shared_ptr<elsewhere> elsewhere_by_loop::on(io_loop& loop, cluster_id clust
   std::lock_guard guard{mutex_};
   auto& known = made_[&loop];
   if (auto there = known.lock()) return there;
-  auto made = std::make_shared<elsewhere>(loop, cluster);
+  auto made = std::make_shared<elsewhere>(loop, cluster, security_);
   known = made;
   return made;
 }

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "schema/ids.hpp"
-#include "schema/seams/io_loop.hpp"
+#include "schema/seams/transport_security.hpp"
 #include "schema/wire/client.capnp.h"
 #include "schema/wire/convert.hpp"
 
@@ -21,7 +21,8 @@ namespace pessoa::node {
 // The connection to one of them.
 class other_node {
 public:
-  other_node(io_loop& loop, cluster_id cluster, std::string address);
+  other_node(io_loop& loop, cluster_id cluster, std::string address,
+             const std::shared_ptr<transport_security>& security);
   ~other_node() noexcept(false);
 
   [[nodiscard]] const std::string& address() const { return address_; }
@@ -44,7 +45,7 @@ private:
 
 class elsewhere {
 public:
-  elsewhere(io_loop& loop, cluster_id cluster);
+  elsewhere(io_loop& loop, cluster_id cluster, std::shared_ptr<transport_security> security = nullptr);
   ~elsewhere();
 
   // The connection to the node at its RPC address; a new one when there is none or it has broken.
@@ -95,15 +96,19 @@ private:
 
   io_loop& loop_;
   cluster_id cluster_;
+  std::shared_ptr<transport_security> security_;
   std::map<node_id, std::shared_ptr<other_node>> links_;
 };
 
 // One for each loop, as long as a connection of the loop keeps it. Any thread.
 class elsewhere_by_loop {
 public:
+  explicit elsewhere_by_loop(std::shared_ptr<transport_security> security = nullptr)
+      : security_(std::move(security)) {}
   std::shared_ptr<elsewhere> on(io_loop& loop, cluster_id cluster);
 
 private:
+  const std::shared_ptr<transport_security> security_;
   std::mutex mutex_;
   std::map<io_loop*, std::weak_ptr<elsewhere>> made_;
 };

@@ -121,8 +121,9 @@ kj::Promise<listing> list_all(rpc_caller& caller) {
 kj::Promise<void> list_groups(rpc_caller& caller, list_groups_context context) {
   partition_id partition{context.getParams().getPartition()};
   return (partition == partition_id{-1} ? list_all(caller) : list_partition(caller, partition))
-      .then([context](result<protocol::groups_listed> listed) mutable {
+      .then([&caller, context](result<protocol::groups_listed> listed) mutable {
         if (!listed) return refuse(context, listed.error());
+        caller.to.hide_groups(*listed);
         auto out = context.getResults().initGroups(static_cast<unsigned>(listed->groups.size()));
         for (unsigned i = 0; i < out.size(); ++i) {
           auto& group = listed->groups[i];

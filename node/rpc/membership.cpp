@@ -2,6 +2,7 @@
 
 #include "api/groups.hpp"
 #include "api/operator_requests.hpp"
+#include "node/rpc/call_rights.hpp"
 #include "node/rpc/coordinator_route.hpp"
 #include "node/rpc/relayed_membership.hpp"
 #include "node/rpc/requests.hpp"
@@ -45,12 +46,13 @@ api::caller member_caller(api::caller sender, const join_group_request& request)
   return sender;
 }
 
-class membership final : public wire::GroupMembership::Server, private kj::TaskSet::ErrorHandler {
+class membership final : public guarded_server<wire::GroupMembership>, private kj::TaskSet::ErrorHandler {
 public:
   membership(std::shared_ptr<rpc_caller> caller, join_group_request asked,
              wire::GroupListener::Client listener, rpc_caller::place place)
-      : caller_(std::move(caller)), place_(std::move(place)), group_(asked.group),
-        listener_(kj::mv(listener)), to_(caller_->to.for_member(member_caller(caller_->to.who(), asked))),
+      : guarded_server(*caller, asked.group), caller_(std::move(caller)), place_(std::move(place)),
+        group_(asked.group), listener_(kj::mv(listener)),
+        to_(caller_->to.for_member(member_caller(caller_->to.who(), asked))),
         member_(options(asked), std::move(asked.topics), std::move(asked.held), asked.epoch, now()),
         told_(kj::READY_NOW), committed_(kj::Promise<void>{kj::READY_NOW}.fork()), tasks_(*this) {
     to_->host_native_member([&loop = to_->loop(), weak = std::weak_ptr{this_}] {

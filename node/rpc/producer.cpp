@@ -1,5 +1,6 @@
 #include "node/rpc/producer.hpp"
 
+#include "node/rpc/call_rights.hpp"
 #include "node/rpc/pending_outcomes.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
@@ -29,9 +30,10 @@ struct produce_kind {
   }
 };
 
-class producer final : public wire::Producer::Server {
+class producer final : public guarded_server<wire::Producer> {
 public:
-  producer(std::shared_ptr<rpc_caller> caller, producer_id id) : caller_(std::move(caller)), id_(id) {}
+  producer(std::shared_ptr<rpc_caller> caller, producer_id id)
+      : guarded_server(*caller), caller_(std::move(caller)), id_(id) {}
 
   kj::Promise<void> produce(ProduceContext context) override {
     auto asked = read_produce_request(context.getParams().getRequest());
@@ -97,8 +99,11 @@ private:
   }
 
   outcome send(api::produce_request request) {
-    if (auto leader = caller_->leader_elsewhere(request.to.topic, request.to.index))
+    if (auto leader = caller_->leader_elsewhere(request.to.topic, request.to.index)) {
+      if (auto allowed = caller_->to.permit_batch(request); !allowed)
+        return result<produced>{allowed.error()};
       return forward(leader, std::move(request));
+    }
     return caller_->to.produce(std::move(request));
   }
 

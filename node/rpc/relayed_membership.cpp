@@ -1,5 +1,7 @@
 #include "node/rpc/relayed_membership.hpp"
 
+#include "node/rpc/call_rights.hpp"
+#include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 
 namespace pessoa::node {
@@ -9,12 +11,13 @@ namespace {
 // The coordinator's node holds a commit for up to 30 s during a rebalance.
 constexpr duration commit_timeout = std::chrono::seconds{30} + relay_margin;
 
-class relayed_membership final : public wire::GroupMembership::Server {
+class relayed_membership final : public guarded_server<wire::GroupMembership> {
 public:
   relayed_membership(std::shared_ptr<rpc_caller> caller, std::shared_ptr<other_node> coordinator,
-                     wire::GroupMembership::Client remote, wire::GroupListener::Client listener)
-      : caller_(std::move(caller)), coordinator_(std::move(coordinator)), remote_(kj::mv(remote)),
-        listener_(kj::mv(listener)),
+                     wire::GroupMembership::Client remote, wire::GroupListener::Client listener,
+                     std::string group)
+      : guarded_server(*caller, std::move(group)), caller_(std::move(caller)),
+        coordinator_(std::move(coordinator)), remote_(kj::mv(remote)), listener_(kj::mv(listener)),
         watching_(coordinator_->when_broken().then([this] { end(); }).eagerlyEvaluate(nullptr)) {}
 
   kj::Promise<void> heartbeat(HeartbeatContext context) override {
@@ -93,8 +96,9 @@ kj::Promise<void> relay_join(const std::shared_ptr<rpc_caller>& caller,
                        [](wire::Session::JoinGroupResults::Reader answer) { return answer.getMembership(); })
       .then([caller, coordinator, context](result<remote> joined) mutable {
         if (!joined) return refuse(context, joined.error());
-        context.getResults().setMembership(kj::heap<relayed_membership>(caller, coordinator, kj::mv(*joined),
-                                                                        context.getParams().getListener()));
+        context.getResults().setMembership(kj::heap<relayed_membership>(
+            caller, coordinator, kj::mv(*joined), context.getParams().getListener(),
+            text_of(context.getParams().getRequest().getGroup())));
       });
 }
 

@@ -137,8 +137,10 @@ result<hello> read_hello(wire::Hello::Reader in) {
   auto client = in.getClientId();
   if (client.size() > client_id_bytes_max)
     return error{ec::invalid_argument, "the client id has more than 249 bytes"};
-  if (!in.getCredentials().isNone())
-    return error{ec::denied, "this node does not support credentials: connect without them"};
+  const auto credentials = in.getCredentials();
+  if (!credentials.isNone() && !credentials.isPassword() && !credentials.isSasl())
+    return error{ec::denied,
+                 "this node does not support such credentials: log in with a password or a certificate"};
   hello out;
   out.client_id = text_of(client);
   out.follows_leaders = in.getFollowsLeaders();

@@ -35,7 +35,7 @@ struct hello {
   bool follows_leaders = false;
   bool relayed = false; // by another node
 };
-// Errors: unsupported_version, invalid_argument, denied (no credentials are known here).
+// Errors: unsupported_version, invalid_argument, denied (credentials of an unknown kind).
 result<hello> read_hello(wire::Hello::Reader in);
 
 struct metadata_request {

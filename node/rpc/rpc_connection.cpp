@@ -47,6 +47,7 @@ rpc_connection::rpc_connection(stream_arrival arrival, const rpc_connection_opti
                                     });
   network_ =
       kj::heap<capnp::TwoPartyVatNetwork>(*filter_, capnp::rpc::twoparty::Side::SERVER, rpc_reader_options());
+  context_->origin_ = kj::mv(arrival.accepted);
   context_->connection_ = this;
   KJ_ON_SCOPE_FAILURE(context_->connection_ = nullptr); // the factory threw
   rpc_ = kj::heap(capnp::makeRpcServer(*network_, factory(context_)));

@@ -37,6 +37,7 @@ public:
 
   [[nodiscard]] uint64_t id() const { return id_; }               // of this process, never used again
   [[nodiscard]] const std::string& peer() const { return peer_; } // "127.0.0.1:53122"
+  [[nodiscard]] const acceptor::connection& origin() const { return origin_; } // without its stream
   [[nodiscard]] io_loop& loop() const { return loop_; }
   // The budget for memory that requests keep beyond their message; its parent is the node's.
   [[nodiscard]] const std::shared_ptr<byte_budget>& budget() const { return budget_; }
@@ -56,6 +57,7 @@ private:
   const std::string peer_;
   io_loop& loop_;
   const std::shared_ptr<byte_budget> budget_;
+  acceptor::connection origin_;
   rpc_connection* connection_ = nullptr;
 };
 

@@ -69,6 +69,7 @@ std::unique_ptr<rpc_listener> rpc_listener::start(std::shared_ptr<listening_sock
   stream_listener_options streams;
   streams.connections = options.connections;
   streams.sweep_interval = std::min(sweep_interval_max, options.connection.slow_reader_deadline / 4);
+  streams.security = options.security;
   streams.farewell = options.connection.farewell;
   auto rpc = std::make_shared<protocol>(options, std::move(node_budget), std::move(factory));
   auto started = stream_listener::start(std::move(socket), std::move(loops), rpc, streams,

@@ -16,6 +16,7 @@ struct rpc_listener_options {
   connection_limits connections;
   rpc_connection_options connection;
   size_t before_login_bytes = 32u << 20; // of all connections together that have not logged in yet
+  listener_security security = {};
 };
 
 // Called on the loops, side by side; must be quick. Peers choose how often: a log wants a rate limit.

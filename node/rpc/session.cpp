@@ -1,23 +1,25 @@
 #include "node/rpc/session.hpp"
 
 #include "node/rpc/admin.hpp"
+#include "node/rpc/call_rights.hpp"
 #include "node/rpc/consumer.hpp"
 #include "node/rpc/membership.hpp"
 #include "node/rpc/producer.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/transactions.hpp"
 #include "node/rpc/translate.hpp"
+#include "schema/internal_topics.hpp"
 
 namespace pessoa::node {
 
 namespace {
 
-constexpr uint16_t protocol_version = 1;
 constexpr size_t reason_bytes_max = 320; // of an unknown topic's error: a request may name thousands
 
-class session final : public wire::Session::Server {
+class session final : public guarded_server<wire::Session> {
 public:
-  explicit session(std::shared_ptr<rpc_caller> caller) : caller_(std::move(caller)) {}
+  explicit session(std::shared_ptr<rpc_caller> caller)
+      : guarded_server(*caller), caller_(std::move(caller)) {}
 
   kj::Promise<void> admin(AdminContext context) override {
     context.getResults().setAdmin(make_admin(caller_));
@@ -29,6 +31,7 @@ public:
       context.getResults().setProducer(make_producer(caller_, no_producer));
       return kj::READY_NOW;
     }
+    if (auto allowed = caller_->to.permit_producer_id(); !allowed) return fail(context, allowed.error());
     return caller_->to.new_producer_id().then([this, context](result<producer_id> id) mutable {
       auto out = context.getResults();
       if (!id) return wire::write_error(id.error(), out.initError());
@@ -90,7 +93,8 @@ private:
       // Checks the size of the answer before anything is created.
       if (auto found = look_up(*asked, *routes))
         for (auto& topic : found->topics)
-          if (topic.route == nullptr && check_topic_name(*topic.name)) missing.insert(*topic.name);
+          if (topic.route == nullptr && check_topic_name(*topic.name) && is_visible(*topic.name))
+            missing.insert(*topic.name);
     }
     if (missing.empty()) {
       answer_metadata(context, *asked, {});
@@ -126,7 +130,16 @@ private:
     }
   }
 
-  static error why_missing(const std::string& name, const api::creation_errors& not_created) {
+  [[nodiscard]] bool is_visible(const std::string& name) const {
+    return caller_->to.may(access_operation::describe, resource_kind::topic, name);
+  }
+
+  [[nodiscard]] error why_missing(const std::string& name, const api::creation_errors& not_created) const {
+    if (auto allowed = is_internal_topic(name)
+                           ? result<void>{}
+                           : caller_->to.permit(access_operation::describe, resource_kind::topic, name);
+        !allowed)
+      return allowed.error();
     if (auto valid = check_topic_name(name); !valid) return valid.error();
     if (auto found = not_created.find(name); found != not_created.end()) return found->second;
     return {ec::unknown_topic, "there is no topic " + pessoa::quoted(name)};
@@ -141,13 +154,19 @@ private:
     bool more = false; // behind the last one, for a client that takes parts
   };
   // A small request can ask for a large answer (one name, many times): the size is known before a byte of it is made.
-  static result<looked_up> look_up(const metadata_request& asked, const actors::routing_snapshot& routes) {
+  [[nodiscard]] result<looked_up> look_up(const metadata_request& asked,
+                                          const actors::routing_snapshot& routes) const {
     constexpr size_t unknown_bytes = 384 + reason_bytes_max;         // with its error and the hint
     constexpr size_t bytes_max = rpc_message_bytes_max - (1u << 20); // the rest is for the nodes
     constexpr size_t part_bytes = 256u << 10; // made at once, on a thread that others wait for
     looked_up out;
     size_t bytes = 0;
     auto add = [&](entry next) -> result<void> {
+      if (next.route != nullptr && !is_visible(next.route->name)) {
+        if (next.name == nullptr) return {};
+        // Clients find coordinators as the leaders of internal topics.
+        if (!is_internal_topic(*next.name)) next.route = nullptr;
+      }
       bytes += next.route != nullptr ? wire_bytes(*next.route) : unknown_bytes + next.name->size();
       if (bytes > bytes_max)
         return error{ec::message_too_large, "the metadata asked for takes more than "
@@ -178,52 +197,10 @@ private:
   std::shared_ptr<rpc_caller> caller_;
 };
 
-class bootstrap final : public wire::Bootstrap::Server {
-public:
-  explicit bootstrap(std::shared_ptr<rpc_caller> caller) : caller_(std::move(caller)) {}
-
-  kj::Promise<void> login(LoginContext context) override {
-    auto out = context.getResults();
-    auto hello = check(context.getParams().getHello());
-    if (!hello) {
-      caller_->to.log().info("rpc",
-                             caller_->connection->peer() + " was refused: " + to_string(hello.error()));
-      wire::write_error(hello.error(), out.initError());
-      return kj::READY_NOW;
-    }
-    caller_->to.identify(hello->relayed ? api::client_protocol::relay : api::client_protocol::rpc,
-                         hello->client_id);
-    caller_->follows_leaders = hello->follows_leaders;
-    caller_->connection->set_logged_in();
-    auto routes = caller_->to.routes();
-    auto welcome = out.initWelcome();
-    welcome.setProtocol(protocol_version);
-    wire::write(caller_->node.cluster, welcome.initClusterId());
-    welcome.setNodeId(caller_->to.self().value());
-    welcome.setVersion(text(caller_->node.version));
-    welcome.setMessageBytesMax(static_cast<uint32_t>(rpc_request_bytes_max));
-    welcome.setMetadataIndex(routes->index.value());
-    welcome.setManyPartitions(true);
-    out.setSession(kj::heap<session>(caller_));
-    return kj::READY_NOW;
-  }
-
-private:
-  result<hello> check(wire::Hello::Reader in) const {
-    PESSOA_TRY(auto said, read_hello(in));
-    if (said.cluster && *said.cluster != caller_->node.cluster)
-      return error{ec::wrong_cluster, "this node belongs to cluster " + to_string(caller_->node.cluster)
-                                          + ", not to " + to_string(*said.cluster)};
-    return said;
-  }
-
-  std::shared_ptr<rpc_caller> caller_;
-};
-
 } // namespace
 
-wire::Bootstrap::Client make_bootstrap(std::shared_ptr<rpc_caller> caller) {
-  return kj::heap<bootstrap>(std::move(caller));
+wire::Session::Client make_session(std::shared_ptr<rpc_caller> caller) {
+  return kj::heap<session>(std::move(caller));
 }
 
 } // namespace pessoa::node

@@ -8,5 +8,7 @@
 namespace pessoa::node {
 
 wire::Bootstrap::Client make_bootstrap(std::shared_ptr<rpc_caller> caller);
+// For a caller that has logged in.
+wire::Session::Client make_session(std::shared_ptr<rpc_caller> caller);
 
 } // namespace pessoa::node

@@ -38,8 +38,9 @@ result<std::string> parse_listener_name(std::string_view text) {
     return error{ec::invalid_argument, "the listener 'default' is set with kafka-listen"};
   // Kafka's users would take a listener of such a name for a secured one.
   if (name == "ssl" || name == "sasl_ssl" || name == "sasl_plaintext")
-    return error{ec::invalid_argument,
-                 quoted(text) + " names a security protocol, and only PLAINTEXT is supported"};
+    return error{ec::invalid_argument, quoted(text)
+                                           + " names a security protocol: choose another name, and set "
+                                             "?security= to PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"};
   return name;
 }
 
@@ -53,8 +54,17 @@ result<void> apply_listener_option(named_listener& listener, std::string_view op
   if (key != "security")
     return error{ec::invalid_argument,
                  "unknown option " + quoted(key) + "; there are advertise and security"};
-  if (lower_case(value) == "plaintext") return {};
-  return error{ec::invalid_argument, "security=" + quoted(value) + " is not supported: only PLAINTEXT is"};
+  using enum listener_protocol;
+  for (const auto& [name, protocol] : {std::pair{"plaintext", plaintext},
+                                       {"ssl", ssl},
+                                       {"sasl_plaintext", sasl_plaintext},
+                                       {"sasl_ssl", sasl_ssl}}) {
+    if (lower_case(value) != name) continue;
+    listener.security = protocol;
+    return {};
+  }
+  return error{ec::invalid_argument,
+               "security=" + quoted(value) + " is not one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"};
 }
 
 result<named_listener> parse_listener_url(std::string_view url) {

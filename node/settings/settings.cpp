@@ -136,7 +136,8 @@ const std::vector<row>& rows() {
        set_address_or_off<&s::kafka_listen>},
       {{"kafka-advertise", "host[:port]", "", "", "The address that Kafka clients use, if it differs."},
        set_advertised<&s::kafka_advertise>},
-      {{"kafka-listeners", "name://host:port list", "each with an optional ?advertise=host[:port]", "",
+      {{"kafka-listeners", "name://host:port list",
+        "each with optional ?advertise=host[:port]&security=protocol", "",
         "More listeners for Kafka clients. A client gets the addresses of the listener that it reached."},
        set_kafka_listeners},
       {{"kafka-api-max", "api=version list", "or api=off", "",
@@ -147,6 +148,18 @@ const std::vector<row>& rows() {
        set_address_or_off<&s::http_listen>},
       {{"http-advertise", "host[:port]", "", "", "The address for health and metrics, if it differs."},
        set_advertised<&s::http_advertise>},
+      {{"secret-file", "path", "", "",
+        "The cluster's secret, which turns on TLS, login and access rules. A founding node writes it if it "
+        "is missing."},
+       set_text<&s::secret_file>},
+      {{"tls-cert", "path", "", "",
+        "A certificate chain in PEM that clients are shown instead of the node's own."},
+       set_text<&s::tls_certificate>},
+      {{"tls-key", "path", "", "", "The private key of tls-cert, in PEM."}, set_text<&s::tls_key>},
+      {{"tls-client-ca", "path", "", "", "Authorities in PEM whose certificates log clients in."},
+       set_text<&s::tls_client_authorities>},
+      {{"metrics-open", "switch", "", "off", "Whether a secured node serves /metrics without TLS and login."},
+       set_switch<&s::metrics_open>},
       {{"rack", "text", "", "", "The rack of this node; replicas of a partition are spread over racks."},
        set_text<&s::rack>},
       {{"log-level", "word", "error, warning, info, debug", "info", "How much is logged to stderr."},
@@ -304,7 +317,8 @@ error unknown_key(std::string_view source, std::string_view key) {
 
 // Variables of the command line and of `dev run`, which a node may see and need not know.
 bool belongs_to_others(std::string_view name) {
-  for (auto known : {"PESSOA_BOOTSTRAP", "PESSOA_PROFILE", "PESSOA_HTTP", "PESSOA_CONFIG", "PESSOA_OUTPUT"})
+  for (auto known : {"PESSOA_BOOTSTRAP", "PESSOA_PROFILE", "PESSOA_HTTP", "PESSOA_CONFIG", "PESSOA_OUTPUT",
+                     "PESSOA_SECRET", "PESSOA_CLIENT_SETTINGS"})
     if (name == known) return true;
   return false;
 }
@@ -363,6 +377,21 @@ result<void> apply_file(loaded_settings& loaded, const std::string& path) {
   return {};
 }
 
+result<void> check_security(const node_settings& given) {
+  if (!given.secret.empty() && !given.secret_file.empty())
+    return {ec::invalid_argument, "both PESSOA_SECRET and secret-file are set: give one of them"};
+  if (given.tls_certificate.empty() != given.tls_key.empty())
+    return {ec::invalid_argument, "tls-cert and tls-key go together: set both"};
+  if (given.is_secured()) return {};
+  if (!given.tls_certificate.empty() || !given.tls_client_authorities.empty())
+    return {ec::invalid_argument, "TLS needs the cluster's secret: set secret-file"};
+  for (const auto& listener : given.kafka_listeners)
+    if (listener.security > listener_protocol::plaintext)
+      return {ec::invalid_argument, "kafka-listeners " + pessoa::quoted(listener.name)
+                                        + ": without secret-file only PLAINTEXT is supported"};
+  return {};
+}
+
 } // namespace
 
 const std::vector<setting_info>& setting_table() {
@@ -398,6 +427,16 @@ result<loaded_settings> load_settings(const settings_sources& sources) {
     PESSOA_CHECK(apply(loaded, *r, flag.second, "--" + flag.first));
   }
   auto& out = loaded.settings;
+  if (auto found = sources.environment.find("PESSOA_SECRET"); found != sources.environment.end()) {
+    if (found->second.empty())
+      return error{ec::invalid_argument,
+                   "PESSOA_SECRET is empty: give the secret, or unset the variable for an open cluster"};
+    out.secret = found->second;
+  }
+  if (loaded.given.contains("secret-file") && out.secret_file.empty())
+    return error{ec::invalid_argument,
+                 "secret-file is empty: name a file, or leave the setting out for an open cluster"};
+  PESSOA_CHECK(check_security(out));
   auto by_default = [&](const char* name) { return loaded.origin[name] == "default"; };
   if (by_default("listen")) out.listen.host = out.host;
   if (by_default("peer-listen")) out.peer_listen.host = out.host;

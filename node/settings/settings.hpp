@@ -18,11 +18,15 @@
 
 namespace pessoa::node {
 
+// Kafka's security protocols. `of_cluster`: SASL_SSL with a secret, else PLAINTEXT.
+enum class listener_protocol : uint8_t { of_cluster, plaintext, ssl, sasl_plaintext, sasl_ssl };
+
 // A listener for Kafka's clients beside the default one.
 struct named_listener {
   std::string name; // in lower case
   host_port listen;
   host_port advertise; // as node_settings::kafka_advertise
+  listener_protocol security = listener_protocol::of_cluster;
   friend bool operator==(const named_listener&, const named_listener&) = default;
 };
 
@@ -61,6 +65,13 @@ struct node_settings {
   uint32_t workers = 0;                       // threads that run actors; 0: one per core
   uint32_t network_threads = 0;               // 0: one per two cores, at least one
   uint32_t io_threads = 4;                    // threads that may block on the disk
+
+  // -- security ---
+  std::string secret_file;
+  std::string secret; // PESSOA_SECRET, which is no setting: it is never printed
+  std::string tls_certificate, tls_key, tls_client_authorities; // paths
+  bool metrics_open = false;
+  [[nodiscard]] bool is_secured() const { return !secret_file.empty() || !secret.empty(); }
 
   // -- connections ---
   uint32_t connections_max = 10'000; // of one listener; further ones are closed at once

@@ -14,6 +14,9 @@ namespace {
 // Refusals that may be written at a time on one loop; above it connections are closed without one.
 constexpr size_t farewells_max = 256;
 
+// A handshake takes a millisecond of the loop, which also carries heartbeats.
+constexpr kj::Duration handshake_spacing = 2 * kj::MILLISECONDS;
+
 kj::Duration to_kj(duration d) { return d.count() * kj::NANOSECONDS; }
 
 error as_error(const kj::Exception& e) { return {ec::internal, std::string{e.getDescription().cStr()}}; }
@@ -86,6 +89,7 @@ private:
     kj::Own<acceptor> from;
     std::map<uint64_t, stream_connection*> open; // by id
     size_t farewells = 0;
+    kj::TimePoint next_handshake = kj::origin<kj::TimePoint>();
     kj::Promise<void> accepting = nullptr, sweeping = nullptr, ending = nullptr;
     bool sweeps = false;
     kj::TaskSet tasks; // the connections
@@ -116,19 +120,61 @@ private:
   }
 
   void take(acceptor::connection accepted) {
+    auto slot = state_->caps.enter(accepted.peer);
+    if (!state_->options.security.transport)
+      return slot ? open(kj::mv(accepted), std::move(*slot)) : turn_away(kj::mv(accepted), slot.error());
+    // A client in its handshake could not read the reason.
+    if (!slot) return refused(accepted.peer, slot.error());
+    room_->tasks.add(secure(kj::mv(accepted), std::move(*slot)));
+  }
+
+  kj::Promise<void> secure(acceptor::connection accepted, std::unique_ptr<connection_caps::slot> slot) {
     auto peer = accepted.peer;
-    auto slot = state_->caps.enter(peer);
-    if (!slot) {
-      refused(peer, slot.error());
-      if (room_->farewells >= farewells_max) return;
-      ++room_->farewells;
-      auto counted = kj::defer([r = room_.get()] { --r->farewells; });
-      auto farewell = kj::evalNow(
-          [&] { return state_->protocol->turn_away(kj::mv(accepted.stream), loop_, slot.error()); });
-      room_->tasks.add(farewell.catch_([](kj::Exception&&) {}).attach(kj::mv(counted)));
-      return;
-    }
-    KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { admit(kj::mv(accepted), std::move(*slot)); }))
+    const auto turn = std::max(room_->next_handshake, loop_.timer().now());
+    room_->next_handshake = turn + handshake_spacing;
+    auto shaken = loop_.timer().atTime(turn).then([this, accepted = kj::mv(accepted)]() mutable {
+      return state_->options.security.transport->accept(kj::mv(accepted));
+    });
+    return loop_.timer()
+        .timeoutAfter(to_kj(secured_login_deadline), kj::mv(shaken))
+        .then(
+            [this, slot = std::move(slot)](acceptor::connection known) mutable {
+              if (const auto admitted = check_admission(known); !admitted)
+                return turn_away(kj::mv(known), admitted.error());
+              if (room_->from) open(kj::mv(known), std::move(slot));
+            },
+            [this, peer = std::move(peer)](const kj::Exception& e) {
+              if (e.getType() == kj::Exception::Type::OVERLOADED)
+                refused(peer, {ec::timed_out, "no TLS handshake within 10 s"});
+              if (e.getType() == kj::Exception::Type::FAILED)
+                refused(peer, {ec::denied, e.getDescription().cStr()});
+            });
+  }
+
+  [[nodiscard]] result<void> check_admission(const acceptor::connection& known) const {
+    using enum listener_security::admission;
+    const auto admits = state_->options.security.admits;
+    if (admits == secret_holders && !known.holds_secret)
+      return {ec::denied, "this cluster is secured: a node needs its secret (--secret-file)"};
+    if (admits == encrypted && !known.encrypted)
+      return {ec::denied, "this cluster is secured: connect with TLS and a user's settings "
+                          "(--client-settings), or with its secret (--secret-file)"};
+    return {};
+  }
+
+  void turn_away(acceptor::connection accepted, const error& why) {
+    refused(accepted.peer, why);
+    if (room_->farewells >= farewells_max) return;
+    ++room_->farewells;
+    auto counted = kj::defer([r = room_.get()] { --r->farewells; });
+    auto farewell =
+        kj::evalNow([&] { return state_->protocol->turn_away(kj::mv(accepted.stream), loop_, why); });
+    room_->tasks.add(farewell.catch_([](kj::Exception&&) {}).attach(kj::mv(counted)));
+  }
+
+  void open(acceptor::connection accepted, std::unique_ptr<connection_caps::slot> slot) {
+    auto peer = accepted.peer;
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { admit(kj::mv(accepted), std::move(slot)); }))
       failed(peer, *e);
     sweep_if_needed();
   }

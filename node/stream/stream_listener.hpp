@@ -7,6 +7,7 @@
 #pragma once
 
 #include "node/stream/connection_caps.hpp"
+#include "node/stream/listener_security.hpp"
 #include "node/stream/stream_traffic.hpp"
 #include "schema/seams/io_loop.hpp"
 
@@ -55,6 +56,7 @@ struct stream_listener_options {
   connection_limits connections;
   duration sweep_interval = std::chrono::seconds{2};
   duration farewell = std::chrono::seconds{2}; // how long connections have when the listener stops
+  listener_security security = {};
 };
 
 // Called on the loops, side by side; must be quick. Peers choose how often: a log wants a rate limit.

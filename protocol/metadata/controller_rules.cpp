@@ -60,6 +60,11 @@ struct decider {
     return of(drain_node(request, image, view.quorum, view.wall));
   }
   decision operator()(const remove_nodes_request& request) const { return of(remove_nodes(request, image)); }
+  decision operator()(const access_changed& change) const {
+    auto checked = check_level(feature_level_2, "users and access rules can be stored", image);
+    if (checked) checked = image.access()->check(change);
+    return checked ? decision{{change}, {}, {}} : decision{{}, {}, checked.error()};
+  }
   decision operator()(const describe_controller_request&) const {
     decision out;
     out.outcome.quorum = view.quorum;

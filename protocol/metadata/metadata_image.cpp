@@ -168,6 +168,13 @@ result<void> metadata_image::take(const moves_configured& r, metadata_index) {
   return {};
 }
 
+result<void> metadata_image::take(const access_changed& r, metadata_index) {
+  auto next = std::make_shared<access_state>(*access_);
+  next->apply(r);
+  access_ = std::move(next);
+  return {};
+}
+
 result<void> metadata_image::take(const topic_replicas_changed& r, metadata_index) {
   auto found = topics_.find(r.topic);
   if (found == topics_.end()) return wrong("topic ", r.topic, " gets replicas and does not exist");
@@ -542,6 +549,14 @@ uint64_t metadata_image::digest() const {
     out.add(recovery_.acknowledged ? 1 : 0);
   }
   if (!removed_nodes_.empty()) out.add(removed_nodes_);
+  for (auto& [name, account] : access_->users) {
+    out.add(name);
+    out.add(account.admin ? 1 : 0);
+    for (auto& verifier : account.verifiers)
+      out.add(verifier.salt);
+  }
+  for (auto& rule : access_->rules)
+    out.add(to_string(rule));
   if (move_settings_ != moves_configured{}) {
     out.add(move_settings_.paused ? 1 : 0);
     out.add(static_cast<int64_t>(move_settings_.bytes_per_second));

@@ -9,6 +9,7 @@
 // docs/protocols/metadata.md.
 #pragma once
 
+#include "protocol/access/access_state.hpp"
 #include "protocol/metadata/term_history.hpp"
 #include "schema/base/result.hpp"
 #include "schema/records/metadata_records.hpp"
@@ -126,6 +127,8 @@ public:
   // By `pessoa node remove`; those that a recovery gave up are in recovery().
   [[nodiscard]] const std::vector<node_id>& removed_nodes() const { return removed_nodes_; }
   [[nodiscard]] const moves_configured& move_settings() const { return move_settings_; }
+  // Another object after each change; never null.
+  [[nodiscard]] const std::shared_ptr<const access_state>& access() const { return access_; }
   // Not acknowledged yet; at most losses_max.
   [[nodiscard]] const std::vector<records_lost>& losses() const { return losses_; }
   static constexpr size_t losses_max = 1000;
@@ -172,6 +175,7 @@ private:
   result<void> take(const topic_replicas_changed& r, metadata_index index);
   result<void> take(const node_removed& r, metadata_index index);
   result<void> take(const moves_configured& r, metadata_index index);
+  result<void> take(const access_changed& r, metadata_index index);
   result<node_state*> present_life(node_id node, incarnation life);
   void count(const std::vector<partition_state>& partitions, bool come);
   void remember_deleted(const topic_id& id);
@@ -195,6 +199,7 @@ private:
   cluster_recovered recovery_;
   std::vector<node_id> removed_nodes_;
   moves_configured move_settings_;
+  std::shared_ptr<const access_state> access_ = std::make_shared<access_state>();
   std::vector<records_lost> losses_;
   term_history history_;
   std::map<node_id, node_state> nodes_;

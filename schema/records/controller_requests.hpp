@@ -192,7 +192,7 @@ using controller_request =
                  replica_failed_request, leave_request, acknowledge_recovery_request, mark_disk_request,
                  mark_diverged_request, record_loss_request, move_partition_request, configure_moves_request,
                  elect_leader_request, check_stop_request, drain_node_request, remove_nodes_request,
-                 describe_controller_request>;
+                 describe_controller_request, access_changed>;
 
 // How far a node has stored the metadata log.
 struct quorum_member {

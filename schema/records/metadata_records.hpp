@@ -4,6 +4,7 @@
 // On disk and on the wire they are metadata.capnp messages; schema/wire/metadata_codec translates.
 #pragma once
 
+#include "schema/access/access_records.hpp"
 #include "schema/ids.hpp"
 
 #include <map>
@@ -232,6 +233,6 @@ using metadata_record =
                  partitions_added, partition_changed, producer_ids_allocated, feature_level_raised,
                  term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
                  node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
-                 moves_configured, topic_restored>;
+                 moves_configured, topic_restored, access_changed>;
 
 } // namespace pessoa

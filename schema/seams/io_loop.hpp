@@ -34,6 +34,10 @@ public:
     kj::Own<kj::AsyncIoStream> stream;
     std::string peer;  // "127.0.0.1:53122", for logs
     std::string local; // the address of ours that the peer reached; never a wildcard
+    // Set by schema/seams/transport_security.hpp.
+    bool encrypted = false;
+    bool holds_secret = false; // the cluster's
+    std::string subject = {};  // of a client's certificate, as in RFC 2253
   };
   // The next connection. Rejects only when the acceptor cannot go on (never for one bad connection; running out of file
   // descriptors is waited out).

@@ -21,7 +21,14 @@ struct Error {
 }
 
 interface Bootstrap {
-  login @0 (hello :Hello) -> (session :Session, welcome :Welcome, error :Error);
+  # With `sasl` credentials the answer has the server's `challenge`, and `next` until the login is complete. On a secured cluster a
+  # connection logs in once.
+  login @0 (hello :Hello) -> (session :Session, welcome :Welcome, error :Error, challenge :Data, next :Login);
+}
+
+# For one call.
+interface Login {
+  step @0 (message :Data) -> (session :Session, welcome :Welcome, error :Error, challenge :Data, next :Login);
 }
 
 struct Hello {
@@ -29,10 +36,18 @@ struct Hello {
   clientId @1 :Text;             # for logs and quotas; at most 249 bytes
   software @2 :Text;             # "pessoa-cpp 0.1.0"
   clusterId @3 :Uuid;            # when given: refuse the login if this node belongs to another cluster
-  credentials :union { none @4 :Void; token @5 :Text; }
+  credentials :union {
+    none @4 :Void;               # an open cluster, or a certificate
+    token @5 :Text;              # not supported
+    password @8 :Password;       # over TLS only
+    sasl @9 :Sasl;
+  }
   followsLeaders @6 :Bool;       # goes to the node that leads a partition: another one answers not_leader instead of asking it
   relayed @7 :Bool;              # a node that speaks for its client: it is answered for this node alone
 }
+
+struct Password { user @0 :Text; password @1 :Text; }
+struct Sasl { mechanism @0 :Text; message @1 :Data; } # SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN
 
 struct Welcome {
   protocol @0 :UInt16;
@@ -367,6 +382,34 @@ interface Admin {
   describeTransaction @29 (transactionalId :Text) -> (transaction :TransactionInfo, error :Error);
   # Aborts the open transaction as its timeout would. not_found: there is none.
   abortTransaction @30 (transactionalId :Text) -> (error :Error);
+  # All users and access rules of a secured cluster; of the verifiers, only the iterations. `authorities`: what a client must
+  # trust, in PEM; empty if the nodes show the operator's certificate.
+  access @31 () -> (all :AccessChange, authorities :Text, error :Error);
+  changeAccess @32 (change :AccessChange) -> (index :Int64, error :Error);
+  # The decision for a principal at an address, and a sentence that names the deciding rule. `question.deny` is not read.
+  checkAccess @33 (question :AccessRule) -> (allowed :Bool, reason :Text, error :Error);
+}
+
+# One atomic change. Rules are removed first.
+struct AccessChange { users @0 :List(UserChange); added @1 :List(AccessRule); removed @2 :List(AccessRule); }
+struct UserChange {
+  name @0 :Text;
+  action @1 :Action;
+  admin @2 :Int8 = -1;           # 0 or 1; -1: as it is
+  sha256 @3 :ScramVerifier;      # left out: as it is; with 0 iterations: removed
+  sha512 @4 :ScramVerifier;
+  enum Action { put @0; create @1; alter @2; remove @3; } # put: whether the user exists or not
+}
+struct ScramVerifier { salt @0 :Data; iterations @1 :Int32; storedKey @2 :Data; serverKey @3 :Data; }
+struct AccessRule {
+  principal @0 :Text;            # "User:app", or "User:*"
+  resource @1 :Text;             # topic, group, cluster, transactional-id
+  name @2 :Text;                 # "*": every name; of the cluster, "kafka-cluster"
+  prefixed @3 :Bool;
+  operation @4 :Text;            # all, read, write, create, delete, alter, describe, cluster-action, describe-configs, alter-configs,
+                                 # idempotent-write
+  deny @5 :Bool;
+  host @6 :Text = "*";           # an address, or a network such as 10.0.0.0/8
 }
 
 struct TransactionInfo {

@@ -32,6 +32,7 @@ struct MetadataRecord {
     nodeRemoved @20 :NodeRemoved;
     movesConfigured @21 :MovesConfigured;
     topicRestored @22 :Client.Uuid;
+    accessChanged @23 :Client.AccessChange;
   }
 }
 

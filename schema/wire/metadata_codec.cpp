@@ -1,6 +1,7 @@
 #include "schema/wire/metadata_codec.hpp"
 
 #include "schema/limits.hpp"
+#include "schema/wire/access_codec.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/metadata.capnp.h"
 
@@ -92,6 +93,7 @@ struct writer {
     fill_config(r.config, b);
     fill_assignments(r.partitions, b.initPartitions(static_cast<unsigned>(r.partitions.size())));
   }
+  void operator()(const access_changed& r) { write_access_change(r, out.initAccessChanged()); }
   void operator()(const topic_restored& r) { write(r.topic, out.initTopicRestored()); }
   void operator()(const topic_deleted& r) { write(r.topic, out.initTopicDeleted().initTopic()); }
   void operator()(const topic_config_changed& r) {
@@ -314,6 +316,10 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
     return read_node_registered(in.getNodeRegistered());
   case MetadataRecord::TOPIC_CREATED:
     return read_topic_created(in.getTopicCreated());
+  case MetadataRecord::ACCESS_CHANGED: {
+    PESSOA_TRY(auto change, read_access_change(in.getAccessChanged()));
+    return metadata_record{std::move(change)};
+  }
   case MetadataRecord::TOPIC_RESTORED:
     return metadata_record{topic_restored{read<topic_id>(in.getTopicRestored())}};
   case MetadataRecord::TOPIC_DELETED:

@@ -132,6 +132,7 @@ struct AskController {
     drainNode @18 :DrainNode;
     removeNodes @19 :RemoveNodes;
     describeController @20 :Void;
+    changeAccess @21 :Client.AccessChange;
   }
 }
 struct CreateTopic {

@@ -2,6 +2,7 @@
 #include "schema/wire/peer_codec.hpp"
 
 #include "schema/limits.hpp"
+#include "schema/wire/access_codec.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/metadata_codec.hpp"
 #include "schema/wire/peer.capnp.h"
@@ -185,6 +186,7 @@ struct request_writer {
     b.setCancel(cancel);
   }
   void operator()(const describe_controller_request&) { out.setDescribeController(); }
+  void operator()(const access_changed& r) { write_access_change(r, out.initChangeAccess()); }
 };
 
 struct message_writer {
@@ -488,6 +490,10 @@ result<controller_request> read_request(AskController::What::Reader in) {
     auto r = in.getRemoveNodes();
     PESSOA_TRY(auto nodes, read_node_ids(r.getNodes()));
     return controller_request{remove_nodes_request{std::move(nodes), r.getLowerReplicas(), r.getCancel()}};
+  }
+  case what::CHANGE_ACCESS: {
+    PESSOA_TRY(auto change, read_access_change(in.getChangeAccess()));
+    return controller_request{std::move(change)};
   }
   case what::DESCRIBE_CONTROLLER:
     return controller_request{describe_controller_request{}};

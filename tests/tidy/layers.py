@@ -62,16 +62,16 @@ def includes_kj(file: File) -> bool:
 
 
 def is_words_header(file: File) -> bool:
-    """schema's words: every header outside wire/ and the byte-stream seams, which carry Cap'n Proto and KJ.
+    """schema's words: every header outside wire/, tls/ and the byte-stream seams, which carry Cap'n Proto and KJ.
 
     A seam's *_posix.hpp that names KJ itself belongs to the byte streams too; no words header can reach it unseen,
     because what it reaches is checked.
     """
-    if file.folder != "schema" or not file.is_header or file.path.startswith("schema/wire/"):
+    if file.folder != "schema" or not file.is_header or file.path.startswith(("schema/wire/", "schema/tls/")):
         return False
     if file.path.startswith("schema/seams/"):
         name = file.path.rsplit("/", 1)[1]
-        return not ("network" in name or "io_loop" in name or name.endswith("_posix.hpp") and includes_kj(file))
+        return not (any(word in name for word in ("network", "io_loop", "transport")) or name.endswith("_posix.hpp") and includes_kj(file))
     return True
 
 

@@ -1,11 +1,10 @@
 #include "connect/connectors/s3/s3_client.hpp"
 
 #include "connect/connectors/chain_sink.hpp"
+#include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
 
-#include <fmt/format.h>
-#include <openssl/sha.h>
 #include <pugixml.hpp>
 
 #include <charconv>
@@ -13,12 +12,6 @@
 namespace pessoa::connect {
 
 namespace {
-
-std::string sha256_hex(std::string_view data) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  SHA256(as_bytes(data).data(), data.size(), digest.data());
-  return fmt::format("{:02x}", fmt::join(digest, ""));
-}
 
 // As listings encode keys: a plus is a space.
 std::string url_decode(std::string_view text) {
@@ -87,7 +80,8 @@ result<http_response> s3_client::send(const char* method, const std::string& key
     PESSOA_TRY(request.user, client_.reveal(*access_key_));
     PESSOA_TRY(request.password, client_.reveal(*secret_key_));
     request.aws_signature = "aws:amz:" + region_ + ":s3";
-    request.headers.emplace_back("x-amz-content-sha256", sha256_hex(body.value_or("")));
+    request.headers.emplace_back("x-amz-content-sha256",
+                                 to_hex(digest_of(digest_kind::sha256, body.value_or(""))));
   }
   if (session_token_) {
     PESSOA_TRY(auto token, client_.reveal(*session_token_));

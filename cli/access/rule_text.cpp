@@ -1,0 +1,18 @@
+#include "cli/access/rule_text.hpp"
+
+namespace pessoa::cli {
+
+std::string principal_named(const std::string& user) {
+  return user.starts_with("User:") ? user : "User:" + user;
+}
+
+access_rule rule_for(const std::string& user, access_operation operation, resource_kind kind,
+                     const std::string& pattern) {
+  const bool prefixed = pattern.size() > 1 && pattern.ends_with('*');
+  return {principal_named(user), kind, pattern.substr(0, pattern.size() - (prefixed ? 1 : 0)), prefixed,
+          operation};
+}
+
+std::string pattern_of(const access_rule& rule) { return rule.prefixed ? rule.name + '*' : rule.name; }
+
+} // namespace pessoa::cli

@@ -1,0 +1,15 @@
+// Access rules as people type them.
+#pragma once
+
+#include "schema/access/access_records.hpp"
+
+namespace pessoa::cli {
+
+// "app" is "User:app".
+std::string principal_named(const std::string& user);
+// "pay*" is a prefix, and "*" every name.
+access_rule rule_for(const std::string& user, access_operation operation, resource_kind kind,
+                     const std::string& pattern);
+std::string pattern_of(const access_rule& rule);
+
+} // namespace pessoa::cli

@@ -1,0 +1,43 @@
+#include "client/access_control.hpp"
+
+#include "client/call_admin.hpp"
+#include "schema/wire/access_codec.hpp"
+
+namespace pessoa::client {
+
+result<access_listing> access_control::list() const {
+  return call_admin<access_listing>(
+      *cluster_.internals(), "list users and rules", engine::repeat::always,
+      [](wire::Admin::Client& admin) { return admin.accessRequest(); },
+      [](engine& /*core*/, wire::Admin::AccessResults::Reader answer) -> result<access_listing> {
+        PESSOA_TRY(auto all, wire::read_access_change(answer.getAll()));
+        return access_listing{std::move(all.users), std::move(all.added), answer.getAuthorities().cStr()};
+      });
+}
+
+result<void> access_control::change(const access_changed& change) const {
+  const auto done = call_admin<bool>(
+      *cluster_.internals(), "change users and rules", engine::repeat::when_certain,
+      [change](wire::Admin::Client& admin) {
+        auto request = admin.changeAccessRequest();
+        wire::write_access_change(change, request.initChange());
+        return request;
+      },
+      [](engine& /*core*/, wire::Admin::ChangeAccessResults::Reader /*answer*/) { return true; });
+  return done ? result<void>{} : done.error();
+}
+
+result<access_verdict> access_control::check(const access_rule& question) const {
+  return call_admin<access_verdict>(
+      *cluster_.internals(), "check a right", engine::repeat::always,
+      [question](wire::Admin::Client& admin) {
+        auto request = admin.checkAccessRequest();
+        wire::write_rule(question, request.initQuestion());
+        return request;
+      },
+      [](engine& /*core*/, wire::Admin::CheckAccessResults::Reader answer) {
+        return access_verdict{answer.getAllowed(), answer.getReason().cStr()};
+      });
+}
+
+} // namespace pessoa::client

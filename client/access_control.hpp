@@ -1,0 +1,33 @@
+// The calls of `pessoa user` and `pessoa acl`. Not installed. All block. Errors: those of pessoa/admin.hpp, and denied.
+#pragma once
+
+#include "pessoa/cluster.hpp"
+#include "schema/access/access_records.hpp"
+
+namespace pessoa::client {
+
+struct access_listing {
+  std::vector<user_change> users; // of their verifiers, only the iterations
+  std::vector<access_rule> rules;
+  std::string authorities; // in PEM; empty if the nodes show the operator's certificate
+};
+
+struct access_verdict {
+  bool allowed = false;
+  std::string reason;
+};
+
+class access_control {
+public:
+  explicit access_control(cluster on) : cluster_(std::move(on)) {}
+
+  [[nodiscard]] result<access_listing> list() const;
+  [[nodiscard]] result<void> change(const access_changed& change) const;
+  // `question.host` is the caller's address.
+  [[nodiscard]] result<access_verdict> check(const access_rule& question) const;
+
+private:
+  cluster cluster_;
+};
+
+} // namespace pessoa::client

@@ -1,0 +1,50 @@
+#include "client/rpc/credentials.hpp"
+
+#include "schema/tls/tls_endpoint.hpp"
+
+namespace pessoa::client {
+
+namespace {
+
+// From the file of the first setting, else from the text of the second.
+result<tls::pem_text> pem_setting(const settings& given, const char* location, const char* text = nullptr) {
+  if (const auto path = given.get(location).value(); !path.empty()) {
+    PESSOA_TRY(auto read, tls::read_pem_file(path));
+    return read;
+  }
+  const auto inline_text = text != nullptr ? given.get(text).value() : "";
+  return inline_text.empty() ? tls::pem_text{} : tls::pem_text{text, inline_text};
+}
+
+} // namespace
+
+result<credentials> load_credentials(const settings& given) {
+  credentials out{nullptr, "", given.get("sasl.username").value(), given.get("sasl.password").value()};
+  const auto protocol = given.get("security.protocol").value();
+  tls::endpoint_settings endpoint;
+  PESSOA_TRY(const auto secret, pem_setting(given, "cluster.secret.file", "cluster.secret"));
+  PESSOA_TRY(endpoint.authorities, pem_setting(given, "ssl.ca.location", "ssl.ca.pem"));
+  PESSOA_TRY(endpoint.certificate, pem_setting(given, "ssl.certificate.location"));
+  PESSOA_TRY(endpoint.key, pem_setting(given, "ssl.key.location"));
+  const bool has_user = !out.user.empty() || !out.password.empty();
+  if (!secret.origin.empty()) {
+    if (has_user || !endpoint.certificate.origin.empty())
+      return {ec::invalid_config, "both the cluster's secret and a user are given: use one of them"};
+    PESSOA_TRY(endpoint.secret, cluster_secret::parse(secret.text, secret.origin));
+  } else if (protocol == "sasl_ssl") {
+    if (out.user.empty() || out.password.empty())
+      return {ec::invalid_config, "security.protocol=sasl_ssl needs sasl.username and sasl.password"};
+    out.mechanism = given.get("sasl.mechanism").value();
+  } else if (has_user) {
+    return {ec::invalid_config, "sasl.username and sasl.password need security.protocol=sasl_ssl"};
+  } else if (protocol == "plaintext") {
+    if (endpoint.authorities.origin.empty() && endpoint.certificate.origin.empty()) return out;
+    return {ec::invalid_config, "the ssl settings need security.protocol=ssl or sasl_ssl"};
+  }
+  if (endpoint.certificate.origin.empty() != endpoint.key.origin.empty())
+    return {ec::invalid_config, "ssl.certificate.location and ssl.key.location go together: set both"};
+  PESSOA_TRY(out.transport, tls::endpoint::make(std::move(endpoint)));
+  return out;
+}
+
+} // namespace pessoa::client

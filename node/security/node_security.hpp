@@ -1,0 +1,23 @@
+// The secret and certificates of a running node. Their files are read again every 5 s; new connections get what has changed.
+#pragma once
+
+#include "api/front.hpp"
+#include "node/settings/settings.hpp"
+#include "schema/seams/transport_security.hpp"
+
+namespace pessoa::node {
+
+class node_security : public api::security_services {
+public:
+  [[nodiscard]] virtual std::shared_ptr<transport_security> transport() const = 0;
+  // Of the certificate that clients are shown, in seconds since 1970.
+  virtual int64_t certificate_expiry() = 0;
+  // Ends its threads. Before the loops end, to which they answer.
+  virtual void stop() = 0;
+};
+
+// Requires: settings.is_secured(). `founds`: a missing secret file is written. `log` outlives the result. Error: invalid_config.
+result<std::shared_ptr<node_security>> load_node_security(const node_settings& settings, bool founds,
+                                                          log_sink& log);
+
+} // namespace pessoa::node

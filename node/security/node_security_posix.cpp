@@ -1,0 +1,190 @@
+#include "node/security/node_security.hpp"
+
+#include "schema/base/crypto.hpp"
+#include "schema/seams/seams_posix.hpp"
+#include "schema/tls/tls_endpoint.hpp"
+
+#include <arpa/inet.h>
+#include <condition_variable>
+#include <fcntl.h>
+#include <filesystem>
+#include <ifaddrs.h>
+#include <thread>
+#include <unistd.h>
+
+namespace pessoa::node {
+
+namespace {
+
+constexpr std::chrono::seconds reload_interval{5};
+constexpr size_t waiting_hashes_max = 64;
+
+// Its own names and addresses, and those that it advertises.
+std::vector<std::string> certificate_hosts(const node_settings& settings) {
+  std::set<std::string> hosts{"localhost",
+                              settings.host,
+                              settings.listen.host,
+                              settings.advertise.host,
+                              settings.kafka_advertise.host,
+                              settings.http_advertise.host};
+  for (const auto& listen : {settings.kafka_listen, settings.http_listen})
+    if (listen) hosts.insert(listen->host);
+  for (const auto& listener : settings.kafka_listeners)
+    hosts.insert({listener.listen.host, listener.advertise.host});
+  std::array<char, 256> text{};
+  if (::gethostname(text.data(), text.size() - 1) == 0) hosts.insert(text.data());
+  ifaddrs* interfaces = nullptr;
+  if (::getifaddrs(&interfaces) == 0) {
+    for (const auto* each = interfaces; each != nullptr; each = each->ifa_next) {
+      const int family = each->ifa_addr != nullptr ? each->ifa_addr->sa_family : AF_UNSPEC;
+      if (family == AF_INET)
+        hosts.insert(::inet_ntop(family, &reinterpret_cast<const sockaddr_in*>(each->ifa_addr)->sin_addr,
+                                 text.data(), text.size()));
+      if (family == AF_INET6)
+        hosts.insert(::inet_ntop(family, &reinterpret_cast<const sockaddr_in6*>(each->ifa_addr)->sin6_addr,
+                                 text.data(), text.size()));
+    }
+    ::freeifaddrs(interfaces);
+  }
+  for (const auto* none : {"", "0.0.0.0", "::"})
+    hosts.erase(none);
+  return {hosts.begin(), hosts.end()};
+}
+
+// Whole or not at all, and never over another one.
+result<void> write_new_secret(const std::string& path) {
+  const auto text = cluster_secret::generate() + '\n';
+  auto draft = path + ".XXXXXX";
+  const int file = ::mkostemp(draft.data(), O_CLOEXEC);
+  const int folder =
+      ::open(std::filesystem::absolute(path).parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const bool done = file >= 0 && ::write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size())
+                    && ::fsync(file) == 0 && ::link(draft.c_str(), path.c_str()) == 0 && ::fsync(folder) == 0;
+  const auto reason = std::generic_category().message(errno);
+  if (file >= 0) ::unlink(draft.c_str());
+  for (const int descriptor : {file, folder})
+    if (descriptor >= 0) ::close(descriptor);
+  if (!done) return {ec::invalid_config, "cannot write the secret to " + path + ": " + reason};
+  return {};
+}
+
+struct security_files {
+  tls::pem_text secret, certificate, key, authorities;
+  friend bool operator==(const security_files&, const security_files&) = default;
+};
+
+result<security_files> read_security_files(const node_settings& settings) {
+  security_files out;
+  out.secret = {"PESSOA_SECRET", settings.secret};
+  for (const auto& [path, into] : {std::pair{&settings.secret_file, &out.secret},
+                                   {&settings.tls_certificate, &out.certificate},
+                                   {&settings.tls_key, &out.key},
+                                   {&settings.tls_client_authorities, &out.authorities}}) {
+    if (path->empty()) continue;
+    PESSOA_TRY(*into, tls::read_pem_file(*path));
+  }
+  return out;
+}
+
+class file_security final : public node_security {
+public:
+  file_security(node_settings settings, log_sink& log) : settings_(std::move(settings)), log_(log) {}
+  ~file_security() override { stop(); }
+  KJ_DISALLOW_COPY(file_security);
+
+  result<void> start() {
+    PESSOA_CHECK(load());
+    reloader_ = std::thread{[this] { reload_until_stopped(); }};
+    return {};
+  }
+
+  void stop() override {
+    std::unique_lock lock{mutex_};
+    is_stopped_ = true;
+    const auto hashing = std::move(hashing_);
+    lock.unlock();
+    stopped_.notify_all();
+    if (reloader_.joinable()) reloader_.join();
+  }
+
+  [[nodiscard]] std::shared_ptr<transport_security> transport() const override { return endpoint_; }
+  int64_t certificate_expiry() override { return endpoint_->expiry(); }
+  std::string authorities() override { return endpoint_->authorities(); }
+  std::string nonce() override { return to_hex(secure_random(18)); }
+  std::string decoy_key() override {
+    const std::lock_guard lock{mutex_};
+    return decoy_key_;
+  }
+
+  void run_costly(std::function<void()> work) override {
+    const std::lock_guard lock{mutex_};
+    if (is_stopped_ || waiting_hashes_ >= waiting_hashes_max) return;
+    ++waiting_hashes_;
+    hashing_->post(std::move(work), [this] { --waiting_hashes_; });
+  }
+
+private:
+  // Returns whether something has changed.
+  result<bool> load() {
+    PESSOA_TRY(auto files, read_security_files(settings_));
+    if (files == loaded_) return false;
+    PESSOA_TRY(const auto secret, cluster_secret::parse(files.secret.text, files.secret.origin));
+    PESSOA_CHECK(endpoint_->replace(
+        {secret, true, certificate_hosts(settings_), files.certificate, files.key, files.authorities}));
+    loaded_ = std::move(files);
+    if (endpoint_->expiry() < std::time(nullptr))
+      log_.warn("security",
+                "the certificate in " + settings_.tls_certificate + " has expired: clients will not connect");
+    const std::lock_guard lock{mutex_};
+    decoy_key_ = hmac(digest_kind::sha256, secret.keys().front(), "pessoa decoy salts");
+    return true;
+  }
+
+  void reload_until_stopped() {
+    std::string reported;
+    for (std::unique_lock lock{mutex_};
+         !stopped_.wait_for(lock, reload_interval, [this] { return is_stopped_; }); lock.lock()) {
+      lock.unlock();
+      const auto changed = load();
+      const auto problem = changed ? "" : changed.error().message;
+      if (changed && *changed) log_.info("security", "the secret and certificates were reloaded");
+      if (!changed && problem != reported)
+        log_.warn("security", problem + "; the former secret and certificates stay in use");
+      reported = problem;
+    }
+  }
+
+  const node_settings settings_;
+  log_sink& log_;
+  const std::shared_ptr<tls::endpoint> endpoint_ = std::make_shared<tls::endpoint>();
+  security_files loaded_;
+  std::atomic<size_t> waiting_hashes_{0};
+  std::mutex mutex_; // for the next four
+  std::condition_variable stopped_;
+  bool is_stopped_ = false;
+  std::string decoy_key_;
+  std::unique_ptr<thread_pool> hashing_ = make_thread_pool(1, "pessoa-login");
+  std::thread reloader_;
+};
+
+} // namespace
+
+result<std::shared_ptr<node_security>> load_node_security(const node_settings& settings, bool founds,
+                                                          log_sink& log) {
+  const auto& path = settings.secret_file;
+  if (std::error_code trouble; !path.empty() && !std::filesystem::exists(path, trouble) && !trouble) {
+    if (!founds)
+      return error{
+          ec::invalid_config,
+          "there is no secret file " + path
+              + ": copy it from another node, or make one for all founders with 'pessoa security secret'"};
+    PESSOA_CHECK(write_new_secret(path));
+    log.info("security", "wrote a new secret to " + path
+                             + ": other nodes need a copy, and it makes its holder an administrator");
+  }
+  auto out = std::make_shared<file_security>(settings, log);
+  PESSOA_CHECK(out->start());
+  return std::shared_ptr<node_security>{std::move(out)};
+}
+
+} // namespace pessoa::node

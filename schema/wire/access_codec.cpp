@@ -1,0 +1,105 @@
+#include "schema/wire/access_codec.hpp"
+
+#include "schema/base/bytes.hpp"
+#include "schema/topic_config.hpp"
+
+namespace pessoa::wire {
+
+namespace {
+
+constexpr unsigned access_entries_max = 20'000;
+
+capnp::Text::Reader access_text(const std::string& text) { return {text.c_str(), text.size()}; }
+std::string access_string(capnp::Text::Reader in) { return {in.begin(), in.size()}; }
+std::string access_bytes(capnp::Data::Reader in) { return {in.begin(), in.end()}; }
+
+void write_verifier(const scram_verifier& verifier, ScramVerifier::Builder out) {
+  out.setSalt(access_text(verifier.salt).asBytes());
+  out.setIterations(verifier.iterations);
+  out.setStoredKey(access_text(verifier.stored_key).asBytes());
+  out.setServerKey(access_text(verifier.server_key).asBytes());
+}
+
+scram_verifier read_verifier(ScramVerifier::Reader in) {
+  return {access_bytes(in.getSalt()), in.getIterations(), access_bytes(in.getStoredKey()),
+          access_bytes(in.getServerKey())};
+}
+
+void write_rules(const std::vector<access_rule>& rules, capnp::List<AccessRule>::Builder out) {
+  for (unsigned i = 0; i < out.size(); ++i)
+    write_rule(rules[i], out[i]);
+}
+
+result<std::vector<access_rule>> read_rules(capnp::List<AccessRule>::Reader in) {
+  std::vector<access_rule> out;
+  for (auto each : in) {
+    PESSOA_TRY(out.emplace_back(), read_rule(each));
+  }
+  return out;
+}
+
+} // namespace
+
+void write_rule(const access_rule& rule, AccessRule::Builder out) {
+  out.setPrincipal(access_text(rule.principal));
+  out.setResource(access_text(std::string{name_of(rule.kind)}));
+  out.setName(access_text(rule.name));
+  out.setPrefixed(rule.prefixed);
+  out.setOperation(access_text(std::string{name_of(rule.operation)}));
+  out.setDeny(rule.deny);
+  out.setHost(access_text(rule.host));
+}
+
+result<access_rule> read_rule(AccessRule::Reader in) {
+  const auto kind = resource_named(access_string(in.getResource()));
+  const auto operation = operation_named(access_string(in.getOperation()));
+  if (!kind)
+    return error{ec::invalid_argument, pessoa::quoted(access_string(in.getResource()))
+                                           + " is not one of topic, group, cluster, transactional-id"};
+  if (!operation)
+    return error{ec::invalid_argument,
+                 pessoa::quoted(access_string(in.getOperation()))
+                     + " is not one of all, read, write, create, delete, alter, describe, cluster-action, "
+                       "describe-configs, alter-configs, idempotent-write"};
+  return access_rule{access_string(in.getPrincipal()),
+                     *kind,
+                     access_string(in.getName()),
+                     in.getPrefixed(),
+                     *operation,
+                     in.getDeny(),
+                     access_string(in.getHost())};
+}
+
+void write_access_change(const access_changed& change, AccessChange::Builder out) {
+  auto users = out.initUsers(static_cast<unsigned>(change.users.size()));
+  for (unsigned i = 0; i < users.size(); ++i) {
+    const auto& [name, what, admin, verifiers] = change.users[i];
+    users[i].setName(access_text(name));
+    users[i].setAction(static_cast<UserChange::Action>(what));
+    if (admin) users[i].setAdmin(*admin ? 1 : 0);
+    if (const auto& verifier = verifiers[0]) write_verifier(*verifier, users[i].initSha256());
+    if (const auto& verifier = verifiers[1]) write_verifier(*verifier, users[i].initSha512());
+  }
+  write_rules(change.added, out.initAdded(static_cast<unsigned>(change.added.size())));
+  write_rules(change.removed, out.initRemoved(static_cast<unsigned>(change.removed.size())));
+}
+
+result<access_changed> read_access_change(AccessChange::Reader in) {
+  if (std::max({in.getUsers().size(), in.getAdded().size(), in.getRemoved().size()}) > access_entries_max)
+    return error{ec::invalid_argument, "the change has too many users or rules"};
+  access_changed out;
+  for (auto user : in.getUsers()) {
+    if (user.getAction() > UserChange::Action::REMOVE)
+      return error{ec::invalid_argument, "a user's action is not one of put, create, alter, remove"};
+    auto& added = out.users.emplace_back(
+        user_change{access_string(user.getName()), static_cast<user_change::action>(user.getAction())});
+    if (user.getAdmin() >= 0) added.admin = user.getAdmin() == 1;
+    if (user.hasSha256()) added.verifiers[0] = read_verifier(user.getSha256());
+    if (user.hasSha512()) added.verifiers[1] = read_verifier(user.getSha512());
+  }
+  PESSOA_TRY(out.added, read_rules(in.getAdded()));
+  PESSOA_TRY(out.removed, read_rules(in.getRemoved()));
+  return out;
+}
+
+} // namespace pessoa::wire

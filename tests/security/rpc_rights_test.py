@@ -1,0 +1,164 @@
+"""Every RPC call, on each of three nodes, so direct and forwarded: without rights, without each right, and with all."""
+import asyncio
+import os
+import unittest
+
+import capnp
+from secured_world import SecuredWorld, address
+from world import PATIENCE
+
+schema = capnp.load(os.environ["PESSOA_SCHEMA"])
+RESOURCES = {"T": ["--topic", "orders"], "G": ["--group", "billing"], "X": ["--transactional-id", "*"], "C": ["--cluster"]}
+ROWS = {
+    "Session": {"admin": "", "consumer": "", "producer": "write T", "metadata": "describe T", "joinGroup": "read G, describe T",
+                "initTransactions": "write X", "sendOffsets": "write X, read G, read T", "endTransaction": "write X",
+                "stableOffsets": "describe G, describe T"},
+    "GroupMembership": {"heartbeat": "read G", "commit": "read G, read T", "subscribe": "read G, describe T", "leave": ""},
+    "Producer": dict.fromkeys(("produce", "produceRecords", "produceMany"), "write T"),
+    "Consumer": {"offset": "describe T", **dict.fromkeys(("fetch", "fetchRecords", "fetchMany"), "read T")},
+    "Admin": {"createTopic": "create T", "alterTopic": "alter T, alter-configs T", "describeTopic": "describe T", "cluster": "",
+              "deleteRecords": "delete T", "listGroups": "", "describeGroup": "describe G", "deleteGroup": "delete G",
+              "seekGroup": "read G, read T", "deleteGroupOffsets": "delete G, read T", "beginRestore": "alter C, create T",
+              "restoreBatches": "alter C, write T", "listTransactions": "describe X", "describeTransaction": "describe X",
+              "abortTransaction": "write X", **dict.fromkeys(("verifyPartition", "verifyReplica"), "describe C, read T"),
+              **dict.fromkeys(("health", "events", "actors", "replicaStatuses", "moves", "canStop", "access", "checkAccess"), "describe C"),
+              **dict.fromkeys(("acknowledgeRecovery", "movePartition", "configureMoves", "electLeader", "drainNode", "removeNodes",
+                               "finishRestore", "changeAccess"), "alter C"), "deleteTopic": "delete T"},
+}
+
+
+def parameters(method, topic):
+    named, position, at = {"topic": "orders"}, {"position": {"topic": topic}, "waitMs": 0}, {"topic": "orders"}
+    group, transaction, offsets = {"group": "billing"}, {"transactionalId": "ledger"}, {"offsets": [{"at": at, "offset": 0}]}
+    return {
+        "producer": {"idempotent": True}, "metadata": {"request": {"topics": ["orders"]}},
+        "joinGroup": {"request": {**group, "topics": ["orders"]}},
+        "sendOffsets": {**group, **offsets}, "stableOffsets": {**group, "partitions": [at]}, "seekGroup": {**group, **offsets},
+        "commit": {"offsets": [{"at": {"topic": "public"}, "topicId": topic, "offset": 0}]}, "subscribe": {"topics": ["orders"]},
+        "produce": {"request": {"topic": topic}}, "produceRecords": {"request": {"topic": topic, "records": [{}]}},
+        "produceMany": {"requests": [{"topic": topic}]}, "offset": {"request": {"topic": topic}}, "fetchMany": {"requests": [position]},
+        "beginRestore": {"request": {"name": "orders"}, "source": 1}, "deleteGroupOffsets": {**group, **named}, "drainNode": {"node": 99},
+        **dict.fromkeys(("fetch", "fetchRecords"), {"request": position}), **dict.fromkeys(("describeGroup", "deleteGroup"), group),
+        **dict.fromkeys(("initTransactions", "endTransaction", "describeTransaction", "abortTransaction"), transaction),
+        **dict.fromkeys(("createTopic", "alterTopic"), {"request": {"name": "orders"}}),
+        **dict.fromkeys(("describeTopic", "deleteTopic"), {"name": "orders"}),
+        **dict.fromkeys(("deleteRecords", "verifyPartition"), named),
+        **dict.fromkeys(("verifyReplica", "restoreBatches"), {"topic": topic}),
+    }.get(method, {})
+
+
+def call(target, method, given):
+    # pycapnp takes the keyword `name` for itself.
+    return getattr(target, method)(given["name"]) if "name" in given else getattr(target, method)(**given)
+
+
+class Listener(schema.GroupListener.Server):  # type: ignore[name-defined]
+    async def assign(self, **_):
+        pass
+
+    revoke = end = assign
+
+
+class RpcRights(SecuredWorld):
+    def setUp(self):
+        super().setUp()
+        self.connections = []
+
+    def run_async(self, test):
+        async def bounded():
+            try:
+                await asyncio.wait_for(test(), 4 * PATIENCE)
+            finally:
+                self.connections.clear()
+        asyncio.run(capnp.run(bounded()))
+
+    async def connect(self, node):
+        host, port = address(node.rpc)
+        self.connections.append(capnp.TwoPartyClient(await capnp.AsyncIoStream.create_connection(host=host, port=port, ssl=self.tls())))
+        return self.connections[-1].bootstrap().cast_as(schema.Bootstrap)
+
+    async def session(self, node, user, **hello):
+        answer = await (await self.connect(node)).login({"credentials": {"password": {"user": user, "password": f"password-of-{user}"}},
+                                                         **hello})
+        self.assertEqual(answer.error.message, "")
+        return answer.session
+
+    def grant(self, wanted):
+        for verb, rights in (("remove", self.granted - wanted), ("add", wanted - self.granted)):
+            for operation, resource in map(str.split, rights):
+                self.ok("acl", verb, "app", operation, *RESOURCES[resource])
+        self.granted = wanted
+        rules = self.ok("acl", "list").out
+        self.await_everywhere(lambda node: self.ok("acl", "list", "-b", node.rpc).out == rules)
+
+    def test_every_call_has_its_rights(self):
+        for interface, rows in ROWS.items():
+            self.assertEqual(set(rows), set(getattr(schema, interface).schema.method_names))
+        for _ in range(3):
+            self.node()
+        self.ok("topic", "create", "orders", "-r", "1")
+        self.user("root", "--admin")
+        self.user("app", "--consume", "public")
+        self.granted = set()
+
+        async def check():
+            root = await self.session(self.nodes[0], "root")
+            topic = (await root.metadata({"topics": ["orders"]})).metadata.topics[0].id.to_dict()
+            sessions = [await self.session(node, "app", relayed=True) for node in self.nodes]
+
+            async def capability(session, interface):
+                if interface == "GroupMembership":
+                    for _ in range(PATIENCE * 10):
+                        joined = await session.joinGroup(**parameters("joinGroup", topic), listener=Listener())
+                        if joined.error.name == "":
+                            return joined.membership
+                        await asyncio.sleep(0.1)
+                name = interface.lower()
+                return session if interface == "Session" else getattr(await getattr(session, name)(), name)
+
+            async def denied(targets, method):
+                extra = {"listener": Listener()} if method == "joinGroup" else {}
+                answers = [await call(target, method, {**parameters(method, topic), **extra}) for target in targets]
+                return [any(words in str(answer) for words in ("lacks the right", "needs the cluster")) for answer in answers]
+
+            for interface, rows in ROWS.items():
+                self.grant({"read G", "describe T"})
+                targets = [await capability(session, interface) for session in sessions]
+                for method, row in rows.items():
+                    rights = {right for right in row.split(", ") if right}
+                    with self.subTest(call=f"{interface}.{method}"):
+                        for missing in rights:
+                            self.grant(rights - {missing})
+                            self.assertEqual(await denied(targets, method), [True] * 3, missing)
+                        self.grant(rights)
+                        self.assertEqual(await denied(targets, method), [False] * 3)
+
+        self.run_async(check)
+
+    def test_a_connection_logs_in_once_and_ends_with_its_user(self):
+        node = self.node()
+        self.user("app", "--consume", "orders")
+        self.ok("topic", "create", "orders")
+
+        async def check():
+            for hello in ({}, {"relayed": True}):
+                entry = await self.connect(node)
+                self.assertIn("needs a login", (await entry.login(hello)).error.message)
+                again = await entry.login({"credentials": {"password": {"user": "app", "password": "password-of-app"}}})
+                self.assertIn("logs in once", again.error.message)
+            session = await self.session(node, "app")
+            topic = (await session.metadata({"topics": ["orders"]})).metadata.topics[0].id.to_dict()
+            parked = (await session.consumer()).consumer.fetchRecords({"position": {"topic": topic}, "waitMs": 30_000})
+            await session.metadata({})
+            self.ok("user", "delete", "app")
+            self.ok("produce", "orders", stdin=b"confidential\n")
+            self.assertEqual((await parked).error.name, "topic_denied")
+            with self.assertRaisesRegex(capnp.KjException, "was deleted"):
+                for _ in range(100):
+                    self.assertEqual((await session.metadata({})).error.name, "denied")
+
+        self.run_async(check)
+
+
+if __name__ == "__main__":
+    unittest.main()
