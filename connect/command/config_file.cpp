@@ -11,6 +11,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
 
+#include <algorithm>
 #include <toml++/toml.h>
 
 #include <filesystem>
