@@ -122,8 +122,9 @@ class Bench:
                     "topic": f"db.public.{name}",
                     "value.converter": "org.apache.kafka.connect.storage.StringConverter"} if case == "file" else {
             "connector.class": "io.debezium.connector.postgresql.PostgresConnector", "database.hostname": "127.0.0.1",
-            "database.port": self.postgres.port, "database.user": "postgres", "database.password": "unused", "database.dbname": "postgres",
-            "topic.prefix": "db", "plugin.name": "pgoutput", "slot.name": name, "publication.name": name, "poll.interval.ms": 50,
+            "database.port": str(self.postgres.port), "database.user": "postgres", "database.password": "unused",
+            "database.dbname": "postgres",
+            "topic.prefix": "db", "plugin.name": "pgoutput", "slot.name": name, "publication.name": name, "poll.interval.ms": "50",
             "publication.autocreate.mode": "filtered", "table.include.list": f"public.{name}",
             "transforms": "row", "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState"}
         until(lambda: self.request("PUT", f"/connectors/{name}/config", settings), "Kafka Connect takes the connector")
@@ -196,7 +197,7 @@ def main() -> int:
             return 0
         bench.start_java(options.jars)
         verdicts = [bench.compare(case, options.rows * (4 if case == "file" else 1), options.rounds) for case in options.cases]
-        return 0 if all(verdicts) else 1
+    return 0 if all(verdicts) else 1
 
 
 if __name__ == "__main__":
