@@ -4,6 +4,7 @@
 #include "pessoa/settings.hpp"
 #include "schema/base/joined.hpp"
 
+#include <algorithm>
 #include <sstream>
 
 namespace pessoa::cli {
@@ -21,7 +22,8 @@ result<std::map<std::string, std::string>> read_client_settings(const std::strin
   PESSOA_TRY(auto text, read_file(path));
   if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
   if (text.find('\0') != std::string::npos)
-    return error{ec::invalid_config, path + " is UTF-16, or no text: save it as UTF-8"};
+    return error{ec::invalid_argument, path + " is UTF-16, or no text: save it as UTF-8"};
+  if (text.find('\n') == std::string::npos) std::ranges::replace(text, '\r', '\n');
   client::settings checked;
   std::istringstream lines{text};
   int number = 0;
@@ -33,11 +35,13 @@ result<std::map<std::string, std::string>> read_client_settings(const std::strin
     auto key = without_blanks(line.substr(0, equals));
     if (equals == std::string::npos
         || key.find_first_not_of("abcdefghijklmnopqrstuvwxyz._") != std::string::npos)
-      return error{ec::invalid_config, joined(path, ", line ", number, " is not KEY=VALUE")};
+      return error{ec::invalid_argument, joined(path, ", line ", number, " is not KEY=VALUE")};
     if (key == "sasl.mechanisms") key.pop_back(); // librdkafka has both names
     if (const auto set = checked.set(key, without_blanks(line.substr(equals + 1))); !set)
-      return error{ec::invalid_config, joined(path, ", line ", number, ": ", set.error().message)};
+      return error{ec::invalid_argument, joined(path, ", line ", number, ": ", set.error().message)};
   }
+  if (checked.changed().empty())
+    return error{ec::invalid_argument, path + " has no settings: 'pessoa user create' prints them"};
   return checked.changed();
 }
 

@@ -7,7 +7,7 @@
 
 namespace pessoa::cli {
 
-// Every value is checked. Errors: those of read_file(); invalid_config, which names the line and never shows a password.
+// Every value is checked. Errors: those of read_file(); invalid_argument, which names the line and never shows a password.
 result<std::map<std::string, std::string>> read_client_settings(const std::string& path);
 
 } // namespace pessoa::cli

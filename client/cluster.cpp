@@ -50,8 +50,13 @@ namespace {
 
 result<cluster> connect_with(network& net, std::unique_ptr<network> owned, const settings& settings) {
   PESSOA_TRY(auto config, client_config::from(settings));
-  PESSOA_TRY(const auto login, load_credentials(settings));
-  auto state = std::make_shared<cluster::state>(net, std::move(owned), settings, config, login);
+  const auto login = load_credentials(settings);
+  if (!login) {
+    auto why = login.error();
+    why.hint = "docs/security.md says how clients log in";
+    return why;
+  }
+  auto state = std::make_shared<cluster::state>(net, std::move(owned), settings, config, *login);
   auto slot = std::make_shared<answer_slot<std::string>>();
   auto future = slot->future();
   state->loop->post([core = state->core, slot] {

@@ -94,7 +94,7 @@ ec run_node(const node_settings& settings) {
   auto net = make_system_network();
 
   auto security = secure_node(settings, *disk, *log);
-  if (!security) return fail(security.error());
+  if (!security) return fail({ec::invalid_argument, security.error().message});
 
   node_seams seams;
   seams.security = *security;
