@@ -47,6 +47,7 @@ struct arguments {
   std::string librdkafka = "librdkafka.so.1";
   double calm_seconds = 0; // above 0: nothing else is done
   bool json = false;
+  bool secured = false; // the native client has the secret
 };
 
 enum class role : size_t { leader, follower, controller, both };
@@ -355,8 +356,12 @@ int judge_calm(const false_alarms& found, const arguments& o) {
 
 int measure(const arguments& o) {
   scratch_directory home;
-  node_group nodes{home.path(), o.nodes};
+  const auto secret = home.path() + "/secret";
+  node_group nodes{home.path(), o.nodes,
+                   o.secured ? std::vector<std::string>{"--secret-file", secret}
+                             : std::vector<std::string>{}};
   client::settings settings;
+  if (o.secured) settings.set("cluster.secret.file", secret).value();
   settings.set("bootstrap.servers", nodes.bootstrap()).value();
   auto cluster = client::cluster::connect(settings);
   if (!cluster) throw std::runtime_error("cannot connect: " + explain(cluster.error()));
@@ -403,10 +408,11 @@ int main(int argc, char** argv) {
        {"--client", "native|kafka", &o.client},
        {"--librdkafka", "FILE", &o.librdkafka},
        {"--calm", "SECONDS", &o.calm_seconds},
+       {"--security", "on", &o.secured},
        {"--output", "json", &o.json}},
       [&] {
         return o.nodes >= 1 && o.rounds >= 1 && (o.only.empty() || o.only == "kill" || o.only == "pause")
-               && (o.client == "native" || (o.client == "kafka" && o.only != "pause"));
+               && (o.client == "native" || (o.client == "kafka" && o.only != "pause" && !o.secured));
       },
       [&] { return measure(o); });
 }
