@@ -43,11 +43,12 @@ result<void> access_guard::check(const state_ptr& state, const caller& who, acce
   }
   // No rule has so long a name, so its beginning decides.
   name = name.substr(0, cached_name_bytes_max);
-  auto known = verdicts_.find(std::tuple{operation, kind, name});
+  const std::tuple key{operation, kind, std::string{name}};
+  auto known = verdicts_.find(key);
   if (known == verdicts_.end()) {
     const bool allowed = has_valid_login(*state, who)
                          && decide_access(*state, question_of(who, operation, kind, name)).allowed;
-    known = verdicts_.emplace(std::tuple{operation, kind, std::string{name}}, verdict{allowed}).first;
+    known = verdicts_.emplace(key, verdict{allowed}).first;
   }
   if (known->second.allowed) return {};
   auto why = denial(who, operation, kind,
