@@ -191,6 +191,10 @@ std::optional<std::string_view> hint_for_kafka(ec code) {
     return "read from the beginning or the end (auto.offset.reset), or from an offset between them";
   case ec::invalid_replica_assignment:
     return "name each broker once, and only brokers of this cluster";
+  case ec::topic_denied:
+  case ec::group_denied:
+  case ec::transactional_id_denied:
+    return "an administrator can add an ACL that allows it";
   case ec::no_move_in_progress:
   case ec::election_not_needed:
   case ec::node_needed:

@@ -169,9 +169,9 @@ result<void> metadata_image::take(const moves_configured& r, metadata_index) {
 }
 
 result<void> metadata_image::take(const access_changed& r, metadata_index) {
-  auto next = std::make_shared<access_state>(*access_);
+  auto next = std::make_shared<access_state>(*access());
   next->apply(r);
-  access_ = std::move(next);
+  access_.state = std::move(next);
   return {};
 }
 
@@ -549,13 +549,13 @@ uint64_t metadata_image::digest() const {
     out.add(recovery_.acknowledged ? 1 : 0);
   }
   if (!removed_nodes_.empty()) out.add(removed_nodes_);
-  for (auto& [name, account] : access_->users) {
+  for (auto& [name, account] : access()->users) {
     out.add(name);
     out.add(account.admin ? 1 : 0);
     for (auto& verifier : account.verifiers)
       out.add(verifier.salt);
   }
-  for (auto& rule : access_->rules)
+  for (auto& rule : access()->rules)
     out.add(to_string(rule));
   if (move_settings_ != moves_configured{}) {
     out.add(move_settings_.paused ? 1 : 0);

@@ -128,7 +128,7 @@ public:
   [[nodiscard]] const std::vector<node_id>& removed_nodes() const { return removed_nodes_; }
   [[nodiscard]] const moves_configured& move_settings() const { return move_settings_; }
   // Another object after each change; never null.
-  [[nodiscard]] const std::shared_ptr<const access_state>& access() const { return access_; }
+  [[nodiscard]] const std::shared_ptr<const access_state>& access() const { return access_.state; }
   // Not acknowledged yet; at most losses_max.
   [[nodiscard]] const std::vector<records_lost>& losses() const { return losses_; }
   static constexpr size_t losses_max = 1000;
@@ -199,7 +199,13 @@ private:
   cluster_recovered recovery_;
   std::vector<node_id> removed_nodes_;
   moves_configured move_settings_;
-  std::shared_ptr<const access_state> access_ = std::make_shared<access_state>();
+  struct shared_access {
+    std::shared_ptr<const access_state> state = std::make_shared<access_state>();
+    friend bool operator==(const shared_access& a, const shared_access& b) {
+      return a.state->users == b.state->users && a.state->rules == b.state->rules;
+    }
+  };
+  shared_access access_;
   std::vector<records_lost> losses_;
   term_history history_;
   std::map<node_id, node_state> nodes_;

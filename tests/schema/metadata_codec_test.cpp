@@ -68,6 +68,13 @@ std::vector<metadata_record> one_of_each() {
       node_removed{node_id{4}},
       moves_configured{true, 1U << 20U},
       topic_restored{topic},
+      access_changed{
+          {{"app",
+            user_change::action::alter,
+            true,
+            {scram_verifier{"salt", 4096, "stored", "server"}, std::nullopt}}},
+          {{"User:app", resource_kind::group, "pay", true, access_operation::read, true, "10.0.0.0/8"}},
+          {{"User:*", resource_kind::topic, "*"}}},
   };
 }
 

@@ -47,6 +47,7 @@ std::vector<controller_request> one_of_each_request() {
       drain_node_request{node_id{2}, false, true, 60'000},
       remove_nodes_request{{node_id{4}}, true, true},
       describe_controller_request{},
+      access_changed{{{"app", user_change::action::remove}}, {{"User:app", resource_kind::topic, "orders"}}},
   };
 }
 
