@@ -83,6 +83,8 @@ class StatefulSet:
             return re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], text)
 
         for entry in self.container["env"]:
+            if entry.get("valueFrom", {}).get("secretKeyRef", {}).get("optional"):
+                continue  # Kubernetes leaves the variable out when the Secret does not exist
             variables[entry["name"]] = expand(entry["value"]) if "value" in entry else fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
         mount = self.container["volumeMounts"][0]["mountPath"]
         script = f'mount -t tmpfs pod {os.path.dirname(mount)} && mkdir {mount} && mount --bind "$0" {mount} && exec "$@"'

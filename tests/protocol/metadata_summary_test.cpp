@@ -68,6 +68,14 @@ struct any_records : metadata_fixture {
     if (draw(2) == 0) r.leaving = r.voters;
     return r;
   }
+  access_changed any_access() {
+    auto rule = [&] {
+      return access_rule{"User:u" + std::to_string(draw(3)), resource_kind::topic,
+                         "t" + std::to_string(draw(3))};
+    };
+    const auto action = static_cast<user_change::action>(draw(4));
+    return {{{"u" + std::to_string(draw(3)), action, draw(2) == 0}}, {rule()}, {rule()}};
+  }
   incarnation life_of(node_id node) {
     auto* known = image.find_node(node);
     return known == nullptr ? incarnation{0} : known->life;
@@ -75,7 +83,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(23)) {
+    switch (draw(24)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test", small(6)};
     case 1:
@@ -122,6 +130,8 @@ struct any_records : metadata_fixture {
       return node_removed{node_id{std::max(6, image.next_node_id().value() - 1)}};
     case 21:
       return topic_restored{known_topic()};
+    case 22:
+      return any_access();
     default:
       return any_change();
     }

@@ -3,6 +3,7 @@ import base64
 import hashlib
 import hmac
 import struct
+import subprocess
 import unittest
 from pathlib import Path
 
@@ -10,7 +11,7 @@ import confluent_kafka
 import kafka
 from kafka_wire import Connection
 from secured_world import SecuredWorld
-from world import PATIENCE
+from world import BINARY, PATIENCE
 
 MECHANISMS = ("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN")
 
@@ -88,7 +89,12 @@ class SecuredLogin(SecuredWorld):
         worker = self.user("worker", "--consume", "orders", "--produce", "totals")
         for prefix in ("tally*", "connect.lines*"):
             self.ok("acl", "add", "worker", "all", "--topic", prefix, "--group", prefix, "--transactional-id", prefix)
-        self.ok("streams", "run", "tally", "--from", "orders", "--count", "n", "--to", "totals", "-e", "--client-settings", worker)
+        tally = ["streams", "run", "tally", "--from", "orders", "--count", "n", "--to", "totals", "--client-settings", worker]
+        with subprocess.Popen([BINARY, *tally], env=self.env) as process:
+            try:
+                self.await_everywhere(lambda _: b'"n":2' in self.ok("consume", "totals", "-e").out)
+            finally:
+                process.terminate()
         self.save("app.log", "a line\n")
         connector = self.save("lines.toml", '[source.lines]\ntype = "file"\npaths = ["app.log"]\ntopic = "totals"\n')
         self.ok("connect", "run", connector, "-e", "--client-settings", worker)
