@@ -32,7 +32,7 @@ function(pessoa_test name)
   catch_discover_tests(test_${name} EXTRA_ARGS --warn NoTests PROPERTIES TIMEOUT 300)
 endfunction()
 
-foreach(folder schema protocol persistence actors api kafka node client streams cli connect simulations scripts tidy system security chaos interop packages)
+foreach(folder schema protocol persistence actors api kafka node client streams cli connect simulations testkit scripts tidy system security dev console python chaos interop packages)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()
