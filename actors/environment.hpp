@@ -35,6 +35,7 @@ class event_log;
 class peer_sender;
 struct controller_command;
 class routing_table;
+struct routing_snapshot;
 
 struct actor_counters : counter_list {
   counter records_in{*this, "pessoa_records_in_total", "Records appended."};
@@ -139,6 +140,7 @@ struct environment {
   std::function<std::string(const partition_key&)> table_path; // never blocks
   // The data directory's small files; they return at once, and the work follows in the background.
   std::function<void(bool)> note_other_voters = [](bool) {};
+  std::function<void(const routing_snapshot&)> note_security_mode = [](const routing_snapshot&) {};
   std::function<void()> end_metadata_recovery = [] {};
   std::function<void(bool)> keep_ballast = [](bool) {};
   // Any thread. A write was refused for lack of space.

@@ -6,6 +6,7 @@ pessoa_library(pessoa_api
     caller.cpp
     front.cpp
     front_access.cpp
+    front_quota.cpp
     front_restore.cpp
     groups.cpp
     health.cpp
@@ -13,6 +14,7 @@ pessoa_library(pessoa_api
     moves.cpp
     operator_requests.cpp
     produce_request.cpp
+    quota_meter.cpp
     replica_statuses.cpp
     reports.cpp
     verification.cpp

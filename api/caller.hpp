@@ -17,9 +17,10 @@ enum class client_protocol : uint8_t {
 enum class login_state : uint8_t {
   open,        // the cluster has no secret, or the caller is this node: everything is allowed
   required,    // it has not logged in yet: nothing is
-  anonymous,   // its listener asks for no login; the rules apply, as to the next two
+  anonymous,   // its listener asks for no login; the rules apply, as to the next three
   certificate, // a password may still replace it
   password,
+  token,
   secret // it holds the cluster's secret: everything is allowed
 };
 
@@ -31,6 +32,9 @@ struct caller {
   login_state login = login_state::open;
   bool encrypted = false;
   std::string credential = {}; // of a password: the verifier's key
+  int64_t expiry_ms = 0;       // of a token, since 1970
+  std::string listener = {};   // "rpc", "http", "kafka", or "kafka.NAME"
+  bool lacks_tls = false;      // its listener takes it only while the cluster is permissive
 
   [[nodiscard]] bool is_unrestricted() const {
     return login == login_state::open || login == login_state::secret;

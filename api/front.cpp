@@ -60,6 +60,11 @@ access_operation operation_of(const protocol::group_request& request) {
   return access_operation::read;
 }
 
+int64_t partitions_of(const actors::routing_snapshot& routes, const std::string& name) {
+  const auto* topic = routes.find(name);
+  return topic != nullptr ? std::ssize(topic->partitions) : 0;
+}
+
 struct creation {
   std::set<std::string> names;
   instant deadline;
@@ -98,6 +103,7 @@ error still_restoring(const actors::topic_route& topic) {
 void front::identify(client_protocol protocol, std::string client_id) {
   who_.protocol = protocol;
   who_.client_id = std::move(client_id);
+  quotas_.forget();
 }
 
 instant front::deadline_in(uint32_t ms) const {
@@ -110,10 +116,22 @@ kj::Promise<void> front::after(duration span) {
 
 template <class T>
 kj::Promise<result<T>> front::logged(const std::string& action, kj::Promise<result<T>> done) {
-  return done.then([&sink = log(), line = to_string(who_) + " " + action](result<T> outcome) {
-    if (succeeded(outcome)) sink.info("admin", line);
+  return done.then([&sink = log(), auditor = security(), who = who_, action](result<T> outcome) {
+    if (!succeeded(outcome)) return outcome;
+    sink.info("admin", to_string(who) + " " + action);
+    if (auditor != nullptr) auditor->audit(who, {"change", audit_event::verdict::allowed, action});
     return outcome;
   });
+}
+
+kj::Promise<result<controller_outcome>> front::change_access(access_changed change) {
+  auto allowed = permit_access_change(change);
+  if (allowed) allowed = check_upgraded(*routes());
+  if (allowed && change.entries() > protocol::access_change_entries_max)
+    allowed = routes()->access->check(change);
+  if (!allowed) return result<controller_outcome>{allowed.error()};
+  const auto action = describe_access_change(change);
+  return logged(action, send_to_controller(std::move(change)));
 }
 
 // -- one partition ---
@@ -261,6 +279,9 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
   if (is_internal_topic(request.name)) request = as_internal_topic(std::move(request), offsets_partitions());
   if (request.partitions == -1) request.partitions = default_partitions();
   if (request.validate_only) return send_to_controller(std::move(request));
+  const bool is_metered = !is_internal_topic(request.name) && routes()->find(request.name) == nullptr;
+  if (auto charged = charge_mutations(is_metered ? request.partitions : 0); !charged)
+    return result<controller_outcome>{charged.error()};
   auto action = "created topic " + pessoa::quoted(request.name);
   return logged(action, send_to_controller(std::move(request)));
 }
@@ -272,6 +293,9 @@ kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request r
       !level && (!request.assignment.empty() || request.replicas != -1 || request.restore_source != 0))
     return result<controller_outcome>{level.error()};
   if (request.validate_only) return send_to_controller(std::move(request));
+  if (const auto present = partitions_of(*routes(), request.name); present > 0)
+    if (auto charged = charge_mutations(request.partitions - present); !charged)
+      return result<controller_outcome>{charged.error()};
   auto action =
       (request.restore_source != 0 ? "restored topic " : "altered topic ") + pessoa::quoted(request.name);
   return logged(action, send_to_controller(std::move(request)));
@@ -279,6 +303,8 @@ kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request r
 
 kj::Promise<result<controller_outcome>> front::delete_topic(std::string name) {
   if (auto allowed = permit_deletion(name); !allowed) return result<controller_outcome>{allowed.error()};
+  if (auto charged = charge_mutations(partitions_of(*routes(), name)); !charged)
+    return result<controller_outcome>{charged.error()};
   auto action = "deleted topic " + pessoa::quoted(name);
   return logged(action, send_to_controller(delete_topic_request{std::move(name), std::nullopt}));
 }
@@ -291,6 +317,8 @@ kj::Promise<result<controller_outcome>> front::delete_topic(topic_id id) {
                          : permit(access_operation::describe, id);
       !allowed)
     return result<controller_outcome>{allowed.error()};
+  if (auto charged = charge_mutations(topic != nullptr ? std::ssize(topic->partitions) : 0); !charged)
+    return result<controller_outcome>{charged.error()};
   return logged("deleted topic " + (topic != nullptr ? pessoa::quoted(topic->name) : pessoa::to_string(id)),
                 send_to_controller(delete_topic_request{{}, id}));
 }

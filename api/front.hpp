@@ -15,6 +15,8 @@
 #include "api/health.hpp"
 #include "api/operator_requests.hpp"
 #include "api/produce_request.hpp"
+#include "api/quota_meter.hpp"
+#include "api/security_services.hpp"
 #include "protocol/group/requests.hpp"
 #include "protocol/metadata/topic_rules.hpp"
 #include "protocol/transaction/requests.hpp"
@@ -68,17 +70,6 @@ struct fetched_records {
   offset last_stable{0};
 };
 
-// What logins need of a secured node. For any thread.
-class security_services {
-public:
-  virtual ~security_services() = default;
-  virtual std::string nonce() = 0;       // random, and printable
-  virtual std::string decoy_key() = 0;   // secret, and alike on all nodes
-  virtual std::string authorities() = 0; // that a client must trust, in PEM; may be empty
-  // On another thread. It is dropped if too many wait.
-  virtual void run_costly(std::function<void()> work) = 0;
-};
-
 class front {
 public:
   explicit front(caller who) : who_(std::move(who)) {}
@@ -92,10 +83,17 @@ public:
   //    ask by themselves; each protocol has a table for its other requests ---
   // Null on an open cluster.
   [[nodiscard]] virtual security_services* security() const { return nullptr; }
-  // After a password's proof. Error: denied, if the connection has logged in as another user.
-  result<void> authenticate(const std::string& user, const std::string& credential);
-  // False before a required login, and after the user's deletion or a new password.
-  [[nodiscard]] bool has_login() const;
+  // After the proof of a password, or of a token that has an expiry. Error: denied, if the connection has logged in as another user.
+  result<void> authenticate(const std::string& user, const std::string& credential,
+                            std::optional<timestamp> expiry);
+  // On a permissive cluster callers pass without login and rights, and that is recorded. Only change_access() always needs both.
+  [[nodiscard]] bool is_permissive() const { return security() != nullptr && !security()->is_enforcing(); }
+  // Errors: denied, before a required login and after the user's deletion or a new password; disconnected, when its token has expired.
+  [[nodiscard]] result<void> check_login() const;
+  [[nodiscard]] bool has_login() const { return check_login().ok(); }
+  // As check_login(), for a request that needs it, which the audit log may have to show.
+  result<void> admit_request();
+  void audit(const audit_event& event) const;
   // Errors of these four: topic_denied, group_denied, transactional_id_denied; denied, for the cluster.
   result<void> permit(access_operation operation, resource_kind kind,
                       std::string_view name = cluster_resource) const;
@@ -114,8 +112,17 @@ public:
   result<void> permit_producer_id() const;
   // The topic; and for a batch with the transactional bit, its transactional id.
   result<void> permit_batch(const produce_request& request) const;
-  // Errors: denied (also on an open cluster), and those of protocol::access_state::check().
+  // Errors: denied (on an open cluster for all but quotas), and those of protocol::access_state::check().
+  result<void> permit_access_change(const access_changed& change) const;
   kj::Promise<result<controller_outcome>> change_access(access_changed change);
+
+  // -- quotas. Each protocol charges the bytes that its client sends and gets, and pauses it in its own way ---
+  // Returns the pause, which is at most quota_pause_max.
+  duration charge(quota_kind kind, size_t amount);
+  // Error: overloaded, if the debt is longer.
+  result<void> check_quota(quota_kind kind, duration debt_max);
+  // Of `bytes`, what each of so many reads may bring at once.
+  size_t read_allowance(size_t bytes, size_t readers = 1);
 
   // -- facts, at once ---
   // Topics, leaders, nodes as this node knows them now. Keep it for as long as you look at it.
@@ -252,6 +259,17 @@ public:
   virtual kj::Promise<result<producer_id>> new_producer_id() = 0;
 
 private:
+  // Null: quotas do not hold.
+  [[nodiscard]] virtual quota_buckets* buckets() const { return nullptr; }
+  // Of partitions that are created or deleted. Error: overloaded.
+  result<void> charge_mutations(int64_t partitions);
+  // By the rules, also on a permissive cluster.
+  [[nodiscard]] bool has_right(access_operation operation, resource_kind kind,
+                               std::string_view name = cluster_resource) const;
+  // Records the denial, and returns it unless the cluster is permissive.
+  result<void> deny(access_guard::verdict& verdict, access_operation operation, resource_kind kind,
+                    const std::string& what) const;
+
   // -- delivery of requests that have passed the rules ---
   virtual void send_batch(const actors::routing_snapshot& routes, const actors::topic_route& topic,
                           partition_id partition, std::shared_ptr<actors::produce_command> command) = 0;
@@ -270,6 +288,8 @@ private:
 
   caller who_;
   mutable access_guard access_;
+  quota_meter quotas_;
+  std::optional<instant> login_audited_at_;
 };
 
 error no_security();

@@ -13,16 +13,11 @@ bool has_transactional_bit(const produce_request& request) {
   return request.size > low_attributes_at && (request.batch[low_attributes_at] & transactional) != 0;
 }
 
-std::string describe_access_change(const access_changed& change) {
-  std::string out = "changed access";
-  for (const auto& user : change.users)
-    out += joined(user.what == user_change::action::remove ? "; removed user " : "; stored user ",
-                  pessoa::quoted(user.name), user.admin == true ? " as administrator" : "");
-  for (const auto& rule : change.removed)
-    out += "; removed " + to_string(rule);
-  for (const auto& rule : change.added)
-    out += "; added " + to_string(rule);
-  return out;
+// A permissive cluster records a caller's want so often, however many its requests are.
+constexpr duration tolerance_interval = std::chrono::seconds{1};
+
+std::string describe_resource(resource_kind kind, std::string_view name) {
+  return kind == resource_kind::cluster ? "the cluster" : joined(name_of(kind), ' ', pessoa::quoted(name));
 }
 
 } // namespace
@@ -31,51 +26,110 @@ error no_security() {
   return {ec::denied, "this cluster has no secret, and so neither users nor access rules: see --secret-file"};
 }
 
-result<void> front::authenticate(const std::string& user, const std::string& credential) {
+result<void> front::authenticate(const std::string& user, const std::string& credential,
+                                 std::optional<timestamp> expiry) {
   const auto principal = "User:" + user;
-  if (who_.login == login_state::password && who_.principal != principal)
+  if ((who_.login == login_state::password || who_.login == login_state::token)
+      && who_.principal != principal)
     return {ec::denied, "the login has failed: this connection belongs to another user"};
   who_.principal = principal;
-  who_.login = login_state::password;
+  who_.login = expiry ? login_state::token : login_state::password;
   who_.credential = credential;
+  who_.expiry_ms = expiry ? expiry->value() : 0;
   access_.forget();
+  quotas_.forget();
   return {};
 }
 
-bool front::has_login() const { return who_.is_unrestricted() || has_valid_login(*routes()->access, who_); }
+void front::audit(const audit_event& event) const {
+  if (security() != nullptr) security()->audit(who_, event);
+}
+
+result<void> front::check_login() const {
+  if (who_.is_unrestricted() || is_permissive()) return {};
+  return check_valid_login(*routes()->access, who_, time());
+}
+
+result<void> front::admit_request() {
+  if (who_.login == login_state::open) return {};
+  if (!login_audited_at_ && (who_.login == login_state::certificate || who_.login == login_state::secret)) {
+    audit({"login", audit_event::verdict::allowed,
+           who_.login == login_state::secret ? "secret" : "certificate"});
+    login_audited_at_ = time().now();
+  }
+  auto valid = check_valid_login(*routes()->access, who_, time());
+  if (valid) return {};
+  if (!is_permissive()) {
+    audit({.kind = "connection", .outcome = audit_event::verdict::denied, .reason = valid.error().message});
+    return valid;
+  }
+  if (const auto now = time().now(); !login_audited_at_ || now >= *login_audited_at_ + tolerance_interval) {
+    audit(
+        {.kind = "connection", .outcome = audit_event::verdict::tolerated, .reason = valid.error().message});
+    login_audited_at_ = now;
+  }
+  return {};
+}
+
+bool front::has_right(access_operation operation, resource_kind kind, std::string_view name) const {
+  if (who_.is_unrestricted()) return true;
+  const auto state = routes()->access;
+  return access_.decide(state, who_, operation, kind, name).decision.allowed
+         && check_valid_login(*state, who_, time());
+}
+
+result<void> front::deny(access_guard::verdict& verdict, access_operation operation, resource_kind kind,
+                         const std::string& what) const {
+  const bool is_tolerated = is_permissive();
+  const auto now = time().now();
+  // admit_request() has recorded a caller without a valid login.
+  if (is_tolerated
+      && ((verdict.recorded_at && now < *verdict.recorded_at + tolerance_interval)
+          || !check_valid_login(*routes()->access, who_, time())))
+    return {};
+  auto why = denial(who_, operation, kind, what);
+  if (!std::exchange(verdict.recorded_at, now) && !is_tolerated)
+    log().info("access", why.message + ", at " + who_.address);
+  audit({"access", is_tolerated ? audit_event::verdict::tolerated : audit_event::verdict::denied,
+         std::string{name_of(operation)}, what, why.message,
+         verdict.decision.by != nullptr ? to_string(*verdict.decision.by) : ""});
+  return is_tolerated ? result<void>{} : why;
+}
 
 result<void> front::permit(access_operation operation, resource_kind kind, std::string_view name) const {
-  if (who_.is_unrestricted()) return {};
-  return access_.check(routes()->access, who_, operation, kind, name, &log());
+  if (has_right(operation, kind, name)) return {};
+  return deny(access_.decide(routes()->access, who_, operation, kind, name), operation, kind,
+              describe_resource(kind, name));
 }
 
 bool front::may(access_operation operation, resource_kind kind, std::string_view name) const {
-  return who_.is_unrestricted() || access_.check(routes()->access, who_, operation, kind, name, nullptr).ok();
+  return is_permissive() || has_right(operation, kind, name);
 }
 
 result<void> front::permit(access_operation operation, const topic_id& topic) const {
   if (who_.is_unrestricted()) return {};
   const auto snapshot = routes();
   const auto* found = snapshot->find(topic);
-  if (found == nullptr) return no_topic_with_id(topic);
-  if (access_.check(snapshot->access, who_, operation, resource_kind::topic, found->name, &log())) return {};
-  const bool is_visible = may(access_operation::describe, resource_kind::topic, found->name);
-  return denial(who_, operation, resource_kind::topic,
-                "topic " + (is_visible ? pessoa::quoted(found->name) : pessoa::to_string(topic)));
+  if (found == nullptr) return is_permissive() ? result<void>{} : no_topic_with_id(topic);
+  auto allowed = permit(operation, resource_kind::topic, found->name);
+  if (allowed || may(access_operation::describe, resource_kind::topic, found->name)) return allowed;
+  return denial(who_, operation, resource_kind::topic, "topic " + pessoa::to_string(topic));
 }
 
 result<void> front::permit_some(access_operation operation, resource_kind kind) const {
   if (who_.is_unrestricted()
       || (has_login() && may_access_some(*routes()->access, question_of(who_, operation, kind))))
     return {};
-  return denial(who_, operation, kind, joined("any ", name_of(kind)));
+  return deny(access_.decide(routes()->access, who_, operation, kind, ""), operation, kind,
+              joined("any ", name_of(kind)));
 }
 
 result<void> front::permit_all(access_operation operation, resource_kind kind) const {
   if (who_.is_unrestricted()
       || (has_login() && may_access_all(*routes()->access, question_of(who_, operation, kind))))
     return {};
-  return denial(who_, operation, kind, joined("every ", name_of(kind)));
+  return deny(access_.decide(routes()->access, who_, operation, kind, ""), operation, kind,
+              joined("every ", name_of(kind)));
 }
 
 void front::hide_groups(protocol::groups_listed& listed) const {
@@ -86,18 +140,18 @@ void front::hide_groups(protocol::groups_listed& listed) const {
 }
 
 result<void> front::permit_creation(std::string_view topic) const {
-  if (may(access_operation::create, resource_kind::cluster)) return {};
+  if (has_right(access_operation::create, resource_kind::cluster)) return {};
   return permit(access_operation::create, resource_kind::topic, topic);
 }
 
 result<void> front::permit_deletion(std::string_view topic) const {
-  if (may(access_operation::remove, resource_kind::cluster)) return {};
+  if (has_right(access_operation::remove, resource_kind::cluster)) return {};
   PESSOA_CHECK(permit(access_operation::remove, resource_kind::topic, topic));
   return permit(access_operation::describe, resource_kind::topic, topic);
 }
 
 result<void> front::permit_producer_id() const {
-  if (may(access_operation::idempotent_write, resource_kind::cluster)) return {};
+  if (has_right(access_operation::idempotent_write, resource_kind::cluster)) return {};
   const auto writes = permit_some(access_operation::write, resource_kind::topic);
   return writes ? writes : error{ec::denied, writes.error().message};
 }
@@ -113,21 +167,19 @@ result<void> front::permit_batch(const produce_request& request) const {
   return permit(access_operation::write, resource_kind::transactional_id, *request.transactional_id);
 }
 
-kj::Promise<result<controller_outcome>> front::change_access(access_changed change) {
-  auto allowed =
-      security() == nullptr ? no_security() : permit(access_operation::alter, resource_kind::cluster);
-  if (allowed) allowed = check_upgraded(*routes());
-  if (allowed
-      && change.users.size() + change.added.size() + change.removed.size()
-             > protocol::access_change_entries_max)
-    allowed = routes()->access->check(change);
-  if (!allowed) return result<controller_outcome>{allowed.error()};
-  auto line = to_string(who_) + ' ' + describe_access_change(change);
-  return send_to_controller(std::move(change))
-      .then([&sink = log(), line = std::move(line)](result<controller_outcome> done) {
-        if (done) sink.info("admin", line);
-        return done;
-      });
+result<void> front::permit_access_change(const access_changed& change) const {
+  const bool has_only_quotas = !change.quotas.empty() && change.entries() == change.quotas.size()
+                               && change.mode == security_mode::none;
+  if (!has_only_quotas && security() == nullptr) return no_security();
+  for (const auto& [operation, is_needed] : {std::pair{access_operation::alter, !has_only_quotas},
+                                             {access_operation::alter_configs, !change.quotas.empty()}}) {
+    if (!is_needed || has_right(operation, resource_kind::cluster)) continue;
+    const auto what = describe_resource(resource_kind::cluster, "");
+    auto why = denial(who_, operation, resource_kind::cluster, what);
+    audit({"access", audit_event::verdict::denied, std::string{name_of(operation)}, what, why.message});
+    return why;
+  }
+  return {};
 }
 
 } // namespace pessoa::api

@@ -21,10 +21,12 @@ public:
   // Errors come after 100 ms, and end the attempt: denied; overloaded.
   kj::Promise<result<login_reply>> step(std::string_view message);
 
-  login_attempt(front& node, protocol::sasl_server server) : node_(node), server_(std::move(server)) {}
+  login_attempt(front& node, std::string_view mechanism, protocol::sasl_server server)
+      : node_(node), mechanism_(mechanism), server_(std::move(server)) {}
 
 private:
   front& node_;
+  std::string mechanism_;
   protocol::sasl_server server_;
 };
 

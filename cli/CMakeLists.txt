@@ -49,8 +49,10 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
   SOURCES
     access/acl.cpp
     access/login_text.cpp
+    access/quota.cpp
     access/rule_text.cpp
     access/security.cpp
+    access/security_mode.cpp
     access/user.cpp
     backup/backup.cpp
     backup/backup_directory.cpp

@@ -40,4 +40,25 @@ result<access_verdict> access_control::check(const access_rule& question) const 
       });
 }
 
+result<std::vector<quota_change>> access_control::quotas() const {
+  return call_admin<std::vector<quota_change>>(
+      *cluster_.internals(), "list quotas", engine::repeat::always,
+      [](wire::Admin::Client& admin) { return admin.quotasRequest(); },
+      [](engine& /*core*/, wire::Admin::QuotasResults::Reader answer) -> result<std::vector<quota_change>> {
+        PESSOA_TRY(auto all, wire::read_quotas(answer.getAll()));
+        return all;
+      });
+}
+
+result<std::vector<node_security_status>> access_control::status() const {
+  return call_admin<std::vector<node_security_status>>(
+      *cluster_.internals(), "ask for the nodes' security", engine::repeat::always,
+      [](wire::Admin::Client& admin) { return admin.securityStatusRequest(); },
+      [](engine& /*core*/,
+         wire::Admin::SecurityStatusResults::Reader answer) -> result<std::vector<node_security_status>> {
+        PESSOA_TRY(auto nodes, wire::read_security_status(answer.getNodes()));
+        return nodes;
+      });
+}
+
 } // namespace pessoa::client

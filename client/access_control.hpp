@@ -1,8 +1,8 @@
-// The calls of `pessoa user` and `pessoa acl`. Not installed. All block. Errors: those of pessoa/admin.hpp, and denied.
+// The calls of `pessoa user`, `acl`, `quota` and `security`. Not installed. All block. Errors: those of pessoa/admin.hpp, and denied.
 #pragma once
 
 #include "pessoa/cluster.hpp"
-#include "schema/access/access_records.hpp"
+#include "schema/access/security_status.hpp"
 
 namespace pessoa::client {
 
@@ -25,6 +25,8 @@ public:
   [[nodiscard]] result<void> change(const access_changed& change) const;
   // `question.host` is the caller's address.
   [[nodiscard]] result<access_verdict> check(const access_rule& question) const;
+  [[nodiscard]] result<std::vector<quota_change>> quotas() const;
+  [[nodiscard]] result<std::vector<node_security_status>> status() const;
 
 private:
   cluster cluster_;

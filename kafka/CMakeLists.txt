@@ -49,6 +49,7 @@ pessoa_library(pessoa_kafka PLANTED
     handlers/alter_configs.cpp
     handlers/alter_partition_reassignments.cpp
     handlers/api_versions.cpp
+    handlers/client_quotas.cpp
     handlers/config_changes.cpp
     handlers/consumer_group_describe.cpp
     handlers/consumer_group_heartbeat.cpp

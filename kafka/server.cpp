@@ -106,6 +106,9 @@ constexpr std::array rows{
     cluster_row<describe_user_scram_credentials_handler, describe_user_scram_credentials_response,
                 access_operation::describe>(),
     row_of<alter_user_scram_credentials_handler>(guard::by_handler),
+    cluster_row<describe_client_quotas_handler, describe_client_quotas_response,
+                access_operation::describe_configs>(),
+    row_of<alter_client_quotas_handler>(guard::by_handler),
 };
 static_assert(rows.size() == api_promises.size(), "what is promised has a handler");
 
@@ -173,7 +176,7 @@ public:
     auto head = read_request_head(message);
     if (!head || !is_served(*head)) return false;
     note_client(*from, *head);
-    if (!from->to->has_login()) {
+    if (!from->to->admit_request()) {
       options_->count_refused();
       to->answered(closing_without_login(api_key::produce));
       return true;
@@ -222,7 +225,7 @@ private:
       return closing(unknown_request(*head));
     }
     const auto* found = find_row(head->key);
-    if (found->guarded != guard::before_login && !x.to().has_login()) return closing_without_login(x.key);
+    if (found->guarded != guard::before_login && !x.to().admit_request()) return closing_without_login(x.key);
     return found->serve(std::move(x), *head);
   }
 

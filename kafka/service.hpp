@@ -35,6 +35,7 @@ struct caller {
   std::shared_ptr<fetch_session> fetches = nullptr;
   std::shared_ptr<api::login_attempt> login = nullptr; // from SaslHandshake to its end
   bool is_login_raw = false;
+  duration pause{0}; // set by serve_directly(): from now on the connection is not read for so long
 };
 
 struct answer {

@@ -84,6 +84,7 @@ pessoa_library(pessoa_node_peer
   LINK pessoa_node_io pessoa_protocol)
 
 find_package(spdlog REQUIRED)
+find_package(nlohmann_json REQUIRED)
 pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
   SOURCES
     front.cpp
@@ -96,6 +97,7 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     outbox.cpp
     peer/dispatch.cpp
     recover.cpp
+    security/audit_log_posix.cpp
     security/metrics_login.cpp
     security/node_security_posix.cpp
     set_aside_reader.cpp
@@ -104,5 +106,5 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     wiring_kafka.cpp
     wiring_security.cpp
   LINK pessoa_node_settings pessoa_node_io pessoa_node_kafka pessoa_node_rpc pessoa_node_peer pessoa_actors
-  PRIVATE_LINK spdlog::spdlog)
+  PRIVATE_LINK spdlog::spdlog nlohmann_json::nlohmann_json)
 target_compile_definitions(pessoa_node PRIVATE PESSOA_VERSION="${PROJECT_VERSION}")

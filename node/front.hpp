@@ -78,6 +78,7 @@ public:
   kj::Promise<result<producer_id>> new_producer_id() override;
 
 private:
+  [[nodiscard]] api::quota_buckets* buckets() const override { return node_.quotas.get(); }
   void send_batch(const actors::routing_snapshot& routes, const actors::topic_route& topic,
                   partition_id partition, std::shared_ptr<actors::produce_command> command) override;
   kj::Promise<result<offset>> send_deletion(const topic_id& topic, partition_id partition,

@@ -13,6 +13,7 @@
 #include <string>
 
 namespace pessoa::api {
+class quota_buckets;
 class security_services;
 } // namespace pessoa::api
 
@@ -33,6 +34,7 @@ struct services {
   std::shared_ptr<outbox_by_loop> outboxes;     // batches on their way to partitions
   std::shared_ptr<member_registry> members;     // the actors of connected members of consumer groups
   api::security_services* security = nullptr;   // null: the cluster is open
+  std::shared_ptr<api::quota_buckets> quotas;
   cluster_id cluster;
   bool auto_create = false;
   int32_t default_partitions = 1;

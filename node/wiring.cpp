@@ -132,21 +132,19 @@ result<void> running_node::lock_directory() {
   options.reserve_bytes = settings_.disk_reserve_bytes;
   options.boot = seams_.boot;
   PESSOA_TRY(directory_, data_directory::open(*seams_.disk, settings_.data, options));
-  if (!seams_.security && directory_->has(persistence::directory_flag::secured))
-    return error{ec::invalid_argument, "this node belongs to a secured cluster: start it with --secret-file. "
-                                       "To open the cluster to everyone, remove "
-                                           + settings_.data + "/secured on all nodes"};
+  PESSOA_CHECK(read_security_mode());
   if (directory_->is_fresh() && settings_.join.empty() && listen_first() == duration{0})
-    PESSOA_CHECK(directory_->initialise(persistence::directory_identity::draw(
-        cluster_id{draw_uuid(*seams_.random)}, node_id{1}, *seams_.random)));
+    PESSOA_CHECK(
+        directory_->initialise(persistence::directory_identity::draw(cluster_id{draw_uuid(*seams_.random)},
+                                                                     node_id{1}, *seams_.random),
+                               seams_.security != nullptr));
   return {};
 }
 
 result<void> running_node::open_stores() {
   bool clean = directory_->was_clean_stop();
   PESSOA_CHECK(directory_->begin_writing());
-  if (seams_.security && !directory_->has(persistence::directory_flag::secured))
-    PESSOA_CHECK(directory_->set(persistence::directory_flag::secured, true));
+  if (seams_.security) PESSOA_CHECK(seams_.security->begin_audit_log());
   PESSOA_TRY(starts_, directory_->count_start());
   set_aside_ = std::make_unique<persistence::set_aside_store>(*seams_.disk, directory_->path());
   PESSOA_CHECK(set_aside_->load());
@@ -234,6 +232,10 @@ void running_node::wire_small_files() {
     if (other_voters_.exchange(others) != others)
       change_directory([this] { return directory_->set(directory_flag::other_voters, other_voters_); });
   };
+  if (seams_.security)
+    env_.note_security_mode = [this](const actors::routing_snapshot& routes) {
+      follow_security_mode(routes);
+    };
   env_.end_metadata_recovery = [this] {
     change_directory([this] { return directory_->set(directory_flag::recovering, false); });
   };
@@ -387,6 +389,7 @@ result<void> running_node::start_actors() {
   if (env_.born) env_.born(services_.supervisor.address());
   services_.elsewhere = std::make_shared<elsewhere_by_loop>(transport());
   services_.security = seams_.security.get();
+  services_.quotas = std::make_shared<api::quota_buckets>();
   services_.outboxes = std::make_shared<outbox_by_loop>(env_);
   services_.members = std::make_shared<member_registry>(*system_, &env_);
   services_.cluster = directory_->identity().cluster;
@@ -405,8 +408,12 @@ result<void> running_node::start_actors() {
     auto command = std::make_shared<actors::controller_command>();
     command->what = reserve_node_id_request{};
     command->reply = actors::make_responder<controller_outcome>(
-        [answer = std::move(answer)](result<controller_outcome> outcome) {
+        [answer = std::move(answer), security = seams_.security](result<controller_outcome> outcome) {
           if (!outcome) return answer(outcome.error());
+          if (security)
+            security->audit({.principal = "", .listener = "peer"},
+                            {"join", api::audit_event::verdict::allowed, "",
+                             "node " + std::to_string(outcome->node.value())});
           answer(outcome->node);
         },
         {ec::leader_not_available, "the node is stopping"});
@@ -418,7 +425,7 @@ result<void> running_node::start_actors() {
 
 void running_node::link_peers(bool lacks_addresses) {
   peer_links_setup setup;
-  setup.limits.security.transport = transport();
+  setup.limits.security = security_of("peer", listener_security::admission::secret_holders);
   setup.join_list = settings_.join;
   setup.lacks_addresses = lacks_addresses;
   setup.socket = std::move(peer_socket_);
@@ -447,6 +454,9 @@ void running_node::register_self(std::function<void(result<void>)> on_ready) {
   registration.version = PESSOA_VERSION;
   registration.feature_level = seams_.feature_level;
   registration.starts = starts_;
+  if (seams_.security)
+    registration.security =
+        seams_.security->is_enforcing() ? security_mode::enforcing : security_mode::permissive;
   registration.page_cache_lost = directory_->lost_page_cache();
   if (registration.page_cache_lost)
     seams_.log->info("node", "the machine was restarted while this node ran, or the directory is a copy: "
@@ -503,6 +513,9 @@ void running_node::serve(std::function<void(result<void>)> on_ready) {
   serve_rpc();
   serve_kafka();
   serve_http();
+  if (seams_.security && !seams_.security->is_enforcing())
+    seams_.log->warn("security",
+                     "this cluster is permissive: it serves everyone until 'pessoa security enforce'");
   life.unlock();
   on_ready({});
 }
@@ -517,7 +530,7 @@ void running_node::serve_rpc() {
       http_address_.empty() ? std::string{"HTTP is off"} : "HTTP is served on " + http_address_;
   options.connections = {settings_.connections_max, settings_.connections_per_address_max};
   options.connection.slow_reader_deadline = settings_.slow_reader_deadline;
-  options.security.transport = transport();
+  options.security = security_of("rpc");
   if (seams_.security) options.connection.filter.bytes_before_login_max = secured_login_bytes_max;
   rpc_listener_hooks hooks;
   hooks.refused = [this](const std::string& peer, const error& why) {
@@ -527,11 +540,11 @@ void running_node::serve_rpc() {
     listener_ended_ = true;
     seams_.log->fail("rpc", to_string(why));
   };
-  auto factory = [this](std::shared_ptr<connection_context> connection) -> capnp::Capability::Client {
-    auto to =
-        std::make_unique<front>(services_, connection->loop(),
-                                caller_of(api::client_protocol::rpc, connection->origin(), {transport()}),
-                                byte_budget::make(connection_bytes_budget, services_.replies));
+  auto factory = [this, security = options.security](
+                     std::shared_ptr<connection_context> connection) -> capnp::Capability::Client {
+    auto to = std::make_unique<front>(services_, connection->loop(),
+                                      caller_of(api::client_protocol::rpc, connection->origin(), security),
+                                      byte_budget::make(connection_bytes_budget, services_.replies));
     return make_bootstrap(
         std::make_shared<rpc_caller>(rpc_node{services_.cluster, services_.version, services_.elsewhere},
                                      std::move(connection), std::move(to)));

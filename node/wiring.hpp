@@ -16,6 +16,7 @@
 #include "node/services.hpp"
 #include "node/settings/settings.hpp"
 #include "node/stream/byte_budget.hpp"
+#include "node/stream/listener_security.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/log/page_cache.hpp"
 #include "persistence/log/set_aside.hpp"
@@ -117,6 +118,11 @@ private:
   void serve_http();
   void secure_http(http_handlers& handlers);
   void warn_if_exposed() const;
+  result<void> read_security_mode();
+  void follow_security_mode(const actors::routing_snapshot& routes);
+  [[nodiscard]] listener_security
+  security_of(const std::string& listener,
+              listener_security::admission admits = listener_security::admission::encrypted) const;
   [[nodiscard]] std::shared_ptr<transport_security> transport() const {
     return seams_.security ? seams_.security->transport() : nullptr;
   }

@@ -18,7 +18,7 @@ void running_node::join(std::function<void(result<void>)> on_ready) {
   join_request request;
   request.addresses = settings_.join;
   request.process = process_;
-  request.limits.security.transport = transport();
+  request.limits.security = security_of("peer", listener_security::admission::secret_holders);
   auto entered = [this, on_ready](result<cluster_entry> entry) {
     if (!entry) return on_ready(entry.error());
     read_pool_->post([this, on_ready, entry = std::move(*entry)] {
@@ -40,8 +40,9 @@ void running_node::join(std::function<void(result<void>)> on_ready) {
 result<void> running_node::enter(const cluster_entry& entry) {
   std::lock_guard life{life_mutex_};
   if (stopping_) return error{ec::shutting_down, "the node was stopped before it had joined"};
-  PESSOA_CHECK(directory_->initialise(
-      persistence::directory_identity::draw(entry.cluster, entry.node, *seams_.random)));
+  PESSOA_CHECK(
+      directory_->initialise(persistence::directory_identity::draw(entry.cluster, entry.node, *seams_.random),
+                             seams_.security != nullptr));
   if (entry.node != node_id{1})
     seams_.log->info("node", joined("joined cluster ", to_string(entry.cluster), " as node ", entry.node));
   else if (!settings_.join.empty())

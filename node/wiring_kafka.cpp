@@ -58,7 +58,8 @@ void running_node::serve_kafka(kafka_endpoint& endpoint, const kafka_listener_bu
   kafka_listener_options options;
   using enum listener_protocol;
   const auto protocol = endpoint.settings.security;
-  options.security.transport = transport();
+  options.security =
+      security_of(endpoint.settings.name.empty() ? "kafka" : "kafka." + endpoint.settings.name);
   if (protocol == plaintext || protocol == sasl_plaintext)
     options.security.admits = listener_security::admission::plaintext_too;
   options.security.allows_anonymous = protocol == plaintext || protocol == ssl;

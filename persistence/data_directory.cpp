@@ -54,7 +54,7 @@ result<directory_kind> data_directory::inspect(storage_env& env, const std::stri
   if (!names.ok()) return names.error();
   if (std::find(names->begin(), names->end(), identity_name) != names->end()) return directory_kind::known;
   for (auto& name : *names)
-    if (!is_nobodys(name))
+    if (!is_nobodys(name) && name != "secured")
       return {ec::directory_foreign, path + " holds '" + name + "' and no identity of a data directory"};
   return directory_kind::fresh;
 }
@@ -120,8 +120,10 @@ const directory_identity& data_directory::identity() const {
 
 // -- the beginning and the end of a life ---
 
-result<void> data_directory::initialise(const directory_identity& identity) {
+result<void> data_directory::initialise(const directory_identity& identity, bool secured) {
   PESSOA_ASSERT(is_fresh(), path_);
+  // First, or a crash would leave a node that starts as permissive.
+  if (secured) PESSOA_CHECK(replace_file(env_, flag_path(directory_flag::secured), {}));
   PESSOA_CHECK(replace_file(env_, path_ + "/" + std::string{identity_name}, as_bytes(identity.encode())));
   identity_ = identity;
   return {};

@@ -46,7 +46,7 @@ std::optional<partition_key> parse_partition_name(std::string_view name);
 enum class directory_flag : uint8_t {
   other_voters, // other nodes vote on the metadata log, so it can be fetched from them
   recovering,   // the metadata log was lost, and this node must not vote yet
-  secured,      // the node has run with a secret, and must not serve without one
+  secured,      // the node's cluster enforces, so it must not serve without the secret
 };
 
 class data_directory {
@@ -73,7 +73,7 @@ public:
   [[nodiscard]] bool has(directory_flag flag) const { return env_.exists(flag_path(flag)); }
 
   // The first start: writes the identity, durably. Requires: is_fresh().
-  result<void> initialise(const directory_identity& identity);
+  result<void> initialise(const directory_identity& identity, bool secured = false);
   // Takes the clean-stop mark away, makes the folders, clears away what a crash left (*.tmp, deleted-*). To
   // be called before anything in the directory is written, recovery included. Requires: !is_fresh(). Works on
   // a full disk.

@@ -1,8 +1,11 @@
 # The rules. Pure decisions: it sees schema's words, and RE2 for topic patterns.
+find_package(nlohmann_json REQUIRED)
 pessoa_library(pessoa_protocol PLANTED
   SOURCES
     access/access_state.cpp
+    access/bearer_token.cpp
     access/decision.cpp
+    access/quota_rules.cpp
     access/sasl_server.cpp
     coordinator/log_shortening.cpp
     coordinator/record_queue.cpp
@@ -44,6 +47,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/metadata_image_invariants.cpp
     metadata/metadata_summary.cpp
     metadata/node_rules.cpp
+    metadata/security_rules.cpp
     metadata/partition_draft.cpp
     metadata/placement.cpp
     metadata/recovery_rules.cpp
@@ -82,4 +86,4 @@ pessoa_library(pessoa_protocol PLANTED
     transaction/transaction_coordinator_requests.cpp
     transaction/transaction_state.cpp
   LINK pessoa_schema
-  PRIVATE_LINK pessoa_re2)
+  PRIVATE_LINK pessoa_re2 nlohmann_json::nlohmann_json)

@@ -6,6 +6,7 @@ pessoa_library(pessoa_schema
     access/scram.cpp
     base/assert.cpp
     base/crypto.cpp
+    base/signature.cpp
     batch/batch_filter.cpp
     batch/compression.cpp
     batch/compression_gzip.cpp
@@ -49,6 +50,7 @@ pessoa_library(pessoa_wire
     ${wire_sources}
     seams/io_loop_posix.cpp
     seams/io_loop_socket_posix.cpp
+    seams/transport_security.cpp
     tls/certificates.cpp
     tls/tls_endpoint_posix.cpp
     tls/tls_stream.cpp

@@ -358,7 +358,9 @@ void broker_state::publish() {
   // Ticks look alike: if none was asked for by changed(), this is the one of update_links().
   if (!std::exchange(publish_pending_, false)) links_tick_pending_ = false;
   const bool links_differ = update_links();
-  env_->routes->publish(book_.next(image_, *hosting_, local_, env_->self, env_->metadata_leader.load()));
+  auto routes = book_.next(image_, *hosting_, local_, env_->self, env_->metadata_leader.load());
+  env_->note_security_mode(*routes);
+  env_->routes->publish(std::move(routes));
   if (links_differ)
     for (auto& [key, local] : local_)
       if (auto* hosted = hosting_->find(key);

@@ -1,4 +1,5 @@
-// pessoa security secret | authority
+// pessoa security secret | authority; the other verbs are in security_mode.cpp
+#include "cli/access/security_mode.hpp"
 #include "cli/connection.hpp"
 #include "client/access_control.hpp"
 #include "schema/access/cluster_secret.hpp"
@@ -27,7 +28,7 @@ int print_new_secret(console& term) {
 } // namespace
 
 void add_security(command root, invocation& inv) {
-  auto app = root.add_subcommand("security", "The cluster's secret and certificate authority");
+  auto app = root.add_subcommand("security", "The cluster's secret, certificate authority and mode");
   app.require_subcommand();
   app.add_subcommand("secret", "Print a new secret for --secret-file").callback([&inv] {
     inv.run = [&term = inv.term] { return print_new_secret(term); };
@@ -37,6 +38,7 @@ void add_security(command root, invocation& inv) {
   add_connection(authority, *options);
   authority.callback(
       [&inv, options] { inv.run = [&term = inv.term, options] { return print_authority(term, *options); }; });
+  add_security_mode(app, inv);
 }
 
 } // namespace pessoa::cli

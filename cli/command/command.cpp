@@ -14,6 +14,7 @@ void add_commands(command root, invocation& inv) {
   add_txn(root, inv);
   add_user(root, inv);
   add_acl(root, inv);
+  add_quota(root, inv);
   add_security(root, inv);
   add_streams(root, inv);
   add_connect(root, inv);

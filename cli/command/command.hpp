@@ -22,6 +22,7 @@ struct invocation {
 };
 
 void add_acl(command root, invocation& inv);
+void add_quota(command root, invocation& inv);
 void add_security(command root, invocation& inv);
 void add_user(command root, invocation& inv);
 void add_backup(command root, invocation& inv);

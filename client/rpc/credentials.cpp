@@ -18,6 +18,16 @@ result<tls::pem_text> pem_setting(const settings& given, const char* location, c
 
 } // namespace
 
+result<std::string> credentials::read_token() const {
+  constexpr std::string_view mark = "\xef\xbb\xbf", blanks = " \t\r\n";
+  PESSOA_TRY(auto file, tls::read_pem_file(token_file));
+  auto& text = file.text;
+  if (text.starts_with(mark)) text.erase(0, mark.size());
+  text.erase(text.find_last_not_of(blanks) + 1).erase(0, text.find_first_not_of(blanks));
+  if (text.empty()) return error{ec::invalid_config, token_file + " has no token"};
+  return std::move(text);
+}
+
 result<credentials> load_credentials(const settings& given) {
   credentials out{nullptr, "", given.get("sasl.username").value(), given.get("sasl.password").value()};
   const auto protocol = given.get("security.protocol").value();
@@ -31,6 +41,14 @@ result<credentials> load_credentials(const settings& given) {
     if (has_user || !endpoint.certificate.origin.empty())
       return {ec::invalid_config, "both the cluster's secret and a user are given: use one of them"};
     PESSOA_TRY(endpoint.secret, cluster_secret::parse(secret.text, secret.origin));
+  } else if (const auto file = given.get("sasl.oauthbearer.token.file").value();
+             !file.empty() || given.get("sasl.mechanism").value() == "OAUTHBEARER") {
+    if (protocol != "sasl_ssl" || file.empty() || has_user)
+      return {
+          ec::invalid_config,
+          "OAUTHBEARER needs security.protocol=sasl_ssl and sasl.oauthbearer.token.file, and no password"};
+    out.token_file = file;
+    PESSOA_CHECK(out.read_token());
   } else if (protocol == "sasl_ssl") {
     if (out.user.empty() || out.password.empty())
       return {ec::invalid_config, "security.protocol=sasl_ssl needs sasl.username and sasl.password"};

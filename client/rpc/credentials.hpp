@@ -10,6 +10,10 @@ struct credentials {
   std::shared_ptr<transport_security> transport; // null: plain text
   std::string mechanism;                         // empty: no password
   std::string user, password;
+  std::string token_file = {};
+
+  // Error: invalid_config.
+  [[nodiscard]] result<std::string> read_token() const;
 };
 
 // Reads the files that the settings name. Error: invalid_config.

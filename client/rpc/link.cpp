@@ -92,6 +92,10 @@ kj::Promise<void> link::log_in(kj::Own<kj::AsyncIoStream> stream) {
     auto sasl = hello.getCredentials().initSasl();
     sasl.setMechanism(text(login.mechanism));
     sasl.setMessage(text(scram->first_message()).asBytes());
+  } else if (!login.token_file.empty()) {
+    const auto token = login.read_token();
+    if (!token) return refuse(token.error());
+    hello.getCredentials().setToken(text(*token));
   } else if (!login.mechanism.empty()) {
     auto plain = hello.getCredentials().initPassword();
     plain.setUser(text(login.user));

@@ -63,6 +63,8 @@ inline constexpr std::array api_promises{
     api_promise{api_key::alter_partition_reassignments, {0, 1}},
     api_promise{api_key::list_partition_reassignments, {0, 0}},
     api_promise{api_key::offset_delete, {0, 0}},
+    api_promise{api_key::describe_client_quotas, {0, 1}},
+    api_promise{api_key::alter_client_quotas, {0, 1}},
     api_promise{api_key::describe_user_scram_credentials, {0, 0}},
     api_promise{api_key::alter_user_scram_credentials, {0, 0}},
     api_promise{api_key::describe_quorum, {0, 2}},

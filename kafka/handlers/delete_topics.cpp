@@ -45,7 +45,10 @@ kj::Promise<outcome> remove(open_request& r, const wanted& topic, delete_topics_
 }
 
 kj::Promise<void> remove_next(const std::shared_ptr<open_request>& r) {
-  if (r->next == r->topics.size()) return kj::READY_NOW;
+  if (r->next == r->topics.size()) {
+    r->out.throttle_time_ms = throttle_ms(r->x.to().charge(quota_kind::mutations, 0));
+    return kj::READY_NOW;
+  }
   auto& topic = r->topics[r->next++];
   auto& out = r->out.topics.emplace_back();
   out.name = topic.name;

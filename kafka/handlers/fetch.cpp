@@ -169,10 +169,12 @@ answer finish(open_request& r) {
   }
   hints.write_endpoints(out.node_endpoints);
   if (r.session) r.session->finish(reads, r.is_incremental(), out);
-  if (r.reads->held_back()) {
-    out.throttle_time_ms = static_cast<int32_t>(held_back_pause.count());
-    made.mute = held_back_pause;
-  }
+  size_t bytes = 0;
+  for (const auto& read : reads)
+    bytes += read.got.batches.size();
+  made.mute = std::max<duration>(r.x.to().charge(quota_kind::consume_bytes, bytes),
+                                 r.reads->held_back() ? held_back_pause : duration{0});
+  out.throttle_time_ms = throttle_ms(made.mute);
   auto sent = reply(r.x, out);
   made.message = std::move(sent.message);
   made.close = std::move(sent.close);
@@ -243,7 +245,7 @@ kj::Promise<answer> fetch_handler::handle(exchange x, fetch_request asked) {
     return reply(x, out);
   }
   fetch_bounds bounds;
-  bounds.bytes_max = bytes_of(asked.max_bytes, fetch_answer_bytes_max);
+  bounds.bytes_max = x.to().read_allowance(bytes_of(asked.max_bytes, fetch_answer_bytes_max));
   bounds.bytes_min =
       std::min(bytes_of(asked.min_bytes, fetch_answer_bytes_max), std::max<size_t>(bounds.bytes_max, 1));
   bounds.deadline = x.deadline_in(asked.max_wait_ms);

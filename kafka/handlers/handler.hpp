@@ -61,6 +61,9 @@ answer reply(const exchange& x, const Response& response) {
     out.close = message.error();
   return out;
 }
+inline int32_t throttle_ms(duration pause) {
+  return static_cast<int32_t>(std::chrono::ceil<std::chrono::milliseconds>(pause).count());
+}
 // No answer, and the end of the connection.
 answer closing(error why);
 

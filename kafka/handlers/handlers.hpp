@@ -55,6 +55,8 @@ using describe_acls_handler = handler<describe_acls_request, 0, 3>;
 using create_acls_handler = handler<create_acls_request, 0, 3>;
 using delete_acls_handler = handler<delete_acls_request, 0, 3>;
 using sasl_authenticate_handler = handler<sasl_authenticate_request, 0, 2>;
+using describe_client_quotas_handler = handler<describe_client_quotas_request, 0, 1>;
+using alter_client_quotas_handler = handler<alter_client_quotas_request, 0, 1>;
 using describe_user_scram_credentials_handler = handler<describe_user_scram_credentials_request, 0, 0>;
 using alter_user_scram_credentials_handler = handler<alter_user_scram_credentials_request, 0, 0>;
 
@@ -170,6 +172,10 @@ describe_user_scram_credentials_handler::handle(exchange x, describe_user_scram_
 template <>
 kj::Promise<answer> alter_user_scram_credentials_handler::handle(exchange x,
                                                                  alter_user_scram_credentials_request asked);
+template <>
+kj::Promise<answer> describe_client_quotas_handler::handle(exchange x, describe_client_quotas_request asked);
+template <>
+kj::Promise<answer> alter_client_quotas_handler::handle(exchange x, alter_client_quotas_request asked);
 
 // A message of a login after SaslHandshake 0: the frame has no header, nor has its answer.
 kj::Promise<answer> serve_raw_login(const exchange& x);

@@ -94,6 +94,7 @@ private:
   produce_request asked_;
   std::shared_ptr<answer_listener> to_;
   instant deadline_, own_disk_deadline_;
+  duration pause_{0};                       // by the caller's quota
   std::map<size_t, int32_t> wrong_records_; // by place in the request: which record was it
   std::optional<outcome> only_outcome_;     // most requests have one partition
   std::vector<std::optional<outcome>> outcomes_;
@@ -104,6 +105,8 @@ void open_produce::begin() {
   deadline_ = exchange_.deadline_in(asked_.timeout_ms);
   own_disk_deadline_ = exchange_.deadline_in(std::max(asked_.timeout_ms, own_disk_ms));
   auto routes = exchange_.to().routes();
+  if (!routes->access->quotas.empty())
+    pause_ = exchange_.from->pause = exchange_.to().charge(quota_kind::produce_bytes, exchange_.frame.size);
   size_t place = 0;
   for (auto& topic : asked_.topics) {
     for (auto& partition : topic.partitions) {
@@ -167,6 +170,7 @@ answer open_produce::build() {
     return {};
   }
   produce_response out;
+  out.throttle_time_ms = throttle_ms(pause_);
   size_t place = 0;
   answer_each(asked_.topics, out.topics, [&](auto& partition, auto& told) {
     auto& done = *outcome_at(place);

@@ -6,6 +6,8 @@ namespace pessoa::kafka {
 
 namespace {
 
+constexpr int64_t session_lifetime_ms_max = 86'400'000; // Java's client counts it in nanoseconds
+
 using login_outcome = result<api::login_reply>;
 
 template <class Response>
@@ -59,6 +61,10 @@ kj::Promise<answer> sasl_authenticate_handler::handle(exchange x, sasl_authentic
       return refuse_and_close(x, out, number::sasl_authentication_failed, done.error());
     }
     out.auth_bytes = bytes::copy(as_bytes(done->message));
+    // Clients then log in again before their token expires.
+    if (done->is_complete && x.version >= 1 && x.to().who().login == api::login_state::token)
+      out.session_lifetime_ms = std::clamp<int64_t>(x.to().who().expiry_ms - x.to().time().wall().value(), 1,
+                                                    session_lifetime_ms_max);
     return reply(x, out);
   });
 }

@@ -34,6 +34,7 @@ struct topic_changes {
 // The answer, when all topics have had their turn.
 template <class Changes>
 kj::Promise<answer> answer_changed(const std::shared_ptr<Changes>& r) {
+  r->out.throttle_time_ms = throttle_ms(r->x.to().charge(quota_kind::mutations, 0));
   // Clients write to a new partition at once.
   auto ready = r->asked.validate_only ? kj::Promise<void>{kj::READY_NOW} : r->x.to().all_ready();
   return ready.then([r] { return in_room(r->x, [r] { return reply(r->x, r->out); }); });

@@ -97,7 +97,11 @@ bool kafka_connection::serve(kafka_frame frame) {
   traffic_.unanswered.fetch_add(1, std::memory_order_relaxed);
   kafka::request_frame request{std::move(frame.data), frame.size,
                                std::make_shared<byte_budget::ticket>(std::move(frame.ticket))};
-  if (service_.serve_directly(caller_, request, turns_.back())) return true;
+  if (service_.serve_directly(caller_, request, turns_.back())) {
+    if (caller_->pause > duration{0})
+      muted_until_ = std::max(muted_until_, loop_.timer().now() + to_kj(std::exchange(caller_->pause, {})));
+    return true;
+  }
   auto serving = kj::evalNow([&] { return service_.serve(caller_, std::move(request)); });
   t.serving = serving
                   .then([this, &t](kafka::answer answer) {
@@ -241,9 +245,9 @@ void kafka_connection::check_deadlines() {
   if (ended_) return;
   if (auto late = frames_.overdue(); late && !leaving_) return refuse(std::move(*late));
   auto now = loop_.timer().now();
-  if (!caller_->to->has_login() && (known_ || now >= opened_ + to_kj(secured_login_deadline)))
-    return refuse(
-        {ec::denied, known_ ? "its user was deleted, or has another password" : "no login within 10 s"});
+  if (const auto login = caller_->to->check_login();
+      !login && (known_ || now >= opened_ + to_kj(secured_login_deadline)))
+    return refuse(known_ ? login.error() : error{ec::denied, "no login within 10 s"});
   bool short_of_memory = unsent_->bytes.load(std::memory_order_relaxed) > unsent_->many;
   auto patience = short_of_memory ? options_.slow_reader_deadline
                                   : std::max(options_.slow_reader_deadline, options_.idle_deadline);

@@ -5,6 +5,60 @@
 
 namespace pessoa::node {
 
+namespace {
+
+constexpr duration security_status_timeout = std::chrono::seconds{3};
+
+kj::Promise<node_security_status> security_status_of(rpc_caller& caller, node_id node,
+                                                     const actors::routing_snapshot& routes) {
+  node_security_status known{node.value(), routes.nodes.at(node).registration.security};
+  if (auto* security = caller.to.security(); security != nullptr && node == caller.to.self())
+    return node_security_status{
+        node.value(), security->is_enforcing() ? security_mode::enforcing : security_mode::permissive, true,
+        security->tolerated()};
+  const auto link = known.mode != security_mode::none ? caller.others.link_to(node, routes) : nullptr;
+  if (!link) return known;
+  return caller.others.sessions()
+      .request<std::vector<node_security_status>>(
+          link, security_status_timeout, ec::timed_out,
+          [](wire::Session::Client there) { return admin_of(there).securityStatusRequest().send(); },
+          [](wire::Admin::SecurityStatusResults::Reader answer) {
+            return wire::read_security_status(answer.getNodes());
+          })
+      .then([known](const result<std::vector<node_security_status>>& told) {
+        if (!told) return known;
+        const auto own = std::ranges::find(*told, known.node, &node_security_status::node);
+        return own != told->end() ? *own : known;
+      });
+}
+
+} // namespace
+
+kj::Promise<void> report_security(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::SecurityStatusParams, wire::Admin::SecurityStatusResults> context) {
+  const auto routes = caller.to.routes();
+  auto asked = kj::heapArrayBuilder<kj::Promise<node_security_status>>(routes->nodes.size());
+  for (const auto& [id, node] : routes->nodes)
+    asked.add(security_status_of(caller, id, *routes));
+  return kj::joinPromises(asked.finish()).then([context](kj::Array<node_security_status> nodes) mutable {
+    wire::write_security_status({nodes.begin(), nodes.end()},
+                                context.getResults().initNodes(static_cast<unsigned>(nodes.size())));
+  });
+}
+
+kj::Promise<void>
+list_quotas(const api::front& to,
+            capnp::CallContext<wire::Admin::QuotasParams, wire::Admin::QuotasResults> context) {
+  const auto state = to.routes()->access;
+  std::vector<quota_change> all;
+  all.reserve(state->quotas.size());
+  for (const auto& [key, rate] : state->quotas)
+    all.push_back({key, rate});
+  wire::write_quotas(all, context.getResults().initAll(static_cast<unsigned>(all.size())));
+  return kj::READY_NOW;
+}
+
 kj::Promise<void>
 list_access(const api::front& to,
             capnp::CallContext<wire::Admin::AccessParams, wire::Admin::AccessResults> context) {

@@ -1,7 +1,7 @@
 // The admin calls about users and access rules.
 #pragma once
 
-#include "api/front.hpp"
+#include "node/rpc/caller.hpp"
 #include "schema/wire/client.capnp.h"
 
 namespace pessoa::node {
@@ -15,5 +15,12 @@ change_access(api::front& to,
 kj::Promise<void>
 check_access(const api::front& to,
              capnp::CallContext<wire::Admin::CheckAccessParams, wire::Admin::CheckAccessResults> context);
+kj::Promise<void>
+list_quotas(const api::front& to,
+            capnp::CallContext<wire::Admin::QuotasParams, wire::Admin::QuotasResults> context);
+// A relay is answered for this node alone.
+kj::Promise<void> report_security(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::SecurityStatusParams, wire::Admin::SecurityStatusResults> context);
 
 } // namespace pessoa::node

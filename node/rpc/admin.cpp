@@ -201,6 +201,10 @@ public:
   kj::Promise<void> checkAccess(CheckAccessContext context) override {
     return check_access(caller_->to, context);
   }
+  kj::Promise<void> securityStatus(SecurityStatusContext context) override {
+    return report_security(*caller_, context);
+  }
+  kj::Promise<void> quotas(QuotasContext context) override { return list_quotas(caller_->to, context); }
 
 private:
   template <class Context>

@@ -1,4 +1,4 @@
-// The login: by the connection's certificate, a password, or SASL.
+// The login: by the connection's certificate, a password, a token, or SASL.
 #include "node/rpc/session.hpp"
 
 #include "api/login.hpp"
@@ -19,7 +19,7 @@ kj::Promise<void> refuse_login(const rpc_caller& caller, Context& context, const
 
 template <class Results>
 void admit_caller(const std::shared_ptr<rpc_caller>& caller, const hello& said, Results out) {
-  const bool is_relay = said.relayed && caller->to.who().is_unrestricted();
+  const bool is_relay = said.relayed && (caller->to.who().is_unrestricted() || caller->to.is_permissive());
   caller->to.identify(is_relay ? api::client_protocol::relay : api::client_protocol::rpc, said.client_id);
   caller->follows_leaders = said.follows_leaders;
   caller->connection->set_logged_in();
@@ -72,18 +72,23 @@ public:
     const auto said = check(context.getParams().getHello());
     if (!said) return refuse_login(*caller_, context, said.error());
     const auto credentials = context.getParams().getHello().getCredentials();
+    caller_->to.identify(api::client_protocol::rpc, said->client_id);
     if (credentials.isNone()) {
-      if (!caller_->to.has_login())
+      if (!caller_->to.admit_request())
         return refuse_login(
             *caller_, context,
             {ec::denied, "this cluster needs a login: give a user name and password, or a certificate"});
       admit_caller(caller_, *said, context.getResults());
       return kj::READY_NOW;
     }
-    auto attempt = api::login_attempt::begin(
-        caller_->to, credentials.isSasl() ? text_of(credentials.getSasl().getMechanism()) : "PLAIN");
+    auto attempt = api::login_attempt::begin(caller_->to, credentials.isSasl()
+                                                              ? text_of(credentials.getSasl().getMechanism())
+                                                          : credentials.isToken() ? "OAUTHBEARER"
+                                                                                  : "PLAIN");
     if (!attempt) return refuse_login(*caller_, context, attempt.error());
     sasl_login first{caller_, *said, std::move(*attempt)};
+    if (credentials.isToken())
+      return first.take(context, "n,,\1auth=Bearer " + text_of(credentials.getToken()) + "\1\1");
     if (credentials.isPassword())
       return first.take(context, '\0' + text_of(credentials.getPassword().getUser()) + '\0'
                                      + text_of(credentials.getPassword().getPassword()));
@@ -93,7 +98,9 @@ public:
 
 private:
   result<hello> check(wire::Hello::Reader in) {
-    if (std::exchange(has_tried_, true) && caller_->to.security() != nullptr)
+    const bool is_as_if_open =
+        caller_->to.security() == nullptr || (caller_->to.is_permissive() && in.getCredentials().isNone());
+    if (std::exchange(has_tried_, true) && !is_as_if_open)
       return error{ec::denied, "a connection logs in once: open another one"};
     PESSOA_TRY(auto said, read_hello(in));
     if (said.cluster && *said.cluster != caller_->node.cluster)

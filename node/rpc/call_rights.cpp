@@ -91,8 +91,10 @@ rights_table make_rights_table() {
       {"Admin.describeTransaction", {transaction(describe)}},
       {"Admin.abortTransaction", {transaction(write)}},
       {"Admin.access", {sees_cluster}},
-      {"Admin.changeAccess", {alters_cluster}},
+      {"Admin.changeAccess", by_front},
       {"Admin.checkAccess", {sees_cluster}},
+      {"Admin.securityStatus", {sees_cluster}},
+      {"Admin.quotas", {{describe_configs, resource_kind::cluster, scope::cluster}}},
   };
 }
 
@@ -147,15 +149,13 @@ bool admit_call(rpc_caller& caller, const capnp::InterfaceSchema& interface, uin
                 const std::string& group, untyped_call& call) {
   if (method >= interface.getMethods().size()) return true; // it is answered as not implemented
   const auto called = interface.getMethods()[method];
-  const bool has_login = caller.to.has_login();
-  const auto allowed = has_login
-                           ? permit_call(caller.to, called, group, call)
-                           : error{ec::denied, "this connection's user was deleted, or has another password"};
+  const auto login = caller.to.admit_request();
+  const auto allowed = login ? permit_call(caller.to, called, group, call) : login;
   if (allowed) return true;
   wire::write_error(
       allowed.error(),
       call.getResults().initAs<capnp::DynamicStruct>(called.getResultType()).init("error").as<wire::Error>());
-  if (!has_login) caller.connection->close(allowed.error());
+  if (!login) caller.connection->close(allowed.error());
   return false;
 }
 

@@ -105,13 +105,15 @@ public:
     if (auto reads = caller_->check_reads_responses(); !reads) return fail(context, reads.error());
     if (auto leader = caller_->leader_elsewhere(asked->topic, asked->partition)) {
       context.allowCancellation();
-      return caller_->others.sessions().ask(leader, context, relay_timeout(*asked), ec::leader_not_available,
-                                            [context](wire::Session::Client there) mutable {
-                                              auto request =
-                                                  there.consumerRequest().send().getConsumer().fetchRequest();
-                                              request.setRequest(context.getParams().getRequest());
-                                              return request.send();
-                                            });
+      auto relayed =
+          caller_->others.sessions().ask(leader, context, relay_timeout(*asked), ec::leader_not_available,
+                                         [context](wire::Session::Client there) mutable {
+                                           auto request =
+                                               there.consumerRequest().send().getConsumer().fetchRequest();
+                                           request.setRequest(context.getParams().getRequest());
+                                           return request.send();
+                                         });
+      return relayed.then([this, context]() mutable { return pause_for_results(context); });
     }
     auto place = caller_->park();
     if (!place) return fail(context, place.error());
@@ -135,7 +137,7 @@ public:
     context.releaseParams();
     auto pending = kj::refcounted<pending_outcomes<fetch_kind>>(caller_);
     for (const auto& one : *asked)
-      pending->add([&] { return read(one); });
+      pending->add([&] { return read(one, asked->size()); });
     return pending->respond(context);
   }
 
@@ -146,13 +148,14 @@ public:
     context.allowCancellation();
     auto range = asked->batches;
     if (auto leader = caller_->leader_elsewhere(range.topic, range.partition))
-      return caller_->others.sessions().ask(
-          leader, context, relay_timeout(range), ec::leader_not_available,
-          [context](wire::Session::Client there) mutable {
-            auto request = there.consumerRequest().send().getConsumer().fetchRecordsRequest();
-            request.setRequest(context.getParams().getRequest());
-            return request.send();
-          });
+      return caller_->others.sessions()
+          .ask(leader, context, relay_timeout(range), ec::leader_not_available,
+               [context](wire::Session::Client there) mutable {
+                 auto request = there.consumerRequest().send().getConsumer().fetchRecordsRequest();
+                 request.setRequest(context.getParams().getRequest());
+                 return request.send();
+               })
+          .then([this, context]() mutable { return pause_for_results(context); });
     auto parked = caller_->park();
     if (!parked) return fail(context, parked.error());
     context.releaseParams();
@@ -163,6 +166,7 @@ public:
           capnp::MessageSize size{fetched->page.bytes / sizeof(capnp::word) + 64, 0};
           write_records(*fetched, range, context.getResults(size).initResult());
         })
+        .then([this, context]() mutable { return pause_for_results(context); })
         .attach(std::move(*parked));
   }
 
@@ -193,21 +197,39 @@ public:
   }
 
 private:
-  kj::Promise<result<fetch_kind::value>> read(const fetch_request& asked) {
-    return caller_->to.fetch(asked.topic, asked.partition, command_for(asked))
-        .then([part_at = asked.part_at](result<actors::fetched> outcome) -> result<fetch_kind::value> {
-          if (!outcome) return outcome.error();
-          PESSOA_TRY(auto part, part_of(outcome->batches, part_at));
-          return fetch_kind::value{std::move(*outcome), part};
+  // A quota delays the answer, not the connection, which also carries heartbeats.
+  kj::Promise<result<fetch_kind::value>> read(const fetch_request& asked, size_t readers = 1) {
+    using outcome = result<fetch_kind::value>;
+    return caller_->to.fetch(asked.topic, asked.partition, command_for(asked, readers))
+        .then([caller = caller_,
+               part_at = asked.part_at](result<actors::fetched> read) -> kj::Promise<outcome> {
+          const auto part = read ? part_of(read->batches, part_at) : read.error();
+          if (!part) return outcome{part.error()};
+          outcome got = fetch_kind::value{std::move(*read), *part};
+          const auto pause =
+              part->empty() ? duration{0} : caller->to.charge(quota_kind::consume_bytes, part->size());
+          if (pause == duration{0}) return got;
+          return caller->to.after(pause).then([got = std::move(got)]() mutable { return std::move(got); });
         });
   }
 
-  [[nodiscard]] std::shared_ptr<actors::fetch_command> command_for(const fetch_request& request) const {
+  template <class Context>
+  kj::Promise<void> pause_for_results(Context& context) {
+    if (caller_->to.routes()->access->quotas.empty()) return kj::READY_NOW;
+    const auto pause = caller_->to.charge(quota_kind::consume_bytes,
+                                          context.getResults().totalSize().wordCount * sizeof(capnp::word));
+    return pause == duration{0} ? kj::READY_NOW : caller_->to.after(pause);
+  }
+
+  [[nodiscard]] std::shared_ptr<actors::fetch_command> command_for(const fetch_request& request,
+                                                                   size_t readers = 1) const {
     auto command = std::make_shared<actors::fetch_command>();
     command->from = request.from;
     command->epoch_before = request.epoch_before;
-    command->bytes_min = request.bytes_min;
-    command->bytes_max = request.bytes_max;
+    command->bytes_max = caller_->to.read_allowance(request.bytes_max, readers);
+    command->bytes_min = command->bytes_max < request.bytes_max
+                             ? std::min<size_t>(request.bytes_min, command->bytes_max)
+                             : request.bytes_min;
     command->deadline = caller_->to.deadline_in(request.wait_ms);
     command->committed = request.committed;
     return command;

@@ -53,8 +53,9 @@ public:
     if (auto reads = caller_->check_reads_responses(); !reads) return fail(context, reads.error());
     auto pending = kj::refcounted<pending_outcomes<produce_kind>>(caller_);
     for (const auto& one : *asked)
-      pending->add(
-          [&] { return send_when_open(request_for(one.to, one.batch), one.to.at_least).attach(thisCap()); });
+      pending->add([&] {
+        return send_within_quota(request_for(one.to, one.batch), one.to.at_least).attach(thisCap());
+      });
     context.releaseParams();
     return pending->respond(context);
   }
@@ -64,7 +65,7 @@ private:
   kj::Promise<void> submit(Context& context, const produce_target& to, byte_view data) {
     auto request = request_for(to, data);
     context.releaseParams();
-    return send_when_open(std::move(request), to.at_least, [&] { context.allowCancellation(); })
+    return send_within_quota(std::move(request), to.at_least, [&] { context.allowCancellation(); })
         .then([context](result<produced> stored) mutable {
           if (!stored) return refuse(context, stored.error());
           produce_kind::write(*stored, context.getResults().initResult());
@@ -85,8 +86,22 @@ private:
     return request;
   }
 
+  // A quota delays the answer, not the connection, which also carries heartbeats. A caller that goes on regardless is refused.
+  outcome send_within_quota(api::produce_request request, metadata_index at_least,
+                            const std::function<void()>& on_hold = {}) {
+    auto& to = caller_->to;
+    if (to.routes()->access->quotas.empty()) return send_when_open(std::move(request), at_least, on_hold);
+    if (auto allowed = to.check_quota(quota_kind::produce_bytes, api::quota_pause_max);
+        !allowed && request.acks != 0)
+      return result<produced>{allowed.error()};
+    const auto pause = to.charge(quota_kind::produce_bytes, request.size);
+    auto sent = send_when_open(std::move(request), at_least, on_hold);
+    if (pause == duration{0}) return sent;
+    return to.after(pause).then([sent = sent.eagerlyEvaluate(nullptr)]() mutable { return kj::mv(sent); });
+  }
+
   outcome send_when_open(api::produce_request request, metadata_index at_least,
-                         const std::function<void()>& on_hold = {}) {
+                         const std::function<void()>& on_hold) {
     produce_queue::condition until{request.to, at_least,
                                    std::min(request.deadline, caller_->to.time().now() + hold_max)};
     if (!caller_->held_batches.must_wait(until)) return send(std::move(request));

@@ -138,9 +138,10 @@ result<hello> read_hello(wire::Hello::Reader in) {
   if (client.size() > client_id_bytes_max)
     return error{ec::invalid_argument, "the client id has more than 249 bytes"};
   const auto credentials = in.getCredentials();
-  if (!credentials.isNone() && !credentials.isPassword() && !credentials.isSasl())
-    return error{ec::denied,
-                 "this node does not support such credentials: log in with a password or a certificate"};
+  if (!credentials.isNone() && !credentials.isPassword() && !credentials.isSasl() && !credentials.isToken())
+    return error{
+        ec::denied,
+        "this node does not support such credentials: log in with a password, a token or a certificate"};
   hello out;
   out.client_id = text_of(client);
   out.follows_leaders = in.getFollowsLeaders();

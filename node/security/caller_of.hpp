@@ -11,7 +11,9 @@ inline api::caller caller_of(api::client_protocol protocol, const acceptor::conn
   using enum api::login_state;
   api::caller out{protocol, accepted.peer};
   if (!listener.transport) return out;
+  out.listener = listener.name;
   out.encrypted = accepted.encrypted;
+  out.lacks_tls = !accepted.encrypted && listener.admits != listener_security::admission::plaintext_too;
   out.login = accepted.holds_secret       ? secret
               : !accepted.subject.empty() ? certificate
               : listener.allows_anonymous ? anonymous

@@ -11,8 +11,8 @@ namespace {
 
 using metrics_refusal = std::optional<http_reply>;
 
-metrics_refusal check_metrics_right(const api::front& to) {
-  if (!to.has_login())
+metrics_refusal check_metrics_right(api::front& to) {
+  if (!to.admit_request())
     return http_reply{401,
                       "/metrics needs a user name and password, unless the node has --metrics-open on\n"};
   const auto allowed = to.permit(access_operation::describe, resource_kind::cluster);
@@ -23,6 +23,7 @@ metrics_refusal check_metrics_right(const api::front& to) {
 
 kj::Promise<metrics_refusal> admit_to_metrics(std::unique_ptr<api::front> to, const http_request& request) {
   constexpr std::string_view scheme = "Basic ";
+  if (!to->who().encrypted && to->is_permissive()) return check_metrics_right(*to);
   if (!to->who().encrypted)
     return metrics_refusal{{403, "/metrics needs https, unless the node has --metrics-open on\n"}};
   if (::strncasecmp(request.authorization.c_str(), scheme.data(), scheme.size()) != 0)

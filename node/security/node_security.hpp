@@ -1,4 +1,4 @@
-// The secret and certificates of a running node. Their files are read again every 5 s; new connections get what has changed.
+// The secret, certificates and token keys of a running node. Their files are read again every 5 s; new connections get what has changed.
 #pragma once
 
 #include "api/front.hpp"
@@ -12,6 +12,10 @@ public:
   [[nodiscard]] virtual std::shared_ptr<transport_security> transport() const = 0;
   // Of the certificate that clients are shown, in seconds since 1970.
   virtual int64_t certificate_expiry() = 0;
+  // It enforces until it is told otherwise.
+  virtual void set_enforcing(bool enforcing) = 0;
+  // Earlier events are not recorded. Once. Error: invalid_config.
+  virtual result<void> begin_audit_log() = 0;
   // Ends its threads. Before the loops end, to which they answer.
   virtual void stop() = 0;
 };

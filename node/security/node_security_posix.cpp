@@ -1,5 +1,7 @@
 #include "node/security/node_security.hpp"
 
+#include "node/security/audit_log.hpp"
+#include "node/security/tolerated_callers.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/seams/seams_posix.hpp"
 #include "schema/tls/tls_endpoint.hpp"
@@ -69,7 +71,7 @@ result<void> write_new_secret(const std::string& path) {
 }
 
 struct security_files {
-  tls::pem_text secret, certificate, key, authorities;
+  tls::pem_text secret, certificate, key, authorities, token_keys;
   friend bool operator==(const security_files&, const security_files&) = default;
 };
 
@@ -79,7 +81,8 @@ result<security_files> read_security_files(const node_settings& settings) {
   for (const auto& [path, into] : {std::pair{&settings.secret_file, &out.secret},
                                    {&settings.tls_certificate, &out.certificate},
                                    {&settings.tls_key, &out.key},
-                                   {&settings.tls_client_authorities, &out.authorities}}) {
+                                   {&settings.tls_client_authorities, &out.authorities},
+                                   {&settings.oauth_keys, &out.token_keys}}) {
     if (path->empty()) continue;
     PESSOA_TRY(*into, tls::read_pem_file(*path));
   }
@@ -116,6 +119,30 @@ public:
     return decoy_key_;
   }
 
+  std::shared_ptr<const protocol::token_policy> token_policy() override {
+    const std::lock_guard lock{mutex_};
+    return tokens_;
+  }
+
+  [[nodiscard]] bool is_enforcing() const override { return !endpoint_->allows_plaintext(); }
+  void set_enforcing(bool enforcing) override { endpoint_->allow_plaintext(!enforcing); }
+  std::vector<tolerated_caller> tolerated() override { return tolerated_.list(clock_->now()); }
+
+  result<void> begin_audit_log() override {
+    if (settings_.audit_log == "off") return {};
+    PESSOA_TRY(audit_log_,
+               open_audit_log(
+                   settings_.audit_log.empty() ? settings_.data + "/audit.log" : settings_.audit_log, log_));
+    has_audit_log_ = true;
+    return {};
+  }
+
+  void audit(const api::caller& who, const api::audit_event& event) override {
+    if (event.outcome == api::audit_event::verdict::tolerated)
+      tolerated_.note(who, event.reason, clock_->now());
+    if (has_audit_log_) audit_log_->record(who, event);
+  }
+
   void run_costly(std::function<void()> work) override {
     const std::lock_guard lock{mutex_};
     if (is_stopped_ || waiting_hashes_ >= waiting_hashes_max) return;
@@ -129,6 +156,12 @@ private:
     PESSOA_TRY(auto files, read_security_files(settings_));
     if (files == loaded_) return false;
     PESSOA_TRY(const auto secret, cluster_secret::parse(files.secret.text, files.secret.origin));
+    std::shared_ptr<protocol::token_policy> tokens;
+    if (!settings_.oauth_keys.empty()) {
+      PESSOA_TRY(auto keys, protocol::parse_key_set(files.token_keys.text, files.token_keys.origin));
+      tokens = std::make_shared<protocol::token_policy>(
+          protocol::token_policy{settings_.oauth_issuer, settings_.oauth_audience, std::move(keys)});
+    }
     PESSOA_CHECK(endpoint_->replace(
         {secret, true, certificate_hosts(settings_), files.certificate, files.key, files.authorities}));
     loaded_ = std::move(files);
@@ -137,6 +170,7 @@ private:
                 "the certificate in " + settings_.tls_certificate + " has expired: clients will not connect");
     const std::lock_guard lock{mutex_};
     decoy_key_ = hmac(digest_kind::sha256, secret.keys().front(), "pessoa decoy salts");
+    tokens_ = std::move(tokens);
     return true;
   }
 
@@ -147,9 +181,9 @@ private:
       lock.unlock();
       const auto changed = load();
       const auto problem = changed ? "" : changed.error().message;
-      if (changed && *changed) log_.info("security", "the secret and certificates were reloaded");
+      if (changed && *changed) log_.info("security", "the secret, certificates and keys were reloaded");
       if (!changed && problem != reported)
-        log_.warn("security", problem + "; the former secret and certificates stay in use");
+        log_.warn("security", problem + "; the former secret, certificates and keys stay in use");
       reported = problem;
     }
   }
@@ -159,10 +193,15 @@ private:
   const std::shared_ptr<tls::endpoint> endpoint_ = std::make_shared<tls::endpoint>();
   security_files loaded_;
   std::atomic<size_t> waiting_hashes_{0};
-  std::mutex mutex_; // for the next four
+  const std::unique_ptr<clock> clock_ = make_system_clock();
+  tolerated_callers tolerated_;
+  std::unique_ptr<audit_log> audit_log_;
+  std::atomic<bool> has_audit_log_{false};
+  std::mutex mutex_; // for the next five
   std::condition_variable stopped_;
   bool is_stopped_ = false;
   std::string decoy_key_;
+  std::shared_ptr<const protocol::token_policy> tokens_;
   std::unique_ptr<thread_pool> hashing_ = make_thread_pool(1, "pessoa-login");
   std::thread reloader_;
 };

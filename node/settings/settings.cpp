@@ -158,6 +158,16 @@ const std::vector<row>& rows() {
       {{"tls-key", "path", "", "", "The private key of tls-cert, in PEM."}, set_text<&s::tls_key>},
       {{"tls-client-ca", "path", "", "", "Authorities in PEM whose certificates log clients in."},
        set_text<&s::tls_client_authorities>},
+      {{"oauth-jwks", "path", "", "", "A JSON Web Key Set whose tokens log clients in with OAUTHBEARER."},
+       set_text<&s::oauth_keys>},
+      {{"oauth-issuer", "text", "", "", "The issuer (iss) that a token must have."},
+       set_text<&s::oauth_issuer>},
+      {{"oauth-audience", "text", "", "", "The audience (aud) that a token must have."},
+       set_text<&s::oauth_audience>},
+      {{"audit-log", "path", "or off", "",
+        "Where a secured node records logins, denials and changes; by default audit.log in the data "
+        "directory."},
+       set_text<&s::audit_log>},
       {{"metrics-open", "switch", "", "off", "Whether a secured node serves /metrics without TLS and login."},
        set_switch<&s::metrics_open>},
       {{"rack", "text", "", "", "The rack of this node; replicas of a partition are spread over racks."},
@@ -318,7 +328,7 @@ error unknown_key(std::string_view source, std::string_view key) {
 // Variables of the command line and of `dev run`, which a node may see and need not know.
 bool belongs_to_others(std::string_view name) {
   for (auto known : {"PESSOA_BOOTSTRAP", "PESSOA_PROFILE", "PESSOA_HTTP", "PESSOA_CONFIG", "PESSOA_OUTPUT",
-                     "PESSOA_SECRET", "PESSOA_CLIENT_SETTINGS"})
+                     "PESSOA_SECRET", "PESSOA_CLIENT_SETTINGS", "PESSOA_DEV"})
     if (name == known) return true;
   return false;
 }
@@ -382,7 +392,12 @@ result<void> check_security(const node_settings& given) {
     return {ec::invalid_argument, "both PESSOA_SECRET and secret-file are set: give one of them"};
   if (given.tls_certificate.empty() != given.tls_key.empty())
     return {ec::invalid_argument, "tls-cert and tls-key go together: set both"};
+  if (given.oauth_keys.empty() != given.oauth_issuer.empty()
+      || given.oauth_keys.empty() != given.oauth_audience.empty())
+    return {ec::invalid_argument, "oauth-jwks, oauth-issuer and oauth-audience go together: set all three"};
   if (given.is_secured()) return {};
+  if (!given.oauth_keys.empty() || (!given.audit_log.empty() && given.audit_log != "off"))
+    return {ec::invalid_argument, "oauth-jwks and audit-log need the cluster's secret: set secret-file"};
   if (!given.tls_certificate.empty() || !given.tls_client_authorities.empty())
     return {ec::invalid_argument, "TLS needs the cluster's secret: set secret-file"};
   for (const auto& listener : given.kafka_listeners)

@@ -88,6 +88,7 @@ private:
     lane& owner;
     kj::Own<acceptor> from;
     std::map<uint64_t, stream_connection*> open; // by id
+    std::map<uint64_t, error> tolerated;         // of them, those that an enforcing node refuses
     size_t farewells = 0;
     kj::TimePoint next_handshake = kj::origin<kj::TimePoint>();
     kj::Promise<void> accepting = nullptr, sweeping = nullptr, ending = nullptr;
@@ -102,6 +103,7 @@ private:
     }
     ~member() noexcept(false) {
       where.open.erase(id);
+      where.tolerated.erase(id);
       auto& hooks = where.owner.state_->hooks;
       if (hooks.closed) hooks.closed(*connection);
     }
@@ -139,19 +141,30 @@ private:
         .timeoutAfter(to_kj(secured_login_deadline), kj::mv(shaken))
         .then(
             [this, slot = std::move(slot)](acceptor::connection known) mutable {
-              if (const auto admitted = check_admission(known); !admitted)
+              if (const auto admitted = check_admission(known); !admitted && !is_permissive()) {
+                audit_denial(known.peer, admitted.error());
                 return turn_away(kj::mv(known), admitted.error());
+              }
               if (room_->from) open(kj::mv(known), std::move(slot));
             },
             [this, peer = std::move(peer)](const kj::Exception& e) {
               if (e.getType() == kj::Exception::Type::OVERLOADED)
                 refused(peer, {ec::timed_out, "no TLS handshake within 10 s"});
-              if (e.getType() == kj::Exception::Type::FAILED)
-                refused(peer, {ec::denied, e.getDescription().cStr()});
+              if (e.getType() != kj::Exception::Type::FAILED) return;
+              const error why{ec::denied, e.getDescription().cStr()};
+              audit_denial(peer, why);
+              refused(peer, why);
             });
   }
 
+  void audit_denial(const std::string& peer, const error& why) const {
+    if (const auto& on_denied = state_->options.security.on_denied) on_denied(peer, why);
+  }
+
+  [[nodiscard]] bool is_permissive() const { return state_->options.security.transport->allows_plaintext(); }
+
   [[nodiscard]] result<void> check_admission(const acceptor::connection& known) const {
+    if (!state_->options.security.transport) return {};
     using enum listener_security::admission;
     const auto admits = state_->options.security.admits;
     if (admits == secret_holders && !known.holds_secret)
@@ -181,10 +194,12 @@ private:
 
   void admit(acceptor::connection accepted, std::unique_ptr<connection_caps::slot> slot) {
     auto id = state_->next_id++;
+    const auto admitted = check_admission(accepted);
     auto made =
         state_->protocol->connect({id, kj::mv(accepted), loop_, std::move(slot), traffic_,
                                    [this](const std::string& who, const error& why) { refused(who, why); }});
     auto m = kj::heap<member>(*room_, id, kj::mv(made));
+    if (!admitted) room_->tolerated.emplace(id, admitted.error());
     if (state_->hooks.opened) state_->hooks.opened(*m->connection);
     auto run = m->connection->run();
     room_->tasks.add(run.attach(kj::mv(m)));
@@ -210,6 +225,9 @@ private:
     return loop_.timer()
         .afterDelay(to_kj(state_->options.sweep_interval))
         .then([this]() -> kj::Promise<void> {
+          if (!room_->tolerated.empty() && !is_permissive())
+            for (const auto& [id, why] : std::exchange(room_->tolerated, {}))
+              room_->open.at(id)->close(why);
           for (auto& [id, connection] : room_->open)
             connection->check_deadlines();
           room_->sweeps = !room_->open.empty();

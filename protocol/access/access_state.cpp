@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::string_view user_prefix = "User:";
 constexpr size_t access_name_bytes_max = 255, salt_bytes_max = 128, entries_per_record = 200;
+constexpr double quota_rate_min = 0.001, quota_rate_max = 1e19;
 
 bool is_access_name(std::string_view name) {
   return !name.empty() && name.size() <= access_name_bytes_max
@@ -32,11 +33,7 @@ result<void> check_verifier(const scram_verifier& verifier, size_t key_bytes) {
 
 result<void> check_user_change(const user_change& change, bool exists) {
   const auto name = pessoa::quoted(change.name);
-  if (!is_access_name(change.name) || change.name == "*"
-      || joined(user_prefix, change.name) == anonymous_principal)
-    return {ec::invalid_argument,
-            joined(name, " cannot be a user's name: it has 1 to ", access_name_bytes_max,
-                   " bytes without control characters, and is neither * nor ANONYMOUS")};
+  PESSOA_CHECK(check_user_name(change.name));
   if (change.what == user_change::action::create && exists)
     return {ec::invalid_argument, "user " + name + " exists: 'pessoa user alter' changes it"};
   if ((change.what == user_change::action::alter || change.what == user_change::action::remove) && !exists)
@@ -46,6 +43,26 @@ result<void> check_user_change(const user_change& change, bool exists) {
 }
 
 } // namespace
+
+result<void> check_user_name(const std::string& name) {
+  if (is_access_name(name) && name != "*" && joined(user_prefix, name) != anonymous_principal) return {};
+  return {ec::invalid_argument,
+          joined(pessoa::quoted(name), " cannot be a user's name: it has 1 to ", access_name_bytes_max,
+                 " bytes without control characters, and is neither * nor ANONYMOUS")};
+}
+
+result<void> check_quota(const quota_change& quota) {
+  if (!quota.key.user && !quota.key.client_id)
+    return {ec::invalid_argument, "a quota is for a user, a client id, or both"};
+  for (const auto& name : {quota.key.user.value_or(""), quota.key.client_id.value_or("")})
+    if (!name.empty() && !is_access_name(name))
+      return {ec::invalid_argument, joined("a name in a quota has at most ", access_name_bytes_max,
+                                           " bytes without control characters")};
+  const bool is_in_range = quota.rate >= quota_rate_min && quota.rate <= quota_rate_max;
+  if (quota.rate != 0 && !is_in_range)
+    return {ec::invalid_argument, "a quota is between 0.001 and 1e19 for each second"};
+  return {};
+}
 
 result<void> check_rule(const access_rule& rule) {
   if (!rule.principal.starts_with(user_prefix) || !is_access_name(rule.principal.substr(user_prefix.size())))
@@ -65,9 +82,9 @@ result<void> check_rule(const access_rule& rule) {
 }
 
 result<void> access_state::check(const access_changed& change) const {
-  if (change.users.size() + change.added.size() + change.removed.size() > access_change_entries_max)
+  if (change.entries() > access_change_entries_max)
     return {ec::invalid_argument,
-            joined("one change has at most ", access_change_entries_max, " users and rules")};
+            joined("one change has at most ", access_change_entries_max, " users, rules and quotas")};
   std::set<std::string_view> names;
   for (const auto& user : change.users) {
     PESSOA_CHECK(check_user_change(user, users.contains(user.name)));
@@ -77,11 +94,14 @@ result<void> access_state::check(const access_changed& change) const {
   for (const auto* list : {&change.added, &change.removed})
     for (const auto& rule : *list)
       PESSOA_CHECK(check_rule(rule));
+  for (const auto& quota : change.quotas)
+    PESSOA_CHECK(check_quota(quota));
   auto next = *this;
   next.apply(change);
-  if (next.users.size() > users_max || next.rules.size() > access_rules_max)
-    return {ec::invalid_argument,
-            joined("a cluster has at most ", users_max, " users and ", access_rules_max, " rules")};
+  if (next.users.size() > users_max || next.rules.size() > access_rules_max
+      || next.quotas.size() > quotas_max)
+    return {ec::invalid_argument, joined("a cluster has at most ", users_max, " users, ", access_rules_max,
+                                         " rules and ", quotas_max, " quotas")};
   return {};
 }
 
@@ -99,6 +119,11 @@ void access_state::apply(const access_changed& change) {
   for (const auto& rule : change.removed)
     rules.erase(rule);
   rules.insert(change.added.begin(), change.added.end());
+  for (const auto& [key, rate] : change.quotas) {
+    quotas.erase(key);
+    if (rate > 0) quotas.emplace(key, rate);
+  }
+  if (change.mode != security_mode::none) mode = change.mode;
 }
 
 std::vector<access_changed> access_state::as_changes() const {
@@ -112,6 +137,9 @@ std::vector<access_changed> access_state::as_changes() const {
         {name, user_change::action::put, account.admin, {account.verifiers[0], account.verifiers[1]}});
   for (const auto& rule : rules)
     last().added.push_back(rule);
+  for (const auto& [key, rate] : quotas)
+    last().quotas.push_back({key, rate});
+  if (mode != security_mode::none) last().mode = mode;
   return out;
 }
 

@@ -9,7 +9,8 @@
 
 namespace pessoa::protocol {
 
-inline constexpr size_t users_max = 5'000, access_rules_max = 10'000, access_change_entries_max = 1'000;
+inline constexpr size_t users_max = 5'000, access_rules_max = 10'000, quotas_max = 10'000,
+                        access_change_entries_max = 1'000;
 
 struct user_account {
   bool admin = false;
@@ -24,6 +25,10 @@ struct user_account {
 struct access_state {
   std::map<std::string, user_account, std::less<>> users;
   std::set<access_rule> rules;
+  std::map<quota_key, double> quotas;
+  security_mode mode = security_mode::none; // until a node with the secret has registered
+
+  friend bool operator==(const access_state&, const access_state&) = default;
 
   // Whether the controller may commit it. Errors: invalid_argument; not_found, for a user.
   [[nodiscard]] result<void> check(const access_changed& change) const;
@@ -34,7 +39,9 @@ struct access_state {
   [[nodiscard]] const user_account* account_of(std::string_view principal) const;
 };
 
-// Error: invalid_argument.
+// Errors: invalid_argument.
+result<void> check_user_name(const std::string& name);
 result<void> check_rule(const access_rule& rule);
+result<void> check_quota(const quota_change& quota);
 
 } // namespace pessoa::protocol

@@ -28,10 +28,11 @@ std::optional<std::string> unescape_name(std::string_view text) {
 
 } // namespace
 
-std::vector<std::string> sasl_mechanisms(bool encrypted) {
+std::vector<std::string> sasl_mechanisms(bool encrypted, bool takes_tokens) {
   std::vector<std::string> out{std::string{scram_mechanism(digest_kind::sha256)},
                                std::string{scram_mechanism(digest_kind::sha512)}};
   if (encrypted) out.emplace_back("PLAIN");
+  if (encrypted && takes_tokens) out.emplace_back(bearer_mechanism);
   return out;
 }
 
@@ -53,17 +54,39 @@ scram_verifier sasl_server::verifier_for(digest_kind kind, const std::string& us
   return real.iterations > 0 ? real : decoy;
 }
 
-result<sasl_step> sasl_server::take(std::string_view message, const access_state& state) {
-  const auto now = std::exchange(phase_, phase::over);
-  if (now == phase::over || message.size() > sasl_message_bytes_max) return malformed_login();
+result<sasl_step> sasl_server::take(std::string_view message, const access_state& state, timestamp now) {
+  const auto at = std::exchange(phase_, phase::over);
+  if (at == phase::over) return malformed_login();
+  if (tokens_) return take_token(message, now);
+  if (message.size() > sasl_message_bytes_max) return malformed_login();
   if (!scram_) return take_plain(message, state);
-  return now == phase::first ? take_first(*scram_, message, state) : take_final(*scram_, message);
+  return at == phase::first ? take_first(*scram_, message, state) : take_final(*scram_, message);
 }
 
-result<sasl_step> sasl_server::take_plain(std::string_view message, const access_state& state) const {
+// RFC 7628: a header as in SCRAM, and then pairs, each between two bytes of value 1.
+result<sasl_step> sasl_server::take_token(std::string_view message, timestamp now) const {
+  constexpr std::string_view pair = "\1auth=", scheme = "bearer ";
+  const auto header_end = message.find(",\1"), pair_at = message.find(pair);
+  if (!message.starts_with("n,") || header_end == message.npos || header_end < 2 || pair_at == message.npos
+      || !message.ends_with("\1\1"))
+    return malformed_login();
+  auto value = message.substr(pair_at + pair.size());
+  value = value.substr(0, value.find('\1'));
+  if (!std::ranges::equal(value.substr(0, scheme.size()), scheme,
+                          [](char a, char b) { return a == b || a == b - ('a' - 'A'); }))
+    return malformed_login();
+  PESSOA_TRY(auto claims, verify_token(value.substr(scheme.size()), *tokens_, now));
+  auto authorization = message.substr(2, header_end - 2);
+  if (!authorization.empty()
+      && unescape_name(take_scram_attribute(authorization, 'a').value_or("")) != claims.subject)
+    return foreign_authorization();
+  return sasl_step{"", std::move(claims.subject), std::nullopt, "", claims.expiry};
+}
+
+result<sasl_step> sasl_server::take_plain(std::string_view message, const access_state& state) {
   if (std::ranges::count(message, '\0') != 2) return malformed_login();
   const auto first = message.find('\0'), second = message.rfind('\0');
-  const std::string user{message.substr(first + 1, second - first - 1)};
+  const auto& user = user_ = message.substr(first + 1, second - first - 1);
   if (first > 0 && message.substr(0, first) != user) return foreign_authorization();
   const auto found = state.users.find(user);
   const bool has_only_sha512 = found != state.users.end() && found->second.verifiers[0].iterations == 0;

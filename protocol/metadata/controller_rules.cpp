@@ -9,6 +9,7 @@
 #include "protocol/metadata/placement.hpp"
 #include "protocol/metadata/recovery_rules.hpp"
 #include "protocol/metadata/restore_rules.hpp"
+#include "protocol/metadata/security_rules.hpp"
 #include "schema/feature_level.hpp"
 
 #include <algorithm>
@@ -61,8 +62,7 @@ struct decider {
   }
   decision operator()(const remove_nodes_request& request) const { return of(remove_nodes(request, image)); }
   decision operator()(const access_changed& change) const {
-    auto checked = check_level(feature_level_2, "users and access rules can be stored", image);
-    if (checked) checked = image.access()->check(change);
+    const auto checked = check_access_change(change, image);
     return checked ? decision{{change}, {}, {}} : decision{{}, {}, checked.error()};
   }
   decision operator()(const describe_controller_request&) const {

@@ -201,9 +201,7 @@ private:
   moves_configured move_settings_;
   struct shared_access {
     std::shared_ptr<const access_state> state = std::make_shared<access_state>();
-    friend bool operator==(const shared_access& a, const shared_access& b) {
-      return a.state->users == b.state->users && a.state->rules == b.state->rules;
-    }
+    friend bool operator==(const shared_access& a, const shared_access& b) { return *a.state == *b.state; }
   };
   shared_access access_;
   std::vector<records_lost> losses_;

@@ -2,6 +2,7 @@
 
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/partition_draft.hpp"
+#include "protocol/metadata/security_rules.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
@@ -137,6 +138,7 @@ result<metadata_records> register_node(const node_registered& registration, cons
                                        const std::set<node_id>* linked) {
   PESSOA_CHECK(check_registration(registration, image));
   PESSOA_CHECK(check_feature_level(registration, image));
+  PESSOA_CHECK(check_node_security(registration, image));
   auto node = registration.node;
   metadata_records out{completed(registration, image)};
   // Other nodes may have ended too, which metadata does not know before they are back or silent for long.
@@ -155,9 +157,16 @@ result<metadata_records> register_node(const node_registered& registration, cons
   });
   auto raised = raise_feature_level(image, &registration);
   out.insert(out.end(), raised.begin(), raised.end());
+  const auto level =
+      raised.empty() ? image.feature_level() : std::get<feature_level_raised>(raised.back()).level;
+  if (const auto mode = first_security_mode(registration, image);
+      mode != security_mode::none && level >= feature_level_2)
+    out.emplace_back(access_changed{.users = {}, .mode = mode});
   // Nodes of earlier releases would leave them out of their snapshots.
-  auto level = raised.empty() ? image.feature_level() : std::get<feature_level_raised>(raised.back()).level;
-  if (level < feature_level_2) std::get<node_registered>(out.front()).kafka_listeners.clear();
+  if (auto& stored = std::get<node_registered>(out.front()); level < feature_level_2) {
+    stored.kafka_listeners.clear();
+    stored.security = security_mode::none;
+  }
   return out;
 }
 

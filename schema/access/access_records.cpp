@@ -57,4 +57,30 @@ std::string to_string(const access_rule& rule) {
                 rule.host == "*" ? "" : " from " + rule.host);
 }
 
+std::string_view name_of(quota_kind kind) {
+  return kind == quota_kind::produce_bytes   ? "producer_byte_rate"
+         : kind == quota_kind::consume_bytes ? "consumer_byte_rate"
+                                             : "controller_mutation_rate";
+}
+
+std::optional<quota_kind> quota_named(std::string_view name) {
+  for (const auto kind : quota_kinds)
+    if (name_of(kind) == name) return kind;
+  return std::nullopt;
+}
+
+std::string_view name_of(security_mode mode) {
+  return mode == security_mode::enforcing    ? "enforcing"
+         : mode == security_mode::permissive ? "permissive"
+                                             : "open";
+}
+
+std::string to_string(const quota_key& key) {
+  const auto part = [](const std::string& what, const std::optional<std::string>& name) {
+    return !name ? "" : name->empty() ? "each " + what : what + ' ' + pessoa::quoted(*name);
+  };
+  return std::string{name_of(key.kind)} + " of " + part("user", key.user)
+         + (key.user && key.client_id ? " with " : "") + part("client id", key.client_id);
+}
+
 } // namespace pessoa

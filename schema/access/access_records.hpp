@@ -1,4 +1,4 @@
-// Users and access rules, as the metadata log has them. docs/security.md
+// Users, access rules, quotas and the mode, as the metadata log has them. docs/security.md
 #pragma once
 
 #include <array>
@@ -67,11 +67,45 @@ struct user_change {
   friend bool operator==(const user_change&, const user_change&) = default;
 };
 
+// The numbers of these two are stored.
+enum class quota_kind : uint8_t { produce_bytes, consume_bytes, mutations };
+// `permissive` records what `enforcing` refuses.
+enum class security_mode : uint8_t { none, permissive, enforcing };
+
+inline constexpr std::array quota_kinds{quota_kind::produce_bytes, quota_kind::consume_bytes,
+                                        quota_kind::mutations};
+
+std::string_view name_of(quota_kind kind); // Kafka's: "producer_byte_rate"
+std::optional<quota_kind> quota_named(std::string_view name);
+std::string_view name_of(security_mode mode); // "open" for none
+
+// A name that is absent does not matter. An empty one is the default: it stands for each name that has no quota of its own.
+struct quota_key {
+  std::optional<std::string> user, client_id;
+  quota_kind kind = quota_kind::produce_bytes;
+
+  friend auto operator<=>(const quota_key&, const quota_key&) = default;
+};
+// "producer_byte_rate of user 'app' with each client id"
+std::string to_string(const quota_key& key);
+
+struct quota_change {
+  quota_key key;
+  double rate = 0; // for each second and node; 0 removes the quota
+
+  friend bool operator==(const quota_change&, const quota_change&) = default;
+};
+
 // One atomic change: a request to the controller, and then a record of its log. Rules are removed first.
 struct access_changed {
   std::vector<user_change> users;
   std::vector<access_rule> added = {}, removed = {};
+  std::vector<quota_change> quotas = {};
+  security_mode mode = security_mode::none; // none: as it is
 
+  [[nodiscard]] size_t entries() const {
+    return users.size() + added.size() + removed.size() + quotas.size();
+  }
   friend bool operator==(const access_changed&, const access_changed&) = default;
 };
 

@@ -36,7 +36,8 @@ struct node_registered {
   int32_t feature_level = 0; // the highest that this software knows
   uint64_t starts = 0;       // of its directory, this one included; 0: not counted
   std::map<std::string, std::string> kafka_listeners =
-      {}; // HOST:PORT by name; `kafka` is the one called "default"
+      {};                                       // HOST:PORT by name; `kafka` is the one called "default"
+  security_mode security = security_mode::none; // at its start; none: it has no secret
   friend bool operator==(const node_registered&, const node_registered&) = default;
 };
 

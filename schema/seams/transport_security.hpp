@@ -14,6 +14,8 @@ public:
   virtual kj::Promise<acceptor::connection> accept(acceptor::connection accepted) = 0;
   virtual kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::Own<kj::AsyncIoStream> stream,
                                                           const std::string& host) = 0;
+  // True on a node of a permissive cluster, which accepts plain text and falls back to it.
+  [[nodiscard]] virtual bool allows_plaintext() const = 0;
 };
 
 inline constexpr std::string_view tls_error_prefix = "TLS: ";
@@ -25,21 +27,10 @@ inline bool is_tls_refusal(const kj::Exception& e) {
          && (e.getType() == kj::Exception::Type::FAILED || text.find("does not accept") != text.npos);
 }
 
-// As io_loop::connect(), and then the handshake within `timeout` again. Without `security`, in plain text.
-inline kj::Promise<kj::Own<kj::AsyncIoStream>>
-connect_securely(io_loop& loop, const std::shared_ptr<transport_security>& security, const host_port& to,
-                 duration timeout) {
-  auto connecting = loop.connect(to.host, to.port, timeout);
-  if (!security) return connecting;
-  return connecting.then([&loop, security, host = to.host, timeout](kj::Own<kj::AsyncIoStream> stream) {
-    auto late = loop.timer()
-                    .afterDelay(timeout.count() * kj::NANOSECONDS)
-                    .then([]() -> kj::Promise<kj::Own<kj::AsyncIoStream>> {
-                      return kj::Exception{kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
-                                           kj::str("no answer to the TLS handshake")};
-                    });
-    return security->connect(kj::mv(stream), host).exclusiveJoin(kj::mv(late));
-  });
-}
+// As io_loop::connect(), and then the handshake within `timeout` again. In plain text without `security`, or if that allows it and the
+// other side does not speak TLS.
+kj::Promise<kj::Own<kj::AsyncIoStream>> connect_securely(io_loop& loop,
+                                                         const std::shared_ptr<transport_security>& security,
+                                                         const host_port& to, duration timeout);
 
 } // namespace pessoa

@@ -7,6 +7,7 @@
 #include "schema/access/cluster_secret.hpp"
 #include "schema/seams/transport_security.hpp"
 
+#include <atomic>
 #include <mutex>
 
 namespace pessoa::tls {
@@ -40,6 +41,8 @@ public:
   kj::Promise<acceptor::connection> accept(acceptor::connection accepted) override;
   kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::Own<kj::AsyncIoStream> stream,
                                                   const std::string& host) override;
+  [[nodiscard]] bool allows_plaintext() const override { return allows_plaintext_; }
+  void allow_plaintext(bool allowed) { allows_plaintext_ = allowed; }
 
   // What a client must trust, in PEM; empty if the operator's certificate is shown.
   std::string authorities();
@@ -51,6 +54,7 @@ public:
 private:
   std::shared_ptr<const contexts> current();
 
+  std::atomic<bool> allows_plaintext_{false};
   std::mutex mutex_;
   endpoint_settings settings_;
   std::shared_ptr<const contexts> contexts_;

@@ -82,10 +82,13 @@ void write_access_change(const access_changed& change, AccessChange::Builder out
   }
   write_rules(change.added, out.initAdded(static_cast<unsigned>(change.added.size())));
   write_rules(change.removed, out.initRemoved(static_cast<unsigned>(change.removed.size())));
+  write_quotas(change.quotas, out.initQuotas(static_cast<unsigned>(change.quotas.size())));
+  out.setMode(static_cast<SecurityMode>(change.mode));
 }
 
 result<access_changed> read_access_change(AccessChange::Reader in) {
-  if (std::max({in.getUsers().size(), in.getAdded().size(), in.getRemoved().size()}) > access_entries_max)
+  if (std::max({in.getUsers().size(), in.getAdded().size(), in.getRemoved().size(), in.getQuotas().size()})
+      > access_entries_max)
     return error{ec::invalid_argument, "the change has too many users or rules"};
   access_changed out;
   for (auto user : in.getUsers()) {
@@ -99,6 +102,71 @@ result<access_changed> read_access_change(AccessChange::Reader in) {
   }
   PESSOA_TRY(out.added, read_rules(in.getAdded()));
   PESSOA_TRY(out.removed, read_rules(in.getRemoved()));
+  PESSOA_TRY(out.quotas, read_quotas(in.getQuotas()));
+  PESSOA_TRY(out.mode, read_security_mode(in.getMode()));
+  return out;
+}
+
+void write_quotas(const std::vector<quota_change>& quotas, capnp::List<Quota>::Builder out) {
+  for (unsigned i = 0; i < out.size(); ++i) {
+    const auto& [user, client_id, kind] = quotas[i].key;
+    if (user) out[i].setUser(access_text(*user));
+    if (client_id) out[i].setClientId(access_text(*client_id));
+    out[i].setKind(access_text(std::string{name_of(kind)}));
+    out[i].setRate(quotas[i].rate);
+  }
+}
+
+result<std::vector<quota_change>> read_quotas(capnp::List<Quota>::Reader in) {
+  std::vector<quota_change> out;
+  for (auto each : in) {
+    const auto kind = quota_named(access_string(each.getKind()));
+    if (!kind)
+      return error{ec::invalid_argument,
+                   pessoa::quoted(access_string(each.getKind()))
+                       + " is not one of producer_byte_rate, consumer_byte_rate, controller_mutation_rate"};
+    auto& key = out.emplace_back(quota_change{{{}, {}, *kind}, each.getRate()}).key;
+    if (each.hasUser()) key.user = access_string(each.getUser());
+    if (each.hasClientId()) key.client_id = access_string(each.getClientId());
+  }
+  return out;
+}
+
+result<security_mode> read_security_mode(SecurityMode in) {
+  if (in > SecurityMode::ENFORCING)
+    return error{ec::invalid_argument, "the mode is not one of none, permissive, enforcing"};
+  return static_cast<security_mode>(in);
+}
+
+void write_security_status(const std::vector<node_security_status>& nodes,
+                           capnp::List<NodeSecurity>::Builder out) {
+  for (unsigned n = 0; n < out.size(); ++n) {
+    out[n].setNode(nodes[n].node);
+    out[n].setMode(static_cast<SecurityMode>(nodes[n].mode));
+    out[n].setAnswered(nodes[n].answered);
+    auto callers = out[n].initTolerated(static_cast<unsigned>(nodes[n].tolerated.size()));
+    for (unsigned i = 0; i < callers.size(); ++i) {
+      const auto& caller = nodes[n].tolerated[i];
+      callers[i].setPrincipal(access_text(caller.principal));
+      callers[i].setHost(access_text(caller.host));
+      callers[i].setListener(access_text(caller.listener));
+      callers[i].setClientId(access_text(caller.client_id));
+      callers[i].setReason(access_text(caller.reason));
+      callers[i].setAgeMs(caller.age_ms);
+    }
+  }
+}
+
+result<std::vector<node_security_status>> read_security_status(capnp::List<NodeSecurity>::Reader in) {
+  std::vector<node_security_status> out;
+  for (auto node : in) {
+    PESSOA_TRY(const auto mode, read_security_mode(node.getMode()));
+    auto& status = out.emplace_back(node_security_status{node.getNode(), mode, node.getAnswered()});
+    for (auto caller : node.getTolerated())
+      status.tolerated.push_back({access_string(caller.getPrincipal()), access_string(caller.getHost()),
+                                  access_string(caller.getListener()), access_string(caller.getClientId()),
+                                  access_string(caller.getReason()), caller.getAgeMs()});
+  }
   return out;
 }
 

@@ -38,7 +38,7 @@ struct Hello {
   clusterId @3 :Uuid;            # when given: refuse the login if this node belongs to another cluster
   credentials :union {
     none @4 :Void;               # an open cluster, or a certificate
-    token @5 :Text;              # not supported
+    token @5 :Text;              # a JSON Web Token, over TLS only
     password @8 :Password;       # over TLS only
     sasl @9 :Sasl;
   }
@@ -47,7 +47,7 @@ struct Hello {
 }
 
 struct Password { user @0 :Text; password @1 :Text; }
-struct Sasl { mechanism @0 :Text; message @1 :Data; } # SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN
+struct Sasl { mechanism @0 :Text; message @1 :Data; } # SCRAM-SHA-256, SCRAM-SHA-512, PLAIN or OAUTHBEARER
 
 struct Welcome {
   protocol @0 :UInt16;
@@ -388,10 +388,34 @@ interface Admin {
   changeAccess @32 (change :AccessChange) -> (index :Int64, error :Error);
   # The decision for a principal at an address, and a sentence that names the deciding rule. `question.deny` is not read.
   checkAccess @33 (question :AccessRule) -> (allowed :Bool, reason :Text, error :Error);
+  # Each node's mode, and the callers that it serves only because it is permissive.
+  securityStatus @34 () -> (nodes :List(NodeSecurity), error :Error);
+  # Also of an open cluster. `changeAccess` changes them.
+  quotas @35 () -> (all :List(Quota), error :Error);
 }
 
 # One atomic change. Rules are removed first.
-struct AccessChange { users @0 :List(UserChange); added @1 :List(AccessRule); removed @2 :List(AccessRule); }
+struct AccessChange {
+  users @0 :List(UserChange);
+  added @1 :List(AccessRule);
+  removed @2 :List(AccessRule);
+  quotas @3 :List(Quota);
+  mode @4 :SecurityMode;         # none: as it is
+}
+enum SecurityMode { none @0; permissive @1; enforcing @2; }
+struct Quota {
+  user @0 :Text;                 # null: it does not matter; empty: each user without a quota of its own
+  clientId @1 :Text;             # likewise
+  kind @2 :Text;                 # producer_byte_rate, consumer_byte_rate, controller_mutation_rate
+  rate @3 :Float64;              # for each second and node; 0 removes the quota
+}
+struct NodeSecurity {
+  node @0 :Int32;
+  mode @1 :SecurityMode;         # none: it has no secret
+  answered @2 :Bool;             # else the mode is that of its last start, and its callers are unknown
+  tolerated @3 :List(ToleratedCaller);
+}
+struct ToleratedCaller { principal @0 :Text; host @1 :Text; listener @2 :Text; clientId @3 :Text; reason @4 :Text; ageMs @5 :Int64; }
 struct UserChange {
   name @0 :Text;
   action @1 :Action;

@@ -51,6 +51,7 @@ struct NodeRegistered {
   featureLevel @10 :Int32;
   starts @11 :UInt64;
   kafkaListeners @12 :List(Client.Setting);  # name and HOST:PORT
+  security @13 :Client.SecurityMode;
 }
 struct Assignment { replicas @0 :List(Int32); }
 struct TopicCreated {

@@ -80,6 +80,7 @@ struct writer {
     b.setPageCacheLost(r.page_cache_lost);
     b.setFeatureLevel(r.feature_level);
     b.setStarts(r.starts);
+    b.setSecurity(static_cast<SecurityMode>(r.security));
     if (!r.kafka_listeners.empty())
       fill_pairs(r.kafka_listeners, b.initKafkaListeners(static_cast<unsigned>(r.kafka_listeners.size())));
   }
@@ -274,11 +275,12 @@ result<metadata_record> read_partitions_added(PartitionsAdded::Reader in) {
 
 result<metadata_record> read_node_registered(NodeRegistered::Reader in) {
   PESSOA_TRY(auto listeners, read_config(in.getKafkaListeners()));
-  return metadata_record{node_registered{node_id{in.getNode()}, read<directory_id>(in.getDirectory()),
-                                         to_text(in.getRpc()), to_text(in.getPeer()), to_text(in.getKafka()),
-                                         to_text(in.getHttp()), to_text(in.getRack()),
-                                         to_text(in.getVersion()), in.getProcess(), in.getPageCacheLost(),
-                                         in.getFeatureLevel(), in.getStarts(), std::move(listeners)}};
+  PESSOA_TRY(const auto security, read_security_mode(in.getSecurity()));
+  return metadata_record{
+      node_registered{node_id{in.getNode()}, read<directory_id>(in.getDirectory()), to_text(in.getRpc()),
+                      to_text(in.getPeer()), to_text(in.getKafka()), to_text(in.getHttp()),
+                      to_text(in.getRack()), to_text(in.getVersion()), in.getProcess(), in.getPageCacheLost(),
+                      in.getFeatureLevel(), in.getStarts(), std::move(listeners), security}};
 }
 
 result<std::vector<voter>> read_voters(capnp::List<Voter>::Reader in) {

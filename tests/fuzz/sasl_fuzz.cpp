@@ -15,7 +15,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (std::string_view rest{reinterpret_cast<const char*>(data) + 1, size - 1}; !rest.empty();) {
     const auto message = rest.substr(0, rest.find('\n'));
     rest.remove_prefix(std::min(message.size() + 1, rest.size()));
-    const auto step = server.take(message, state);
+    const auto step = server.take(message, state, timestamp{0});
     PESSOA_ASSERT(!step || !has_ended);
     PESSOA_ASSERT(!step || !step->user || step->check);
     if (!has_ended) static_cast<void>(client.final_message(message));

@@ -1,5 +1,6 @@
 pessoa_test(protocol
   SOURCES
+    access_rules_test.cpp
     append_checks_test.cpp
     balance_test.cpp
     compaction_test.cpp

@@ -74,7 +74,11 @@ struct any_records : metadata_fixture {
                          "t" + std::to_string(draw(3))};
     };
     const auto action = static_cast<user_change::action>(draw(4));
-    return {{{"u" + std::to_string(draw(3)), action, draw(2) == 0}}, {rule()}, {rule()}};
+    return {{{"u" + std::to_string(draw(3)), action, draw(2) == 0}},
+            {rule()},
+            {rule()},
+            {{{"u" + std::to_string(draw(3)), ""}, static_cast<double>(draw(3))}},
+            draw(2) == 0 ? security_mode::none : security_mode::permissive};
   }
   incarnation life_of(node_id node) {
     auto* known = image.find_node(node);

@@ -22,7 +22,7 @@ ROWS = {
     "consumer_group_heartbeat": "read G, describe T", "offset_commit": "read G, read T", "offset_fetch": "describe G, describe T",
     "offset_delete": "delete G, read T", "init_producer_id": "write X", "end_txn": "write X", "add_partitions_to_txn": "write X, write T",
     "add_offsets_to_txn": "write X, read G", "txn_offset_commit": "write X, read G, read T", "describe_transactions": "describe X",
-    "list_config_resources": "describe-configs C",
+    "list_config_resources": "describe-configs C", "describe_client_quotas": "describe-configs C", "alter_client_quotas": "alter-configs C",
     **dict.fromkeys(("metadata", "list_offsets", "offset_for_leader_epoch", "describe_topic_partitions"), "describe T"),
     **dict.fromkeys(("alter_configs", "incremental_alter_configs"), "alter-configs T"),
     **dict.fromkeys(("join_group", "sync_group", "heartbeat", "leave_group"), "read G"),

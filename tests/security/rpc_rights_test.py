@@ -21,6 +21,7 @@ ROWS = {
               "seekGroup": "read G, read T", "deleteGroupOffsets": "delete G, read T", "beginRestore": "alter C, create T",
               "restoreBatches": "alter C, write T", "listTransactions": "describe X", "describeTransaction": "describe X",
               "abortTransaction": "write X", **dict.fromkeys(("verifyPartition", "verifyReplica"), "describe C, read T"),
+              "securityStatus": "describe C", "quotas": "describe-configs C",
               **dict.fromkeys(("health", "events", "actors", "replicaStatuses", "moves", "canStop", "access", "checkAccess"), "describe C"),
               **dict.fromkeys(("acknowledgeRecovery", "movePartition", "configureMoves", "electLeader", "drainNode", "removeNodes",
                                "finishRestore", "changeAccess"), "alter C"), "deleteTopic": "delete T"},

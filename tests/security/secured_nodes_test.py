@@ -74,16 +74,6 @@ class SecuredNodes(SecuredWorld):
         self.ok("produce", "payments", "--client-settings", app, stdin=b"1\n")
         self.assertEqual(len(self.ok("acl", "list", "--output", "json").json()), 41)
 
-    def test_an_open_node_is_secured_by_a_restart(self):
-        node = self.start()
-        self.ok("topic", "create", "orders")
-        self.ok("produce", "orders", stdin=b"from before\n")
-        self.assertEqual(node.end(), 0)
-        secret = ["--secret-file", self.save("secret", self.ok("security", "secret").out)]
-        self.start(None, *secret, new=False)
-        self.fails(5, "this cluster is secured", "consume", "orders", "-e")
-        self.assertEqual(self.ok("consume", "orders", "-e", *secret).out, b"from before\n")
-
     def test_the_secret_is_rotated_while_nodes_run(self):
         first = self.node()
         old, new = Path(self.path("secret")).read_bytes(), self.ok("security", "secret").out

@@ -1,6 +1,6 @@
 // franz-go logs in over TLS and writes one record to the topic "orders".
 //
-// usage: franz_login BROKER AUTHORITY MECHANISM USER PASSWORD, or BROKER AUTHORITY certificate CERTIFICATE KEY
+// usage: franz_login BROKER AUTHORITY MECHANISM USER PASSWORD_OR_TOKEN, or BROKER AUTHORITY certificate CERTIFICATE KEY
 package main
 
 import (
@@ -11,6 +11,7 @@ import (
 	"os"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
@@ -34,6 +35,8 @@ func main() {
 		options = append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism()))
 	case "PLAIN":
 		options = append(options, kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism()))
+	case "OAUTHBEARER":
+		options = append(options, kgo.SASL(oauth.Auth{Zid: user, Token: password}.AsMechanism()))
 	default:
 		pair, err := tls.LoadX509KeyPair(os.Args[4], os.Args[5])
 		check(err)

@@ -1,0 +1,45 @@
+// What the front needs of a secured node.
+#pragma once
+
+#include "api/caller.hpp"
+#include "protocol/access/bearer_token.hpp"
+#include "schema/access/security_status.hpp"
+
+#include <functional>
+
+namespace pessoa::api {
+
+struct audit_event {
+  enum class verdict : uint8_t {
+    allowed,
+    denied,
+    tolerated
+  }; // tolerated: served, because the cluster is permissive
+
+  std::string_view kind; // a literal: "login", "access", "connection", "join" or "change"
+  verdict outcome = verdict::allowed;
+  std::string operation = {}, resource = {};
+  std::string reason = {}; // of a refusal
+  std::string rule = {};   // that has decided
+};
+
+// For any thread.
+class security_services {
+public:
+  virtual ~security_services() = default;
+  virtual std::string nonce() = 0;       // random, and printable
+  virtual std::string decoy_key() = 0;   // secret, and alike on all nodes
+  virtual std::string authorities() = 0; // that a client must trust, in PEM; may be empty
+  // Null: tokens log nobody in.
+  virtual std::shared_ptr<const protocol::token_policy> token_policy() = 0;
+  // On another thread. It is dropped if too many wait.
+  virtual void run_costly(std::function<void()> work) = 0;
+
+  [[nodiscard]] virtual bool is_enforcing() const = 0;
+  // Never waits for the disk.
+  virtual void audit(const caller& who, const audit_event& event) = 0;
+  // The most recent callers of the events that were tolerated.
+  virtual std::vector<tolerated_caller> tolerated() = 0;
+};
+
+} // namespace pessoa::api

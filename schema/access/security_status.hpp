@@ -1,0 +1,21 @@
+// What a node knows of the way from an open cluster to a secured one.
+#pragma once
+
+#include "schema/access/access_records.hpp"
+
+namespace pessoa {
+
+// A caller that a permissive node has served, and an enforcing one would refuse.
+struct tolerated_caller {
+  std::string principal, host, listener, client_id, reason;
+  int64_t age_ms = 0; // of its last request, within a second
+};
+
+struct node_security_status {
+  int32_t node = -1;
+  security_mode mode = security_mode::none;
+  bool answered = false; // else the mode is that of its last start, and its callers are unknown
+  std::vector<tolerated_caller> tolerated = {};
+};
+
+} // namespace pessoa
