@@ -45,6 +45,38 @@ pessoa_library(pessoa_cli_base PRECOMPILED pessoa_cli_headers
   PRIVATE_LINK CLI11::CLI11)
 target_compile_definitions(pessoa_cli_base PUBLIC PESSOA_VERSION="${PROJECT_VERSION}")
 
+# Preloaded into the nodes of `pessoa dev --faults`. It runs before a sanitizer's runtime does, so it has none.
+add_library(pessoa_faults MODULE dev/faults/preload.cpp)
+target_include_directories(pessoa_faults PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(pessoa_faults PRIVATE ${CMAKE_DL_LIBS})
+target_compile_options(pessoa_faults PRIVATE -fno-sanitize=all)
+target_link_options(pessoa_faults PRIVATE -fno-sanitize=all)
+set_target_properties(pessoa_faults PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
+# `pessoa dev`: local clusters, their guardian and their faults.
+pessoa_library(pessoa_cli_dev PRECOMPILED pessoa_cli_headers
+  SOURCES
+    dev/dev.cpp
+    dev/dev_cluster.cpp
+    dev/dev_fault.cpp
+    dev/dev_ports.cpp
+    dev/dev_run.cpp
+    dev/faults/fault.cpp
+    dev/faults/scenario.cpp
+    dev/faults/targets.cpp
+    dev/faults/timeline_player.cpp
+    dev/guardian/ack_watcher_kafka.cpp
+    dev/guardian/ack_watcher_rpc.cpp
+    dev/guardian/control_socket.cpp
+    dev/guardian/guardian.cpp
+    dev/guardian/injector.cpp
+    dev/guardian/node_launcher.cpp
+    dev/guardian/proxied_connection.cpp
+    dev/guardian/proxy.cpp
+    dev/processes.cpp
+  LINK pessoa_cli_base
+  PRIVATE_LINK pessoa_kafka_codec pessoa_node_settings pessoa_wire)
+
 pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
   SOURCES
     access/acl.cpp
@@ -76,11 +108,6 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     command/completion.cpp
     command/sibling.cpp
     event_order.cpp
-    dev/dev.cpp
-    dev/dev_cluster.cpp
-    dev/dev_ports.cpp
-    dev/dev_run.cpp
-    dev/processes.cpp
     group/group.cpp
     group/group_describe.cpp
     group/group_seek.cpp
@@ -111,10 +138,11 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_move.cpp
     txn/txn.cpp
     version.cpp
-  LINK pessoa_cli_base pessoa_node)
+  LINK pessoa_cli_base pessoa_cli_dev pessoa_node)
 
 add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)
+add_dependencies(pessoa pessoa_faults)
 set_target_properties(pessoa PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 # Expressions and a metrics page, for the workers of streams and connectors.

@@ -6,14 +6,14 @@
 #include "cli/command/table.hpp"
 #include "cli/command/values.hpp"
 #include "cli/connection.hpp"
-#include "cli/dev/dev_cluster.hpp"
+#include "cli/dev/cluster_lock.hpp"
 #include "cli/dev/dev_ports.hpp"
+#include "cli/dev/guardian/control_socket.hpp"
+#include "cli/dev/guardian/guardian.hpp"
 
 #include <algorithm>
 #include <csignal>
-#include <fcntl.h>
 #include <filesystem>
-#include <sys/file.h>
 #include <unistd.h>
 
 namespace pessoa::cli {
@@ -23,31 +23,14 @@ namespace {
 constexpr int64_t nodes_by_default = 1; // of a new cluster
 
 struct dev_options {
-  std::string name = "dev";
+  std::optional<std::string> name;
   std::optional<std::string> directory;
   int64_t count = 0; // 0: not said
   int64_t id = 0;
   bool purge = false;
   bool secure = false;
+  bool with_faults = false;
   bool as_json = false;
-};
-
-// One command at a time changes a cluster. Released by the end of the process at the latest; children do not inherit it.
-class cluster_lock {
-public:
-  explicit cluster_lock(const std::string& directory) {
-    (void)make_directories(directory); // a failure is reported when the directory is used
-    descriptor_ = ::open((directory + "/lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (descriptor_ >= 0) (void)::flock(descriptor_, LOCK_EX);
-  }
-  cluster_lock(const cluster_lock&) = delete;
-  cluster_lock& operator=(const cluster_lock&) = delete;
-  ~cluster_lock() {
-    if (descriptor_ >= 0) ::close(descriptor_);
-  }
-
-private:
-  int descriptor_;
 };
 
 std::string default_directory(console& term, const std::string& name) {
@@ -55,8 +38,11 @@ std::string default_directory(console& term, const std::string& name) {
 }
 
 void show(console& term, const dev_cluster& cluster, bool as_json) {
+  auto guarded = ask_guardian(cluster.control_socket(), {{"command", "status"}});
   if (as_json) {
-    term.line(print(to_json(cluster)));
+    auto out = to_json(cluster);
+    if (guarded) out["faults"] = (*guarded)["faults"];
+    term.line(print(out));
     return;
   }
   table text{{">node", "state", ">pid", "rpc", "kafka", "http", "data"}};
@@ -67,13 +53,14 @@ void show(console& term, const dev_cluster& cluster, bool as_json) {
               node.at.kafka.value_or("off"), node.at.http.value_or("off"), cluster.data_of(node)});
   }
   term.write(text.text());
+  if (guarded)
+    for (auto& each : (*guarded)["faults"])
+      term.line("fault " + print(each["id"]) + ": " + summary_of(each));
 }
 
 // Whether a node answers, and the id of its cluster.
 result<std::string> ask_for_id(const dev_cluster& cluster, const std::string& bootstrap) {
-  client::settings settings;
-  settings.set("cluster.secret.file", cluster.secret_file).value();
-  settings.set("bootstrap.servers", bootstrap).value();
+  auto settings = dev_client_settings(cluster, bootstrap, std::chrono::seconds{60});
   settings.set("bootstrap.wait.ms", "10000").value();
   auto connected = client::cluster::connect(settings);
   if (!connected) return error{ec::timed_out, connected.error().message};
@@ -87,12 +74,7 @@ result<void> remember(console& term, dev_cluster& cluster) {
     if (state_of(node.runs) == process_state::up) running += (running.empty() ? "" : ",") + node.at.rpc;
   if (!running.empty())
     if (auto id = ask_for_id(cluster, running); id) cluster.id = *id;
-  return save_dev_cluster(profile_store{term.env()}, cluster);
-}
-
-void announce_dev(console& term, const dev_cluster& cluster) {
-  auto& rpc = cluster.nodes.front().at.rpc;
-  term.say("cluster " + cluster.name + " (" + (rpc.empty() ? "not started" : rpc) + ")");
+  return save_dev_cluster(store_of(term.env(), cluster), cluster);
 }
 
 // Two that begin at once may choose the same ports: the one that comes second chooses again.
@@ -100,9 +82,16 @@ result<void> start_on_free_ports(console& term, dev_cluster& cluster, const std:
                                  const start_options& options) {
   constexpr unsigned attempts = 8;
   auto turn = static_cast<unsigned>(::getpid()) * 31;
+  if (cluster.is_guarded()) PESSOA_CHECK(ensure_guardian(cluster));
   for (unsigned attempt = 1;; ++attempt) {
-    for (auto* node : nodes)
-      choose_ports(term, cluster, *node, turn * attempt);
+    for (auto* node : nodes) {
+      // The proxies of a node that has just ended may still hold its ports, and the guardian knows that.
+      if (cluster.is_guarded() && attempt == 1 && !node->at.rpc.empty()) continue;
+      if (cluster.temporary && node->at.rpc.empty())
+        node->at = random_ports();
+      else
+        choose_ports(term, cluster, *node, turn * attempt);
+    }
     auto started = start_nodes(cluster, nodes, options);
     if (started || attempt == attempts || started.error().code != ec::address_in_use) return started;
   }
@@ -115,7 +104,7 @@ result<void> add_node(console& term, dev_cluster& cluster, const interrupts& sig
     fresh.id = std::max({fresh.id, node.id, node.place()});
   ++fresh.id;
   cluster.nodes.push_back(fresh);
-  auto started = start_on_free_ports(term, cluster, {&cluster.nodes.back()}, {false, signals.descriptor()});
+  auto started = start_on_free_ports(term, cluster, {&cluster.nodes.back()}, {signals.descriptor()});
   if (!started) cluster.nodes.pop_back();
   return started;
 }
@@ -133,6 +122,7 @@ void next_steps(console& term, const dev_cluster& cluster) {
   term.say("  seq 3 | pessoa produce hello");
   term.say("  pessoa consume hello -e");
   if (!cluster.secret_file.empty()) term.say("  pessoa user create app --produce hello --for librdkafka");
+  if (cluster.with_faults) term.say("  pessoa dev fault slow_disk \"leader hello/0\" --for 20s");
   term.say("  pessoa dev kill 1; pessoa dev start 1; pessoa dev down");
 }
 
@@ -180,86 +170,122 @@ result<void> start_all(console& term, dev_cluster& cluster, int64_t count, const
                + "'");
     if (state == process_state::gone) stopped.push_back(&node);
   }
-  if (!stopped.empty())
-    PESSOA_CHECK(start_on_free_ports(term, cluster, stopped, {false, signals.descriptor()}));
+  if (!stopped.empty()) PESSOA_CHECK(start_on_free_ports(term, cluster, stopped, {signals.descriptor()}));
   while (static_cast<int64_t>(cluster.nodes.size()) < count)
     PESSOA_CHECK(add_node(term, cluster, signals));
   return {};
 }
 
-int up(console& term, const dev_options& o) {
-  profile_store store{term.env()};
-  auto found = load_dev_cluster(store, o.name);
+// Returns when its process is gone. A cluster without a guardian, and one of `dev run`, stay as they are.
+void end_guardian(const dev_cluster& cluster) {
+  if (cluster.temporary) return;
+  if (auto self = ask_guardian(cluster.control_socket(), {{"command", "quit"}}))
+    (void)await_end({self->value("pid", 0), self->value("startTime", uint64_t{0})}, std::chrono::seconds{10});
+  ::unlink(cluster.control_socket().c_str());
+}
+
+bool any_node_runs(const dev_cluster& cluster) {
+  return std::ranges::any_of(cluster.nodes,
+                             [](auto& node) { return state_of(node.runs) != process_state::gone; });
+}
+
+result<void> start_and_select(console& term, const profile_store& store, dev_cluster& cluster,
+                              int64_t count) {
+  started_here started{cluster};
+  PESSOA_CHECK(start_all(term, cluster, count, started.signals()));
+  PESSOA_CHECK(remember(term, cluster));
+  PESSOA_CHECK(store.select(cluster.name));
+  return started.keep();
+}
+
+int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
+  auto& [name, store] = chosen;
+  auto found = chosen.load();
   if (!found && found.error().code != ec::not_found) return term.fail(found.error());
   dev_cluster cluster;
   if (found) cluster = *found;
   std::error_code trouble;
   auto directory = o.directory ? std::filesystem::absolute(*o.directory, trouble).lexically_normal().string()
-                   : cluster.directory.empty() ? default_directory(term, o.name)
+                   : cluster.directory.empty() ? default_directory(term, name)
                                                : cluster.directory;
   if (found && directory != cluster.directory) {
-    for (auto& node : cluster.nodes)
-      if (state_of(node.runs) != process_state::gone)
-        return term.fail(
-            {ec::invalid_argument, "cluster " + o.name + " runs in " + cluster.directory
-                                       + ": 'pessoa dev down' stops it, --name NAME starts a second one"});
+    if (any_node_runs(cluster) || cluster.temporary)
+      return term.fail(
+          {ec::invalid_argument, "cluster " + name + " runs in " + cluster.directory
+                                     + ": 'pessoa dev down' stops it, --name NAME starts a second one"});
+    end_guardian(cluster);
     cluster.nodes.clear();
   }
-  cluster.name = o.name;
+  cluster.name = name;
   cluster.directory = directory;
   if (o.secure && cluster.secret_file.empty() && !cluster.nodes.empty())
     return term.fail(
         {ec::invalid_argument,
-         "cluster " + o.name
+         "cluster " + name
              + " is open: 'pessoa dev down --purge' removes it, --name NAME starts a second one"});
   if (cluster.nodes.empty()) cluster.secret_file = o.secure ? directory + "/secret" : "";
+  if (o.with_faults && !cluster.with_faults && (any_node_runs(cluster) || cluster.temporary))
+    return term.refuse(exit_usage, "cluster " + name + " runs without --faults",
+                       cluster.temporary ? "pessoa dev run --faults"
+                                         : "pessoa dev down, then this command again; the data stays");
+  cluster.with_faults = cluster.with_faults || o.with_faults;
   cluster_lock lock{directory};
-  if (auto selected = store.selected(); selected != o.name) cluster.former = selected;
-  started_here started{cluster};
+  if (auto now = chosen.load(); now && now->directory == directory)
+    cluster.nodes = now->nodes; // a guardian restarts nodes
+  if (auto selected = store.selected(); selected != name) cluster.former = selected;
   auto count = std::max(o.count, cluster.nodes.empty() ? nodes_by_default : int64_t{1});
-  if (auto all = start_all(term, cluster, count, started.signals()); !all) return term.fail(all.error());
-  if (auto saved = remember(term, cluster); !saved) return term.fail(saved.error());
-  if (auto selected = store.select(o.name); !selected) return term.fail(selected.error());
-  if (auto kept = started.keep(); !kept) return term.fail(kept.error());
+  if (auto started = start_and_select(term, store, cluster, count); !started) {
+    if (!any_node_runs(cluster)) end_guardian(cluster);
+    return term.fail(started.error());
+  }
   if (o.count > 0 && o.count < static_cast<int64_t>(cluster.nodes.size()))
     term.say("the cluster has " + std::to_string(cluster.nodes.size()) + " nodes already, and keeps them");
   announce_dev(term, cluster);
   show(term, cluster, o.as_json);
-  if (!o.as_json) next_steps(term, cluster);
+  if (!o.as_json && !cluster.temporary) next_steps(term, cluster);
   return exit_ok;
 }
 
-int status(console& term, const dev_options& o) {
-  auto cluster = load_dev_cluster(profile_store{term.env()}, o.name);
+int status(console& term, const dev_options& o, const chosen_cluster& chosen) {
+  auto cluster = chosen.load();
   if (!cluster) return term.fail(cluster.error());
   show(term, *cluster, o.as_json);
   return exit_ok;
 }
 
-int down(console& term, const dev_options& o) {
-  profile_store store{term.env()};
-  auto cluster = load_dev_cluster(store, o.name);
+int down(console& term, const dev_options& o, const chosen_cluster& chosen) {
+  auto& [name, store] = chosen;
+  auto cluster = chosen.load();
   if (!cluster) return term.fail(cluster.error());
+  if (o.purge && cluster->temporary)
+    return term.refuse(exit_usage, "the cluster of 'dev run' is deleted when its command ends",
+                       "pessoa dev down, or --name NAME for another cluster");
   announce_dev(term, *cluster);
+  (void)ask_guardian(cluster->control_socket(), {{"command", "release"}}); // it may have none
   cluster_lock lock{cluster->directory};
+  if (auto now = chosen.load()) cluster = now;
   ask_to_stop(cluster->nodes); // all at once: the last one could not settle anything alone
   for (auto& node : cluster->nodes) {
     if (auto stopped = stop_node(node); stopped) continue;
     term.warn("node " + std::to_string(node.id) + " did not stop by itself and is killed");
     if (auto killed = kill_node(node); !killed) return term.fail(killed.error());
   }
-  if (store.selected() == o.name)
+  end_guardian(*cluster);
+  if (!cluster->temporary && !o.purge && std::exchange(cluster->with_faults, false))
+    if (auto saved = save_dev_cluster(store, *cluster); !saved) return term.fail(saved.error());
+  if (store.selected() == name)
     if (auto selected = store.select(store.load(cluster->former) ? cluster->former : ""); !selected)
       return term.fail(selected.error());
   if (o.purge) {
     // Only what `up` made: a directory that a person chose may hold other things.
     std::error_code ignored;
     for (auto& node : cluster->nodes)
-      std::filesystem::remove_all(std::filesystem::path{cluster->data_of(node)}.parent_path(), ignored);
+      std::filesystem::remove_all(cluster->folder_of(node), ignored);
+    std::filesystem::remove(cluster->guardian_log(), ignored);
     std::filesystem::remove(cluster->directory + "/lock", ignored);
     if (!cluster->secret_file.empty()) std::filesystem::remove(cluster->directory + "/secret", ignored);
     std::filesystem::remove(cluster->directory, ignored);
-    store.remove(o.name);
+    store.remove(name);
     cluster->nodes.clear();
   }
   if (o.as_json) show(term, *cluster, true);
@@ -322,10 +348,10 @@ result<void> do_start(console& term, dev_cluster& cluster, dev_node& node) {
     return {};
   }
   started_here started{cluster};
-  PESSOA_CHECK(start_on_free_ports(
-      term, cluster, {&node}, {false, started.signals().descriptor(), wait_without_majority(cluster, node)}));
+  PESSOA_CHECK(start_on_free_ports(term, cluster, {&node},
+                                   {started.signals().descriptor(), wait_without_majority(cluster, node)}));
   if (!node.ready) {
-    PESSOA_CHECK(save_dev_cluster(profile_store{term.env()}, cluster));
+    PESSOA_CHECK(save_dev_cluster(store_of(term.env(), cluster), cluster));
     started.keep_even_if_interrupted();
     report_missing_majority(term, cluster, node);
     return {};
@@ -350,43 +376,46 @@ result<void> do_restart(console& term, dev_cluster& cluster, dev_node& node) {
 
 // Changes the cluster under its lock.
 template <class Change>
-int change(console& term, const dev_options& o, Change&& change_it) {
-  profile_store store{term.env()};
-  auto cluster = load_dev_cluster(store, o.name);
+int change(console& term, const dev_options& o, const chosen_cluster& chosen, Change&& change_it) {
+  auto cluster = chosen.load();
   if (!cluster) return term.fail(cluster.error());
   cluster_lock lock{cluster->directory};
-  cluster = load_dev_cluster(store, o.name);
+  cluster = chosen.load();
   if (!cluster) return term.fail(cluster.error());
   if (auto done = change_it(*cluster); !done) return term.fail(done.error());
   show(term, *cluster, o.as_json);
   return exit_ok;
 }
 
-int on_node(console& term, const dev_options& o, node_verb verb) {
-  return change(term, o, [&](dev_cluster& cluster) -> result<void> {
+int on_node(console& term, const dev_options& o, const chosen_cluster& chosen, node_verb verb) {
+  return change(term, o, chosen, [&](dev_cluster& cluster) -> result<void> {
     auto* node = cluster.find(static_cast<int>(o.id));
-    if (node == nullptr) {
-      std::string ids;
-      for (auto& one : cluster.nodes)
-        ids += (ids.empty() ? "" : ", ") + std::to_string(one.id);
-      return error{ec::not_found, "there is no node " + std::to_string(o.id) + ": the nodes are " + ids};
-    }
+    if (node == nullptr) return no_such_node(cluster, o.id);
     announce_dev(term, cluster);
     return verb(term, cluster, *node);
   });
 }
 
-int add(console& term, const dev_options& o) {
-  return change(term, o, [&](dev_cluster& cluster) -> result<void> {
+int add(console& term, const dev_options& o, const chosen_cluster& chosen) {
+  return change(term, o, chosen, [&](dev_cluster& cluster) -> result<void> {
     announce_dev(term, cluster);
     return do_add(term, cluster);
   });
 }
 
-void add_name(command app, dev_options& o) {
-  app.add_parsed(
-      "--name", o.name, [](const std::string& t) { return check_profile_name(t); },
-      "The cluster's name and profile (dev)");
+using cluster_verb = std::function<int(console&, const dev_options&, const chosen_cluster&)>;
+
+// Declares the options that all verbs have, and what runs when it is chosen.
+void complete_verb(command app, invocation& inv, const std::shared_ptr<dev_options>& o,
+                   const cluster_verb& run) {
+  add_dev_name(app, o->name);
+  add_output(app, o->as_json);
+  app.callback([&inv, o, run] {
+    inv.run = [&term = inv.term, o, run] {
+      auto chosen = choose_cluster(term, o->name);
+      return chosen ? run(term, *o, *chosen) : term.fail(chosen.error());
+    };
+  });
 }
 
 void add_node_verb(command dev, invocation& inv, const char* name, const char* about, node_verb verb) {
@@ -396,23 +425,43 @@ void add_node_verb(command dev, invocation& inv, const char* name, const char* a
          "N", o->id, [](const std::string& t) { return parse_integer(t, 1, 10'000, "a node's number"); },
          "The node")
       .required();
-  add_name(app, *o);
-  add_output(app, o->as_json);
-  app.callback(
-      [&inv, o, verb] { inv.run = [&term = inv.term, o, verb] { return on_node(term, *o, verb); }; });
+  complete_verb(app, inv, o, [verb](console& term, const dev_options& options, const chosen_cluster& chosen) {
+    return on_node(term, options, chosen, verb);
+  });
 }
 
 } // namespace
+
+void add_dev_name(command verb, std::optional<std::string>& name) {
+  verb.add_parsed(
+      "--name", name, [](const std::string& t) { return check_profile_name(t); },
+      "The cluster's name and profile (dev; inside 'dev run', its cluster)");
+}
+
+result<chosen_cluster> choose_cluster(const console& term, const std::optional<std::string>& name) {
+  const auto socket = term.variable("PESSOA_DEV");
+  if (name || socket.empty()) return chosen_cluster{name.value_or("dev"), profile_store{term.env()}};
+  auto self = ask_guardian(socket, {{"command", "identify"}});
+  if (!self)
+    return error{ec::not_found, "PESSOA_DEV names a cluster that has ended (" + self.error().message
+                                    + "): unset it, or give --name"};
+  dev_cluster identity{self->value("name", ""), self->value("directory", "")};
+  identity.temporary = self->value("temporary", false);
+  return chosen_cluster{identity.name, store_of(term.env(), identity)};
+}
+
+void announce_dev(console& term, const dev_cluster& cluster) {
+  const auto rpc = cluster.nodes.empty() ? "" : cluster.nodes.front().at.rpc;
+  term.say("cluster " + cluster.name + " (" + (rpc.empty() ? "not started" : rpc) + ")");
+}
 
 void add_dev(command root, invocation& inv) {
   auto app = root.add_subcommand("dev", "A development cluster on this machine");
   app.require_subcommand();
   auto o = std::make_shared<dev_options>();
-  auto verb = [&](const char* name, const char* about, int (*run)(console&, const dev_options&)) {
+  auto verb = [&](const char* name, const char* about, const cluster_verb& run) {
     auto sub = app.add_subcommand(name, about);
-    add_name(sub, *o);
-    add_output(sub, o->as_json);
-    sub.callback([&inv, o, run] { inv.run = [&term = inv.term, o, run] { return run(term, *o); }; });
+    complete_verb(sub, inv, o, run);
     return sub;
   };
   auto start = verb("up", "Start the cluster, and select its profile", up);
@@ -422,7 +471,8 @@ void add_dev(command root, invocation& inv) {
       "Minimum number of nodes (1; existing nodes are kept)");
   start.add_text("--dir", o->directory, "Directory for its data (~/.local/share/pessoa/NAME)");
   start.add_flag("--secure", o->secure, "With TLS, login and access rules; its profile is an administrator");
-  verb("status", "The nodes and their addresses", status);
+  start.add_flag("--faults", o->with_faults, "Allow faults of links and disks too ('pessoa dev fault')");
+  verb("status", "The nodes, their addresses, and the faults in force", status);
   add_node_verb(app, inv, "kill", "SIGKILL; returns when the process is gone", do_kill);
   add_node_verb(app, inv, "pause", "SIGSTOP", do_pause);
   add_node_verb(app, inv, "resume", "SIGCONT; returns when the node answers", do_resume);
@@ -433,6 +483,7 @@ void add_dev(command root, invocation& inv) {
   verb("add", "Add a node to the cluster; returns when it is ready", add);
   auto stop = verb("down", "Stop all nodes, and select the former profile again", down);
   stop.add_flag("--purge", o->purge, "Delete the data and the profile too");
+  add_dev_faults(app, inv);
   add_dev_run(app, inv);
 }
 

@@ -1,6 +1,8 @@
 #include "cli/dev/dev_cluster.hpp"
 
 #include "cli/command/files.hpp"
+#include "cli/command/values.hpp"
+#include "cli/dev/guardian/control_socket.hpp"
 #include "schema/topic_config.hpp"
 
 #include <algorithm>
@@ -24,7 +26,53 @@ std::optional<std::string> read_address(const json& node, const char* key) {
   return found->get<std::string>();
 }
 
+json dev_state(const dev_cluster& cluster) {
+  json nodes = json::array();
+  for (auto& node : cluster.nodes) {
+    nodes.push_back({{"id", node.id},
+                     {"pid", node.runs.pid},
+                     {"startTime", node.runs.start_time},
+                     {"rpc", node.at.rpc},
+                     {"peer", address_json(node.at.peer)},
+                     {"kafka", address_json(node.at.kafka)},
+                     {"http", address_json(node.at.http)}});
+    if (node.place() != node.id) nodes.back()["folder"] = node.folder;
+  }
+  json out{{"directory", cluster.directory}, {"former", cluster.former}, {"nodes", nodes}};
+  if (cluster.with_faults) out["faults"] = true;
+  if (cluster.temporary) out["temporary"] = true;
+  if (!cluster.settings.empty()) out["settings"] = cluster.settings;
+  return out;
+}
+
+// Moves the listeners that may have a proxy from one host to another.
+void replace_host(node_addresses& at, const std::string& from, const std::string& to) {
+  for (auto* address : {&at.rpc, at.peer ? &*at.peer : nullptr, at.kafka ? &*at.kafka : nullptr})
+    if (address != nullptr && address->starts_with(from + ":")) address->replace(0, from.size(), to);
+}
+
 } // namespace
+
+error no_such_node(const dev_cluster& cluster, int64_t id) {
+  std::vector<int> ids;
+  for (auto& node : cluster.nodes)
+    ids.push_back(node.id);
+  return {ec::not_found, "there is no node " + std::to_string(id) + ": the nodes are " + join(ids, ", ")};
+}
+
+client::settings dev_client_settings(const dev_cluster& cluster, const std::string& bootstrap,
+                                     std::chrono::milliseconds timeout) {
+  client::settings out;
+  out.set("cluster.secret.file", cluster.secret_file).value();
+  out.set("bootstrap.servers", bootstrap).value();
+  out.set("default.api.timeout.ms", std::to_string(timeout.count())).value();
+  return out;
+}
+
+profile_store store_of(const environment& env, const dev_cluster& cluster) {
+  return profile_store{cluster.temporary ? environment{{"XDG_CONFIG_HOME", cluster.directory + "/config"}}
+                                         : env};
+}
 
 dev_node* dev_cluster::find(int id) {
   auto at = std::find_if(nodes.begin(), nodes.end(), [&](const dev_node& n) { return n.id == id; });
@@ -69,7 +117,13 @@ result<dev_cluster> load_dev_cluster(const profile_store& store, const std::stri
     return error{ec::not_found,
                  "there is no development cluster " + pessoa::quoted(name) + ": 'pessoa dev up' starts one"};
   if (!found) return found.error();
-  auto& dev = found->dev;
+  PESSOA_TRY(auto out, read_dev_state(name, found->dev));
+  out.id = found->cluster_id;
+  out.secret_file = found->secret_file;
+  return out;
+}
+
+result<dev_cluster> read_dev_state(const std::string& name, const json& dev) {
   if (!dev.is_object() || !dev.contains("directory") || !dev["directory"].is_string()
       || !dev.contains("nodes") || !dev["nodes"].is_array())
     return error{ec::invalid_argument, "the profile " + name + " names no development cluster"};
@@ -77,8 +131,11 @@ result<dev_cluster> load_dev_cluster(const profile_store& store, const std::stri
   out.name = name;
   out.directory = dev["directory"].get<std::string>();
   out.former = read_address(dev, "former").value_or("");
-  out.id = found->cluster_id;
-  out.secret_file = found->secret_file;
+  out.with_faults = dev.value("faults", json{}) == true;
+  out.temporary = dev.value("temporary", json{}) == true;
+  if (auto settings = dev.find("settings"); settings != dev.end() && settings->is_object())
+    for (auto& entry : settings->items())
+      if (entry.value().is_string()) out.settings[entry.key()] = entry.value().get<std::string>();
   for (auto& entry : dev["nodes"]) {
     auto number = [&](const char* key) {
       auto at = entry.find(key);
@@ -100,19 +157,9 @@ result<void> save_dev_cluster(const profile_store& store, const dev_cluster& clu
   p.name = cluster.name;
   p.cluster_id = cluster.id;
   p.secret_file = cluster.secret_file;
-  json nodes = json::array();
-  for (auto& node : cluster.nodes) {
+  for (auto& node : cluster.nodes)
     if (!node.at.rpc.empty()) p.bootstrap.push_back(node.at.rpc);
-    nodes.push_back({{"id", node.id},
-                     {"pid", node.runs.pid},
-                     {"startTime", node.runs.start_time},
-                     {"rpc", node.at.rpc},
-                     {"peer", address_json(node.at.peer)},
-                     {"kafka", address_json(node.at.kafka)},
-                     {"http", address_json(node.at.http)}});
-    if (node.place() != node.id) nodes.back()["folder"] = node.folder;
-  }
-  p.dev = {{"directory", cluster.directory}, {"former", cluster.former}, {"nodes", nodes}};
+  p.dev = dev_state(cluster);
   return store.save(p);
 }
 
@@ -150,7 +197,7 @@ std::vector<std::string> start_arguments(const std::string& data, const node_add
                                "--data",         data,
                                "--auto-create",  "on",
                                "--listen",       at.rpc,
-                               "--peer-listen",  at.peer.value_or("127.0.0.1:0"),
+                               "--peer-listen",  at.peer.value_or(any_loopback_port),
                                "--kafka-listen", at.kafka.value_or("off"),
                                "--http-listen",  at.http.value_or("off")};
   if (join.empty()) out.insert(out.end(), {"--new", "--listen-first", "off"});
@@ -163,12 +210,6 @@ std::vector<std::string> start_arguments(const std::string& data, const node_add
 
 namespace {
 
-struct begun {
-  process runs;
-  std::string log;
-  size_t log_before = 0; // what stands there from earlier lives
-};
-
 std::vector<std::string> peers_of(const dev_cluster& cluster, const dev_node& node) {
   std::vector<std::string> out;
   for (auto& other : cluster.nodes)
@@ -176,24 +217,51 @@ std::vector<std::string> peers_of(const dev_cluster& cluster, const dev_node& no
   return out;
 }
 
-result<begun> begin(const dev_cluster& cluster, const dev_node& node, bool dies_with_us) {
-  begun out;
-  out.log = cluster.log_of(node);
-  PESSOA_CHECK(make_directories(std::filesystem::path{out.log}.parent_path().string()));
+// Without its process yet.
+result<launched_node> prepare_log(const dev_cluster& cluster, const dev_node& node) {
+  launched_node out{{}, cluster.log_of(node)};
+  PESSOA_CHECK(make_directories(cluster.folder_of(node)));
   std::error_code trouble;
   out.log_before =
       std::filesystem::exists(out.log, trouble) ? std::filesystem::file_size(out.log, trouble) : 0;
+  return out;
+}
+
+result<launched_node> launch_by_guardian(const dev_cluster& cluster, const dev_node& node) {
+  PESSOA_TRY(auto out, prepare_log(cluster, node));
+  PESSOA_TRY(auto answer, ask_guardian(cluster.control_socket(), {{"command", "launch"},
+                                                                  {"cluster", dev_state(cluster)},
+                                                                  {"secretFile", cluster.secret_file},
+                                                                  {"node", node.id}}));
+  out.runs = {answer.value("pid", 0), answer.value("startTime", uint64_t{0})};
+  return out;
+}
+
+} // namespace
+
+result<launched_node> launch_node(const dev_cluster& cluster, const dev_node& node,
+                                  const environment& variables) {
+  PESSOA_TRY(auto out, prepare_log(cluster, node));
   auto join = peers_of(cluster, node);
   if (join.empty() && cluster.nodes.size() > 1)
     return error{ec::unsupported_version, "the other nodes were started by an older pessoa and have no peer "
                                           "listener: 'pessoa dev restart N' fixes that"};
-  auto arguments = start_arguments(cluster.data_of(node), node.at, join);
+  auto listens = node.at;
+  if (cluster.with_faults) replace_host(listens, "127.0.0.1", hidden_host);
+  auto arguments = start_arguments(cluster.data_of(node), listens, join);
+  if (cluster.with_faults) arguments.insert(arguments.end(), {"--advertise", "127.0.0.1"});
+  for (auto& [name, value] : cluster.settings) {
+    if (auto given = std::ranges::find(arguments, "--" + name); name == "auto-create")
+      given[1] = value;
+    else
+      arguments.push_back("--" + name + "=" + value);
+  }
   if (!cluster.secret_file.empty()) arguments.insert(arguments.end(), {"--secret-file", cluster.secret_file});
-  PESSOA_TRY(out.runs, spawn({arguments, out.log, dies_with_us}));
+  PESSOA_TRY(out.runs, spawn({arguments, out.log, cluster.is_guarded(), variables}));
   return out;
 }
 
-result<void> await_ready(const begun& started, dev_node& node, const start_options& options) {
+result<void> await_ready(const launched_node& started, dev_node& node, const start_options& options) {
   constexpr std::string_view port_taken = "another program is listening there"; // the node's words
   auto line = await_line(started.runs, started.log, started.log_before, "ready ",
                          options.leave_running_after.value_or(ready_patience), options.broken_off);
@@ -213,17 +281,17 @@ result<void> await_ready(const begun& started, dev_node& node, const start_optio
   node.folder = node.place();
   node.id = ready.id;
   node.at = ready.at;
+  replace_host(node.at, hidden_host, "127.0.0.1");
   return {};
 }
 
-} // namespace
-
 result<void> start_nodes(dev_cluster& cluster, const std::vector<dev_node*>& nodes,
                          const start_options& options) {
-  std::vector<begun> all;
+  std::vector<launched_node> all;
   auto start = [&]() -> result<void> {
     for (auto* node : nodes) {
-      PESSOA_TRY(auto one, begin(cluster, *node, options.dies_with_us));
+      PESSOA_TRY(auto one, cluster.is_guarded() ? launch_by_guardian(cluster, *node)
+                                                : launch_node(cluster, *node, process_environment()));
       all.push_back(std::move(one));
     }
     for (size_t i = 0; i < nodes.size(); ++i)

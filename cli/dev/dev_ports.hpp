@@ -17,6 +17,11 @@ uint16_t outgoing_ports_begin();
 // another order, so that two that begin at once part ways.
 uint16_t choose_port(uint16_t wanted, const std::set<uint16_t>& spoken_for, unsigned turn);
 
+// For a node of `dev run`: the system chooses each.
+inline node_addresses random_ports() {
+  return {any_loopback_port, any_loopback_port, any_loopback_port, any_loopback_port};
+}
+
 // The ports of other clusters' nodes, and of the other nodes of this one, running or stopped.
 std::set<uint16_t> ports_of_others(const profile_store& store, const dev_cluster& cluster,
                                    const dev_node& node);

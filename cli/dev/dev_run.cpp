@@ -1,13 +1,19 @@
 // pessoa dev run -- CMD: a fresh cluster on random ports for one command, gone with it.
 //
-// Three processes. This one runs CMD and passes its status on. Before that it forks a *guardian*, which starts the node,
+// Three processes. This one runs CMD and passes its status on. Before that it forks a *guardian*, which starts the nodes,
 // and which holds the reading end of a pipe whose writing end only this process has: when it reads the end of that pipe,
 // this process has gone, whatever the reason (kill -9 too), and the guardian takes away the command's process group, the
-// node and the directory. The node dies with the guardian (PR_SET_PDEATHSIG), should that be killed.
+// nodes and the directory. The nodes die with the guardian (PR_SET_PDEATHSIG), should that be killed.
+#include "cli/command/files.hpp"
 #include "cli/command/values.hpp"
-#include "cli/connection.hpp"
 #include "cli/dev/dev.hpp"
-#include "cli/dev/dev_cluster.hpp"
+#include "cli/dev/dev_ports.hpp"
+#include "cli/dev/faults/timeline_player.hpp"
+#include "cli/dev/guardian/control_socket.hpp"
+#include "cli/dev/guardian/guardian.hpp"
+
+#include <fmt/format.h>
+#include <pessoa/admin.hpp>
 
 #include <cerrno>
 #include <csignal>
@@ -15,7 +21,7 @@
 #include <cstring>
 #include <fcntl.h>
 #include <filesystem>
-#include <poll.h>
+#include <random>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -25,7 +31,11 @@ namespace pessoa::cli {
 namespace {
 
 struct run_options {
-  int64_t count = 1;
+  std::optional<int64_t> count;
+  bool with_faults = false;
+  bool chaos = false;
+  std::optional<int64_t> seed;
+  std::optional<std::string> scenario;
   std::vector<std::string> command;
 };
 
@@ -51,7 +61,27 @@ std::string read_all(int descriptor) {
 
 // -- the guardian ---
 
-[[noreturn]] void guard(const environment& env, int64_t count, int alive, int report) {
+constexpr std::string_view keep_logs_word = " keep";
+
+dev_cluster temporary_cluster(const std::string& directory) {
+  dev_cluster out{"run", directory};
+  out.temporary = true;
+  return out;
+}
+
+// Leaves only node-N/log and the timeline.
+void keep_logs(const std::filesystem::path& directory, const std::string& timeline) {
+  std::error_code ignored;
+  for (auto& entry : std::filesystem::directory_iterator{directory, ignored}) {
+    const bool is_node = entry.path().filename().string().starts_with("node-");
+    for (auto& unwanted :
+         is_node ? std::vector{entry.path() / "data", entry.path() / "faults"} : std::vector{entry.path()})
+      std::filesystem::remove_all(unwanted, ignored);
+  }
+  (void)write_file(directory / "timeline.toml", timeline);
+}
+
+[[noreturn]] void guard(const environment& env, int alive, int report) {
   // A session of its own: Ctrl-C reaches CMD and its parent, and the guardian cleans up after them.
   ::setsid();
   for (int number : {SIGINT, SIGTERM, SIGHUP, SIGPIPE})
@@ -69,72 +99,96 @@ std::string read_all(int descriptor) {
     say({{"error", "cannot make a directory " + pattern + ": " + std::strerror(errno)}});
     ::_exit(1);
   }
-  dev_cluster cluster{"run", pattern, {}, {}, {}};
-  result<void> started;
-  for (int id = 1; id <= count && started; ++id) {
-    constexpr const char* any_port = "127.0.0.1:0";
-    cluster.nodes.push_back({id, {}, {any_port, std::nullopt, any_port, any_port}});
-    started = start_nodes(cluster, {&cluster.nodes.back()}, {true});
-  }
-  if (started)
-    say(to_json(cluster));
-  else
-    say({{"error", started.error().message}});
+  std::error_code ignored;
+  const auto cluster = temporary_cluster(std::filesystem::absolute(pattern, ignored));
+  auto listener = listen_for_control(cluster.control_socket());
+  say(listener ? json{{"directory", cluster.directory}} : json{{"error", listener.error().message}});
   ::close(report);
 
-  // Only the command's process group is ever sent; then the pipe ends.
-  auto text = read_all(alive);
-  if (auto group = std::atoi(text.c_str()); group > 1) ::kill(-group, SIGKILL);
-  for (auto& node : cluster.nodes)
-    (void)kill_node(node); // its data goes with it: there is nothing to drain for
-  std::error_code ignored;
-  std::filesystem::remove_all(pattern, ignored);
+  // The pipe brings the command's process group, perhaps keep_logs_word, and its end.
+  std::string told;
+  if (listener) {
+    auto* serving = new guardian{cluster, env, std::move(*listener)};
+    char piece[64];
+    for (ssize_t count = 1; count > 0; told.append(piece, static_cast<size_t>(std::max<ssize_t>(count, 0)))) {
+      serving->serve(alive);
+      count = ::read(alive, piece, sizeof piece);
+    }
+    if (auto group = std::atoi(told.c_str()); group > 1) ::kill(-group, SIGKILL);
+    const auto timeline = serving->shut_down(); // the data goes too: there is nothing to drain for
+    if (told.ends_with(keep_logs_word)) keep_logs(cluster.directory, timeline);
+  }
+  if (!told.ends_with(keep_logs_word)) std::filesystem::remove_all(cluster.directory, ignored);
   ::_exit(0);
+}
+
+// -- the cluster ---
+
+// Each node is asked, because the command may ask any.
+result<void> await_health(const dev_cluster& cluster) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{60};
+  for (auto& node : cluster.nodes) {
+    auto connected =
+        client::cluster::connect(dev_client_settings(cluster, node.at.rpc, std::chrono::seconds{30}));
+    if (!connected) return error{connected.error().code, connected.error().message};
+    for (auto health = connected->health(); !health || !health->healthy; health = connected->health()) {
+      if (std::chrono::steady_clock::now() >= deadline)
+        return error{ec::timed_out, "it was not healthy within 60 s: "
+                                        + (health ? join(health->reasons, "; ") : health.error().message)};
+      std::this_thread::sleep_for(std::chrono::milliseconds{20});
+    }
+  }
+  return {};
+}
+
+result<void> create_topics(const dev_cluster& cluster, const dev_scenario& plan) {
+  auto connected = client::cluster::connect(
+      dev_client_settings(cluster, cluster.nodes.front().at.rpc, std::chrono::seconds{60}));
+  if (!connected) return error{connected.error().code, connected.error().message};
+  for (int64_t number = 1; number <= plan.topics; ++number)
+    if (auto created = client::admin{*connected}.create_topic(
+            {fmt::format("t{}", number), static_cast<int32_t>(plan.partitions), {}, plan.topic_settings});
+        !created)
+      return error{created.error().code, created.error().message};
+  return await_health(cluster);
+}
+
+result<void> start_cluster(const environment& env, dev_cluster& cluster, const dev_scenario& plan) {
+  for (int id = 1; id <= plan.nodes; ++id) {
+    cluster.nodes.push_back({id, {}, random_ports()});
+    PESSOA_CHECK(start_nodes(cluster, {&cluster.nodes.back()}));
+  }
+  PESSOA_CHECK(save_dev_cluster(store_of(env, cluster), cluster));
+  PESSOA_CHECK(await_health(cluster));
+  if (plan.topics > 0) PESSOA_CHECK(create_topics(cluster, plan));
+  PESSOA_CHECK(ask_guardian(cluster.control_socket(), {{"command", "begin"}}));
+  return {};
 }
 
 // -- the command ---
 
-std::vector<std::string> environment_for(const environment& env, const json& nodes) {
-  auto with = env;
-  auto set = [&](const char* name, const char* key) {
-    std::string all;
-    for (auto& node : nodes)
-      if (node[key].is_string()) all += (all.empty() ? "" : ",") + node[key].get<std::string>();
-    if (all.empty())
-      with.erase(name); // never one of another cluster
-    else
-      with[name] = all;
-  };
-  set("PESSOA_BOOTSTRAP", "rpc");
-  set("KAFKA_BOOTSTRAP", "kafka");
-  set("KAFKA_BOOTSTRAP_SERVERS", "kafka");
-  with.erase("PESSOA_HTTP");
-  if (auto& http = nodes[0]["http"]; http.is_string())
-    with["PESSOA_HTTP"] = "http://" + http.get<std::string>();
-  std::vector<std::string> out;
-  for (auto& entry : with)
-    out.push_back(entry.first + "=" + entry.second);
-  return out;
+environment environment_for(environment with, const dev_cluster& cluster) {
+  std::vector<std::string> rpc, kafka;
+  for (auto& node : cluster.nodes) {
+    rpc.push_back(node.at.rpc);
+    kafka.push_back(node.at.kafka.value_or(""));
+  }
+  with["PESSOA_BOOTSTRAP"] = join(rpc, ",");
+  with["KAFKA_BOOTSTRAP"] = with["KAFKA_BOOTSTRAP_SERVERS"] = join(kafka, ",");
+  with["PESSOA_HTTP"] = "http://" + cluster.nodes.front().at.http.value_or("");
+  with["PESSOA_DEV"] = cluster.control_socket();
+  return with;
 }
 
-std::vector<char*> pointers(std::vector<std::string>& texts) {
-  std::vector<char*> out;
-  for (auto& text : texts)
-    out.push_back(text.data());
-  out.push_back(nullptr);
-  return out;
-}
-
-volatile sig_atomic_t command_group = 0;
+std::atomic<pid_t> command_group = 0;
 void pass_on(int number) {
-  if (command_group != 0) ::kill(-static_cast<pid_t>(command_group), number);
+  if (const pid_t group = command_group; group != 0) ::kill(-group, number);
 }
 
-// Runs CMD in a process group of its own, in the foreground if we were. Returns its wait status.
-int run_child(console& term, std::vector<std::string> command, std::vector<std::string> variables,
-              int alive) {
-  auto arguments = pointers(command);
-  auto environment_pointers = pointers(variables);
+// Runs CMD in a process group of its own, in the foreground if we were; calls `started` once it runs. Returns its wait status.
+int run_child(console& term, const std::vector<std::string>& command, const environment& variables, int alive,
+              const std::function<void()>& started) {
+  const exec_list arguments{command}, assigned{variables};
   bool foreground = term.input_is_terminal() && ::tcgetpgrp(term.input()) == ::getpgrp();
   for (int number : {SIGINT, SIGTERM, SIGHUP, SIGQUIT})
     std::signal(number, pass_on);
@@ -149,14 +203,16 @@ int run_child(console& term, std::vector<std::string> command, std::vector<std::
     if (foreground) ::tcsetpgrp(STDIN_FILENO, ::getpid());
     for (int number : {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTTOU, SIGPIPE})
       std::signal(number, SIG_DFL);
-    ::execvpe(arguments[0], arguments.data(), environment_pointers.data());
-    auto why = std::string{"error: cannot run "} + arguments[0] + ": " + std::strerror(errno) + "\n";
+    ::execvpe(command[0].c_str(), arguments.data(), assigned.data());
+    const int number = errno;
+    auto why = "error: cannot run " + command[0] + ": " + std::strerror(number) + "\n";
     (void)write_all(STDERR_FILENO, why);
-    ::_exit(errno == ENOENT ? 127 : 126);
+    ::_exit(number == ENOENT ? 127 : 126);
   }
   ::setpgid(child, child); // parent and child both do it, whichever comes first
   command_group = child;
   (void)write_all(alive, std::to_string(child));
+  started();
   int status = 0;
   while (::waitpid(child, &status, 0) < 0 && errno == EINTR) {
   }
@@ -167,33 +223,94 @@ int run_child(console& term, std::vector<std::string> command, std::vector<std::
   return status;
 }
 
+timeline_player::step_source steps_of(console& term, const run_options& o, const dev_scenario& plan) {
+  if (!o.chaos)
+    return [&steps = plan.steps, next = size_t{0}]() mutable {
+      return next < steps.size() ? std::optional{steps[next++]} : std::nullopt;
+    };
+  const int64_t seed = o.seed.value_or(std::random_device{}() % 1'000'000);
+  term.say(fmt::format("chaos: -n {} --seed {} repeats these faults", plan.nodes, seed));
+  return [drawn = chaos_steps{static_cast<uint64_t>(seed), static_cast<int>(plan.nodes)}]() mutable {
+    return std::optional{drawn.next()};
+  };
+}
+
+// Returns the exit status.
+int run_under_faults(console& term, const run_options& o, const dev_cluster& cluster,
+                     const dev_scenario& plan, int alive) {
+  auto steps = steps_of(term, o, plan);
+  std::optional<timeline_player> player;
+  const int waited = run_child(term, o.command, environment_for(term.env(), cluster), alive, [&] {
+    player.emplace(term, cluster.control_socket(), std::move(steps), [] { pass_on(SIGTERM); });
+  });
+  const auto played = player->finish();
+  if (!played) return term.fail(played.error());
+  if (*played < plan.steps.size())
+    term.warn(fmt::format("the command ended before {} of the scenario's {} steps",
+                          plan.steps.size() - *played, plan.steps.size()));
+  return WIFSIGNALED(waited) ? 128 + WTERMSIG(waited) : WEXITSTATUS(waited);
+}
+
+result<dev_scenario> plan_of(console& term, const run_options& o) {
+  dev_scenario plan;
+  if (o.scenario) {
+    PESSOA_TRY(plan, read_scenario(*o.scenario));
+  }
+  plan.nodes = o.count.value_or(o.chaos ? 3 : plan.nodes);
+  for (auto& step : plan.steps)
+    if (is_link_fault(step.what.kind) && plan.nodes == 1)
+      return error{ec::invalid_argument,
+                   fmt::format("scenario {}: {} needs other nodes: cluster = {{ nodes = 3 }}", *o.scenario,
+                               name_of(step.what.kind))};
+  if (!plan.ignored.empty())
+    term.say("only the simulator follows these keys of the scenario: " + join(plan.ignored, ", "));
+  return plan;
+}
+
+// An interrupted command has not failed.
+bool is_failure(int status) {
+  return status != exit_ok && status != 128 + SIGINT && status != 128 + SIGTERM && status != 128 + SIGHUP;
+}
+
 int dev_run(console& term, const run_options& o) {
+  if (o.chaos && o.scenario) return term.usage("give --chaos or --scenario, not both", "pessoa dev run");
+  if (o.seed && !o.chaos) return term.usage("--seed needs --chaos", "pessoa dev run");
+  const auto plan = plan_of(term, o);
+  if (!plan) return term.fail(plan.error());
   term.flush();
   pipe_ends alive;
   pipe_ends report;
-  pid_t guardian = ::fork();
-  PESSOA_ASSERT(guardian >= 0, errno);
-  if (guardian == 0) {
+  pid_t guarding = ::fork();
+  PESSOA_ASSERT(guarding >= 0, errno);
+  if (guarding == 0) {
     ::close(alive.writing());
     ::close(report.reading());
-    guard(term.env(), o.count, alive.reading(), report.writing());
+    guard(term.env(), alive.reading(), report.writing());
   }
   ::close(alive.reading());
   ::close(report.writing());
   auto told = json::parse(read_all(report.reading()), nullptr, false);
   ::close(report.reading());
-  int status = exit_failed;
-  if (told.is_object() && told.contains("nodes")) {
-    auto waited = run_child(term, o.command, environment_for(term.env(), told["nodes"]), alive.writing());
-    status = WIFSIGNALED(waited) ? 128 + WTERMSIG(waited) : WEXITSTATUS(waited);
-  } else {
-    auto why = told.is_object() && told.contains("error")
-                   ? told["error"].get<std::string>()
-                   : std::string{"the process that supervises the cluster died"};
-    (void)term.fail({ec::storage_failed, "the cluster did not start: " + why});
-  }
+  if (!told.is_object()) told = {{"error", "the process that supervises the cluster died"}};
+  auto cluster = temporary_cluster(told.value("directory", ""));
+  cluster.with_faults = o.with_faults || o.chaos || o.scenario;
+  cluster.settings = plan->node_settings;
+  const auto started = told.contains("error") ? error{ec::storage_failed, told.value("error", "")}
+                                              : start_cluster(term.env(), cluster, *plan);
+  const int status =
+      started ? run_under_faults(term, o, cluster, *plan, alive.writing())
+              : term.fail({started.error().code, "the cluster did not start: " + started.error().message});
+  const bool keeps_logs = started && cluster.with_faults && is_failure(status);
+  if (keeps_logs) (void)write_all(alive.writing(), keep_logs_word);
   ::close(alive.writing());
-  while (::waitpid(guardian, nullptr, 0) < 0 && errno == EINTR) {
+  int ended = 0;
+  while (::waitpid(guarding, &ended, 0) < 0 && errno == EINTR) {
+  }
+  if (std::error_code ignored; WIFSIGNALED(ended)) {
+    term.warn("the process that supervises the cluster was killed, and the nodes with it");
+    if (!cluster.directory.empty()) std::filesystem::remove_all(cluster.directory, ignored);
+  } else if (keeps_logs) {
+    term.say("the nodes' logs and timeline.toml are kept in " + cluster.directory);
   }
   return status;
 }
@@ -203,12 +320,20 @@ int dev_run(console& term, const run_options& o) {
 void add_dev_run(command dev, invocation& inv) {
   auto app = dev.add_subcommand("run", "Run a command with a fresh cluster: pessoa dev run -- CMD...");
   app.footer("CMD finds the cluster in PESSOA_BOOTSTRAP, KAFKA_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS and "
-             "PESSOA_HTTP; the exit status is CMD's.");
+             "PESSOA_HTTP, and starts when it is healthy. 'pessoa dev' verbs inside CMD act on it "
+             "(PESSOA_DEV). The exit status is CMD's.");
   auto o = std::make_shared<run_options>();
   app.add_parsed(
       "-n,--nodes", o->count,
       [](const std::string& t) { return parse_integer(t, 1, 100, "a number of nodes"); },
-      "Number of nodes (1)");
+      "Number of nodes (1; with --chaos 3)");
+  app.add_flag("--faults", o->with_faults, "Allow faults of links and disks too ('pessoa dev fault')");
+  app.add_flag("--chaos", o->chaos, "Strike one fault after another until CMD ends");
+  app.add_parsed(
+      "--seed", o->seed, [](const std::string& t) { return parse_integer(t, 0, INT64_MAX, "a seed"); },
+      "The choices of --chaos (drawn, and printed)");
+  app.add_text("--scenario", o->scenario,
+               "Strike the faults of this file's timeline, as the simulator would");
   app.add_words("CMD", o->command, "The command and its arguments, after --").required();
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return dev_run(term, *o); }; });
 }

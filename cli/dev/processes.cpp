@@ -89,8 +89,8 @@ int milliseconds_until(steady::time_point deadline) {
 }
 
 // In the child, between fork and exec: only calls that are safe there.
-[[noreturn]] void become(const spawn_request& request, char* const* arguments, int null_file, int log_file,
-                         pid_t parent) {
+[[noreturn]] void become(const spawn_request& request, char* const* arguments, char* const* variables,
+                         int null_file, int log_file, pid_t parent) {
   if (request.dies_with_us) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != parent) ::_exit(127); // it ended before the line above
@@ -105,8 +105,15 @@ int milliseconds_until(steady::time_point deadline) {
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
   for (int number : {SIGINT, SIGTERM, SIGHUP, SIGPIPE})
     ::signal(number, SIG_DFL);
-  ::execv(arguments[0], arguments);
+  ::execve(arguments[0], arguments, variables);
   ::_exit(127);
+}
+
+std::vector<std::string> assignments(const environment& variables) {
+  std::vector<std::string> out;
+  for (auto& entry : variables)
+    out.push_back(entry.first + "=" + entry.second);
+  return out;
 }
 
 // The last lines of a text, for an error message.
@@ -122,6 +129,15 @@ std::string tail(std::string_view text, size_t lines) {
 }
 
 } // namespace
+
+exec_list::exec_list(std::vector<std::string> texts) : texts_(std::move(texts)) {
+  for (auto& text : texts_)
+    pointers_.push_back(text.data());
+  pointers_.push_back(nullptr);
+}
+
+exec_list::exec_list(const std::map<std::string, std::string>& variables)
+    : exec_list(assignments(variables)) {}
 
 process_state state_of(const process& p) {
   if (p.pid <= 0) return process_state::gone;
@@ -176,13 +192,11 @@ result<process> spawn(const spawn_request& request) {
     ::close(null_file);
     return e;
   }
-  std::vector<char*> arguments;
-  for (auto& argument : request.arguments)
-    arguments.push_back(const_cast<char*>(argument.c_str()));
-  arguments.push_back(nullptr);
+  const exec_list arguments{request.arguments};
+  const exec_list variables{request.variables.value_or(process_environment())};
   pid_t self = ::getpid();
   pid_t child = ::fork();
-  if (child == 0) become(request, arguments.data(), null_file, log_file, self);
+  if (child == 0) become(request, arguments.data(), variables.data(), null_file, log_file, self);
   auto e = failed("cannot start a process");
   ::close(null_file);
   ::close(log_file);

@@ -8,6 +8,8 @@
 #include "schema/base/result.hpp"
 
 #include <chrono>
+#include <map>
+#include <optional>
 #include <string>
 #include <sys/types.h>
 #include <vector>
@@ -33,10 +35,26 @@ bool await_paused(const process& p, bool paused, std::chrono::milliseconds patie
 // True once it is gone; false when `patience` ran out.
 bool await_end(const process& p, std::chrono::milliseconds patience);
 
+// Arguments or an environment, as exec takes them.
+class exec_list {
+public:
+  explicit exec_list(std::vector<std::string> texts);
+  explicit exec_list(const std::map<std::string, std::string>& variables);
+  exec_list(const exec_list&) = delete;
+  exec_list& operator=(const exec_list&) = delete;
+
+  [[nodiscard]] char* const* data() const { return pointers_.data(); }
+
+private:
+  std::vector<std::string> texts_;
+  std::vector<char*> pointers_;
+};
+
 struct spawn_request {
   std::vector<std::string> arguments; // the first is the program's path
   std::string log;                    // its stdout and stderr are appended to this file
   bool dies_with_us = false;          // SIGKILL when the thread that started it ends
+  std::optional<std::map<std::string, std::string>> variables = {}; // its environment; none: ours
 };
 // A process in a session of its own, with stdin from /dev/null and no descriptor of ours. Error: internal (fork, log file),
 // with the reason.

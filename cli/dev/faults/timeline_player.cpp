@@ -1,0 +1,47 @@
+#include "cli/dev/faults/timeline_player.hpp"
+
+#include "cli/dev/guardian/control_socket.hpp"
+
+#include <fmt/format.h>
+
+namespace pessoa::cli {
+
+timeline_player::timeline_player(console& term, std::string control_socket, step_source next,
+                                 std::function<void()> on_failure)
+    : thread_([this, &term, socket = std::move(control_socket), next = std::move(next),
+               on_failure = std::move(on_failure)] {
+        outcome_ = play(term, socket, next);
+        if (!outcome_) on_failure();
+      }) {}
+
+result<size_t> timeline_player::finish() {
+  {
+    std::lock_guard lock{mutex_};
+    finishing_ = true;
+  }
+  finishing_changed_.notify_one();
+  if (thread_.joinable()) thread_.join();
+  return outcome_;
+}
+
+result<size_t> timeline_player::play(console& term, const std::string& control_socket,
+                                     const step_source& next) {
+  const auto began = std::chrono::steady_clock::now();
+  size_t played = 0;
+  for (auto step = next(); step; step = next(), ++played) {
+    if (std::unique_lock lock{mutex_};
+        finishing_changed_.wait_until(lock, began + step->at, [this] { return finishing_; }))
+      break;
+    const std::chrono::duration<double> now = std::chrono::steady_clock::now() - began;
+    auto request = keys_of(step->what);
+    request["command"] = "fault";
+    auto answer = ask_guardian(control_socket, request);
+    if (!answer)
+      return error{answer.error().code, fmt::format("the step at {} ({}) failed: {}", length_text(step->at),
+                                                    name_of(step->what.kind), answer.error().message)};
+    term.say(fmt::format("{:10.3f}  {}", now.count(), summary_of((*answer)["fault"])));
+  }
+  return played;
+}
+
+} // namespace pessoa::cli

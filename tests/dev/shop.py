@@ -1,0 +1,34 @@
+"""An ordinary confluent-kafka program, which knows nothing of faults. It prints what it saw as JSON.
+
+    shop.py write TOPIC [SETTING=VALUE...]   one record to partition 0
+    shop.py look TOPIC                       the leader and the in-sync replicas of partition 0
+    shop.py read TOPIC                       the count of its records; the group is "shop"
+"""
+import json
+import os
+import sys
+import time
+
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
+
+verb, topic, *words = sys.argv[1:]
+settings = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"], **dict(word.split("=") for word in words)}
+seen = {}
+if verb == "write":
+    producer = Producer({"message.timeout.ms": 60000, **settings})
+    producer.produce(topic, b"order", partition=0,
+                     on_delivery=lambda error, _: seen.update(error=error and error.name()))
+    began = time.monotonic()
+    producer.flush(90)
+    seen["seconds"] = time.monotonic() - began
+elif verb == "look":
+    partition = Producer(settings).list_topics(topic, timeout=60).topics[topic].partitions[0]
+    seen.update(leader=partition.leader, isr=sorted(partition.isrs))
+else:
+    consumer = Consumer({**settings, "group.id": "shop", "enable.partition.eof": True, "fetch.wait.max.ms": 10})
+    consumer.assign([TopicPartition(topic, 0, 0)])
+    seen["records"] = 0
+    while not (message := consumer.poll(60)).error() or message.error().code() != KafkaError._PARTITION_EOF:
+        seen["records"] += not message.error()
+    consumer.close()
+print(json.dumps(seen))

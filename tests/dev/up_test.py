@@ -1,0 +1,58 @@
+"""Faults on a cluster of `pessoa dev up`, whose guardian outlives the command that started it."""
+import os
+import signal
+import unittest
+
+from user import User, until
+
+
+class Up(unittest.TestCase):
+    def setUp(self):
+        self.user = User()
+        self.addCleanup(self.user.close)
+
+    def down(self, *flags):
+        self.assertNotIn("killed", self.user.run("pessoa", "dev", "down", *flags).stderr)
+        self.assertEqual(self.user.processes(), [])
+
+    def test_signals_need_no_flag_and_the_flag_keeps_the_data(self):
+        directory = self.user.path("d" * 120)  # longer than the address of a Unix socket
+        before, = self.user.pessoa("dev", "up", "--dir", directory)["nodes"]
+        self.user.run("pessoa", "produce", "orders", "--create", stdin="one\n")
+        self.user.pessoa("dev", "fault", "kill", "leader orders/0", "--for", "200ms")
+        until(lambda: self.user.states() == ["up"], "it is back")
+        self.assertIn("dev up --faults", self.user.run("pessoa", "dev", "fault", "hung_disk", "all", status=2).stderr)
+        self.assertIn("runs without --faults", self.user.run("pessoa", "dev", "up", "--faults", status=2).stderr)
+        self.user.pessoa("dev", "fault", "pause", "node 1")
+        self.down()
+
+        after, = self.user.pessoa("dev", "up", "--faults")["nodes"]
+        self.assertEqual(after["data"], before["data"])
+        self.assertEqual(self.user.run("pessoa", "consume", "orders", "-e").stdout, "one\n")
+        self.user.pessoa("dev", "fault", "hung_disk", "all")
+        self.assertIn("fault 1: hung_disk all (node 1), until it is healed", self.user.run("pessoa", "dev", "status").stdout)
+        self.down("--purge")
+        self.assertFalse(os.path.exists(directory))
+
+    def test_links_of_a_secure_cluster_are_cut(self):
+        self.user.pessoa("dev", "up", "-n", "3", "--faults", "--secure")
+        self.user.run("pessoa", "cluster", "health", "-e")
+        self.assertIn("inside TLS", self.user.run("pessoa", "dev", "fault", "drop_ack", status=2).stderr)
+        self.user.pessoa("dev", "fault", "cut_off", "controller")
+        until(lambda: self.user.run("pessoa", "cluster", "health", status=None).returncode == 3, "it is unhealthy")
+        self.assertEqual([fault["do"] for fault in self.user.pessoa("dev", "heal")["faults"]], ["cut_off"])
+        self.user.run("pessoa", "cluster", "health", "-e")
+        self.down()
+
+    def test_up_replaces_a_guardian_that_was_killed(self):
+        node, = self.user.pessoa("dev", "up", "--faults")["nodes"]
+        guardian, = set(self.user.processes()) - {node["pid"]}
+        os.kill(guardian, signal.SIGKILL)
+        until(lambda: self.user.states() == ["down"], "the node has died with it")
+        self.user.pessoa("dev", "up")
+        self.user.pessoa("dev", "fault", "slow_disk", "all")
+        self.down()
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
