@@ -17,7 +17,7 @@ SEES: dict[str, set[str]] = {
     "node": {"schema", "protocol", "persistence", "actors", "api", "kafka"},
     "client": {"schema"},
     "streams": {"schema", "persistence", "client"},
-    "cli": {"schema", "client", "streams", "node"},
+    "cli": {"schema", "client", "streams", "kafka", "node"},
     "connect": {"schema", "client", "cli"},
     "examples": {"client", "streams", "connect", "schema"},
 }
