@@ -7,6 +7,7 @@ include(CMakePackageConfigHelpers)
 if(TARGET pessoa)
   install(TARGETS pessoa pessoa-streams RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT command)
   install(TARGETS pessoa-connect RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT connect)
+  install(TARGETS pessoa_faults LIBRARY DESTINATION lib/pessoa COMPONENT command) # where `pessoa dev` looks
 endif()
 
 # The schema for other languages. It goes without its C++ namespace: the import for that annotation fails in loaders that
