@@ -193,6 +193,10 @@ int run_child(console& term, const std::vector<std::string>& command, const envi
   for (int number : {SIGINT, SIGTERM, SIGHUP, SIGQUIT})
     std::signal(number, pass_on);
   std::signal(SIGTTOU, SIG_IGN); // tcsetpgrp from the background would stop us
+  // Held back until the child has its default handlers and the parent knows the child; else one could get lost.
+  sigset_t all, before;
+  ::sigfillset(&all);
+  ::pthread_sigmask(SIG_BLOCK, &all, &before);
   pid_t self = ::getpid();
   pid_t child = ::fork();
   PESSOA_ASSERT(child >= 0, errno);
@@ -203,6 +207,7 @@ int run_child(console& term, const std::vector<std::string>& command, const envi
     if (foreground) ::tcsetpgrp(STDIN_FILENO, ::getpid());
     for (int number : {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTTOU, SIGPIPE})
       std::signal(number, SIG_DFL);
+    ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
     ::execvpe(command[0].c_str(), arguments.data(), assigned.data());
     const int number = errno;
     auto why = "error: cannot run " + command[0] + ": " + std::strerror(number) + "\n";
@@ -211,12 +216,14 @@ int run_child(console& term, const std::vector<std::string>& command, const envi
   }
   ::setpgid(child, child); // parent and child both do it, whichever comes first
   command_group = child;
+  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
   (void)write_all(alive, std::to_string(child));
   started();
   int status = 0;
   while (::waitpid(child, &status, 0) < 0 && errno == EINTR) {
   }
   if (foreground) ::tcsetpgrp(term.input(), ::getpgrp());
+  pass_on(SIGKILL); // to what it left running, also if the guardian has died
   command_group = 0;
   for (int number : {SIGINT, SIGTERM, SIGHUP, SIGQUIT})
     std::signal(number, SIG_DFL);
@@ -241,7 +248,7 @@ int run_under_faults(console& term, const run_options& o, const dev_cluster& clu
   auto steps = steps_of(term, o, plan);
   std::optional<timeline_player> player;
   const int waited = run_child(term, o.command, environment_for(term.env(), cluster), alive, [&] {
-    player.emplace(term, cluster.control_socket(), std::move(steps), [] { pass_on(SIGTERM); });
+    player.emplace(term, cluster.control_socket(), std::move(steps), pass_on);
   });
   const auto played = player->finish();
   if (!played) return term.fail(played.error());

@@ -241,7 +241,11 @@ std::string own_path() {
   char path[4096];
   auto n = ::readlink("/proc/self/exe", path, sizeof path - 1);
   PESSOA_ASSERT(n > 0, errno);
-  return {path, static_cast<size_t>(n)};
+  std::string_view found{path, static_cast<size_t>(n)};
+  // A guardian outlives an upgrade, and then starts the new program.
+  if (constexpr std::string_view replaced = " (deleted)"; found.ends_with(replaced))
+    found.remove_suffix(replaced.size());
+  return std::string{found};
 }
 
 } // namespace pessoa::cli

@@ -1,5 +1,6 @@
 """Each fault, as an unchanged confluent-kafka program sees it. All tests share a cluster, which is healed after each."""
 import socket
+import time
 import unittest
 
 from user import PATIENCE, User, until
@@ -82,13 +83,18 @@ class Effects(unittest.TestCase):
         seen = self.user.shop("write", topic)
         self.assertIsNone(seen["error"])
         self.assertGreater(seen["seconds"], 0.4)  # to a follower and back
+        # A follower relays this question to the leader, over the port for clients.
+        follower = self.user.env["PESSOA_BOOTSTRAP"].split(",")[self.user.shop("look", topic)["leader"] % 3]
+        began = time.monotonic()
+        self.user.run("pessoa", "topic", "describe", topic, "-b", follower)
+        self.assertGreater(time.monotonic() - began, 0.4)
 
     def test_cut_off(self):
         topic = self.topic(3)
         old, = self.fault("cut_off", f"leader {topic}/0")["nodes"]
         until(lambda: self.user.shop("look", topic)["leader"] not in (old, -1), "another node leads")
         self.assertIsNone(self.write(topic))
-        # Clients still reach it, and it reaches no other node, not even to relay a question.
+        # Clients still reach it.
         address = self.user.env["PESSOA_BOOTSTRAP"].split(",")[old - 1]
         until(lambda: self.user.pessoa("cluster", "info", "-b", address)["stale"], "it has no controller")
 

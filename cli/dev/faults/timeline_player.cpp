@@ -4,14 +4,18 @@
 
 #include <fmt/format.h>
 
+#include <csignal>
+
 namespace pessoa::cli {
 
 timeline_player::timeline_player(console& term, std::string control_socket, step_source next,
-                                 std::function<void()> on_failure)
-    : thread_([this, &term, socket = std::move(control_socket), next = std::move(next),
-               on_failure = std::move(on_failure)] {
+                                 void (*signal_command)(int))
+    : thread_([this, &term, socket = std::move(control_socket), next = std::move(next), signal_command] {
         outcome_ = play(term, socket, next);
-        if (!outcome_) on_failure();
+        if (outcome_) return;
+        signal_command(SIGTERM);
+        if (!await_finish(std::chrono::steady_clock::now() + std::chrono::seconds{10}))
+          signal_command(SIGKILL);
       }) {}
 
 result<size_t> timeline_player::finish() {
@@ -24,14 +28,17 @@ result<size_t> timeline_player::finish() {
   return outcome_;
 }
 
+bool timeline_player::await_finish(std::chrono::steady_clock::time_point until) {
+  std::unique_lock lock{mutex_};
+  return finishing_changed_.wait_until(lock, until, [this] { return finishing_; });
+}
+
 result<size_t> timeline_player::play(console& term, const std::string& control_socket,
                                      const step_source& next) {
   const auto began = std::chrono::steady_clock::now();
   size_t played = 0;
   for (auto step = next(); step; step = next(), ++played) {
-    if (std::unique_lock lock{mutex_};
-        finishing_changed_.wait_until(lock, began + step->at, [this] { return finishing_; }))
-      break;
+    if (await_finish(began + step->at)) break;
     const std::chrono::duration<double> now = std::chrono::steady_clock::now() - began;
     auto request = keys_of(step->what);
     request["command"] = "fault";

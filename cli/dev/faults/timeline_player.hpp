@@ -15,9 +15,8 @@ class timeline_player {
 public:
   using step_source = std::function<std::optional<fault_step>()>; // none: no step is left
 
-  // `term` is the player's until finish(). `on_failure` is called on its thread, and no step follows.
-  timeline_player(console& term, std::string control_socket, step_source next,
-                  std::function<void()> on_failure);
+  // `term` is the player's until finish(). After a step that fails, `signal_command` gets SIGTERM, and SIGKILL 10 s later.
+  timeline_player(console& term, std::string control_socket, step_source next, void (*signal_command)(int));
   timeline_player(const timeline_player&) = delete;
   timeline_player& operator=(const timeline_player&) = delete;
   ~timeline_player() { (void)finish(); }
@@ -26,6 +25,8 @@ public:
   result<size_t> finish();
 
 private:
+  // False if the time came first.
+  bool await_finish(std::chrono::steady_clock::time_point until);
   result<size_t> play(console& term, const std::string& control_socket, const step_source& next);
 
   std::mutex mutex_;

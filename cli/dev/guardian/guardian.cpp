@@ -18,14 +18,16 @@ namespace {
 constexpr std::chrono::milliseconds guardian_tick{10};
 constexpr std::chrono::seconds node_change_timeout{60};
 
-result<void> await_signal_effect(fault_kind kind, const dev_node& node) {
-  if (state_of(node.runs) == process_state::gone) return {};
-  if (kind == fault_kind::pause ? await_paused(node.runs, true, std::chrono::seconds{10})
-                                      || state_of(node.runs) == process_state::gone
-                                : await_end(node.runs, node_change_timeout))
-    return {};
-  return error{ec::timed_out, fmt::format("node {} has got the signal for {}, and is still running", node.id,
-                                          name_of(kind))};
+// Releases the lock while it waits. False if the condition has not come true in time.
+bool await(std::unique_lock<std::mutex>& held, const std::function<bool()>& condition) {
+  const auto deadline = std::chrono::steady_clock::now() + node_change_timeout;
+  while (!condition()) {
+    if (std::chrono::steady_clock::now() >= deadline) return false;
+    held.unlock();
+    std::this_thread::sleep_for(std::chrono::milliseconds{2});
+    held.lock();
+  }
+  return true;
 }
 
 result<void> check_keys_beside_id(const json& request) {
@@ -119,15 +121,14 @@ result<json> guardian::on_fault(json request) {
   for (auto& node : resolved.nodes)
     if (const auto* now = cluster.find(node.id)) node = *now;
   const auto id = faults_.strike(resolved);
-  held.unlock();
-
-  // A short pause may be over before it is seen.
-  const bool is_brief_pause =
-      what.kind == fault_kind::pause && what.length && *what.length < std::chrono::milliseconds{250};
-  if (is_signal(what.kind) && !is_brief_pause)
-    for (auto& node : resolved.nodes)
-      PESSOA_CHECK(await_signal_effect(what.kind, node));
-  held.lock();
+  const auto is_in_force = [&](const dev_node& node) {
+    const auto state = state_of(node.runs);
+    if (what.kind != fault_kind::pause) return !ends_process(what.kind) || state == process_state::gone;
+    return state != process_state::up || !faults_.active().contains(id); // a short one may be over already
+  };
+  if (!await(held, [&] { return std::ranges::all_of(resolved.nodes, is_in_force); }))
+    return error{ec::timed_out, fmt::format("{} is still running 60 s after the signal for {}",
+                                            text_of(what.who), name_of(what.kind))};
   nodes_.reap();
   return json{{"fault", faults_.describe(id)}};
 }
@@ -190,19 +191,12 @@ result<json> guardian::on_heal(const json& request) {
 }
 
 result<void> guardian::await_started(const std::set<int>& ids, bool until_ready) {
-  const auto deadline = std::chrono::steady_clock::now() + node_change_timeout;
   for (const int id : ids) {
     lock held{mutex_};
-    while (faults_.due_starts().contains(id)) {
-      if (std::chrono::steady_clock::now() >= deadline)
-        return error{ec::timed_out,
-                     fmt::format("node {} was not started again within 60 s: it is still stopping, or "
-                                 "another 'pessoa dev' command is running",
-                                 id)};
-      held.unlock();
-      std::this_thread::sleep_for(guardian_tick);
-      held.lock();
-    }
+    if (!await(held, [&] { return !faults_.due_starts().contains(id); }))
+      return error{ec::timed_out, fmt::format("node {} was not started again within 60 s: it is still "
+                                              "stopping, or another 'pessoa dev' command is running",
+                                              id)};
     const auto found = restarts_.extract(id);
     if (!found) continue;
     PESSOA_TRY(const auto launched, found.mapped());
