@@ -14,6 +14,7 @@ class Effects(unittest.TestCase):
         cls.user = User()
         cls.addClassCleanup(cls.user.close)
         cls.user.enter_run("-n", "3", "--faults")
+        cls.user.run("pessoa", "cluster", "moves", "--pause")  # a struck leader must not move away by itself
 
     def tearDown(self):
         self.user.pessoa("dev", "heal")
@@ -38,10 +39,10 @@ class Effects(unittest.TestCase):
     def heal(self, fault):
         return self.user.pessoa("dev", "heal", str(fault["id"]))["faults"][0]
 
-    def check_writes_fail(self, kind, state, *settings, error="_MSG_TIMED_OUT"):
+    def check_writes_fail(self, kind, state, *settings, error="_MSG_TIMED_OUT", options=()):
         topic = self.topic(1)
         leader = self.user.shop("look", topic)["leader"]
-        fault = self.fault(kind, f"leader {topic}/0")
+        fault = self.fault(kind, f"leader {topic}/0", *options)
         self.assertEqual(fault["nodes"], [leader])
         self.assertEqual(self.user.states()[leader - 1], state)
         self.assertEqual(self.write(topic, *settings), error)
@@ -61,13 +62,22 @@ class Effects(unittest.TestCase):
     def test_hung_disk(self):
         topic = self.topic(1)
         fault = self.fault("hung_disk", f"leader {topic}/0")
-        self.assertRegex(self.write(topic, "message.timeout.ms=1500") or "", "TIMED_OUT")
-        until(lambda: self.write(topic, GIVES_UP) and self.user.pessoa("dev", "status")["faults"][0]["struck"], "a write hangs")
+
+        def a_write_hangs():
+            self.assertRegex(self.write(topic, GIVES_UP) or "", "TIMED_OUT")
+            return self.user.pessoa("dev", "status")["faults"][0]["struck"]
+        until(a_write_hangs, "a write has reached the disk")
         self.heal(fault)
         self.assertIsNone(self.write(topic))
 
     def test_full_disk(self):
-        self.check_writes_fail("full_disk", "up", "retries=0", error="KAFKA_STORAGE_ERROR")
+        self.check_writes_fail("full_disk", "up", "retries=0", error="KAFKA_STORAGE_ERROR", options=["--free", "1MiB"])
+
+    def test_a_node_that_ends_under_a_full_disk_returns_with_its_space(self):
+        fault = self.fault("full_disk", "node 2")
+        self.user.pessoa("dev", "kill", "2")
+        self.heal(fault)
+        self.assertEqual(self.user.states(), ["up"] * 3)
 
     def test_slow_disk(self):
         topic = self.topic(1)
@@ -114,7 +124,8 @@ class Effects(unittest.TestCase):
         self.assertEqual(self.user.pessoa("dev", "status")["faults"], [])  # it has ended by itself
         self.assertEqual(self.heal(fault)["hits"], 1)
 
-        fault = self.fault("drop_ack", f"leader {topic}/0", "--count", "2")
+        self.assertEqual(self.heal(self.fault("drop_ack", f"leader {topic}/0"))["topic"], topic)
+        fault = self.fault("drop_ack", "--topic", topic, "--count", "2")
         self.assertIsNone(self.write(topic, "enable.idempotence=true"))
         self.assertEqual((self.heal(fault)["hits"], self.records(topic)), (2, 3 + 1))
 

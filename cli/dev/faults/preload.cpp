@@ -59,14 +59,21 @@ void await_disk(int descriptor) {
   await_disk(descriptor, about);
 }
 
+// As on a real file system, the rest of a file's last block takes no further space.
+int64_t space_for(int64_t file_bytes) {
+  constexpr int64_t block = 4096;
+  return (file_bytes + block - 1) / block * block;
+}
+
 // False, with errno set, if the file would grow by more than is free.
 bool admit_write(int descriptor, off_t position, const iovec* parts, int count) {
   auto& disk = controls();
   struct stat about {};
   if (!await_disk(descriptor, about) || !disk.disk_is_limited) return true;
-  int64_t growth = position - about.st_size;
+  int64_t end = position;
   for (int i = 0; i < count; ++i)
-    growth += static_cast<int64_t>(parts[i].iov_len);
+    end += static_cast<int64_t>(parts[i].iov_len);
+  const int64_t growth = space_for(end) - space_for(about.st_size);
   if (growth <= 0) return true;
   for (auto free = disk.free_bytes.load(); free >= growth;)
     if (disk.free_bytes.compare_exchange_weak(free, free - growth)) return true;
@@ -112,7 +119,7 @@ int ftruncate(int descriptor, off_t size) noexcept {
   struct stat about {};
   const bool has_fault = await_disk(descriptor, about);
   const int outcome = next(descriptor, size);
-  if (outcome == 0 && has_fault) give_back(about.st_size - size);
+  if (outcome == 0 && has_fault) give_back(space_for(about.st_size) - space_for(size));
   return outcome;
 }
 
@@ -121,7 +128,7 @@ int unlink(const char* path) noexcept {
   struct stat about {};
   const bool frees = controls().disk_is_limited && ::lstat(path, &about) == 0 && about.st_nlink == 1;
   const int outcome = next(path);
-  if (outcome == 0 && frees) give_back(about.st_size);
+  if (outcome == 0 && frees) give_back(space_for(about.st_size));
   return outcome;
 }
 

@@ -42,6 +42,7 @@ size_t injector::strike(const resolved_fault& what) {
   made.hits = -counted_for(made);
   for (auto& node : made.nodes) {
     if (is_link_fault(kind) || (is_signal(kind) && signal_for(kind, node))) ++made.hits;
+    if (state_of(node.runs) != process_state::gone) made.running.insert(node.id);
     if (ends_process(kind)) due_starts_.erase(node.id);
     if (auto* disk = nodes_.controls_of(node.place()); disk != nullptr && kind == fault_kind::full_disk)
       disk->free_bytes = static_cast<int64_t>(made.what.free_bytes);
@@ -61,7 +62,11 @@ void injector::end(size_t id) {
   const auto held_down = nodes_under({fault_kind::kill, fault_kind::stop}),
              paused = nodes_under({fault_kind::pause});
   for (auto& node : over.nodes) {
-    if (ends_process(over.what.kind) && !held_down.contains(node.id)) due_starts_[node.id] = node.runs;
+    // A node exits when it cannot store metadata.
+    const bool died_of_it = over.what.kind == fault_kind::full_disk && over.running.contains(node.id)
+                            && state_of(node.runs) == process_state::gone;
+    if ((ends_process(over.what.kind) || died_of_it) && !held_down.contains(node.id))
+      due_starts_[node.id] = node.runs;
     if (over.what.kind == fault_kind::pause && !paused.contains(node.id)) send_signal(node.runs, SIGCONT);
   }
 }

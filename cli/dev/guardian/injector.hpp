@@ -25,7 +25,7 @@ public:
   // The ids of the nodes under a fault of one of these kinds.
   [[nodiscard]] std::set<int> nodes_under(std::initializer_list<fault_kind> kinds) const;
 
-  // The nodes whose kill or stop has ended, by id, each with the process that was struck. The caller starts and removes them.
+  // The nodes that a fault has left down, by id, each with the process that was struck. The caller starts and removes them.
   std::map<int, process>& due_starts() { return due_starts_; }
 
   // The times of timeline() count from now.
@@ -40,7 +40,8 @@ private:
     clock::time_point began;
     std::optional<clock::time_point> ended = {};
     std::shared_ptr<ack_rule> acks = {};
-    int64_t hits = 0; // while it is in force, counted_for() is to be added
+    std::set<int> running = {}; // the ids of those nodes that ran when it began
+    int64_t hits = 0;           // while it is in force, counted_for() is to be added
   };
 
   [[nodiscard]] int64_t counted_for(const record& of) const;
