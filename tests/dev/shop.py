@@ -8,12 +8,13 @@ import json
 import os
 import sys
 import time
+from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 verb, topic, *words = sys.argv[1:]
-settings = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"], **dict(word.split("=") for word in words)}
-seen = {}
+settings: dict[str, Any] = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"], **dict(word.split("=") for word in words)}
+seen: dict[str, Any] = {}
 if verb == "write":
     producer = Producer({"message.timeout.ms": 60000, **settings})
     producer.produce(topic, b"order", partition=0,
@@ -27,8 +28,9 @@ elif verb == "look":
 else:
     consumer = Consumer({**settings, "group.id": "shop", "enable.partition.eof": True, "fetch.wait.max.ms": 10})
     consumer.assign([TopicPartition(topic, 0, 0)])
-    seen["records"] = 0
+    records = 0
     while not (message := consumer.poll(60)).error() or message.error().code() != KafkaError._PARTITION_EOF:
-        seen["records"] += not message.error()
+        records += not message.error()
     consumer.close()
+    seen["records"] = records
 print(json.dumps(seen))
