@@ -172,6 +172,10 @@ result<uint64_t> data_directory::count_start() {
     return data.error();
   auto starts = (data ? starts_in(*data) : 0) + 1;
   auto written = replace_file(env_, path, as_bytes(starts_note(starts)));
+  // Recovery writes small files too.
+  if (!written && written.error().code == ec::disk_full && env_.exists(path_ + "/ballast")
+      && keep_ballast(false))
+    written = replace_file(env_, path, as_bytes(starts_note(starts)));
   if (written) return starts;
   return written.error().code == ec::disk_full ? result<uint64_t>{uint64_t{0}} : written.error();
 }

@@ -149,4 +149,12 @@ TEST_CASE("data directory: starts are counted durably, except on a full disk", "
   CHECK(start() == 0);
   disk.set_capacity(1 << 20);
   CHECK(start() == 3);
+
+  disk.set_capacity(4 << 20);
+  auto directory = data_directory::open(disk.env(), "data").value();
+  directory->begin_writing().value();
+  directory->keep_ballast(true).value();
+  disk.set_capacity(disk.bytes_used());
+  CHECK(directory->count_start().value() == 4);
+  CHECK(!disk.env().exists("data/ballast"));
 }
