@@ -35,6 +35,8 @@ pessoa_library(pessoa_client PLANTED
     rpc/transaction_calls.cpp
     rpc/transaction_engine.cpp
     rpc/wire_words.cpp
+    runtime_posix.cpp
+    threads.cpp
   LINK pessoa_wire)
 foreach(variant IN ITEMS pessoa_client pessoa_client_planted)
   target_include_directories(${variant} PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

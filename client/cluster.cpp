@@ -5,50 +5,64 @@
 
 namespace pessoa::client {
 
-cluster::state::state(network& net, std::unique_ptr<network> owned, client::settings s, client_config c,
-                      const credentials& login)
-    : settings(std::move(s)), config(std::move(c)), owned_network(std::move(owned)),
-      time(make_system_clock()), random(make_system_random()), loop(net.make_loop("pessoa-client")) {
-  run_on(*loop, [this, &login] {
+namespace {
+
+// The parts of a connection, which have to end on its loop and before it.
+struct connection_parts {
+  std::shared_ptr<runtime> host;
+  std::unique_ptr<network> net;
+  std::shared_ptr<io_loop> loop;
+  std::shared_ptr<engine> core;
+
+  void finish() {
+    host->run_on(*loop, [this] { core->stop(); });
+    host->run_on(*loop, [this] { core->drop_tasks(); });
+    host->run_on(*loop, [this] { core.reset(); });
+    loop.reset(); // joins the thread
+  }
+};
+
+} // namespace
+
+cluster::state::state(runtime& in, network& net, std::unique_ptr<network> owned, client::settings s,
+                      client_config c, const credentials& login)
+    : host(in.shared_from_this()), settings(std::move(s)), config(std::move(c)),
+      owned_network(std::move(owned)), time(&in.time()), loop(net.make_loop("pessoa-client")) {
+  host->run_on(*loop, [this, &login] {
     loop_thread_ = std::this_thread::get_id();
-    core = std::make_shared<engine>(environment{loop.get(), time.get(), random.get(), login}, config);
+    core = std::make_shared<engine>(environment{loop.get(), time, &host->random(), login}, config);
+    host->at_shutdown([weak = std::weak_ptr{core}] {
+      if (const auto open = weak.lock()) open->stop();
+    });
   });
 }
 
-void cluster::state::close() {
-  if (in_fork() || closed_.exchange(true)) return;
+void cluster::state::run_on_loop(const std::function<void()>& task) const {
   if (on_loop())
-    core->stop();
+    task();
   else
-    run_on(*loop, [this] { core->stop(); });
+    host->run_on(*loop, task);
+}
+
+void cluster::state::close() {
+  if (orphaned() || closed_.exchange(true)) return;
+  run_on_loop([this] { core->stop(); });
 }
 
 cluster::state::~state() {
-  if (in_fork()) {
-    leave_behind(std::tuple{std::move(loop), std::move(core), std::move(time), std::move(random),
-                            std::move(owned_network)});
-    return;
-  }
-  auto finish = [](bool was_closed, std::shared_ptr<io_loop> on, std::shared_ptr<engine> core) {
-    if (!was_closed) run_on(*on, [&] { core->stop(); });
-    run_on(*on, [&] { core->drop_tasks(); });
-    run_on(*on, [&] { core.reset(); });
-    on.reset(); // joins the thread
-  };
-  if (!on_loop()) {
-    finish(closed_, std::move(loop), std::move(core));
-    return;
-  }
-  // The last handle was released inside a callback. A thread cannot join itself, so another one ends it.
-  std::thread{[finish, closed = closed_.load(), on = std::move(loop), c = std::move(core),
-               t = std::move(time), r = std::move(random), n = std::move(owned_network)]() mutable {
-    finish(closed, std::move(on), std::move(c));
-  }}.detach();
+  connection_parts parts{host, std::move(owned_network), std::move(loop), std::move(core)};
+  if (orphaned())
+    leave_behind(std::move(parts));
+  else if (!on_loop())
+    parts.finish();
+  else // the last handle was released inside a callback, and a thread cannot join itself
+    host->spawn([rest = std::make_shared<connection_parts>(std::move(parts))] { rest->finish(); });
 }
 
 namespace {
 
-result<cluster> connect_with(network& net, std::unique_ptr<network> owned, const settings& settings) {
+result<cluster> connect_with(runtime& in, network& net, std::unique_ptr<network> owned,
+                             const settings& settings) {
   PESSOA_TRY(auto config, client_config::from(settings));
   const auto login = load_credentials(settings);
   if (!login) {
@@ -56,9 +70,9 @@ result<cluster> connect_with(network& net, std::unique_ptr<network> owned, const
     why.hint = "docs/security.md says how clients log in";
     return why;
   }
-  auto state = std::make_shared<cluster::state>(net, std::move(owned), settings, config, *login);
+  auto state = std::make_shared<cluster::state>(in, net, std::move(owned), settings, config, *login);
   auto slot = std::make_shared<answer_slot<std::string>>();
-  auto future = slot->future();
+  const auto answered = slot->receiver();
   state->loop->post([core = state->core, slot] {
     core->start([core, slot](result<void> started) {
       if (!started.ok())
@@ -70,20 +84,22 @@ result<cluster> connect_with(network& net, std::unique_ptr<network> owned, const
     });
   });
   slot.reset();
-  PESSOA_TRY(state->known.id, future.get());
+  PESSOA_TRY(state->known.id, answered->get(in));
   return cluster{std::move(state)};
 }
 
 } // namespace
 
 result<cluster> connect_on(network& net, const settings& settings) {
-  return connect_with(net, nullptr, settings);
+  return connect_with(system_runtime(), net, nullptr, settings);
 }
 
 result<cluster> cluster::connect(const client::settings& settings) {
-  auto net = make_system_network();
+  auto& in = current_runtime();
+  PESSOA_CHECK(in.begin_call());
+  auto net = in.make_network();
   auto& borrowed = *net;
-  return connect_with(borrowed, std::move(net), settings);
+  return connect_with(in, borrowed, std::move(net), settings);
 }
 
 result<cluster> cluster::connect(std::string_view bootstrap_servers) {

@@ -27,7 +27,7 @@ auto ending(std::shared_ptr<consumer_engine> core, std::shared_ptr<group_engine>
 } // namespace
 
 consumer::state::~state() {
-  if (home->in_fork()) {
+  if (home->orphaned()) {
     leave_behind(std::move(core));
     leave_behind(std::move(group));
   } else if (core) {
@@ -105,17 +105,18 @@ result<void> consumer::assign(std::string_view topic) {
 
 std::vector<topic_partition> consumer::assignment() const {
   if (state_->home->in_fork()) return {};
+  state_->home->yield();
   return state_->core->assignment();
 }
 
 result<void> consumer::pause(const std::vector<topic_partition>& partitions) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   for (auto& at : partitions)
     PESSOA_CHECK(state_->core->pause(at, true));
   return {};
 }
 result<void> consumer::resume(const std::vector<topic_partition>& partitions) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   for (auto& at : partitions)
     PESSOA_CHECK(state_->core->pause(at, false));
   return {};
@@ -124,42 +125,42 @@ result<void> consumer::resume(const std::vector<topic_partition>& partitions) {
 // -- where to read ---
 
 result<void> consumer::seek(const topic_partition& at, int64_t offset) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   return state_->core->seek(at, offset);
 }
 result<void> consumer::seek_to_start(const topic_partition& at) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   return state_->core->seek(at, at_start{});
 }
 result<void> consumer::seek_to_end(const topic_partition& at) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   return state_->core->seek(at, at_end{});
 }
 result<void> consumer::seek_to_time(const topic_partition& at, int64_t timestamp_ms) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   return state_->core->seek(at, at_time{timestamp_ms});
 }
 result<void> consumer::seek_to_start() {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   for (auto& at : assignment())
     PESSOA_CHECK(seek_to_start(at));
   return {};
 }
 result<void> consumer::seek_to_end() {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   for (auto& at : assignment())
     PESSOA_CHECK(seek_to_end(at));
   return {};
 }
 result<void> consumer::seek_to_time(int64_t timestamp_ms) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   for (auto& at : assignment())
     PESSOA_CHECK(seek_to_time(at, timestamp_ms));
   return {};
 }
 
 result<int64_t> consumer::position(const topic_partition& at) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   auto& time = *state_->home->time;
   auto deadline = time.now() + state_->core->config().api_timeout;
   for (;;) {
@@ -232,7 +233,7 @@ consumer::offsets_at_time(const std::vector<topic_partition>& partitions, int64_
 // -- reading ---
 
 result<records> consumer::poll(std::chrono::milliseconds timeout) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   state_->stopped = false;
   auto& time = *state_->home->time;
   auto deadline = time.now() + timeout;
@@ -257,20 +258,17 @@ void consumer::stop() {
 
 std::vector<std::string> consumer::troubles() const {
   if (state_->home->in_fork()) return {};
+  state_->home->yield();
   return state_->core->troubles();
 }
 
 void consumer::close() {
-  if (state_->home->in_fork()) return;
-  auto end = ending(state_->core, state_->group, state_->home->core);
-  if (state_->home->on_loop())
-    end();
-  else
-    run_on(*state_->home->loop, end);
+  if (state_->home->orphaned()) return;
+  state_->home->run_on_loop(ending(state_->core, state_->group, state_->home->core));
 }
 
 result<void> consumer::process(size_t credit, const std::function<void(task)>& take) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   if (credit == 0)
     return {ec::invalid_argument, "with a credit of 0 no record is ever delivered: give 1 or more"};
   if (state_->home->on_loop() || state_->processing)
@@ -284,7 +282,7 @@ result<void> consumer::process(size_t credit, const std::function<void(task)>& t
 bool consumer::state::begin_loop() {
   failure.reset();
   stopped = false;
-  if (auto here = home->check_process(); !here.ok()) failure = here.error();
+  if (auto here = home->begin_call(); !here.ok()) failure = here.error();
   return !failure;
 }
 
@@ -339,7 +337,7 @@ void consumer::state::read_again(const first_unread& unread, const places& ends)
 
 consumer::in_hand::~in_hand() {
   auto from = of.lock();
-  if (!from || from->home->in_fork()) return;
+  if (!from || from->home->orphaned()) return;
   state::first_unread rest;
   for (size_t i = index + 1; i < batch.size(); ++i)
     rest.emplace(topic_partition{std::string{batch[i].topic}, batch[i].partition}, batch[i].offset);

@@ -208,7 +208,7 @@ result<void> said(const result<bool>& answer) {
 } // namespace
 
 result<void> consumer::subscribe(std::vector<std::string> topics) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   auto group = state_->group;
   if (!group) return no_group();
   for (auto& name : topics)
@@ -220,7 +220,7 @@ result<void> consumer::subscribe(std::vector<std::string> topics) {
 }
 
 result<void> consumer::subscribe_matching(std::string_view pattern) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   auto group = state_->group;
   if (!group) return no_group();
   std::regex matches;
@@ -239,20 +239,26 @@ void consumer::begin_at(std::function<result<int64_t>(const topic_partition&)> p
   state_->beginning = std::move(place);
 }
 
-bool consumer::in_group() const { return state_->group && state_->group->joined(); }
+bool consumer::in_group() const {
+  state_->home->yield();
+  return state_->group && state_->group->joined();
+}
 
-std::string consumer::member_id() const { return state_->group ? state_->group->member_id() : std::string{}; }
+std::string consumer::member_id() const {
+  state_->home->yield();
+  return state_->group ? state_->group->member_id() : std::string{};
+}
 
 void consumer::set_backlog(backlog functions) { state_->backlog = std::move(functions); }
 
 result<void> consumer::keep_alive() {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   if (!state_->group) return no_group();
   return state_->keep_alive();
 }
 
 result<void> consumer::commit() {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   auto group = state_->group;
   if (!group) return no_group();
   auto processed = state_->positions(state_->shared());
@@ -268,7 +274,7 @@ result<void> consumer::commit() {
 }
 
 result<void> consumer::drain(std::chrono::milliseconds timeout) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   result<void> left;
   if (auto group = state_->group) {
     auto processed = state_->core->config().auto_commit ? state_->positions(state_->shared())

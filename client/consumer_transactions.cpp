@@ -73,7 +73,7 @@ result<void> consumer::state::rewind() {
 }
 
 result<void> consumer::rewind() {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   return state_->rewind();
 }
 

@@ -1,5 +1,6 @@
 #include "pessoa/error.hpp"
 
+#include "client/runtime.hpp"
 #include "schema/base/assert.hpp"
 
 #include <ostream>
@@ -28,6 +29,7 @@ std::string explain(const error& e) {
 }
 
 void no_value(const error& e) {
+  current_runtime().on_fatal("value() of a result that is an error: " + to_string(e));
   pessoa::assertion_failed("result.ok()", "pessoa/error.hpp", 0, to_string(e));
 }
 

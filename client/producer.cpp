@@ -5,7 +5,6 @@
 #include "client/rpc/transaction_engine.hpp"
 
 #include <algorithm>
-#include <thread>
 
 namespace pessoa::client {
 
@@ -36,6 +35,19 @@ struct lent {
   record_ref ref;
 };
 
+// A simulation must know when its threads wait, and a std::future tells it only through a deferred function. The record
+// leaves at once all the same.
+std::future<result<delivery>> send_deferred(producer& through, std::shared_ptr<runtime> host,
+                                            std::string_view topic, const record_ref& record) {
+  auto slot = std::make_shared<answer_slot<delivery>>();
+  auto answered = slot->receiver();
+  if (auto sent = through.send(topic, record, [slot](const result<delivery>& d) { slot->give(d); }); !sent)
+    slot->give(sent.error());
+  return std::async(std::launch::deferred, [answered = std::move(answered), host = std::move(host)] {
+    return answered->get(*host);
+  });
+}
+
 } // namespace
 
 struct producer::state {
@@ -45,7 +57,7 @@ struct producer::state {
   // The last handle has gone. Accepted records are delivered as by close(), so a program that forgot to call
   // it loses nothing.
   ~state() {
-    if (home->in_fork()) {
+    if (home->orphaned()) {
       leave_behind(std::move(core));
       leave_behind(std::move(transactions));
       return;
@@ -55,9 +67,9 @@ struct producer::state {
     } else if (!home->on_loop()) {
       deliver(close_patience);
     } else if (core->stats().buffered_bytes > 0) { // in a callback, which must not wait: another thread does
-      std::thread{[rest = std::make_unique<state>(std::move(home), std::move(core))]() mutable {
-        rest.reset();
-      }}.detach();
+      const auto host = home->host;
+      host->spawn(
+          [rest = std::make_shared<state>(std::move(home), std::move(core))]() mutable { rest.reset(); });
       return;
     }
     end();
@@ -119,10 +131,10 @@ result<producer> producer::create(const cluster& cluster, const settings& settin
   PESSOA_CHECK(merged.set_all(settings.changed()));
   PESSOA_TRY(auto config, client_config::from(merged));
   auto& state = cluster.internals();
-  PESSOA_CHECK(state->check_process());
+  PESSOA_CHECK(state->begin_call());
   if (state->on_loop()) return {ec::invalid_argument, "a producer cannot be created in a callback"};
   auto slot = std::make_shared<answer_slot<std::shared_ptr<producer_engine>>>();
-  auto future = slot->future();
+  const auto answered = slot->receiver();
   state->loop->post([core = state->core, config, slot] {
     if (core->stopped()) return;
     auto made = std::make_shared<producer_engine>(core, config);
@@ -138,7 +150,7 @@ result<producer> producer::create(const cluster& cluster, const settings& settin
     });
   });
   slot.reset();
-  PESSOA_TRY(auto made, future.get());
+  PESSOA_TRY(auto made, answered->get(*state->host));
   auto transactions =
       config.transactional_id.empty() ? nullptr : std::make_shared<transaction_engine>(state->core, made);
   auto handle = std::make_shared<producer::state>(state, std::move(made), std::move(transactions));
@@ -149,13 +161,13 @@ result<producer> producer::create(const cluster& cluster, const settings& settin
 result<producer> producer::create(const cluster& cluster) { return create(cluster, client::settings{}); }
 
 result<void> producer::try_send(std::string_view topic, const record_ref& record, delivery_callback done) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   auto tried = state_->core->append(topic, record, std::move(done));
   return !tried.ok() && tried.error().code == ec::overloaded ? tried : state_->accepted(tried);
 }
 
 result<void> producer::send(std::string_view topic, const record_ref& record, delivery_callback done) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   auto& core = *state_->core;
   auto& time = *state_->home->time;
   auto seen = core.changes();
@@ -178,6 +190,7 @@ result<void> producer::send(std::string_view topic, const record_ref& record, de
 }
 
 std::future<result<delivery>> producer::send(std::string_view topic, const record_ref& record) {
+  if (state_->home->host->is_simulated()) return send_deferred(*this, state_->home->host, topic, record);
   auto promise = std::make_shared<std::promise<result<delivery>>>();
   auto future = promise->get_future();
   auto sent = send(topic, record, [promise](const result<delivery>& d) { promise->set_value(d); });
@@ -205,7 +218,7 @@ result<topic_info> producer::topic(std::string_view name) const {
 }
 
 result<void> producer::flush(std::chrono::milliseconds timeout) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   if (state_->home->on_loop()) return {ec::invalid_argument, "flush() was called from a callback"};
   if (auto missing = state_->deliver(timeout); missing > 0) {
     error why{ec::timed_out, std::to_string(missing) + " records are still in flight"};
@@ -221,7 +234,7 @@ result<void> producer::commit_transaction() { return state_->in_transaction(&tra
 result<void> producer::abort_transaction() { return state_->in_transaction(&transaction_engine::abort); }
 
 result<void> producer::send_offsets(consumer& from) {
-  PESSOA_CHECK(state_->home->check_process());
+  PESSOA_CHECK(state_->home->begin_call());
   const auto& member = from.internals();
   PESSOA_TRY(const auto offsets, member->offsets_for_transaction());
   PESSOA_CHECK(state_->in_transaction([offsets, valid = member->ownership_check()](transaction_engine& open) {
@@ -243,7 +256,7 @@ result<void> producer::send_offsets(std::string_view group,
 }
 
 void producer::close(std::chrono::milliseconds timeout) {
-  if (state_->home->in_fork()) return;
+  if (state_->home->orphaned()) return;
   if (state_->transactions)
     state_->abort_open(timeout);
   else if (!state_->home->on_loop())
@@ -253,12 +266,12 @@ void producer::close(std::chrono::milliseconds timeout) {
     core->end({ec::shutting_down, "the producer was closed"});
     of->remove(core.get());
   };
-  if (state_->home->on_loop())
-    ending();
-  else
-    run_on(*state_->home->loop, ending);
+  state_->home->run_on_loop(ending);
 }
 
-producer::statistics producer::stats() const { return state_->core->stats(); }
+producer::statistics producer::stats() const {
+  state_->home->yield();
+  return state_->core->stats();
+}
 
 } // namespace pessoa::client

@@ -1,9 +1,10 @@
-// Runs a worker on the calling thread, with the real disk.
+// Runs a worker on the calling thread, with the real disk unless the thread is simulated.
 #include "pessoa/streams/run.hpp"
 
 #include "client/cluster_state.hpp"
 #include "pessoa/streams/topology.hpp"
 #include "streams/settings_check.hpp"
+#include "streams/simulated_host.hpp"
 #include "streams/worker/worker.hpp"
 
 #include <cstdlib>
@@ -25,15 +26,17 @@ result<std::string> default_state_dir() {
 }
 
 result<worker_options> complete_options(const topology& app, const client::cluster& cluster,
-                                        const settings& given) {
+                                        const settings& given, simulated_host* simulated) {
   PESSOA_CHECK(check_settings(given));
   PESSOA_TRY(auto of, plan::make(app.internals()));
   worker_options out{of, given, cluster.internals()->config};
-  if (given.state_dir.empty()) {
+  if (given.state_dir.empty() && simulated != nullptr) out.given.state_dir = "streams";
+  if (out.given.state_dir.empty()) {
     PESSOA_TRY(out.given.state_dir, default_state_dir());
   }
   if (!given.log)
-    out.given.log = [name = of->application()](const std::string& line) {
+    out.given.log = [name = of->application(), simulated](const std::string& line) {
+      if (simulated != nullptr) return simulated->log(line);
       std::cerr << name + ": " + line + '\n';
     };
   // Readers of the output wait so long for the transaction of a dead worker that nobody replaces.
@@ -46,13 +49,16 @@ result<worker_options> complete_options(const topology& app, const client::clust
 result<void> run(const topology& app, const client::cluster& cluster, const settings& options,
                  const std::stop_token& stop) {
   const auto& home = *cluster.internals();
-  PESSOA_CHECK(home.check_process());
+  PESSOA_CHECK(home.begin_call());
   if (home.on_loop()) return {ec::invalid_argument, "a blocking function was called from a callback"};
-  PESSOA_TRY(auto complete, complete_options(app, cluster, options));
-  const auto disk = persistence::make_posix_storage_env();
-  PESSOA_TRY(const auto running, worker::create(home.core, *disk, std::move(complete)));
+  auto* simulated = dynamic_cast<simulated_host*>(home.host.get());
+  PESSOA_TRY(auto complete, complete_options(app, cluster, options, simulated));
+  const auto real_disk = simulated != nullptr ? nullptr : persistence::make_posix_storage_env();
+  auto& disk = simulated != nullptr ? simulated->disk() : *real_disk;
+  PESSOA_TRY(const auto running, worker::create(home.core, disk, std::move(complete)));
   const std::stop_callback wake_on_stop{stop, running->waker()};
   for (auto report_at = home.core->now();; running->wait()) {
+    PESSOA_CHECK(home.begin_call());
     if (stop.stop_requested()) running->stop();
     const auto ended = running->step();
     if (options.on_metrics && (ended || home.core->now() >= report_at)) {

@@ -1,6 +1,7 @@
 #include "client/rpc/consumer_engine.hpp"
 
 #include "client/rpc/wire_words.hpp"
+#include "client/runtime.hpp"
 #include "schema/batch/marker.hpp"
 #include "schema/limits.hpp"
 #include "schema/wire/convert.hpp"
@@ -204,7 +205,8 @@ void consumer_engine::changed() {
 
 void consumer_engine::wait_for_change(uint64_t seen, duration limit) {
   std::unique_lock lock{wait_mutex_};
-  wait_.wait_for(lock, limit, [&] { return changes_.load() != seen; });
+  current_runtime().wait(
+      lock, wait_, [&] { return changes_.load() != seen; }, limit);
 }
 
 void consumer_engine::wake() {

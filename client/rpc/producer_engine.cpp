@@ -1,6 +1,7 @@
 #include "client/rpc/producer_engine.hpp"
 
 #include "client/rpc/wire_words.hpp"
+#include "client/runtime.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
 #include "schema/wire/convert.hpp"
@@ -212,7 +213,8 @@ void producer_engine::changed() {
 void producer_engine::wait_for_change(uint64_t seen, duration limit) {
   std::unique_lock lock{wait_mutex_};
   ++waiters_;
-  wait_.wait_for(lock, limit, [&] { return changes_.load() != seen; });
+  current_runtime().wait(
+      lock, wait_, [&] { return changes_.load() != seen; }, limit);
   --waiters_;
 }
 
