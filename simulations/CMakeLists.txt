@@ -21,7 +21,25 @@ pessoa_library(pessoa_sim_storage
     storage/table_seed.cpp
   LINK $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted> pessoa_sim_disk)
 
-# Whole nodes and clients in virtual time. Planted libraries as above.
+# Whole nodes in virtual time, and faults that strike them. Without planted bugs and probes: the test kit links it too.
+pessoa_library(pessoa_sim_core PLANTED PRECOMPILED pessoa_actor_headers
+  SOURCES
+    run/fault.cpp
+    run/injector.cpp
+    run/targets.cpp
+    world/connection.cpp
+    world/net.cpp
+    world/node_flags.cpp
+    world/node_process.cpp
+    world/process.cpp
+    world/process_loop.cpp
+    world/program.cpp
+    world/scheduling.cpp
+    world/story.cpp
+    world/world.cpp
+  LINK pessoa_sim_disk pessoa_node)
+
+# Clients, drawn faults and checkers in that world. Planted libraries as above.
 pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
   SOURCES
     check/client_checks.cpp
@@ -41,17 +59,14 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/snapshot_check.cpp
     check/survival.cpp
     run/clients.cpp
-    run/fault.cpp
     run/faults.cpp
     run/faults_of_disks.cpp
     run/faults_of_processes.cpp
     run/forming_run.cpp
-    run/injector.cpp
     run/knobs.cpp
     run/operator_actions.cpp
     run/restores.cpp
     run/run.cpp
-    run/targets.cpp
     storage/storage_checkers.cpp
     storage/storage_run.cpp
     workload/administrator.cpp
@@ -85,18 +100,9 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/worker_hosts.cpp
     workload/writer.cpp
     world/client_process.cpp
-    world/connection.cpp
-    world/net.cpp
-    world/node_process.cpp
-    world/process.cpp
-    world/process_loop.cpp
-    world/program.cpp
-    world/scheduling.cpp
-    world/story.cpp
-    world/world.cpp
   LINK
-    $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted,pessoa_actors_planted,pessoa_routing_planted,pessoa_client_planted,pessoa_streams_planted,pessoa_connect_runtime_planted,pessoa_kafka_planted>
-    pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_streams pessoa_connect_runtime pessoa_client)
+    $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted,pessoa_actors_planted,pessoa_routing_planted,pessoa_client_planted,pessoa_streams_planted,pessoa_connect_runtime_planted,pessoa_kafka_planted,pessoa_sim_core_planted>
+    pessoa_sim_core pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_streams pessoa_connect_runtime pessoa_client)
 target_compile_definitions(pessoa_sim_world PRIVATE PESSOA_PROBES) # it has probes of its own
 
 # The command that `pessoa simulate` runs, built beside it. Scenarios are built in.

@@ -21,14 +21,8 @@ constexpr world_time span_max = 3600 * second;
 
 error invalid(std::string message) { return {ec::invalid_argument, std::move(message)}; }
 
-bool has_other_end(fault_action action) {
-  return action == fault_action::cut_link || action == fault_action::slow_link;
-}
 bool has_delay(fault_action action) {
   return action == fault_action::slow_link || action == fault_action::slow_disk;
-}
-bool ends_process(fault_action action) {
-  return action == fault_action::kill || action == fault_action::stop || action == fault_action::power;
 }
 
 std::vector<std::string_view> keys_of(fault_action action) {
@@ -47,9 +41,7 @@ result<std::string> required(const step_keys& keys, const std::string& key, cons
 
 result<fault_action> read_action(const step_keys& keys) {
   PESSOA_TRY(auto name, required(keys, "do", "kill"));
-  auto found = std::find(action_names.begin(), action_names.end(), name);
-  if (found == action_names.end()) return invalid(unknown_name("fault", name, action_names));
-  return static_cast<fault_action>(found - action_names.begin());
+  return parse_action(name);
 }
 
 result<world_time> read_length(const step_keys& keys, const timeline_step& step) {
@@ -92,6 +84,12 @@ result<void> read_details(const step_keys& keys, fault& into) {
 } // namespace
 
 std::string_view to_string(fault_action action) { return action_names[static_cast<size_t>(action)]; }
+
+result<fault_action> parse_action(std::string_view name) {
+  auto found = std::find(action_names.begin(), action_names.end(), name);
+  if (found == action_names.end()) return invalid(unknown_name("fault", name, action_names));
+  return static_cast<fault_action>(found - action_names.begin());
+}
 
 std::string unknown_name(std::string_view what, std::string_view name,
                          const std::vector<std::string_view>& valid) {

@@ -29,6 +29,14 @@ enum class fault_action : uint8_t {
   full_disk,
 };
 std::string_view to_string(fault_action action);
+// Error: invalid_argument, with the valid names.
+result<fault_action> parse_action(std::string_view name);
+constexpr bool ends_process(fault_action action) {
+  return action == fault_action::kill || action == fault_action::stop || action == fault_action::power;
+}
+constexpr bool has_other_end(fault_action action) {
+  return action == fault_action::cut_link || action == fault_action::slow_link;
+}
 constexpr bool is_between_nodes(fault_action action) {
   return action == fault_action::cut_off || action == fault_action::cut_link
          || action == fault_action::slow_link;

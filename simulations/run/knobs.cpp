@@ -4,6 +4,7 @@
 #include "schema/base/assert.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/topic_config.hpp"
+#include "simulations/world/node_flags.hpp"
 #include "simulations/world/streams.hpp"
 
 namespace pessoa::sim {
@@ -32,24 +33,14 @@ void knobs::note(const std::string& owner, const std::map<std::string, std::stri
 }
 
 node::node_settings knobs::of_node(const std::string& address, const std::string& join) {
-  std::map<std::string, std::string> flags{{"data", "data"},
-                                           {"host", address},
-                                           {"listen", address + ":18880"},
-                                           {"kafka-listen", address + ":9092"},
-                                           {"http-listen", address + ":18882"}};
-  if (join.empty())
-    flags.emplace("new", "on");
-  else
-    flags.emplace("join", join + ":18881");
+  auto flags = node_flags(address, join);
   for (auto& info : node::setting_table()) {
     if (info.tiny.empty()) continue;
     // Counters in offsets have to outlast the run, and a partition refuses transactional producers beyond its limit.
     if (what_.has_transactions() && (info.name == "offsets-retention" || info.name == "producers-max"))
       continue;
     auto drawn = draw(what_.draw_node, address, info.name);
-    // As many as the machine has is another number on another machine.
-    bool of_machine = info.default_text == "0";
-    if (drawn == usual && !of_machine) continue;
+    if (drawn == usual && !depends_on_machine(info)) continue;
     flags.emplace(info.name, drawn == huge ? info.huge : info.tiny);
   }
   for (auto& [name, value] : what_.node)

@@ -1,5 +1,3 @@
-#define TOML_EXCEPTIONS 0
-#define TOML_ENABLE_FORMATTERS 0
 #include "simulations/run/scenario.hpp"
 
 #include "client/core/client_config.hpp"
@@ -7,9 +5,9 @@
 #include "schema/topic_config.hpp"
 #include "simulations/run/built_in_scenarios.hpp"
 #include "simulations/run/fault_kinds.hpp"
+#include "simulations/run/toml_values.hpp"
 
 #include <fmt/format.h>
-#include <toml++/toml.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -70,15 +68,6 @@ result<void> read_switches(std::string_view file, const toml::node& value,
     *found->second = entry.value_or(true);
   }
   return {};
-}
-
-// A text, number or switch as text.
-std::optional<std::string> text_of(const toml::node& value) {
-  if (auto* text = value.as_string()) return text->get();
-  if (auto* integer = value.as_integer()) return std::to_string(integer->get());
-  if (auto* real = value.as_floating_point()) return fmt::format("{}", real->get());
-  if (auto* flag = value.as_boolean()) return flag->get() ? "true" : "false";
-  return std::nullopt;
 }
 
 // Settings as text, each looked at by `check`. TOML reads `retention.ms` as a table within a table: `prefix` has the
@@ -157,18 +146,12 @@ result<void> read_faults(std::string_view file, const toml::node& value, std::ve
 }
 
 result<timeline_step> read_step(std::string_view file, const toml::node& value, const scenario& of) {
-  auto* table = value.as_table();
-  if (table == nullptr) return wrong(file, value.source(), "a step is a table { at, do, who, for }");
-  std::map<std::string, std::string> keys;
-  for (auto&& [key, entry] : *table) {
-    auto text = text_of(entry);
-    if (!text) return wrong(file, entry.source(), pessoa::quoted(key.str()) + " takes one value, in quotes");
-    keys.emplace(key.str(), *text);
-  }
-  auto step = parse_step(keys);
+  auto keys = keys_of_step(value);
+  if (!keys) return wrong(file, value.source(), keys.error().message);
+  auto step = parse_step(*keys);
   if (!step) return wrong(file, value.source(), step.error().message);
   if (is_between_nodes(step->what.action) && of.nodes == 1)
-    return wrong(file, value.source(), keys.at("do") + " needs other nodes: cluster = { nodes = 3 }");
+    return wrong(file, value.source(), keys->at("do") + " needs other nodes: cluster = { nodes = 3 }");
   return step;
 }
 

@@ -42,7 +42,7 @@ result<const actors::partition_route*> partition_of(const actors::routing_snapsh
   if (who.is == target::kind::coordinator) {
     auto* topic = routes.find(offsets_topic);
     if (topic == nullptr)
-      return missing("no consumer group has joined: add workload = { group_members = 2 }");
+      return missing("no consumer group has joined yet; a scenario needs workload = { group_members = 2 }");
     auto index = partition_of_key(as_bytes(who.name), static_cast<int32_t>(topic->partitions.size()));
     return &topic->partitions[static_cast<size_t>(index.value())];
   }

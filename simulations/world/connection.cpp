@@ -85,6 +85,7 @@ kj::Promise<void> sim_connection::write(side s, std::vector<uint8_t> data) {
   auto& me = ends_[s];
   if (broken_) return gone();
   PESSOA_ASSERT(!me.write_ended, "a write after the end");
+  if (net_.written) net_.written(me.address.host, byte_view{data});
   if (me.unsent.empty())
     me.unsent = std::move(data);
   else

@@ -223,6 +223,11 @@ void sim_net::power_lost(const process_loop& loop) {
     if (auto open = weak.lock()) open->power_lost(loop);
 }
 
+void sim_net::reset_all_of(const process_loop& loop) {
+  for (auto& [id, weak] : connections_)
+    if (auto open = weak.lock(); open && open->between(loop)) open->reset();
+}
+
 void sim_net::set_power(const std::string& address, bool on) {
   if (!on) {
     off_.insert(address);

@@ -46,6 +46,8 @@ public:
   // this before. Its peers hear nothing until the machine is back, and then a reset when they send.
   void power_lost(const process_loop& loop);
   void set_power(const std::string& address, bool on);
+  // For a process that dies without running its destructors: its peers hear a reset.
+  void reset_all_of(const process_loop& loop);
 
   // -- faults. Directions are (from, to) by address ---
   net_options& options() { return options_; }
@@ -72,6 +74,8 @@ public:
   bool hold_one(random_source& random, world_time until);
   // Told whenever a connection that was asked for is there, by the address that asked.
   std::function<void(const std::string& from)> connected;
+  // Told of all bytes that a process writes, by its address.
+  std::function<void(const std::string& from, byte_view data)> written;
   // Connections that are silent are broken at last, as by a keep-alive: at the end of faults.
   void break_silent();
 
