@@ -58,6 +58,26 @@ foreach(word IN LISTS words)
   install(FILES ${word} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/pessoa/words/${folder} COMPONENT client)
 endforeach()
 install(EXPORT pessoa-targets NAMESPACE pessoa:: DESTINATION ${package_dir} COMPONENT client)
+
+# The test kit is a component of its own. It has the whole node, and takes the client and storage from the libraries above.
+add_library(pessoa_testkit_shared SHARED ${CMAKE_BINARY_DIR}/generated/client_shared.cpp)
+target_link_libraries(pessoa_testkit_shared PUBLIC pessoa_client_shared pessoa_streams_shared
+  PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_testkit>)
+target_link_options(pessoa_testkit_shared PRIVATE -Wl,-Bsymbolic-functions) # calls within it go through no table
+set_target_properties(pessoa_testkit_shared PROPERTIES INSTALL_RPATH "$ORIGIN"
+  OUTPUT_NAME pessoa_testkit EXPORT_NAME testkit VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+# The listener is compiled into the programs that link Catch2, and into no others.
+set(linked "$<TARGET_PROPERTY:LINK_LIBRARIES>")
+set(links_catch2 "$<OR:$<IN_LIST:Catch2::Catch2,${linked}>,$<IN_LIST:Catch2::Catch2WithMain,${linked}>>")
+set(listener_dir ${CMAKE_INSTALL_DATADIR}/pessoa/testkit)
+target_sources(pessoa_testkit_shared INTERFACE
+  "$<INSTALL_INTERFACE:$<${links_catch2}:$<INSTALL_PREFIX>/${listener_dir}/catch2_listener.cpp>>")
+install(TARGETS pessoa_testkit_shared EXPORT pessoa-testkit-targets
+  LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT testkit NAMELINK_COMPONENT testkit)
+install(DIRECTORY testkit/include/pessoa DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT testkit FILES_MATCHING PATTERN "*.hpp")
+install(FILES testkit/catch2_listener.cpp DESTINATION ${listener_dir} COMPONENT testkit)
+install(EXPORT pessoa-testkit-targets NAMESPACE pessoa:: DESTINATION ${package_dir} COMPONENT testkit)
+
 write_basic_package_version_file(${CMAKE_BINARY_DIR}/generated/pessoa-config-version.cmake COMPATIBILITY SameMinorVersion)
 configure_package_config_file(cmake/pessoa-config.cmake.in ${CMAKE_BINARY_DIR}/generated/pessoa-config.cmake
   INSTALL_DESTINATION ${package_dir})

@@ -1,0 +1,49 @@
+#include "testkit/queries.hpp"
+
+#include "pessoa/consumer.hpp"
+#include "schema/base/result.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace pessoa::testkit {
+
+client::result<std::vector<client::record>> read_committed(const client::cluster& cluster,
+                                                           const std::string& topic) {
+  PESSOA_TRY(auto consumer, client::consumer::create(cluster));
+  PESSOA_CHECK(consumer.assign(topic));
+  PESSOA_CHECK(consumer.seek_to_start());
+  std::vector<client::record> all;
+  for (const auto& each : consumer.until_end())
+    all.emplace_back(each.to_record()).partition = each.partition;
+  if (consumer.error()) return *consumer.error();
+  std::ranges::stable_sort(all, {}, &client::record::partition);
+  return all;
+}
+
+client::result<int64_t> lag_of_group(const client::admin& admin, const std::string& group) {
+  PESSOA_TRY(const auto described, admin.describe_group(group));
+  std::set<std::string> topics;
+  std::map<client::topic_partition, int64_t> committed;
+  for (const auto& member : described.members)
+    for (const auto& at : member.assignment)
+      topics.insert(at.topic);
+  for (const auto& offset : described.offsets) {
+    topics.insert(offset.at.topic);
+    committed[offset.at] = offset.committed;
+  }
+  if (topics.empty()) return {ec::not_found, "the group reads no topic"};
+  int64_t lag = 0;
+  for (const auto& name : topics) {
+    PESSOA_TRY(const auto topic, admin.describe_topic(name));
+    for (const auto& each : topic.partitions) {
+      if (each.error) return *each.error;
+      const auto position = std::max(each.log_start, committed[{name, each.partition.index}]);
+      // The end of the log: the high watermark of a new leader may lie below acknowledged records.
+      lag += std::max<int64_t>(0, each.log_end - position);
+    }
+  }
+  return lag;
+}
+
+} // namespace pessoa::testkit
