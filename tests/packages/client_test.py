@@ -84,6 +84,16 @@ class Client(World):
             finally:
                 worker.kill()
 
+    def test_the_testkit_package_runs_the_example_that_passes(self) -> None:
+        for pattern in ("libpessoa-dev_*.deb", "pessoa-testkit_*.deb"):
+            [package] = glob.glob(os.path.join(PACKAGES, pattern))
+            run("dpkg-deb", "-x", package, self.path("system"))
+        build = self.path("billing")
+        run("cmake", "-S", os.path.join(TREE, "examples", "testkit"), "-B", build, "-G", "Ninja",
+            f"-DCMAKE_PREFIX_PATH={self.path('system', 'usr')}")
+        run("cmake", "--build", build)
+        self.assertIn("All tests passed", run(os.path.join(build, "billing_test"), "transactional billing", env={"PESSOA_SEEDS": "2"}))
+
 
 if __name__ == "__main__":
     unittest.main(argv=[sys.argv[0]], verbosity=2)

@@ -20,6 +20,7 @@ from service import Service
 TAR, PACKAGES = sys.argv[1:3]
 PACKAGE = "/tmp/pessoa.deb"
 CONNECT_PACKAGE = "/var/tmp/pessoa-connect.deb"
+TESTKIT_PACKAGES = {"libpessoa-dev_*.deb": "/var/tmp/libpessoa-dev.deb", "pessoa-testkit_*.deb": "/var/tmp/pessoa-testkit.deb"}
 
 
 class Installed(unittest.TestCase):
@@ -36,6 +37,10 @@ class Installed(unittest.TestCase):
         [connectors] = glob.glob(os.path.join(PACKAGES, "pessoa-connect_*.deb"))
         shutil.copy(connectors, bare.at(CONNECT_PACKAGE))
         bare.ok("apt-get", "install", "-y", "--no-install-recommends", "--download-only", CONNECT_PACKAGE)
+        for pattern, place in TESTKIT_PACKAGES.items():
+            [package] = glob.glob(os.path.join(PACKAGES, pattern))
+            shutil.copy(package, bare.at(place))
+        bare.ok("apt-get", "install", "-y", "--no-install-recommends", "--download-only", *TESTKIT_PACKAGES.values())
         downloaded = time.monotonic()
         debian_root.leave_network()
         service = Service(bare)
@@ -126,11 +131,10 @@ class Installed(unittest.TestCase):
         self.assertIn("1 records written", self.at.ok("sh", "-c", "pessoa connect run /usr/share/pessoa/connect/file-sink.toml -e 2>&1"))
         self.verify_unit("pessoa-connect.service")
 
-    def test_the_testkit_brings_the_simulator(self) -> None:
+    def test_the_testkit_brings_the_simulator_and_its_library(self) -> None:
         self.assertIn(b"pessoa-testkit", self.at.run("pessoa", "simulate").stdout)
-        [testkit] = glob.glob(os.path.join(PACKAGES, "pessoa-testkit_*.deb"))
-        shutil.copy(testkit, self.at.at("/tmp/testkit.deb"))
-        self.at.ok("dpkg", "-i", "/tmp/testkit.deb")
+        self.at.ok("apt-get", "install", "-y", "--no-install-recommends", *TESTKIT_PACKAGES.values())
+        self.assertNotIn("not found", self.at.ok("sh", "-c", "ldd /usr/lib/libpessoa_testkit.so"))
         self.assertIn("simulate", self.at.ok("pessoa", "--help"))
         self.assertIn('"verdict":"ok"', self.at.ok("pessoa", "simulate", "--scenario", "/usr/share/pessoa/scenarios/example.toml"))
 
