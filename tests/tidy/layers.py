@@ -19,7 +19,8 @@ SEES: dict[str, set[str]] = {
     "streams": {"schema", "persistence", "client"},
     "cli": {"schema", "client", "streams", "node"},
     "connect": {"schema", "client", "cli"},
-    "examples": {"client", "streams", "connect", "schema"},
+    "testkit": {"schema", "actors", "node", "client", "streams", "simulations"},
+    "examples": {"client", "streams", "connect", "testkit", "schema"},
 }
 # Parts of a folder that see less than the whole of it.
 SEES_LESS = {"kafka/codec/": {"kafka", "schema"}, "node/rpc/": {"schema", "protocol", "api"},

@@ -67,6 +67,28 @@ PATTERNS = {
 COMPILED = {rule: [re.compile(p, re.M) for p, _ in rows] for rule, rows in PATTERNS.items()}
 
 
+# The handles of client and streams wait through client/runtime.hpp, or the test kit could not run them.
+WAITING_FOLDERS = ("client/", "streams/")
+WAITS = [
+    (r"\bwait_(?:for|until)\s*\(", "signal.wait_for(lock, limit);"),
+    (r"\.wait\s*\(\s*\w+\s*(?:\)|,\s*\[)", "signal.wait(lock, [&] { return done; });"),
+    (r"\b\w*future(?:\(\))?\.(?:get|wait)\s*\(", "auto x = future.get();"),
+    (r"\bthis_thread::(?:sleep|yield)", "std::this_thread::sleep_for(x);"),
+    (r"\bstd::j?thread\b(?!\s*::)|\blaunch::async\b", "std::thread t;"),
+    (r"(?<![\w>.])(?<!void )run_on\s*\(", "run_on(*loop, task);"),
+    (r"\bmake_system_\w+", "auto time = make_system_clock();"),
+]
+
+
+def waits(tree: Tree, report: Report) -> None:
+    for file in tree.code:
+        if not file.path.startswith(WAITING_FOLDERS) or file.path.endswith("_posix.cpp"):
+            continue
+        for pattern, _ in WAITS:
+            for match in re.finditer(pattern, file.bare):
+                report(file.path, file.bare.count("\n", 0, match.start()) + 1, f"{match.group()} bypasses client/runtime.hpp")
+
+
 def applies(file: File) -> bool:
     return file.is_code and file.path.startswith(FOLDERS) and not file.path.endswith("_posix.cpp")
 

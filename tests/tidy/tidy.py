@@ -27,6 +27,7 @@ RULES: dict[str, Rule] = {
     "layers": layers.layers,
     "libraries": layers.libraries,
     **{name: seams.seam(name) for name in seams.PATTERNS},
+    "waits": seams.waits,
     "snapshots": words.snapshots,
     "caf-all": words.caf_all,
     "unordered": words.unordered,

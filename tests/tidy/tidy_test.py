@@ -119,6 +119,7 @@ PLANTS = {
        for rule, rows in seams.PATTERNS.items()},
     "sockets": [("schema/seams/b_posix.hpp", "inline int s = ::socket(1, 1, 0);\n", "schema/seams/b_posix.hpp:1"),
                 *[("schema/b.cpp", f"\n{example}\n", "schema/b.cpp:2") for _, example in seams.PATTERNS["sockets"]]],
+    "waits": [("client/b.cpp", f"\n{example}\n", "client/b.cpp:2") for _, example in seams.WAITS],
     "snapshots": [("tests/b.cpp", "\nauto s = db->GetSnapshot();\n", "tests/b.cpp:2")],
     "caf-all": [("node/b.cpp", '#include <caf/all.hpp>\n', "node/b.cpp:1"),
                 ("tests/b.cpp", '#include "caf/all.hpp"\n', "tests/b.cpp:1")],

@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-PUBLIC_INCLUDES = ("client/include/", "streams/include/", "connect/include/")
+PUBLIC_INCLUDES = ("client/include/", "streams/include/", "connect/include/", "testkit/include/")
 CODE = {".cpp", ".hpp", ".h", ".cc"}
 TEXT = CODE | {".py", ".sh", ".cmake", ".md", ".txt", ".json", ".capnp", ".toml", ".in", ".yml", ".yaml", ".html", ""}
 KAFKA_TABLES = {"all", "api_key"}  # what kafka/generate.py writes beside a header per definition
