@@ -4,6 +4,7 @@
 #define TOML_EXCEPTIONS 0
 #define TOML_ENABLE_FORMATTERS 0
 #include "schema/base/result.hpp"
+#include "schema/topic_config.hpp"
 
 #include <fmt/format.h>
 #include <toml++/toml.h>
