@@ -1,0 +1,55 @@
+# The extension module. pip builds this folder as a project of its own, with the client alone; the tree's build adds it as a
+# folder, and puts the whole package into build/PRESET/python/package for the tests.
+cmake_minimum_required(VERSION 3.25)
+if(SKBUILD)
+  project(pessoa_python LANGUAGES C CXX)
+  add_subdirectory(.. tree EXCLUDE_FROM_ALL)
+  find_package(Python 3.10 REQUIRED COMPONENTS Interpreter Development.Module)
+  find_package(nanobind CONFIG REQUIRED)
+  find_package(CapnProto REQUIRED)
+else()
+  # Debian's interpreter, which has pytest and the Kafka clients.
+  set(Python_EXECUTABLE /usr/bin/python3 CACHE FILEPATH "The interpreter that the Python package is built for")
+  find_package(Python 3.10 QUIET COMPONENTS Interpreter Development.Module)
+  if(Python_FOUND)
+    find_package(nanobind CONFIG QUIET PATHS ${PROJECT_SOURCE_DIR}/third_party/nanobind/nanobind/cmake NO_DEFAULT_PATH)
+  endif()
+  if(NOT nanobind_FOUND)
+    message(STATUS "The Python package is not built: it needs python3-dev and nanobind, which scripts/setup installs")
+    return()
+  endif()
+endif()
+
+nanobind_add_module(pessoa_python NOMINSIZE PROTECT_STACK NB_SUPPRESS_WARNINGS
+  native/admin_binding.cpp
+  native/consumer_binding.cpp
+  native/conversions.cpp
+  native/future.cpp
+  native/module.cpp
+  native/producer_binding.cpp
+  native/worker.cpp)
+target_compile_features(pessoa_python PRIVATE cxx_std_20)
+target_link_libraries(pessoa_python PRIVATE pessoa_client)
+set(package ${CMAKE_CURRENT_BINARY_DIR}/package/pessoa)
+set_target_properties(pessoa_python PROPERTIES OUTPUT_NAME _native LIBRARY_OUTPUT_DIRECTORY ${package}
+  UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0 BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN/lib")
+
+# The client's symbols and Cap'n Proto stay private, so that the module works beside pycapnp.
+target_link_options(pessoa_python PRIVATE -Wl,--exclude-libs,ALL)
+add_custom_command(TARGET pessoa_python POST_BUILD VERBATIM
+  COMMAND ${Python_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/copy_library.py ${package}/lib $<TARGET_FILE:CapnProto::kj>
+          $<TARGET_FILE:CapnProto::kj-async> $<TARGET_FILE:CapnProto::capnp> $<TARGET_FILE:CapnProto::capnp-rpc>)
+
+if(SKBUILD)
+  install(TARGETS pessoa_python LIBRARY DESTINATION pessoa COMPONENT python)
+  install(DIRECTORY ${package}/lib DESTINATION pessoa COMPONENT python)
+  file(REAL_PATH /usr/share/doc/libcapnp-dev/copyright licence)
+  install(FILES ${licence} DESTINATION pessoa/lib COMPONENT python OPTIONAL)
+  return()
+endif()
+
+file(MAKE_DIRECTORY ${package})
+file(GLOB modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/pessoa pessoa/*.py pessoa/*.pyi pessoa/py.typed)
+foreach(module IN LISTS modules)
+  file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/pessoa/${module} ${package}/${module} SYMBOLIC)
+endforeach()

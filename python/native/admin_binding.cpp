@@ -1,0 +1,95 @@
+#include "python/native/bindings.hpp"
+
+namespace pessoa::python {
+
+namespace {
+
+using client::admin;
+using node_ids = std::vector<int32_t>;
+
+template <class Method, class... Arguments>
+future call_admin(const connection& connected, Method method, Arguments... arguments) {
+  return connected.submit([=, of = admin{connected.cluster}] { return (of.*method)(arguments...); });
+}
+
+// The binding of a method whose arguments Python passes as they are.
+template <class... Arguments, class Method>
+auto admin_method(Method method) {
+  return [method](const connection& connected, Arguments... arguments) {
+    return call_admin(connected, method, arguments...);
+  };
+}
+
+// The binding of a method whose only argument is a partition.
+template <class Method>
+auto partition_method(Method method) {
+  return [method](const connection& connected, const partition_name& at) {
+    return call_admin(connected, method, to_partition(at));
+  };
+}
+
+void bind_topics(nb::class_<connection>& type) {
+  using count = std::optional<int32_t>;
+  type.def(
+          "create_topic",
+          [](const connection& c, std::string name, count partitions, count replicas, setting_map config) {
+            return call_admin(c, &admin::create_topic, client::new_topic{name, partitions, replicas, config});
+          })
+      .def("alter_topic",
+           [](const connection& c, std::string name, count partitions, count replicas, setting_map config) {
+             return call_admin(c, &admin::alter_topic,
+                               client::topic_change{name, partitions, config, replicas});
+           })
+      .def("delete_topic", admin_method<std::string>(&admin::delete_topic))
+      .def("describe_topic", admin_method<std::string>(&admin::describe_topic))
+      .def("list_topics", admin_method(&admin::list_topics))
+      .def("delete_records",
+           [](const connection& c, const partition_name& at, std::optional<int64_t> before) {
+             return call_admin(c, &admin::delete_records, to_partition(at), before);
+           });
+}
+
+void bind_groups_and_transactions(nb::class_<connection>& type) {
+  type.def("list_groups", admin_method(&admin::list_groups))
+      .def("describe_group", admin_method<std::string>(&admin::describe_group))
+      .def("delete_group", admin_method<std::string>(&admin::delete_group))
+      .def("delete_group_offsets", admin_method<std::string, std::string>(&admin::delete_group_offsets))
+      .def("seek_group",
+           [](const connection& c, std::string group, const offset_map& offsets) {
+             return call_admin(c, &admin::seek_group, group, to_offsets(offsets));
+           })
+      .def("list_transactions", admin_method(&admin::list_transactions))
+      .def("describe_transaction", admin_method<std::string>(&admin::describe_transaction))
+      .def("abort_transaction", admin_method<std::string>(&admin::abort_transaction));
+}
+
+void bind_nodes(nb::class_<connection>& type) {
+  type.def("info", admin_method(&admin::info))
+      .def("health", admin_method(&admin::health))
+      .def("moves", admin_method(&admin::moves))
+      .def("move_partition",
+           [](const connection& c, const partition_name& at, node_ids target) {
+             return call_admin(c, &admin::move_partition, to_partition(at), target);
+           })
+      .def("cancel_move", partition_method(&admin::cancel_move))
+      .def("unpin", partition_method(&admin::unpin))
+      .def("elect_preferred", partition_method(&admin::elect_preferred))
+      .def("can_stop", admin_method<node_ids>(&admin::can_stop))
+      .def("drain",
+           [](const connection& c, int32_t node, bool force) {
+             return call_admin(c, &admin::drain, node, client::drain_options{.force = force});
+           })
+      .def("undrain", admin_method<int32_t>(&admin::undrain))
+      .def("remove_nodes", admin_method<node_ids, bool>(&admin::remove_nodes))
+      .def("cancel_removal", admin_method<node_ids>(&admin::cancel_removal));
+}
+
+} // namespace
+
+void bind_admin(nb::class_<connection>& type) {
+  bind_topics(type);
+  bind_groups_and_transactions(type);
+  bind_nodes(type);
+}
+
+} // namespace pessoa::python

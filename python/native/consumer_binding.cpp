@@ -1,0 +1,317 @@
+#include "python/native/consumer_binding.hpp"
+
+namespace pessoa::python {
+
+void batch_cursor::reset(client::records fetched) {
+  batch = std::make_shared<const client::records>(std::move(fetched));
+  entries.clear();
+  for (const auto& record : *batch)
+    entries.push_back(&record);
+  confirmed = next = 0;
+}
+
+client::consumer::backlog::offsets batch_cursor::offsets_from(size_t index) const {
+  client::consumer::backlog::offsets out;
+  for (; index < entries.size(); ++index) {
+    const auto& record = *entries[index];
+    out.try_emplace({std::string{record.topic}, record.partition}, record.offset);
+  }
+  return out;
+}
+
+void batch_cursor::drop(const client::topic_partition& at, size_t index) {
+  for (auto i = entries.size(); i-- > index;) {
+    if (entries[i]->partition != at.partition || entries[i]->topic != at.topic) continue;
+    entries[i] = nullptr;
+    if (i < next) --next;
+    if (i < confirmed) --confirmed;
+  }
+  std::erase(entries, nullptr);
+}
+
+namespace {
+
+using client::consumer;
+using client::topic_partition;
+using consumer_state = consumer_binding::state;
+using partition_names = std::vector<partition_name>;
+
+client::result<void> assign_topics(consumer& reader, const client::cluster& cluster,
+                                   const std::vector<std::string>& topics) {
+  std::vector<topic_partition> partitions;
+  for (const auto& name : topics) {
+    const auto topic = cluster.topic(name);
+    if (!topic) return topic.error();
+    for (const auto& partition : topic->partitions)
+      partitions.push_back({name, partition.index});
+  }
+  return reader.assign(std::move(partitions));
+}
+
+// Rebalances take effect in poll(), which is called only after the whole batch is confirmed.
+void fetch_batch(consumer_state& own, std::chrono::milliseconds timeout) {
+  if (own.failure || own.cursor.confirmed < own.cursor.entries.size()) return;
+  auto fetched = own.handle->poll(timeout);
+  if (fetched)
+    own.cursor.reset(std::move(*fetched));
+  else
+    own.failure = fetched.error();
+}
+
+nb::object optional_bytes(std::optional<std::string_view> data) {
+  if (!data) return nb::none();
+  return steal_or_raise(PyBytes_FromStringAndSize(data->data(), static_cast<Py_ssize_t>(data->size())));
+}
+
+} // namespace
+
+consumer_binding::consumer_binding(const connection& connected, const setting_map& settings,
+                                   std::vector<std::string> topics, std::optional<std::string> pattern) {
+  value_or_raise(connected.process.check());
+  auto merged = connected.cluster.settings();
+  value_or_raise(merged.set_all(settings));
+  worker_.submit([=, cluster = connected.cluster, own = state_]() -> client::result<void> {
+    own->handle = consumer::create(cluster, merged);
+    if (!own->handle) return {};
+    auto& reader = *own->handle;
+    reader.set_backlog({[&cursor = own->cursor] { return cursor.offsets_from(cursor.confirmed); }, {}});
+    client::result<void> reading;
+    if (pattern)
+      reading = reader.subscribe_matching(*pattern);
+    else if (merged.get("group.id")->empty())
+      reading = assign_topics(reader, cluster, topics);
+    else if (!topics.empty())
+      reading = reader.subscribe(topics);
+    if (!reading) own->handle = reading.error();
+    own->created = reading.ok();
+    return {};
+  });
+}
+
+void consumer_binding::interrupt() {
+  worker_.check_process();
+  ++state_->interruptions;
+  if (state_->created) state_->handle->stop();
+}
+
+bool consumer_binding::begin(bool loop) {
+  worker_.check_process();
+  if (!worker_.idle()) return false;
+  auto& cursor = state_->cursor;
+  // An iterator cannot tell a break from an exception, so the record at which a loop was left comes again.
+  if (cursor.in_loop)
+    cursor.next = cursor.confirmed;
+  else
+    cursor.confirm();
+  cursor.in_loop = loop;
+  return true;
+}
+
+bool consumer_binding::fill() {
+  worker_.check_process();
+  if (!worker_.idle()) return false;
+  if (!state_->handle) raise_error(state_->handle.error());
+  auto& cursor = state_->cursor;
+  cursor.confirm();
+  fetch_batch(*state_, {});
+  if (const auto failure = std::exchange(state_->failure, {})) raise_error(*failure);
+  return cursor.next < cursor.entries.size();
+}
+
+future consumer_binding::wait(double timeout) {
+  // The client forgets a stop() that comes just before its poll() begins. This bounds the delay of that race.
+  constexpr std::chrono::milliseconds wait_max{500};
+  return submit([limit = std::min(to_timeout(timeout), wait_max),
+                 expected = state_->interruptions + 1](consumer&, state& own) -> client::result<void> {
+    if (own.interruptions == expected) fetch_batch(own, limit);
+    return {};
+  });
+}
+
+nb::object consumer_binding::next_record() {
+  worker_.check_process();
+  if (!worker_.idle()) return {};
+  auto& cursor = state_->cursor;
+  if (cursor.in_loop) cursor.confirm();
+  if (stop_requested || cursor.next == cursor.entries.size()) return {};
+  const auto batch = cursor.batch; // an allocation can run finalizers, and with them other threads
+  return make_record(*cursor.entries[cursor.next++]);
+}
+
+// Fills the named tuple directly: its constructor is written in Python, and costs more than all the rest.
+nb::object consumer_binding::make_record(const client::received& record) {
+  if (!topic_object_.is_valid() || topic_ != record.topic) {
+    topic_object_ = to_python(record.topic);
+    topic_ = record.topic;
+  }
+  auto topic = topic_object_;
+  auto headers = steal_or_raise(PyTuple_New(std::ssize(record.headers)));
+  for (Py_ssize_t i = 0; const auto& header : record.headers) {
+    auto pair = nb::make_tuple(to_python(header.key), optional_bytes(header.value));
+    PyTuple_SET_ITEM(headers.ptr(), i++, pair.release().ptr());
+  }
+  nb::object fields[] = {std::move(topic),
+                         steal_or_raise(PyLong_FromLong(record.partition)),
+                         steal_or_raise(PyLong_FromLongLong(record.offset)),
+                         steal_or_raise(PyLong_FromLongLong(record.timestamp_ms)),
+                         optional_bytes(record.key),
+                         optional_bytes(record.value),
+                         std::move(headers)};
+  auto* type = reinterpret_cast<PyTypeObject*>(record_type_.ptr());
+  auto out = steal_or_raise(type->tp_alloc(type, std::ssize(fields)));
+  for (Py_ssize_t i = 0; auto& field : fields)
+    PyTuple_SET_ITEM(out.ptr(), i++, field.release().ptr());
+  PyObject_GC_UnTrack(out.ptr()); // it cannot be part of a cycle
+  return out;
+}
+
+namespace {
+
+// A slot instead of a method, which would end each batch with a C++ exception.
+PyObject* iterate_consumer(PyObject* self) {
+  try {
+    return nb::inst_ptr<consumer_binding>(self)->next_record().release().ptr();
+  } catch (nb::python_error& e) {
+    e.restore();
+  } catch (const std::bad_alloc&) {
+    PyErr_NoMemory();
+  }
+  return nullptr;
+}
+
+// Calls `seek` for each partition, or for all assigned ones, and drops their fetched records.
+template <class Seek>
+future seek_each(consumer_binding& self, const std::optional<partition_names>& names, Seek seek) {
+  return self.submit([=](consumer& reader, consumer_state& own) -> client::result<void> {
+    for (const auto& at : names ? to_partitions(*names) : reader.assignment()) {
+      if (auto sought = seek(reader, at); !sought) return sought;
+      own.cursor.drop(at);
+    }
+    return {};
+  });
+}
+
+future assign_partitions(consumer_binding& self, const partition_names& names) {
+  return self.submit([wanted = to_partitions(names)](consumer& reader, consumer_state& own) {
+    auto assigned = reader.assign(wanted);
+    for (const auto& [at, first] : own.cursor.offsets_from(0))
+      if (assigned && std::ranges::find(wanted, at) == wanted.end()) own.cursor.drop(at);
+    return assigned;
+  });
+}
+
+future pause_partitions(consumer_binding& self, const partition_names& names) {
+  return self.submit([paused = to_partitions(names)](consumer& reader, consumer_state& own) {
+    auto outcome = reader.pause(paused);
+    for (const auto& [at, first] : own.cursor.offsets_from(own.cursor.next))
+      if (outcome && std::ranges::find(paused, at) != paused.end() && reader.seek(at, first))
+        own.cursor.drop(at, own.cursor.next);
+    return outcome;
+  });
+}
+
+future find_positions(consumer_binding& self, const partition_names& names) {
+  return self.submit([asked = to_partitions(names)](
+                         consumer& reader, consumer_state& own) -> client::result<std::vector<int64_t>> {
+    const auto fetched = own.cursor.offsets_from(own.cursor.next);
+    std::vector<int64_t> out;
+    for (const auto& at : asked) {
+      const auto position = fetched.contains(at) ? fetched.at(at) : reader.position(at);
+      if (!position) return position.error();
+      out.push_back(*position);
+    }
+    return out;
+  });
+}
+
+future leave_group(consumer_binding& self, double timeout, bool confirm_poll) {
+  return self.submit([=, limit = to_timeout(timeout)](consumer& reader, consumer_state& own) {
+    if (confirm_poll && !own.cursor.in_loop) own.cursor.confirm();
+    auto left = reader.drain(limit);
+    own.cursor.reset({});
+    return left;
+  });
+}
+
+void bind_positions(nb::class_<consumer_binding>& type) {
+  using chosen = const std::optional<partition_names>&;
+  type.def("seek",
+           [](consumer_binding& self, const partition_name& name, int64_t offset) {
+             return seek_each(self, partition_names{name},
+                              [=](consumer& reader, auto& at) { return reader.seek(at, offset); });
+           })
+      .def("seek_to_start",
+           [](consumer_binding& self, chosen names) {
+             return seek_each(self, names,
+                              [](consumer& reader, auto& at) { return reader.seek_to_start(at); });
+           })
+      .def("seek_to_end",
+           [](consumer_binding& self, chosen names) {
+             return seek_each(self, names, [](consumer& reader, auto& at) { return reader.seek_to_end(at); });
+           })
+      .def("seek_to_time",
+           [](consumer_binding& self, int64_t ms, chosen names) {
+             return seek_each(self, names,
+                              [=](consumer& reader, auto& at) { return reader.seek_to_time(at, ms); });
+           })
+      .def("positions", &find_positions)
+      .def("offsets", [](consumer_binding& self, const partition_names& names) {
+        return self.submit([=](consumer& reader, auto&) { return reader.offsets_of(to_partitions(names)); });
+      });
+}
+
+void bind_assignment(nb::class_<consumer_binding>& type) {
+  type.def("assign", &assign_partitions)
+      .def("assignment",
+           [](consumer_binding& self) {
+             return self.submit([](consumer& reader, auto&) { return client::result{reader.assignment()}; });
+           })
+      .def("subscribe",
+           [](consumer_binding& self, const std::vector<std::string>& topics) {
+             return self.submit([=](consumer& reader, auto&) { return reader.subscribe(topics); });
+           })
+      .def("pause", &pause_partitions)
+      .def("resume", [](consumer_binding& self, const partition_names& names) {
+        return self.submit([=](consumer& reader, auto&) { return reader.resume(to_partitions(names)); });
+      });
+}
+
+} // namespace
+
+void bind_consumer(nb::module_& module) {
+  static const PyType_Slot slots[] = {{Py_tp_iter, reinterpret_cast<void*>(&PyObject_SelfIter)},
+                                      {Py_tp_iternext, reinterpret_cast<void*>(&iterate_consumer)},
+                                      {0, nullptr}};
+  nb::class_<consumer_binding> type{module, "Consumer", nb::type_slots(slots)};
+  type.def(nb::init<const connection&, const setting_map&, std::vector<std::string>,
+                    std::optional<std::string>>())
+      .def_rw("stop_requested", &consumer_binding::stop_requested)
+      .def("interrupt", &consumer_binding::interrupt)
+      .def("begin", &consumer_binding::begin)
+      .def("fill", &consumer_binding::fill)
+      .def("wait", &consumer_binding::wait)
+      .def("ready",
+           [](consumer_binding& self) {
+             return self.submit([](auto&, auto&) { return client::result<void>{}; });
+           })
+      .def("commit",
+           [](consumer_binding& self) {
+             return self.submit([](consumer& reader, consumer_state& own) {
+               own.cursor.confirm();
+               return reader.commit();
+             });
+           })
+      .def("rewind",
+           [](consumer_binding& self) {
+             return self.submit([](consumer& reader, consumer_state& own) {
+               auto rewound = reader.rewind();
+               if (rewound) own.cursor.reset({});
+               return rewound;
+             });
+           })
+      .def("drain", &leave_group);
+  bind_assignment(type);
+  bind_positions(type);
+}
+
+} // namespace pessoa::python

@@ -1,0 +1,75 @@
+// A consumer for Python. Fetched records are handed out on the calling thread; calls that wait run on a worker.
+#pragma once
+
+#include "python/native/bindings.hpp"
+
+#include <algorithm>
+
+namespace pessoa::python {
+
+// The last batch of the client's poll(), and how far the program has come in it.
+struct batch_cursor {
+  void reset(client::records fetched);
+  // The program has processed all records that it was given.
+  void confirm() { confirmed = next; }
+  // The first offset of each partition, from this index on.
+  [[nodiscard]] client::consumer::backlog::offsets offsets_from(size_t index) const;
+  // Forgets the records of a partition, from this index on.
+  void drop(const client::topic_partition& at, size_t index = 0);
+
+  std::shared_ptr<const client::records> batch;
+  std::vector<const client::received*> entries;
+  size_t confirmed = 0; // entries before this index may be committed
+  size_t next = 0;      // entries before this index were handed out
+  bool in_loop = false; // they were handed out by a loop, not by poll()
+};
+
+class consumer_binding {
+public:
+  // Used by the worker, or under the GIL while that is idle.
+  struct state {
+    client::result<client::consumer> handle{ec::internal, "the consumer is being created"};
+    batch_cursor cursor;
+    std::optional<client::error> failure; // of a wait, whose caller may be gone
+    std::atomic<bool> created{false};
+    std::atomic<uint64_t> interruptions{0};
+  };
+
+  consumer_binding(const connection& connected, const setting_map& settings, std::vector<std::string> topics,
+                   std::optional<std::string> pattern);
+
+  // Runs `call(consumer, state)` on the worker, and ends a wait for records that is ahead of it.
+  template <class Call>
+  future submit(Call call) {
+    interrupt();
+    return worker_.submit(
+        [call = std::move(call),
+         shared = state_]() mutable -> std::invoke_result_t<Call&, client::consumer&, state&> {
+          if (!shared->handle) return shared->handle.error();
+          return call(*shared->handle, *shared);
+        });
+  }
+  void interrupt();
+
+  // Begins a loop or a poll. False: the worker is busy.
+  bool begin(bool loop);
+  // Whether next_record() has a record. Never waits.
+  bool fill();
+  // Ends when fill() may succeed, or after the timeout.
+  future wait(double timeout);
+  // Invalid at the end of the batch.
+  nb::object next_record();
+
+  bool stop_requested = false;
+
+private:
+  nb::object make_record(const client::received& record);
+
+  worker worker_;
+  std::shared_ptr<state> state_ = std::make_shared<state>();
+  nb::object record_type_ = python_type("Record");
+  std::string topic_; // of the last record
+  nb::object topic_object_;
+};
+
+} // namespace pessoa::python

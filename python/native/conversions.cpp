@@ -1,0 +1,186 @@
+#include "python/native/conversions.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+namespace pessoa::python {
+
+namespace {
+
+// The fields are in the order of the class.
+template <class... Fields>
+nb::object construct(const char* type, const Fields&... fields) {
+  return python_type(type)(to_python(fields)...);
+}
+
+std::string_view category_name(error_category category) {
+  switch (category) {
+  case error_category::none:
+    return "none";
+  case error_category::retriable:
+    return "retriable";
+  case error_category::refresh:
+    return "refresh";
+  case error_category::unknown:
+    return "unknown";
+  case error_category::request:
+    return "request";
+  case error_category::environment:
+    return "environment";
+  case error_category::fatal:
+    break;
+  }
+  return "fatal";
+}
+
+} // namespace
+
+void raise_error(const client::error& why) {
+  const auto exception = to_python(why);
+  PyErr_SetObject(exception.type().ptr(), exception.ptr());
+  throw nb::python_error{};
+}
+
+client::settings to_settings(const setting_map& entries) {
+  client::settings out;
+  value_or_raise(out.set_all(entries));
+  return out;
+}
+
+client::topic_partition to_partition(const partition_name& name) { return {name.first, name.second}; }
+
+std::vector<client::topic_partition> to_partitions(const std::vector<partition_name>& names) {
+  std::vector<client::topic_partition> out;
+  for (const auto& name : names)
+    out.push_back(to_partition(name));
+  return out;
+}
+
+std::map<client::topic_partition, int64_t> to_offsets(const offset_map& offsets) {
+  std::map<client::topic_partition, int64_t> out;
+  for (const auto& [name, offset] : offsets)
+    out.emplace(to_partition(name), offset);
+  return out;
+}
+
+std::chrono::milliseconds to_timeout(double seconds) {
+  constexpr double seconds_max = 1e9; // a deadline in nanoseconds must not overflow
+  if (std::isnan(seconds) || seconds < 0)
+    throw nb::value_error("a timeout is a number of seconds, 0 or more");
+  return std::chrono::milliseconds{static_cast<int64_t>(std::ceil(std::min(seconds, seconds_max) * 1000))};
+}
+
+nb::object steal_or_raise(PyObject* made) {
+  if (made == nullptr) throw nb::python_error{};
+  return nb::steal(made);
+}
+
+nb::object python_type(const char* name) { return nb::module_::import_("pessoa.types").attr(name); }
+
+nb::object to_python(std::string_view text) {
+  return steal_or_raise(PyUnicode_DecodeUTF8(text.data(), static_cast<Py_ssize_t>(text.size()), "replace"));
+}
+
+nb::object to_python(const setting_map& entries) {
+  nb::dict out;
+  for (const auto& [key, value] : entries)
+    out[to_python(key)] = to_python(value);
+  return out;
+}
+
+nb::object to_python(const client::error& why) {
+  return construct("Error", describe(why.code).name, why.message, why.hint, category_name(why.category),
+                   why.attempts, why.last_causes);
+}
+
+nb::object to_python(const client::topic_partition& at) {
+  return construct("TopicPartition", at.topic, at.partition);
+}
+
+nb::object to_python(const client::delivery& stored) {
+  return construct("Delivery", stored.partition, stored.offset, stored.timestamp_ms);
+}
+
+nb::object to_python(const client::offset_range& range) {
+  return construct("OffsetRange", range.start, range.end);
+}
+
+nb::object to_python(const client::producer::statistics& counts) {
+  return construct("ProducerStats", counts.records_sent, counts.records_stored, counts.records_failed,
+                   counts.batches_sent, counts.batches_repeated, counts.bytes_sent, counts.buffered_bytes);
+}
+
+nb::object to_python(const client::node_info& node) {
+  return construct("Node", node.id, node.rpc, node.kafka, node.http, node.peer, node.rack, node.state,
+                   node.voter, node.leaders, node.replicas, node.marks);
+}
+
+nb::object to_python(const client::cluster_info& cluster) {
+  return construct("ClusterInfo", cluster.cluster_id, cluster.controller, cluster.nodes);
+}
+
+nb::object to_python(const client::cluster_health& health) {
+  return construct("Health", health.healthy, health.reasons, health.nodes_down, health.leaderless,
+                   health.under_replicated, health.below_wanted, health.notes);
+}
+
+nb::object to_python(const client::partition_info& partition) {
+  return construct("Partition", partition.index, partition.leader, partition.epoch, partition.replicas,
+                   partition.isr, partition.pinned);
+}
+
+nb::object to_python(const client::topic_info& topic) {
+  return construct("Topic", topic.name, topic.id, topic.wanted_replicas, topic.partitions, topic.config);
+}
+
+nb::object to_python(const client::partition_description& partition) {
+  return construct("PartitionDescription", partition.partition, partition.log_start, partition.high_watermark,
+                   partition.log_end, partition.bytes, partition.error);
+}
+
+nb::object to_python(const client::topic_description& topic) {
+  return construct("TopicDescription", topic.topic, topic.partitions);
+}
+
+nb::object to_python(const client::group_info& group) {
+  return construct("Group", group.id, group.state, group.protocol_type);
+}
+
+nb::object to_python(const client::group_member& member) {
+  return construct("GroupMember", member.id, member.instance_id, member.client_id, member.host,
+                   member.assignment);
+}
+
+nb::object to_python(const client::group_description& group) {
+  nb::dict offsets;
+  for (const auto& offset : group.offsets)
+    offsets[to_python(offset.at)] = offset.committed;
+  return python_type("GroupDescription")(to_python(group.group), group.epoch, to_python(group.protocol),
+                                         to_python(group.members), offsets);
+}
+
+nb::object to_python(const client::transaction_info& transaction) {
+  return construct("Transaction", transaction.id, transaction.state, transaction.producer_id,
+                   transaction.producer_epoch, std::chrono::duration<double>{transaction.timeout}.count(),
+                   transaction.started_ms, transaction.partitions);
+}
+
+nb::object to_python(const client::decision& decision) {
+  return construct("Decision", decision.obstacles, decision.notes);
+}
+
+nb::object to_python(const client::move_info& move) {
+  return construct("Move", move.at, move.replicas, move.target, move.reason, move.waits_for,
+                   move.bytes_copied, move.bytes_left);
+}
+
+nb::object to_python(const client::removal_info& removal) {
+  return construct("Removal", removal.node, removal.replicas, removal.waits_for);
+}
+
+nb::object to_python(const client::move_report& report) {
+  return construct("MoveReport", report.moves, report.total, report.removals, report.paused,
+                   report.bytes_per_second, report.settled());
+}
+
+} // namespace pessoa::python

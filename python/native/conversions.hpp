@@ -1,0 +1,85 @@
+// The client's values as Python objects, and back. All functions need the GIL.
+#pragma once
+
+#include "pessoa/client.hpp"
+
+#include <nanobind/nanobind.h>
+#include <nanobind/stl/map.h>
+#include <nanobind/stl/optional.h>
+#include <nanobind/stl/pair.h>
+#include <nanobind/stl/string.h>
+#include <nanobind/stl/string_view.h>
+#include <nanobind/stl/vector.h>
+
+#include <type_traits>
+
+namespace pessoa::python {
+
+namespace nb = nanobind;
+
+using setting_map = std::map<std::string, std::string>;
+using partition_name = std::pair<std::string, int32_t>;
+using offset_map = std::map<partition_name, int64_t>;
+
+// Raises pessoa.Error.
+[[noreturn]] void raise_error(const client::error& why);
+
+template <class T>
+T value_or_raise(client::result<T> outcome) {
+  if (!outcome) raise_error(outcome.error());
+  return std::move(outcome).value();
+}
+
+client::settings to_settings(const setting_map& entries);
+client::topic_partition to_partition(const partition_name& name);
+std::vector<client::topic_partition> to_partitions(const std::vector<partition_name>& names);
+std::map<client::topic_partition, int64_t> to_offsets(const offset_map& offsets);
+// Raises ValueError for a negative time and for NaN.
+std::chrono::milliseconds to_timeout(double seconds);
+
+// Takes the result of a function of the C API, and raises its error.
+nb::object steal_or_raise(PyObject* made);
+// A class of the module pessoa.types.
+nb::object python_type(const char* name);
+
+// Bytes that are not UTF-8 become U+FFFD.
+nb::object to_python(std::string_view text);
+nb::object to_python(const client::error& why);
+nb::object to_python(const client::topic_partition& at);
+nb::object to_python(const client::delivery& stored);
+nb::object to_python(const client::offset_range& range);
+nb::object to_python(const client::producer::statistics& counts);
+nb::object to_python(const client::node_info& node);
+nb::object to_python(const client::cluster_info& cluster);
+nb::object to_python(const client::cluster_health& health);
+nb::object to_python(const client::partition_info& partition);
+nb::object to_python(const client::topic_info& topic);
+nb::object to_python(const client::partition_description& partition);
+nb::object to_python(const client::topic_description& topic);
+nb::object to_python(const client::group_info& group);
+nb::object to_python(const client::group_member& member);
+nb::object to_python(const client::group_description& group);
+nb::object to_python(const client::transaction_info& transaction);
+nb::object to_python(const client::decision& decision);
+nb::object to_python(const client::move_info& move);
+nb::object to_python(const client::removal_info& removal);
+nb::object to_python(const client::move_report& report);
+nb::object to_python(const setting_map& entries);
+
+template <class T>
+requires std::is_arithmetic_v<T> nb::object to_python(T number) { return nb::cast(number); }
+
+template <class T>
+nb::object to_python(const std::optional<T>& value) {
+  return value ? to_python(*value) : nb::none();
+}
+
+template <class T>
+nb::object to_python(const std::vector<T>& values) {
+  nb::list out;
+  for (const auto& value : values)
+    out.append(to_python(value));
+  return out;
+}
+
+} // namespace pessoa::python

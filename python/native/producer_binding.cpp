@@ -1,0 +1,270 @@
+// A producer for Python. A record goes into the client's buffer on the calling thread; if it has to wait for room or for
+// metadata, a worker does that, and later records queue behind it.
+#include "python/native/consumer_binding.hpp"
+
+namespace pessoa::python {
+
+namespace {
+
+using client::producer;
+
+class pending_delivery;
+
+// Failed records whose error the program may not have seen, for flush().
+class failure_log {
+public:
+  void add(std::shared_ptr<pending_delivery> failed);
+  client::result<void> take_first_unseen();
+
+private:
+  std::mutex mutex_;
+  std::deque<std::shared_ptr<pending_delivery>> failures_;
+};
+
+class pending_delivery final : public completion {
+public:
+  // `send` passes the callback to the client.
+  template <class Send>
+  static client::result<future> start(std::shared_ptr<failure_log> log, Send send) {
+    auto pending = std::make_shared<pending_delivery>();
+    pending->self_ = pending;
+    pending->log_ = std::move(log);
+    // A plain pointer fits into the std::function without an allocation.
+    const auto accepted = send([to = pending.get()](const auto& outcome) { to->set(outcome); });
+    if (accepted) return future{std::move(pending)};
+    pending->self_.reset();
+    return accepted.error();
+  }
+
+  nb::object value() override {
+    seen = true;
+    if (error) raise_error(*error);
+    return to_python(stored_);
+  }
+
+  std::unique_ptr<client::error> error;
+  std::atomic<bool> seen{false};
+
+private:
+  void set(const client::result<client::delivery>& outcome) {
+    const auto self = std::move(self_);
+    const auto log = std::move(log_);
+    if (outcome) {
+      stored_ = *outcome;
+    } else {
+      error = std::make_unique<client::error>(outcome.error());
+      if (error->code != ec::transaction_aborted) log->add(self); // the transaction's calls report that
+    }
+    finish();
+  }
+
+  client::delivery stored_;
+  std::shared_ptr<pending_delivery> self_; // until the client has answered
+  std::shared_ptr<failure_log> log_;
+};
+
+void failure_log::add(std::shared_ptr<pending_delivery> failed) {
+  const std::lock_guard lock{mutex_};
+  while (!failures_.empty() && failures_.front()->seen)
+    failures_.pop_front();
+  // If the program has dropped the first future, flush() will report that one in any case.
+  if (failures_.empty() || failures_.front().use_count() > 1) failures_.push_back(std::move(failed));
+}
+
+client::result<void> failure_log::take_first_unseen() {
+  const std::lock_guard lock{mutex_};
+  for (const auto& failed : std::exchange(failures_, {}))
+    if (!failed->seen) return *failed->error;
+  return {};
+}
+
+// A record that borrows the bytes of Python objects.
+class borrowed_record {
+public:
+  borrowed_record(nb::handle value, nb::handle key, nb::handle headers, nb::handle partition,
+                  nb::handle timestamp_ms) {
+    ref.value = view_of(value, "value");
+    ref.key = view_of(key, "key");
+    if (!headers.is_none()) add_headers(headers);
+    ref.partition = number_of<int32_t>(partition, "partition must be an int of 32 bits, or None");
+    ref.timestamp_ms = number_of<int64_t>(timestamp_ms, "timestamp_ms must be an int of 64 bits, or None");
+  }
+
+  [[nodiscard]] client::record copy() const {
+    auto out = client::received{.key = ref.key, .value = ref.value, .headers = headers_}.to_record();
+    out.partition = ref.partition;
+    out.timestamp_ms = ref.timestamp_ms;
+    return out;
+  }
+
+  static std::string_view text_of(nb::handle text, const char* name) {
+    if (!PyUnicode_Check(text.ptr()))
+      nb::raise_type_error("%s must be str, not %s", name, Py_TYPE(text.ptr())->tp_name);
+    Py_ssize_t size = 0;
+    const char* data = PyUnicode_AsUTF8AndSize(text.ptr(), &size);
+    if (data == nullptr) throw nb::python_error{};
+    return {data, static_cast<size_t>(size)};
+  }
+
+  client::record_ref ref;
+
+private:
+  template <class T>
+  static std::optional<T> number_of(nb::handle given, const char* complaint) {
+    if (given.is_none()) return std::nullopt;
+    T number{};
+    if (!nb::try_cast(given, number)) throw nb::type_error(complaint);
+    return number;
+  }
+
+  std::optional<std::string_view> view_of(nb::handle given, const char* name) {
+    auto* object = given.ptr();
+    if (PyBytes_Check(object))
+      return std::string_view{PyBytes_AS_STRING(object), static_cast<size_t>(PyBytes_GET_SIZE(object))};
+    if (given.is_none()) return std::nullopt;
+    if (PyUnicode_Check(object)) return text_of(given, name);
+    if (!PyObject_CheckBuffer(object))
+      nb::raise_type_error("%s must be bytes, str or None, not %s: serialize it first", name,
+                           Py_TYPE(object)->tp_name);
+    return view_of(owners_.emplace_back(steal_or_raise(PyBytes_FromObject(object))), name);
+  }
+
+  void add_headers(nb::handle given) {
+    const auto pairs = nb::hasattr(given, "items") ? given.attr("items")() : nb::borrow(given);
+    for (const auto pair : pairs) {
+      if (!(PyTuple_Check(pair.ptr()) || PyList_Check(pair.ptr())) || nb::len(pair) != 2)
+        throw nb::type_error("headers must be a mapping, or pairs of name and value");
+      const auto name = text_of(owners_.emplace_back(pair[0]), "a header's name");
+      headers_.push_back({name, view_of(owners_.emplace_back(pair[1]), "a header's value")});
+    }
+    ref.headers = headers_;
+  }
+
+  std::vector<client::header_ref> headers_;
+  std::vector<nb::object> owners_;
+};
+
+class producer_binding {
+public:
+  producer_binding(const connection& connected, const setting_map& settings) : connection_(connected) {
+    value_or_raise(connected.process.check());
+    worker_.submit([cluster = connected.cluster, chosen = to_settings(settings), own = state_] {
+      own->handle = producer::create(cluster, chosen);
+      own->created = true;
+      return client::result<void>{};
+    });
+  }
+
+  // Runs `call(producer)` on the worker.
+  template <class Call>
+  future submit(Call call) {
+    return worker_.submit([call = std::move(call), own = state_]() -> std::invoke_result_t<Call, producer&> {
+      if (!own->handle) return own->handle.error();
+      return std::invoke(call, *own->handle);
+    });
+  }
+
+  // None: it would have to wait.
+  nb::object try_send(nb::handle topic, nb::handle value, nb::handle key, nb::handle headers,
+                      nb::handle partition, nb::handle timestamp_ms) {
+    const auto name = borrowed_record::text_of(topic, "topic");
+    const borrowed_record record{value, key, iterable_twice(headers), partition, timestamp_ms};
+    if (!worker_.idle() || !state_->handle) return nb::none();
+    auto sent = pending_delivery::start(failures_, [&](client::delivery_callback done) {
+      return state_->handle->try_send(name, record.ref, std::move(done));
+    });
+    if (!sent && sent.error().code == ec::overloaded) return nb::none();
+    return to_python(value_or_raise(std::move(sent)));
+  }
+
+  // The result is the future of the delivery.
+  future send(const std::string& topic, nb::handle value, nb::handle key, nb::handle headers,
+              nb::handle partition, nb::handle timestamp_ms) {
+    return submit([topic, record = borrowed_record{value, key, headers, partition, timestamp_ms}.copy(),
+                   log = failures_](producer& writer) {
+      return pending_delivery::start(
+          log, [&](client::delivery_callback done) { return writer.send(topic, record, std::move(done)); });
+    });
+  }
+
+  // Not on the worker, so that other threads can send meanwhile.
+  future flush(double timeout) {
+    return connection_.submit([writer = handle(), log = failures_, limit = to_timeout(timeout)]() mutable {
+      const auto flushed = writer.flush(limit);
+      return flushed ? log->take_first_unseen() : flushed;
+    });
+  }
+
+  // Not on the worker, which may be waiting for room.
+  future close(double timeout) {
+    return connection_.submit(
+        [own = state_, log = failures_, limit = to_timeout(timeout)]() -> client::result<void> {
+          if (!own->created || !own->handle) return {};
+          own->handle->close(limit);
+          return log->take_first_unseen();
+        });
+  }
+
+  future end_transaction(bool commit) {
+    return submit([commit, log = failures_](producer& writer) {
+      auto ended = commit ? writer.commit_transaction() : writer.abort_transaction();
+      (void)log->take_first_unseen(); // the transaction's result stands for those of its records
+      return ended;
+    });
+  }
+
+  future send_consumer_offsets(consumer_binding& from) {
+    return from.submit([writer = handle()](client::consumer& reader, consumer_binding::state& own) mutable {
+      own.cursor.confirm();
+      return writer.send_offsets(reader);
+    });
+  }
+
+  nb::object stats() { return to_python(state_->created ? handle().stats() : producer::statistics{}); }
+
+private:
+  // If try_send() gives up, send() reads the headers again.
+  static nb::handle iterable_twice(nb::handle headers) {
+    if (PyIter_Check(headers.ptr()))
+      throw nb::type_error("headers must be a mapping or a sequence: use list()");
+    return headers;
+  }
+
+  producer handle() {
+    worker_.check_process();
+    if (!state_->created) raise_error({ec::invalid_argument, "the producer is still being created"});
+    return value_or_raise(state_->handle);
+  }
+
+  struct state {
+    client::result<producer> handle{ec::internal, "the producer is being created"}; // constant once created
+    std::atomic<bool> created{false};
+  };
+  connection connection_;
+  worker worker_;
+  std::shared_ptr<state> state_ = std::make_shared<state>();
+  std::shared_ptr<failure_log> failures_ = std::make_shared<failure_log>();
+};
+
+} // namespace
+
+void bind_producer(nb::module_& module) {
+  using self = producer_binding;
+  const auto any = nb::arg().none();
+  nb::class_<self>(module, "Producer")
+      .def(nb::init<const connection&, const setting_map&>())
+      .def("ready", [](self& p) { return p.submit([](producer&) { return client::result<void>{}; }); })
+      .def("try_send", &self::try_send, any, any, any, any, any, any)
+      .def("send", &self::send, nb::arg(), any, any, any, any, any)
+      .def("flush", &self::flush)
+      .def("close", &self::close)
+      .def("stats", &self::stats)
+      .def("begin_transaction", [](self& p) { return p.submit(&producer::begin_transaction); })
+      .def("end_transaction", &self::end_transaction)
+      .def("send_consumer_offsets", &self::send_consumer_offsets)
+      .def("send_group_offsets", [](self& p, const std::string& group, const offset_map& offsets) {
+        return p.submit([=](producer& writer) { return writer.send_offsets(group, to_offsets(offsets)); });
+      });
+}
+
+} // namespace pessoa::python

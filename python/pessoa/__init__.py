@@ -1,0 +1,13 @@
+"""The client of Pessoa. docs/python.md is the manual; pessoa.aio has the same classes for asyncio.
+
+    with pessoa.connect() as cluster:
+        cluster.producer().send("orders", b"paid", key=b"42").result()
+        for record in cluster.consumer("orders", group="billing"):
+            print(record.value)
+"""
+from . import aio, types
+from ._blocking import Admin, Cluster, Consumer, Producer, connect
+from ._native import Future
+from .types import Delivery, Error, Record, TopicPartition
+
+__all__ = ["Admin", "Cluster", "Consumer", "Delivery", "Error", "Future", "Producer", "Record", "TopicPartition", "aio", "connect", "types"]

@@ -1,0 +1,183 @@
+"""The blocking client: the classes of pessoa.aio, run without an event loop."""
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator, Sequence
+from types import TracebackType
+from typing import Generic, TypeVar
+
+from . import aio
+from . import types as t
+from ._native import Future
+from ._session import CLOSE_TIMEOUT, Closable
+from ._settings import FilePath, for_connection
+from ._waiting import BlockingWaiter, blocking, run
+
+_Core = TypeVar("_Core", bound=Closable)
+_Self = TypeVar("_Self")
+
+
+class _Closable(Generic[_Core]):
+    def __init__(self, core: _Core) -> None:
+        self._core = core
+
+    def close(self, timeout: float = CLOSE_TIMEOUT) -> None:
+        """Delivers what was sent, commits what was processed, and raises if that fails within `timeout` seconds."""
+        run(self._core.close(timeout))
+
+    def __enter__(self: _Self) -> _Self:
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+        run(self._core.__aexit__(kind, error, traceback))
+
+
+class Admin:
+    __doc__ = aio.Admin.__doc__
+
+    def __init__(self, core: aio.Admin) -> None:
+        self._core = core
+
+    create_topic = blocking(aio.Admin.create_topic)
+    alter_topic = blocking(aio.Admin.alter_topic)
+    delete_topic = blocking(aio.Admin.delete_topic)
+    describe_topic = blocking(aio.Admin.describe_topic)
+    list_topics = blocking(aio.Admin.list_topics)
+    delete_records = blocking(aio.Admin.delete_records)
+    list_groups = blocking(aio.Admin.list_groups)
+    describe_group = blocking(aio.Admin.describe_group)
+    delete_group = blocking(aio.Admin.delete_group)
+    delete_group_offsets = blocking(aio.Admin.delete_group_offsets)
+    seek_group = blocking(aio.Admin.seek_group)
+    list_transactions = blocking(aio.Admin.list_transactions)
+    describe_transaction = blocking(aio.Admin.describe_transaction)
+    abort_transaction = blocking(aio.Admin.abort_transaction)
+    info = blocking(aio.Admin.info)
+    health = blocking(aio.Admin.health)
+    moves = blocking(aio.Admin.moves)
+    move_partition = blocking(aio.Admin.move_partition)
+    cancel_move = blocking(aio.Admin.cancel_move)
+    unpin = blocking(aio.Admin.unpin)
+    elect_preferred = blocking(aio.Admin.elect_preferred)
+    can_stop = blocking(aio.Admin.can_stop)
+    drain = blocking(aio.Admin.drain)
+    undrain = blocking(aio.Admin.undrain)
+    remove_nodes = blocking(aio.Admin.remove_nodes)
+    cancel_removal = blocking(aio.Admin.cancel_removal)
+
+
+class Consumer(_Closable[aio.Consumer]):
+    __doc__ = aio.Consumer.__doc__
+
+    def __iter__(self) -> Iterator[t.Record]:
+        """Follows the topics until stop()."""
+        return self._records(bounded=False)
+
+    def until_end(self) -> Iterator[t.Record]:
+        """Reads up to where the partitions end when the loop begins. Not for a member of a group."""
+        return self._records(bounded=True)
+
+    def stop(self) -> None:
+        """Ends the loop or poll() that is running, or else the next one. Any thread and signal handler may call it."""
+        self._core.stop()
+
+    poll = blocking(aio.Consumer.poll)
+    commit = blocking(aio.Consumer.commit)
+    rewind = blocking(aio.Consumer.rewind)
+    subscribe = blocking(aio.Consumer.subscribe)
+    assign = blocking(aio.Consumer.assign)
+    assignment = blocking(aio.Consumer.assignment)
+    pause = blocking(aio.Consumer.pause)
+    resume = blocking(aio.Consumer.resume)
+    seek = blocking(aio.Consumer.seek)
+    seek_to_start = blocking(aio.Consumer.seek_to_start)
+    seek_to_end = blocking(aio.Consumer.seek_to_end)
+    seek_to_time = blocking(aio.Consumer.seek_to_time)
+    position = blocking(aio.Consumer.position)
+    offsets = blocking(aio.Consumer.offsets)
+
+    def _records(self, bounded: bool) -> Iterator[t.Record]:
+        ends = run(self._core._begin_loop(bounded))
+        while run(self._core._next_batch(ends)):
+            yield from self._core._native
+
+
+class Producer(_Closable[aio.Producer]):
+    __doc__ = aio.Producer.__doc__
+
+    def __init__(self, core: aio.Producer) -> None:
+        super().__init__(core)
+        self._native = core._native
+
+    def send(self, topic: str, value: t.Data = None, *, key: t.Data = None, headers: t.Headers | None = None,
+             partition: int | None = None, timestamp_ms: int | None = None) -> Future[t.Delivery]:
+        """Returns when the record is in the buffer. That waits up to max.block.ms for room and for the topic's metadata."""
+        return (self._native.try_send(topic, value, key, headers, partition, timestamp_ms)
+                or self._native.send(topic, value, key, headers, partition, timestamp_ms).result())
+
+    def stats(self) -> t.ProducerStats:
+        return self._core.stats()
+
+    def send_offsets(self, consumer: Consumer) -> None:
+        """Adds to the transaction how far this member of a group has read, with the record that its loop is at."""
+        run(self._core.send_offsets(consumer._core))
+
+    @contextlib.contextmanager
+    def transaction(self, consumer: Consumer | None = None) -> Iterator[None]:
+        """Commits at the end of the block, with the consumer's offsets. An exception aborts, and rewinds the consumer."""
+        member = consumer._core if consumer else None
+        run(self._core._enter_transaction(member))
+        try:
+            yield
+        except BaseException as error:
+            run(self._core._roll_back(member, error))
+            raise
+        run(self._core._commit(member))
+
+    flush = blocking(aio.Producer.flush)
+    begin_transaction = blocking(aio.Producer.begin_transaction)
+    send_group_offsets = blocking(aio.Producer.send_group_offsets)
+    commit_transaction = blocking(aio.Producer.commit_transaction)
+    abort_transaction = blocking(aio.Producer.abort_transaction)
+
+
+class Cluster(_Closable[aio.Cluster]):
+    __doc__ = aio.Cluster.__doc__
+
+    @property
+    def id(self) -> str:
+        return self._core.id
+
+    def admin(self) -> Admin:
+        return Admin(self._core.admin())
+
+    def producer(self, *, transactional_id: str | None = None, settings: t.Settings | None = None) -> Producer:
+        """A new producer: make one and keep it."""
+        core = self._core.producer(transactional_id=transactional_id, settings=settings)
+        _await_creation(core)
+        return Producer(core)
+
+    def consumer(self, *topics: str, group: str | None = None, pattern: str | None = None, auto_commit: bool | None = None,
+                 settings: t.Settings | None = None) -> Consumer:
+        """A new consumer of all partitions of the topics; in a group, of its share. A pattern matches whole names, and needs a group."""
+        core = self._core.consumer(*topics, group=group, pattern=pattern, auto_commit=auto_commit, settings=settings)
+        _await_creation(core)
+        return Consumer(core)
+
+
+def _await_creation(core: aio.Producer | aio.Consumer) -> None:
+    try:
+        run(core.ready())
+    except t.Error:
+        run(core.close())
+        raise
+
+
+def connect(bootstrap: str | Sequence[str] | None = None, *, settings: t.Settings | None = None, settings_file: FilePath | None = None,
+            secret_file: FilePath | None = None) -> Cluster:
+    """Connects to `bootstrap` (HOST:PORT,...), else to PESSOA_BOOTSTRAP, else to the file's address, else to 127.0.0.1:18880.
+
+    `settings` are those of docs/client.md, and the defaults of all producers and consumers. To log in, give the file that
+    `pessoa user create` printed, or the cluster's secret; without them the environment's login applies.
+    """
+    return Cluster(run(aio.Connecting(for_connection(bootstrap, settings, settings_file, secret_file), BlockingWaiter()).__aenter__()))

@@ -1,0 +1,64 @@
+"""Turns arguments, the environment and settings files into the client's settings."""
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from pathlib import Path
+
+from .types import Error, Settings
+
+FilePath = str | os.PathLike[str]
+
+# A new consumer begins at the start, as the command does.
+_DEFAULTS = {"bootstrap.servers": "127.0.0.1:18880", "auto.offset.reset": "earliest"}
+_LOGIN_PREFIXES = ("security.", "sasl.", "ssl.", "cluster.secret")
+
+
+def as_text(settings: Settings | None, named: dict[str, str | None] | None = None) -> dict[str, str]:
+    """`named` has the settings that were given as arguments of their own; None leaves one out."""
+    out = {}
+    for key, value in (settings or {}).items():
+        if not isinstance(key, str) or not isinstance(value, (str, int)):
+            raise TypeError(f"setting {key!r}: a name is a str, and a value is a str, an int or a bool, not {type(value).__name__}")
+        out[key] = str(value).lower() if isinstance(value, bool) else str(value)
+    return out | {key: value for key, value in (named or {}).items() if value is not None}
+
+
+def read_file(path: FilePath) -> dict[str, str]:
+    """The KEY=VALUE lines that `pessoa user create` prints."""
+    hint = "'pessoa user create' prints such a file"
+    try:
+        text = Path(path).read_text(encoding="utf-8-sig")
+    except OSError as error:
+        raise Error("invalid_config", f"cannot read the settings in {path}: {error.strerror}", hint) from None
+    except UnicodeError:
+        raise Error("invalid_config", f"{path} is not UTF-8 text", "save it as UTF-8") from None
+    out = {}
+    for number, line in enumerate(text.split("\n"), 1):
+        key, equals, value = (part.strip(" \t") for part in line.partition("="))
+        if key.startswith("#") or not (key or equals):
+            continue
+        # The message leaves out the line, which may be a password.
+        if not equals or not re.fullmatch(r"[a-z._]+", key):
+            raise Error("invalid_config", f"{path}, line {number} is not KEY=VALUE", hint)
+        out["sasl.mechanism" if key == "sasl.mechanisms" else key] = value
+    if not out:
+        raise Error("invalid_config", f"{path} has no settings", hint)
+    return out
+
+
+def _from_environment(names: dict[str, str]) -> dict[str, str]:
+    return {key: os.environ[name] for key, name in names.items() if os.environ.get(name)}
+
+
+def for_connection(bootstrap: str | Sequence[str] | None, settings: Settings | None, settings_file: FilePath | None,
+                   secret_file: FilePath | None) -> dict[str, str]:
+    """Arguments win over the environment, and that over the file. A login in the arguments replaces the environment's."""
+    given = as_text(settings, {"bootstrap.servers": bootstrap if bootstrap is None or isinstance(bootstrap, str) else ",".join(bootstrap),
+                               "cluster.secret.file": None if secret_file is None else os.fspath(secret_file)})
+    environment = _from_environment({"bootstrap.servers": "PESSOA_BOOTSTRAP"})
+    if settings_file is None and not any(key.startswith(_LOGIN_PREFIXES) for key in given):
+        environment |= _from_environment({"cluster.secret.file": "PESSOA_SECRET_FILE", "cluster.secret": "PESSOA_SECRET"})
+        settings_file = os.environ.get("PESSOA_CLIENT_SETTINGS") or None
+    return _DEFAULTS | ({} if settings_file is None else read_file(settings_file)) | environment | given

@@ -1,0 +1,16 @@
+# The Python package, against real nodes: one ctest per file.
+if(PESSOA_SANITIZE) # an interpreter without the sanitizer's runtime cannot load the module
+  return()
+endif()
+if(NOT TARGET pessoa_python)
+  add_test(NAME python.package
+    COMMAND sh -c "echo 'The Python package was not built: run scripts/setup, then cmake ${CMAKE_BINARY_DIR}'; exit 1")
+  return()
+endif()
+set(path ${CMAKE_BINARY_DIR}/python/package:${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/security)
+foreach(file admin aio groups login process records)
+  add_test(NAME python.${file}
+    COMMAND ${Python_EXECUTABLE} -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
+  set_tests_properties(python.${file} PROPERTIES TIMEOUT 300
+    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1;PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
+endforeach()

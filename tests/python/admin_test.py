@@ -1,0 +1,101 @@
+"""Administration, and the agreement of the package's parts."""
+import ast
+import re
+from pathlib import Path
+
+import pytest
+
+import pessoa
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+def test_a_topic_is_created_changed_and_deleted(cluster, name):
+    admin = cluster.admin()
+    made = admin.create_topic(name, 2, replicas=2, config={"retention.ms": 60_000})
+    assert (made.name, made.wanted_replicas, made.config["retention.ms"]) == (name, 2, "60000")
+    assert [(partition.index, len(partition.replicas)) for partition in made.partitions] == [(0, 2), (1, 2)]
+    with pytest.raises(pessoa.Error, match="topic_exists"):
+        admin.create_topic(name)
+    assert admin.create_topic(name, 5, exist_ok=True).id == made.id
+    changed = admin.alter_topic(name, partitions=3, config={"retention.ms": ""})
+    assert len(changed.partitions) == 3 and changed.config["retention.ms"] != "60000"
+    assert made.id in [topic.id for topic in admin.list_topics()]
+    admin.delete_topic(name)
+    with pytest.raises(pessoa.Error, match="unknown_topic"):
+        admin.describe_topic(name)
+
+
+def test_deleted_records_move_the_start(cluster, ten):
+    assert cluster.admin().delete_records((ten, 0), before=4) == 4
+    partition, = cluster.admin().describe_topic(ten).partitions
+    assert (partition.log_start, partition.high_watermark, partition.log_end, partition.error) == (4, 10, 10, None)
+    assert partition.bytes > 0 and partition.partition.leader in partition.partition.isr
+
+
+def test_a_group_is_moved_and_deleted(cluster, ten):
+    admin = cluster.admin()
+    admin.seek_group(ten, {(ten, 0): 7})
+    assert admin.describe_group(ten).offsets == {pessoa.TopicPartition(ten, 0): 7}
+    assert (ten, "Empty") in [(group.id, group.state) for group in admin.list_groups()]
+    admin.delete_group(ten)
+    with pytest.raises(pessoa.Error, match="not_found"):
+        admin.delete_group_offsets(ten, ten)
+
+
+def test_the_nodes_are_listed(cluster, bootstrap, until):
+    info = cluster.admin().info()
+    assert info.id == cluster.id and info.controller in [node.id for node in info.nodes]
+    assert {(node.rpc, node.state) for node in info.nodes} == {(address, "up") for address in bootstrap.split(",")}
+    until(lambda: cluster.admin().health().healthy)
+
+
+def test_partitions_move_and_nodes_drain(world, until):
+    world.start_three_nodes()
+    with pessoa.connect(world.env["PESSOA_BOOTSTRAP"]) as cluster:
+        admin = cluster.admin()
+        admin.create_topic("wide", replicas=3)
+        home = admin.create_topic("orders", replicas=1).partitions[0].leader
+        target = next(node.id for node in admin.info().nodes if node.id != home)
+        admin.move_partition(("orders", 0), [target])
+        until(lambda: admin.moves().settled and admin.describe_topic("orders").topic.partitions[0].replicas == [target])
+        assert admin.can_stop([1, 2, 3]).obstacles
+        for call, code in ((admin.cancel_move, "no_move_in_progress"), (admin.elect_preferred, "election_not_needed")):
+            with pytest.raises(pessoa.Error, match=code):
+                call(("orders", 0))
+        admin.unpin(("orders", 0))
+        assert not admin.describe_topic("orders").topic.partitions[0].pinned
+
+        def marks():
+            return [mark for node in admin.info().nodes for mark in node.marks]
+
+        admin.drain(home, force=True)
+        until(lambda: marks() == ["drained"])
+        admin.undrain(home)
+        until(lambda: marks() == [])
+        with pytest.raises(pessoa.Error, match="node_needed"):
+            admin.remove_nodes([home])
+        with pytest.raises(pessoa.Error, match="unknown_node"):
+            admin.cancel_removal([99])
+
+
+def public_names(kind):
+    return {name for name in dir(kind) if not name.startswith("_")}
+
+
+@pytest.mark.parametrize("kind", ["Cluster", "Admin", "Producer", "Consumer"])
+def test_blocking_and_asyncio_classes_have_the_same_methods(kind):
+    assert public_names(getattr(pessoa, kind)) == public_names(getattr(pessoa.aio, kind)) - {"ready", "enqueue"}
+
+
+def test_the_stub_names_what_the_extension_has():
+    classes = [node for node in ast.parse((ROOT / "python/pessoa/_native.pyi").read_text()).body if isinstance(node, ast.ClassDef)]
+    assert {node.name for node in classes} == public_names(pessoa._native) - {"connect"}
+    for node in classes:
+        declared = {member.name if isinstance(member, ast.FunctionDef) else member.target.id for member in node.body}
+        assert {name for name in declared if not name.startswith("_")} == public_names(getattr(pessoa._native, node.name))
+
+
+def test_the_package_has_the_version_of_the_project():
+    version = re.search(r"project\(pessoa VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
+    assert f'\nversion = "{version}"\n' in (ROOT / "python/pyproject.toml").read_text()
