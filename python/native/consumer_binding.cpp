@@ -134,8 +134,10 @@ nb::object consumer_binding::next_record() {
   auto& cursor = state_->cursor;
   if (cursor.in_loop) cursor.confirm();
   if (stop_requested || cursor.next == cursor.entries.size()) return {};
-  const auto batch = cursor.batch; // an allocation can run finalizers, and with them other threads
-  return make_record(*cursor.entries[cursor.next++]);
+  const auto& record = *cursor.entries[cursor.next++];
+  // Allocating the headers' tuples can run finalizers, and with them a thread that replaces the batch.
+  const auto batch = record.headers.empty() ? nullptr : cursor.batch;
+  return make_record(record);
 }
 
 // Fills the named tuple directly: its constructor is written in Python, and costs more than all the rest.
@@ -144,7 +146,11 @@ nb::object consumer_binding::make_record(const client::received& record) {
     topic_object_ = to_python(record.topic);
     topic_ = record.topic;
   }
-  auto topic = topic_object_;
+  if (!timestamp_object_.is_valid() || timestamp_ms_ != record.timestamp_ms) {
+    timestamp_object_ = steal_or_raise(PyLong_FromLongLong(record.timestamp_ms));
+    timestamp_ms_ = record.timestamp_ms;
+  }
+  auto topic = topic_object_, timestamp = timestamp_object_;
   auto headers = steal_or_raise(PyTuple_New(std::ssize(record.headers)));
   for (Py_ssize_t i = 0; const auto& header : record.headers) {
     auto pair = nb::make_tuple(to_python(header.key), optional_bytes(header.value));
@@ -153,7 +159,7 @@ nb::object consumer_binding::make_record(const client::received& record) {
   nb::object fields[] = {std::move(topic),
                          steal_or_raise(PyLong_FromLong(record.partition)),
                          steal_or_raise(PyLong_FromLongLong(record.offset)),
-                         steal_or_raise(PyLong_FromLongLong(record.timestamp_ms)),
+                         std::move(timestamp),
                          optional_bytes(record.key),
                          optional_bytes(record.value),
                          std::move(headers)};

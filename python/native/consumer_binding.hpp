@@ -68,8 +68,10 @@ private:
   worker worker_;
   std::shared_ptr<state> state_ = std::make_shared<state>();
   nb::object record_type_ = python_type("Record");
-  std::string topic_; // of the last record
-  nb::object topic_object_;
+  // Of the last record: the next one often has the same.
+  std::string topic_;
+  int64_t timestamp_ms_ = 0;
+  nb::object topic_object_, timestamp_object_;
 };
 
 } // namespace pessoa::python

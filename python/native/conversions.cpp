@@ -70,11 +70,6 @@ std::chrono::milliseconds to_timeout(double seconds) {
   return std::chrono::milliseconds{static_cast<int64_t>(std::ceil(std::min(seconds, seconds_max) * 1000))};
 }
 
-nb::object steal_or_raise(PyObject* made) {
-  if (made == nullptr) throw nb::python_error{};
-  return nb::steal(made);
-}
-
 nb::object python_type(const char* name) { return nb::module_::import_("pessoa.types").attr(name); }
 
 nb::object to_python(std::string_view text) {

@@ -38,7 +38,10 @@ std::map<client::topic_partition, int64_t> to_offsets(const offset_map& offsets)
 std::chrono::milliseconds to_timeout(double seconds);
 
 // Takes the result of a function of the C API, and raises its error.
-nb::object steal_or_raise(PyObject* made);
+inline nb::object steal_or_raise(PyObject* made) {
+  if (made == nullptr) nb::raise_python_error();
+  return nb::steal(made);
+}
 // A class of the module pessoa.types.
 nb::object python_type(const char* name);
 

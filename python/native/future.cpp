@@ -27,6 +27,15 @@ void completion::finish() {
   }
 }
 
+// Once for each record, so it spares nb::cast() its search for the type.
+nb::object to_python(future pending) {
+  static const nb::handle type = nb::type<future>();
+  auto out = nb::inst_alloc(type);
+  new (nb::inst_ptr<future>(out)) future{std::move(pending)};
+  nb::inst_mark_ready(out);
+  return out;
+}
+
 namespace {
 
 using std::chrono::steady_clock;
@@ -83,12 +92,6 @@ bool wait_for_future(const future& pending, std::optional<double> timeout) {
   return true;
 }
 
-nb::object result_of_future(const future& pending, std::optional<double> timeout) {
-  if (wait_for_future(pending, timeout)) return pending.state->value();
-  PyErr_SetString(PyExc_TimeoutError, "there is no result yet; the operation goes on");
-  throw nb::python_error{};
-}
-
 // Collects the tokens of finished futures for one event loop. Its descriptor is readable while there are any.
 class notifier {
 public:
@@ -130,8 +133,15 @@ private:
 
 } // namespace
 
+nb::object result_of_future(const future& pending, std::optional<double> timeout) {
+  if (wait_for_future(pending, timeout)) return pending.state->value();
+  PyErr_SetString(PyExc_TimeoutError, "there is no result yet; the operation goes on");
+  throw nb::python_error{};
+}
+
 void bind_futures(nb::module_& module) {
-  nb::class_<future>(module, "Future", nb::is_generic(), "The result of a call that is in progress.")
+  nb::class_<future>(module, "Future", nb::is_generic(), nb::pooled(),
+                     "The result of a call that is in progress.")
       .def("done", [](const future& pending) { return pending.state->done(); })
       .def("wait", &wait_for_future, nb::arg("timeout") = nb::none(),
            "Waits up to `timeout` seconds. Returns whether the result is there.")

@@ -43,7 +43,7 @@ private:
 struct future {
   std::shared_ptr<completion> state;
 };
-inline nb::object to_python(future pending) { return nb::cast(std::move(pending)); }
+nb::object to_python(future pending);
 
 template <class T>
 class promised : public completion {
@@ -63,6 +63,9 @@ public:
 private:
   std::optional<client::result<T>> outcome_;
 };
+
+// Waits without the GIL, and raises what signal handlers raise. Raises TimeoutError after `timeout` seconds.
+nb::object result_of_future(const future& pending, std::optional<double> timeout = std::nullopt);
 
 void bind_futures(nb::module_& module);
 

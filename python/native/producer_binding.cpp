@@ -144,6 +144,7 @@ private:
   std::vector<nb::object> owners_;
 };
 
+// Copies are the same producer.
 class producer_binding {
 public:
   producer_binding(const connection& connected, const setting_map& settings) : connection_(connected) {
@@ -173,8 +174,9 @@ public:
     auto sent = pending_delivery::start(failures_, [&](client::delivery_callback done) {
       return state_->handle->try_send(name, record.ref, std::move(done));
     });
-    if (!sent && sent.error().code == ec::overloaded) return nb::none();
-    return to_python(value_or_raise(std::move(sent)));
+    if (sent) return to_python(std::move(*sent));
+    if (sent.error().code != ec::overloaded) raise_error(sent.error());
+    return nb::none();
   }
 
   // The result is the future of the delivery.
@@ -246,6 +248,18 @@ private:
   std::shared_ptr<failure_log> failures_ = std::make_shared<failure_log>();
 };
 
+// The base of the blocking producer. Its send() is native, because a wrapper in Python would add a fifth to a record's cost.
+struct blocking_sender {
+  nb::object send(nb::handle topic, nb::handle value, nb::handle key, nb::handle headers,
+                  nb::handle partition, nb::handle timestamp_ms) {
+    auto sent = shared.try_send(topic, value, key, headers, partition, timestamp_ms);
+    if (!sent.is_none()) return sent;
+    return result_of_future(
+        shared.send(nb::cast<std::string>(topic), value, key, headers, partition, timestamp_ms));
+  }
+  producer_binding shared;
+};
+
 } // namespace
 
 void bind_producer(nb::module_& module) {
@@ -265,6 +279,13 @@ void bind_producer(nb::module_& module) {
       .def("send_group_offsets", [](self& p, const std::string& group, const offset_map& offsets) {
         return p.submit([=](producer& writer) { return writer.send_offsets(group, to_offsets(offsets)); });
       });
+  const auto optional = [](const char* name) { return nb::arg(name) = nb::none(); };
+  nb::class_<blocking_sender>(module, "BlockingSender")
+      .def(nb::init<const self&>())
+      .def("send", &blocking_sender::send, nb::arg("topic"), optional("value"), nb::kw_only(),
+           optional("key"), optional("headers"), optional("partition"), optional("timestamp_ms"),
+           "Returns a future when the record is in the buffer. That waits up to max.block.ms for room and "
+           "for the topic's metadata.");
 }
 
 } // namespace pessoa::python

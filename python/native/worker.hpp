@@ -15,7 +15,9 @@ namespace pessoa::python {
 class worker {
 public:
   // Raises in a fork, which has none of the parent's threads.
-  void check_process() const { value_or_raise(process_.check()); }
+  void check_process() const {
+    if (process_.left()) raise_error(process_.check().error());
+  }
   [[nodiscard]] bool idle() const { return queue_->unfinished.load() == 0; }
 
   // `call` returns a client::result. It holds no Python object, because it runs and is destroyed without the GIL.

@@ -3,33 +3,21 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator, Sequence
-from types import TracebackType
-from typing import Generic, TypeVar
+from itertools import chain
+from typing import TypeVar
 
 from . import aio
 from . import types as t
-from ._native import Future
-from ._session import CLOSE_TIMEOUT, Closable
+from ._native import BlockingSender
+from ._session import Closable
 from ._settings import FilePath, for_connection
 from ._waiting import BlockingWaiter, blocking, run
 
-_Core = TypeVar("_Core", bound=Closable)
 _Self = TypeVar("_Self")
 
 
-class _Closable(Generic[_Core]):
-    def __init__(self, core: _Core) -> None:
-        self._core = core
-
-    def close(self, timeout: float = CLOSE_TIMEOUT) -> None:
-        """Delivers what was sent, commits what was processed, and raises if that fails within `timeout` seconds."""
-        run(self._core.close(timeout))
-
-    def __enter__(self: _Self) -> _Self:
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        run(self._core.__aexit__(kind, error, traceback))
+def _enter(self: _Self) -> _Self:
+    return self
 
 
 class Admin:
@@ -66,16 +54,23 @@ class Admin:
     cancel_removal = blocking(aio.Admin.cancel_removal)
 
 
-class Consumer(_Closable[aio.Consumer]):
+class Consumer:
     __doc__ = aio.Consumer.__doc__
+
+    def __init__(self, core: aio.Consumer) -> None:
+        self._core = core
+
+    close = blocking(Closable.close)
+    __enter__ = _enter
+    __exit__ = blocking(Closable.__aexit__)
 
     def __iter__(self) -> Iterator[t.Record]:
         """Follows the topics until stop()."""
-        return self._records(bounded=False)
+        return chain.from_iterable(self._batches(bounded=False))
 
     def until_end(self) -> Iterator[t.Record]:
         """Reads up to where the partitions end when the loop begins. Not for a member of a group."""
-        return self._records(bounded=True)
+        return chain.from_iterable(self._batches(bounded=True))
 
     def stop(self) -> None:
         """Ends the loop or poll() that is running, or else the next one. Any thread and signal handler may call it."""
@@ -96,24 +91,22 @@ class Consumer(_Closable[aio.Consumer]):
     position = blocking(aio.Consumer.position)
     offsets = blocking(aio.Consumer.offsets)
 
-    def _records(self, bounded: bool) -> Iterator[t.Record]:
+    def _batches(self, bounded: bool) -> Iterator[Iterator[t.Record]]:
         ends = run(self._core._begin_loop(bounded))
         while run(self._core._next_batch(ends)):
-            yield from self._core._native
+            yield self._core._native
 
 
-class Producer(_Closable[aio.Producer]):
+class Producer(BlockingSender):
     __doc__ = aio.Producer.__doc__
 
     def __init__(self, core: aio.Producer) -> None:
-        super().__init__(core)
-        self._native = core._native
+        super().__init__(core._native)
+        self._core = core
 
-    def send(self, topic: str, value: t.Data = None, *, key: t.Data = None, headers: t.Headers | None = None,
-             partition: int | None = None, timestamp_ms: int | None = None) -> Future[t.Delivery]:
-        """Returns when the record is in the buffer. That waits up to max.block.ms for room and for the topic's metadata."""
-        return (self._native.try_send(topic, value, key, headers, partition, timestamp_ms)
-                or self._native.send(topic, value, key, headers, partition, timestamp_ms).result())
+    close = blocking(Closable.close)
+    __enter__ = _enter
+    __exit__ = blocking(Closable.__aexit__)
 
     def stats(self) -> t.ProducerStats:
         return self._core.stats()
@@ -141,8 +134,15 @@ class Producer(_Closable[aio.Producer]):
     abort_transaction = blocking(aio.Producer.abort_transaction)
 
 
-class Cluster(_Closable[aio.Cluster]):
+class Cluster:
     __doc__ = aio.Cluster.__doc__
+
+    def __init__(self, core: aio.Cluster) -> None:
+        self._core = core
+
+    close = blocking(Closable.close)
+    __enter__ = _enter
+    __exit__ = blocking(Closable.__aexit__)
 
     @property
     def id(self) -> str:

@@ -76,6 +76,14 @@ class Producer:
     def send_group_offsets(self, group: str, offsets: dict[_Partition, int], /) -> Future[None]: ...
 
 
+class BlockingSender:
+    def __init__(self, producer: Producer, /) -> None: ...
+
+    def send(self, topic: str, value: t.Data = None, *, key: t.Data = None, headers: t.Headers | None = None,
+             partition: int | None = None, timestamp_ms: int | None = None) -> Future[t.Delivery]:
+        """Returns a future when the record is in the buffer. That waits up to max.block.ms for room and for the topic's metadata."""
+
+
 class Consumer:
     stop_requested: bool
     def __init__(self, connection: Connection, settings: dict[str, str], topics: Sequence[str], pattern: str | None, /) -> None: ...

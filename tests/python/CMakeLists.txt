@@ -8,9 +8,10 @@ if(NOT TARGET pessoa_python)
   return()
 endif()
 set(path ${CMAKE_BINARY_DIR}/python/package:${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/security)
-foreach(file admin aio groups login process records)
+set(plugins "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1;PYTEST_PLUGINS=pessoa.pytest_plugin") # the package is not installed
+foreach(file admin aio examples groups login plugin process records)
   add_test(NAME python.${file}
-    COMMAND ${Python_EXECUTABLE} -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
+    COMMAND ${Python_EXECUTABLE} -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/python_${file}_test.py)
   set_tests_properties(python.${file} PROPERTIES TIMEOUT 300
-    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1;PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
+    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1;${plugins}")
 endforeach()
