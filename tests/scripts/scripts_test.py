@@ -88,6 +88,7 @@ class Setup(unittest.TestCase):
         self.script = shutil.copy(os.path.join(ROOT, "scripts", "setup"), os.path.join(self.folder.name, "scripts"))
         self.pycapnp = os.path.join(self.folder.name, "third_party", "python", "pycapnp-2.2.4.dist-info")
         os.makedirs(self.pycapnp)
+        os.makedirs(os.path.join(self.folder.name, "third_party", "nanobind", "nanobind-3.1.0.dist-info"))
 
     def tearDown(self):
         self.folder.cleanup()
