@@ -19,6 +19,7 @@ SEES: dict[str, set[str]] = {
     "streams": {"schema", "persistence", "client"},
     "cli": {"schema", "client", "streams", "kafka", "node"},
     "connect": {"schema", "client", "cli"},
+    "python": {"client"},
     "examples": {"client", "streams", "connect", "schema"},
 }
 # Parts of a folder that see less than the whole of it.

@@ -113,7 +113,7 @@ def unordered(tree: Tree, report: Report) -> None:
 # -- files that no target builds ---
 
 # Built by a configuration of their own; for these the list in their CMakeLists.txt is what counts.
-BUILT_ELSEWHERE = ("tests/fuzz/", "tests/install/", "examples/")
+BUILT_ELSEWHERE = ("tests/fuzz/", "tests/install/", "examples/", "python/")
 
 
 def sources_of(unit: str) -> list[str]:
