@@ -30,7 +30,6 @@ nanobind_add_module(pessoa_python NOMINSIZE PROTECT_STACK NB_SUPPRESS_WARNINGS
   native/worker.cpp)
 target_compile_features(pessoa_python PRIVATE cxx_std_20)
 target_link_libraries(pessoa_python PRIVATE pessoa_client)
-target_compile_definitions(pessoa_python PRIVATE NDEBUG) # the assertions in Python's headers, on each record
 set(package ${CMAKE_CURRENT_BINARY_DIR}/package/pessoa)
 set_target_properties(pessoa_python PROPERTIES OUTPUT_NAME _native LIBRARY_OUTPUT_DIRECTORY ${package}
   UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0 BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN/lib")
