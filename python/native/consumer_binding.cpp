@@ -94,7 +94,7 @@ void consumer_binding::interrupt() {
   if (state_->created) state_->handle->stop();
 }
 
-bool consumer_binding::begin(bool loop) {
+bool consumer_binding::begin() {
   worker_.check_process();
   if (!worker_.idle()) return false;
   auto& cursor = state_->cursor;
@@ -103,7 +103,6 @@ bool consumer_binding::begin(bool loop) {
     cursor.next = cursor.confirmed;
   else
     cursor.confirm();
-  cursor.in_loop = loop;
   return true;
 }
 
@@ -132,8 +131,25 @@ nb::object consumer_binding::next_record() {
   worker_.check_process();
   if (!worker_.idle()) return {};
   auto& cursor = state_->cursor;
-  if (cursor.in_loop) cursor.confirm();
-  if (stop_requested || cursor.next == cursor.entries.size()) return {};
+  cursor.confirm();
+  cursor.in_loop = true;
+  return stop_requested ? nb::object{} : take_record();
+}
+
+nb::list consumer_binding::take_batch() {
+  nb::list out;
+  while (worker_.idle()) {
+    state_->cursor.in_loop = false;
+    const auto record = take_record();
+    if (!record.is_valid()) break;
+    out.append(record);
+  }
+  return out;
+}
+
+nb::object consumer_binding::take_record() {
+  auto& cursor = state_->cursor;
+  if (cursor.next == cursor.entries.size()) return {};
   const auto& record = *cursor.entries[cursor.next++];
   // Allocating the headers' tuples can run finalizers, and with them a thread that replaces the batch.
   const auto batch = record.headers.empty() ? nullptr : cursor.batch;
@@ -294,6 +310,7 @@ void bind_consumer(nb::module_& module) {
       .def_rw("stop_requested", &consumer_binding::stop_requested)
       .def("interrupt", &consumer_binding::interrupt)
       .def("begin", &consumer_binding::begin)
+      .def("take_batch", &consumer_binding::take_batch)
       .def("fill", &consumer_binding::fill)
       .def("wait", &consumer_binding::wait)
       .def("ready",

@@ -52,17 +52,20 @@ public:
   void interrupt();
 
   // Begins a loop or a poll. False: the worker is busy.
-  bool begin(bool loop);
-  // Whether next_record() has a record. Never waits.
+  bool begin();
+  // Whether the batch has a record to hand out. Never waits.
   bool fill();
   // Ends when fill() may succeed, or after the timeout.
   future wait(double timeout);
-  // Invalid at the end of the batch.
+  // For a loop: confirms the previous record. Invalid at the end of the batch, and after stop().
   nb::object next_record();
+  // For a poll: the rest of the batch.
+  nb::list take_batch();
 
   bool stop_requested = false;
 
 private:
+  nb::object take_record();
   nb::object make_record(const client::received& record);
 
   worker worker_;

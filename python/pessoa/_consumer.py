@@ -45,9 +45,9 @@ class Consumer(Closable):
             raise ValueError("a timeout is a number of seconds, 0 or more")
         deadline = time.monotonic() + (math.inf if timeout is None else timeout)
         await self._session.waiter.pass_turn()  # a loop of polls that never wait must not starve other tasks
-        await self._begin(loop=False)
+        await self._begin()
         while not self._stopped():
-            if self._native.fill() and (records := list(self._native)):
+            if self._native.fill() and (records := self._native.take_batch()):
                 return records
             remaining = deadline - time.monotonic()
             if remaining <= 0:
@@ -114,17 +114,17 @@ class Consumer(Closable):
         # The client looks the offsets up in the background.
         await self._session.waiter.result(self._native.positions(await self.assignment() if partitions is None else partitions))
 
-    async def _begin(self, loop: bool) -> None:
+    async def _begin(self) -> None:
         if self._closed:
             raise t.Error("shutting_down", "the consumer was closed", "make a new consumer")
-        while not self._native.begin(loop):
+        while not self._native.begin():
             await self.ready()
 
     async def _begin_loop(self, bounded: bool) -> Ends | None:
         """Returns where a bounded loop ends."""
         if bounded and self._in_group:
             raise t.Error("invalid_argument", "a member of a group has no end of its own", "iterate over the consumer, or leave group out")
-        await self._begin(loop=True)
+        await self._begin()
         if not bounded:
             return None
         partitions = await self.assignment()

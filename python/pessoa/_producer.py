@@ -102,10 +102,10 @@ class Producer(Closable):
     async def _enter_transaction(self, consumer: Consumer | None) -> None:
         try:
             await self.begin_transaction()
-        except t.Error:
-            raise
-        except BaseException as interruption:  # the call goes on, and would leave its transaction open
-            await self._roll_back(consumer, interruption)
+        except BaseException as error:
+            # An interrupted call goes on and opens its transaction. A call out of turn must leave the earlier one alone.
+            if not (isinstance(error, t.Error) and error.code == "invalid_transaction_state"):
+                await self._roll_back(consumer, error)
             raise
 
     async def _commit(self, consumer: Consumer | None) -> None:

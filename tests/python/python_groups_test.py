@@ -92,6 +92,15 @@ def test_only_a_committed_transaction_is_visible(cluster, topic):
     assert committed(cluster, topic) == 1
 
 
+def test_a_nested_transaction_is_refused_and_leaves_the_outer_one_open(cluster, topic):
+    producer = cluster.producer(transactional_id=topic)
+    with producer.transaction():
+        producer.send(topic, b"outer")
+        with pytest.raises(pessoa.Error, match="open already"), producer.transaction():
+            pass
+    assert cluster.consumer(topic).poll(PATIENCE)[0].value == b"outer"
+
+
 def test_each_input_is_copied_once_although_transactions_abort(cluster, ten, until):
     output = cluster.admin().create_topic(ten + "-out", 1).name
     producer, consumer = cluster.producer(transactional_id=ten), cluster.consumer(group=ten, auto_commit=False)
