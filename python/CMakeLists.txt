@@ -48,6 +48,9 @@ if(SKBUILD)
   return()
 endif()
 
+# The linter gives each file the macros of all exported commands, and a binding does not compile with nanobind's own.
+set_target_properties(nanobind-static-ps PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
+
 file(MAKE_DIRECTORY ${package})
 file(GLOB modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/pessoa pessoa/*.py pessoa/*.pyi pessoa/py.typed)
 foreach(module IN LISTS modules)
