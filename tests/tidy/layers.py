@@ -21,6 +21,7 @@ SEES: dict[str, set[str]] = {
     "connect": {"schema", "client", "cli"},
     "testkit": {"schema", "actors", "node", "client", "streams", "simulations"},
     "examples": {"client", "streams", "connect", "testkit", "schema"},
+    "python": {"client"},
 }
 # Parts of a folder that see less than the whole of it.
 SEES_LESS = {"kafka/codec/": {"kafka", "schema"}, "node/rpc/": {"schema", "protocol", "api"},
