@@ -45,11 +45,21 @@ pessoa_library(pessoa_cli_base PRECOMPILED pessoa_cli_headers
   PRIVATE_LINK CLI11::CLI11)
 target_compile_definitions(pessoa_cli_base PUBLIC PESSOA_VERSION="${PROJECT_VERSION}")
 
+# What the commands and the HTTP API both report.
+pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
+  SOURCES
+    access/rule_text.cpp
+    event_order.cpp
+    reports/group_progress.cpp
+    reports/partition_choice.cpp
+    reports/seek_plan.cpp
+    reports/state_json.cpp
+  LINK pessoa_cli_base)
+
 pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
   SOURCES
     access/acl.cpp
     access/login_text.cpp
-    access/rule_text.cpp
     access/security.cpp
     access/user.cpp
     backup/backup.cpp
@@ -75,7 +85,6 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     command/command.cpp
     command/completion.cpp
     command/sibling.cpp
-    event_order.cpp
     dev/dev.cpp
     dev/dev_cluster.cpp
     dev/dev_ports.cpp
@@ -111,7 +120,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_move.cpp
     txn/txn.cpp
     version.cpp
-  LINK pessoa_cli_base pessoa_node)
+  LINK pessoa_cli_reports pessoa_node)
 
 add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)

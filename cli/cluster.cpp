@@ -4,6 +4,7 @@
 #include "cli/command/values.hpp"
 #include "cli/connection.hpp"
 #include "cli/json.hpp"
+#include "cli/reports/state_json.hpp"
 
 #include <pessoa/admin.hpp>
 
@@ -19,35 +20,20 @@ struct cluster_options {
   std::optional<std::chrono::milliseconds> timeout;
 };
 
-json text_or_null(const std::string& text) { return text.empty() || text == "off" ? json{} : json(text); }
-
 int info(console& term, const cluster_options& o) {
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
   auto found = cluster->info();
   if (!found) return fail(term, found.error());
-  json nodes = json::array();
   table text{{">node", "state", "rpc", "kafka", "rack", "voter", ">leaders", ">replicas"}};
   for (auto& n : found->nodes) {
-    nodes.push_back({{"id", n.id},
-                     {"state", n.state},
-                     {"rpc", text_or_null(n.rpc)},
-                     {"kafka", text_or_null(n.kafka)},
-                     {"rack", text_or_null(n.rack)},
-                     {"voter", n.voter},
-                     {"leaders", n.leaders},
-                     {"replicas", n.replicas},
-                     {"marks", n.marks}});
     text.row({std::to_string(n.id), n.marks.empty() ? n.state : n.state + "," + join(n.marks, ","), n.rpc,
               n.kafka.empty() ? "off" : n.kafka, n.rack, n.voter ? "yes" : "no", std::to_string(n.leaders),
               std::to_string(n.replicas)});
   }
   bool stale = found->controller < 0;
   if (o.as_json) {
-    term.line(print({{"clusterId", found->cluster_id},
-                     {"controller", found->controller},
-                     {"nodes", nodes},
-                     {"stale", stale}}));
+    term.line(print(cluster_as_json(*found)));
     return exit_ok;
   }
   term.line("cluster     " + found->cluster_id);
@@ -58,16 +44,6 @@ int info(console& term, const cluster_options& o) {
   term.line("");
   term.write(text.text());
   return exit_ok;
-}
-
-std::string as_json(const client::cluster_health& h) {
-  return print({{"healthy", h.healthy},
-                {"reasons", h.reasons},
-                {"nodesDown", h.nodes_down},
-                {"leaderless", h.leaderless},
-                {"underReplicated", h.under_replicated},
-                {"belowWanted", h.below_wanted},
-                {"notes", h.notes}});
 }
 
 std::string as_text(const client::cluster_health& h) {
@@ -133,7 +109,7 @@ int health(console& term, const cluster_options& o) {
   std::string shown;
   while (true) {
     auto now = probe.ask();
-    auto text = o.as_json ? as_json(now) : as_text(now);
+    auto text = o.as_json ? print(health_as_json(now)) : as_text(now);
     bool last = !waits || (o.exit_when_healthy && (now.healthy || clock::now() >= deadline));
     if ((o.watch || last) && text != shown) {
       if (!shown.empty() && !o.as_json) term.line("");

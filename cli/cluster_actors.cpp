@@ -3,6 +3,7 @@
 #include "cli/command/values.hpp"
 #include "cli/connection.hpp"
 #include "cli/json.hpp"
+#include "cli/reports/state_json.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
 
@@ -28,21 +29,6 @@ std::vector<std::string> actor_row(int32_t node, const client::actor_info& actor
   return {std::to_string(node), std::string(2 * static_cast<size_t>(actor.depth), ' ') + actor.role,
           actor.partition ? joined(actor.partition->topic, "/", actor.partition->partition) : "",
           actor.epoch ? std::to_string(*actor.epoch) : "", actor_detail(actor)};
-}
-
-json actor_json(int32_t node, const client::actor_info& actor) {
-  json out{{"node", node}, {"role", actor.role}, {"depth", actor.depth}};
-  if (actor.partition) {
-    out["topic"] = actor.partition->topic;
-    out["partition"] = actor.partition->partition;
-  }
-  if (actor.epoch) out["epoch"] = *actor.epoch;
-  if (actor.other_node) out["otherNode"] = *actor.other_node;
-  if (actor.role == "member") {
-    out["group"] = actor.group;
-    out["count"] = actor.count;
-  }
-  return out;
 }
 
 client::result<std::vector<int32_t>> nodes_to_list(const client::admin& admin, const actors_options& o) {
@@ -71,7 +57,7 @@ int print_actors(console& term, const actors_options& o) {
       continue;
     }
     for (const auto& actor : *actors)
-      o.as_json ? list.push_back(actor_json(node, actor)) : rows.row(actor_row(node, actor));
+      o.as_json ? list.push_back(actor_as_json(node, actor)) : rows.row(actor_row(node, actor));
   }
   term.write(o.as_json ? print({{"actors", list}}) + "\n" : rows.text());
   return exit_ok;

@@ -4,6 +4,7 @@
 #include "cli/connection.hpp"
 #include "cli/event_order.hpp"
 #include "cli/json.hpp"
+#include "cli/reports/state_json.hpp"
 #include "schema/base/joined.hpp"
 
 #include <future>
@@ -82,19 +83,8 @@ void add_readers(node_readers& readers, const client::admin& admin, const client
 }
 
 void print_events(console& term, const std::vector<client::node_event>& events, bool as_json) {
-  auto or_null = [](int32_t number) { return number < 0 ? json{} : json(number); };
   for (auto& e : events)
-    term.line(!as_json ? format_time(timestamp{e.time_ms}) + "  " + e.text
-                       : print({{"time", e.time_ms},
-                                {"index", e.index},
-                                {"recordedBy", e.recorded_by},
-                                {"kind", e.kind},
-                                {"node", e.node},
-                                {"topic", e.topic.empty() ? json{} : json(e.topic)},
-                                {"partition", or_null(e.partition)},
-                                {"epoch", or_null(e.epoch)},
-                                {"records", e.records},
-                                {"text", e.text}}));
+    term.line(!as_json ? format_time(timestamp{e.time_ms}) + "  " + e.text : print(event_as_json(e)));
 }
 
 void watch(console& term, client::cluster& cluster, node_readers& readers, event_order& order,

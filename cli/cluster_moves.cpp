@@ -4,6 +4,7 @@
 #include "cli/command/values.hpp"
 #include "cli/json.hpp"
 #include "cli/operations.hpp"
+#include "cli/reports/state_json.hpp"
 #include "schema/base/joined.hpp"
 
 #include <unistd.h>
@@ -19,31 +20,6 @@ struct moves_options {
   std::optional<uint64_t> rate;
   bool as_json = false, watch = false, pause = false, resume = false;
 };
-
-std::string moves_json(const client::move_report& report) {
-  auto bytes = [](int64_t count) { return count < 0 ? json{} : json(count); };
-  auto text = [](const std::string& words) { return words.empty() ? json{} : json(words); };
-  json moves = json::array(), removals = json::array();
-  for (const auto& move : report.moves)
-    moves.push_back({{"topic", move.at.topic},
-                     {"partition", move.at.partition},
-                     {"replicas", move.replicas},
-                     {"target", move.target},
-                     {"reason", move.reason},
-                     {"waitsFor", text(move.waits_for)},
-                     {"bytesCopied", bytes(move.bytes_copied)},
-                     {"bytesLeft", bytes(move.bytes_left)}});
-  for (const auto& removal : report.removals)
-    removals.push_back(
-        {{"node", removal.node}, {"replicas", removal.replicas}, {"waitsFor", text(removal.waits_for)}});
-  return print({{"settled", report.settled()},
-                {"paused", report.paused},
-                {"bytesPerSecond", report.bytes_per_second},
-                {"total", report.total},
-                {"moves", moves},
-                {"removals", removals}})
-         + "\n";
-}
 
 std::string progress_bar(const client::move_info& move) {
   constexpr int64_t width = 20;
@@ -92,7 +68,8 @@ int watch_moves(console& term, const client::admin& admin, const moves_options& 
   for (;;) {
     auto report = admin.moves();
     if (!report) return fail(term, report.error());
-    auto text = o.as_json ? moves_json(*report) : moves_text(*report, o.watch ? watched_rows_max : SIZE_MAX);
+    auto text = o.as_json ? print(moves_as_json(*report)) + "\n"
+                          : moves_text(*report, o.watch ? watched_rows_max : SIZE_MAX);
     if (text != shown) {
       if (redraws)
         term.write("\x1b[H\x1b[2J");

@@ -3,6 +3,7 @@
 #include "cli/command/table.hpp"
 #include "cli/connection.hpp"
 #include "cli/json.hpp"
+#include "cli/reports/state_json.hpp"
 #include "client/access_control.hpp"
 #include "schema/topic_config.hpp"
 
@@ -79,16 +80,9 @@ int list_rules(console& term, const acl_options& o, const client::access_control
   table text{{"principal", "permission", "operation", "resource", "name", "host"}};
   for (const auto& rule : all->rules) {
     if (!o.user.empty() && rule.principal != principal_named(o.user)) continue;
-    const std::string permission = rule.deny ? "deny" : "allow", operation{name_of(rule.operation)},
-                      resource{name_of(rule.kind)};
-    rows.push_back({{"principal", rule.principal},
-                    {"permission", permission},
-                    {"operation", operation},
-                    {"resource", resource},
-                    {"name", rule.name},
-                    {"prefixed", rule.prefixed},
-                    {"host", rule.host}});
-    text.row({rule.principal, permission, operation, resource, pattern_of(rule), rule.host});
+    rows.push_back(rule_as_json(rule));
+    text.row({rule.principal, rule.deny ? "deny" : "allow", std::string{name_of(rule.operation)},
+              std::string{name_of(rule.kind)}, pattern_of(rule), rule.host});
   }
   term.write(o.as_json ? print(rows) + '\n' : text.text());
   return exit_ok;

@@ -15,4 +15,10 @@ access_rule rule_for(const std::string& user, access_operation operation, resour
 
 std::string pattern_of(const access_rule& rule) { return rule.prefixed ? rule.name + '*' : rule.name; }
 
+access_changed user_removal(const std::string& user, std::vector<access_rule> rules) {
+  std::erase_if(rules,
+                [&user](const access_rule& rule) { return rule.deny || rule.principal != "User:" + user; });
+  return {{{user, user_change::action::remove}}, {}, std::move(rules)};
+}
+
 } // namespace pessoa::cli

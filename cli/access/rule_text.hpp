@@ -12,4 +12,7 @@ access_rule rule_for(const std::string& user, access_operation operation, resour
                      const std::string& pattern);
 std::string pattern_of(const access_rule& rule);
 
+// Deletes the user, and those of `rules` that allow it something. Denials stay: a certificate with this name still logs in.
+access_changed user_removal(const std::string& user, std::vector<access_rule> rules);
+
 } // namespace pessoa::cli

@@ -6,6 +6,7 @@
 #include "cli/command/values.hpp"
 #include "cli/connection.hpp"
 #include "cli/json.hpp"
+#include "cli/reports/state_json.hpp"
 #include "client/access_control.hpp"
 #include "schema/access/scram.hpp"
 
@@ -83,17 +84,14 @@ int alter_user(console& term, const user_options& o, const client::cluster& clus
   return store_user(term, o, cluster, user_change::action::alter);
 }
 
-// Denials stay: a certificate with this name still logs in.
 int delete_user(console& term, const user_options& o, const client::cluster& cluster) {
   const client::access_control control{cluster};
   auto all = control.list();
   if (!all) return fail(term, all.error());
-  std::erase_if(all->rules,
-                [&o](const access_rule& rule) { return rule.deny || rule.principal != "User:" + o.name; });
-  if (const auto done = control.change({{{o.name, user_change::action::remove}}, {}, all->rules}); !done)
-    return fail(term, done.error());
-  term.say("user " + pessoa::quoted(o.name)
-           + " is deleted, with the rules that allowed it something: " + std::to_string(all->rules.size()));
+  const auto removal = user_removal(o.name, all->rules);
+  if (const auto done = control.change(removal); !done) return fail(term, done.error());
+  term.say("user " + pessoa::quoted(o.name) + " is deleted, with the rules that allowed it something: "
+           + std::to_string(removal.removed.size()));
   return exit_ok;
 }
 
@@ -103,11 +101,8 @@ int list_users(console& term, const user_options& o, const client::cluster& clus
   json rows = json::array();
   table text{{"name", "admin", "mechanisms"}};
   for (const auto& user : all->users) {
-    std::vector<std::string> mechanisms;
-    for (const auto digest : scram_digests)
-      if (user.verifiers.at(static_cast<size_t>(digest)).value_or(scram_verifier{}).iterations > 0)
-        mechanisms.emplace_back(scram_mechanism(digest));
-    rows.push_back({{"name", user.name}, {"admin", user.admin == true}, {"mechanisms", mechanisms}});
+    rows.push_back(user_as_json(user));
+    const std::vector<std::string> mechanisms = rows.back()["mechanisms"];
     text.row(
         {user.name, user.admin == true ? "yes" : "no", mechanisms.empty() ? "-" : join(mechanisms, ",")});
   }

@@ -7,18 +7,6 @@
 
 namespace pessoa::cli {
 
-json members_as_json(const client::group_description& group) {
-  json members = json::array();
-  for (auto& member : group.members) {
-    json parts = json::array();
-    for (auto& part : member.assignment)
-      parts.push_back({{"topic", part.topic}, {"partition", part.partition}});
-    members.push_back(
-        {{"id", member.id}, {"clientId", member.client_id}, {"host", member.host}, {"assignment", parts}});
-  }
-  return members;
-}
-
 namespace {
 
 void add_group_id(command app, std::string& target) {
@@ -35,7 +23,7 @@ int list(console& term, const group_options& o) {
   json rows = json::array();
   table text{{"id", "state", "protocol"}};
   for (auto& group : *groups) {
-    rows.push_back({{"id", group.id}, {"state", group.state}, {"protocolType", group.protocol_type}});
+    rows.push_back(group_summary_as_json(group));
     text.row({group.id, group.state, group.protocol_type});
   }
   if (o.as_json)

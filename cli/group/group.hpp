@@ -4,6 +4,8 @@
 #include "cli/connection.hpp"
 #include "cli/json.hpp"
 #include "cli/records/offset_expression.hpp"
+#include "cli/reports/seek_plan.hpp"
+#include "cli/reports/state_json.hpp"
 #include "pessoa/admin.hpp"
 
 #include <string>
@@ -19,10 +21,6 @@ struct group_options {
   std::vector<int64_t> partitions;
   std::vector<std::string> topics;
 };
-
-json members_as_json(const client::group_description& group);
-// Errors: invalid_argument (also for A:B).
-result<place> parse_place_now(const std::string& text);
 
 // Why a group was not changed. Members are in the way of that, which is no wrong use of the command.
 int refuse_change(console& term, const group_options& o, const client::error& why);

@@ -4,6 +4,7 @@
 #include "cli/connection.hpp"
 #include "cli/records/offset_expression.hpp"
 #include "cli/records/record_format.hpp"
+#include "cli/reports/partition_choice.hpp"
 #include "pessoa/consumer.hpp"
 
 #include <optional>
@@ -38,10 +39,6 @@ private:
   bool explain_tombstone_; // the first one that looks like an empty value
 };
 
-// The offset that a place means in this partition now.
-client::result<int64_t> offset_of(const client::consumer& reader, const place& where,
-                                  const client::topic_partition& at, const log_bounds& log);
-
 // The topics, and a reader for them.
 struct opened_topics {
   client::cluster cluster;
@@ -50,10 +47,6 @@ struct opened_topics {
 };
 client::result<opened_topics> open_topics(const client::settings& settings,
                                           const std::vector<std::string>& names);
-std::vector<client::topic_partition> partitions_of(const std::vector<client::topic_info>& topics);
-// These partitions of each topic; all of them if `indexes` is empty. Error: unknown_partition.
-client::result<std::vector<client::topic_partition>>
-select_partitions(const std::vector<client::topic_info>& topics, const std::vector<int64_t>& indexes);
 
 // -p,--partition, which may be repeated.
 void add_partitions(command app, std::vector<int64_t>& target);

@@ -17,26 +17,6 @@ struct application_options {
   bool as_json = false;
 };
 
-json application_as_json(const std::string& id, const streams::application_description& found) {
-  json out{{"application", id},
-           {"state", found.state},
-           {"workers", found.workers},
-           {"stages", json::array()},
-           {"names", json::array()}};
-  for (const auto& stage : found.stages) {
-    auto tasks = json::array();
-    for (const auto& task : stage.tasks)
-      tasks.push_back({{"partition", task.partition},
-                       {"owner", task.owner.empty() ? json{} : json(task.owner)},
-                       {"host", task.owner.empty() ? json{} : json(task.host)},
-                       {"lag", task.lag ? json(*task.lag) : json{}}});
-    out["stages"].push_back({{"inputs", stage.inputs}, {"outputs", stage.outputs}, {"tasks", tasks}});
-  }
-  for (const auto& [name, definition] : found.names)
-    out["names"].push_back({{"name", name}, {"definition", definition}});
-  return out;
-}
-
 std::string application_as_text(const std::string& id, const streams::application_description& found) {
   auto out = id + ": " + std::to_string(found.workers) + (found.workers == 1 ? " worker, " : " workers, ")
              + found.state + "\n";
@@ -80,6 +60,26 @@ int reset_application(console& term, const application_options& o) {
 }
 
 } // namespace
+
+json application_as_json(const std::string& id, const streams::application_description& found) {
+  json out{{"application", id},
+           {"state", found.state},
+           {"workers", found.workers},
+           {"stages", json::array()},
+           {"names", json::array()}};
+  for (const auto& stage : found.stages) {
+    auto tasks = json::array();
+    for (const auto& task : stage.tasks)
+      tasks.push_back({{"partition", task.partition},
+                       {"owner", task.owner.empty() ? json{} : json(task.owner)},
+                       {"host", task.owner.empty() ? json{} : json(task.host)},
+                       {"lag", task.lag ? json(*task.lag) : json{}}});
+    out["stages"].push_back({{"inputs", stage.inputs}, {"outputs", stage.outputs}, {"tasks", tasks}});
+  }
+  for (const auto& [name, definition] : found.names)
+    out["names"].push_back({{"name", name}, {"definition", definition}});
+  return out;
+}
 
 void add_streams_administration(command root, invocation& inv) {
   auto o = std::make_shared<application_options>();

@@ -52,13 +52,6 @@ std::string settings_footer() {
            "Example: -c retention.ms=7d -c segment.bytes=256MiB -c retention.bytes=unlimited";
 }
 
-size_t replicas_of(const client::topic_info& topic) {
-  size_t most = 0;
-  for (auto& partition : topic.partitions)
-    most = std::max(most, partition.replicas.size());
-  return most;
-}
-
 void tell_of_late_syncs(console& term, const client::topic_info& topic) {
   topic_config settings;
   for (auto& [key, value] : topic.config)

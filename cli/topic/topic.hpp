@@ -3,6 +3,7 @@
 
 #include "cli/command/command.hpp"
 #include "cli/connection.hpp"
+#include "cli/reports/state_json.hpp"
 
 #include <map>
 
@@ -23,8 +24,6 @@ void add_topic_config(command app, std::map<std::string, std::string>& target, b
 // The table of settings, for --help.
 std::string settings_footer();
 
-// How many copies each partition has now; more may be wanted than there are nodes.
-size_t replicas_of(const client::topic_info& topic);
 // Says so when the topic's records are acknowledged before they are synced.
 void tell_of_late_syncs(console& term, const client::topic_info& topic);
 

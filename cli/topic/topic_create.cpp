@@ -23,13 +23,6 @@ std::string plural(size_t count, std::string_view what) {
   return fmt::format("{} {}{}", count, what, count == 1 ? "" : "s");
 }
 
-json summary(const client::topic_info& topic) {
-  return {{"name", topic.name},
-          {"id", topic.id},
-          {"partitions", topic.partitions.size()},
-          {"replicas", replicas_of(topic)}};
-}
-
 int create(console& term, const create_options& o) {
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
@@ -43,7 +36,7 @@ int create(console& term, const create_options& o) {
     created = cluster->topic(o.name);
   }
   if (!created) return fail(term, created.error());
-  if (o.as_json) term.line(print(summary(*created)));
+  if (o.as_json) term.line(print(topic_summary_as_json(*created)));
   return exit_ok;
 }
 

@@ -16,28 +16,6 @@ struct describe_options {
   bool as_json = false;
 };
 
-json as_json(const client::topic_description& found) {
-  json partitions = json::array();
-  for (auto& p : found.partitions)
-    partitions.push_back({{"index", p.partition.index},
-                          {"leader", p.partition.leader},
-                          {"epoch", p.partition.epoch},
-                          {"replicas", p.partition.replicas},
-                          {"isr", p.partition.isr},
-                          {"pinned", p.partition.pinned},
-                          {"logStart", p.log_start},
-                          {"highWatermark", p.high_watermark},
-                          {"logEnd", p.log_end}});
-  json config = json::object();
-  for (auto& entry : found.topic.config)
-    config[entry.first] = entry.second;
-  return {{"name", found.topic.name},
-          {"id", found.topic.id},
-          {"config", config},
-          {"wantedReplicas", found.topic.wanted_replicas},
-          {"partitions", partitions}};
-}
-
 void print_table(console& term, const client::topic_description& found) {
   term.line("name      " + found.topic.name);
   term.line("id        " + found.topic.id);
@@ -77,7 +55,7 @@ int describe(console& term, const describe_options& o) {
     term.say("two replicas: while one of the two is down, acknowledged means one disk");
   tell_of_late_syncs(term, found->topic);
   if (o.as_json)
-    term.line(print(as_json(*found)));
+    term.line(print(topic_as_json(*found)));
   else
     print_table(term, *found);
   return exit_ok;

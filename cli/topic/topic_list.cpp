@@ -23,10 +23,7 @@ int list(console& term, const list_options& o) {
   json rows = json::array();
   table text{{"name", ">partitions", ">replicas", "id"}};
   for (auto& topic : *topics) {
-    rows.push_back({{"name", topic.name},
-                    {"id", topic.id},
-                    {"partitions", topic.partitions.size()},
-                    {"replicas", replicas_of(topic)}});
+    rows.push_back(topic_summary_as_json(topic));
     text.row(
         {topic.name, std::to_string(topic.partitions.size()), std::to_string(replicas_of(topic)), topic.id});
   }

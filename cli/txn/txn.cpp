@@ -3,6 +3,7 @@
 #include "cli/command/values.hpp"
 #include "cli/connection.hpp"
 #include "cli/json.hpp"
+#include "cli/reports/state_json.hpp"
 #include "cli/topic/setting_units.hpp"
 #include "pessoa/admin.hpp"
 
@@ -17,15 +18,6 @@ struct txn_options {
   bool yes = false;
   bool as_json = false;
 };
-
-json transaction_as_json(const client::transaction_info& transaction) {
-  return {{"id", transaction.id},
-          {"state", transaction.state},
-          {"producerId", transaction.producer_id},
-          {"producerEpoch", transaction.producer_epoch},
-          {"timeoutMs", transaction.timeout.count()},
-          {"started", transaction.started_ms ? json(*transaction.started_ms) : json{}}};
-}
 
 std::string transaction_table_text(const std::vector<client::transaction_info>& transactions) {
   table text{{"id", "state", "producer", "epoch", "timeout", "open since"}};

@@ -1,4 +1,6 @@
 // pessoa connect status [NAME]
+#include "connect/command/status.hpp"
+
 #include "cli/command/table.hpp"
 #include "cli/command/values.hpp"
 #include "cli/json.hpp"
@@ -117,31 +119,56 @@ result<std::vector<std::string>> connector_names(const client::cluster& cluster)
   return names;
 }
 
-result<void> print_status(cli::console& term, const command_options& o) {
-  PESSOA_TRY(const auto cluster, cli::connect(o.connection, term));
-  PESSOA_TRY(const auto names, o.name.empty() ? connector_names(cluster) : std::vector{o.name});
-  auto all = json::array();
-  std::vector<std::string> texts;
+struct connector_status {
+  json fields;
+  std::string text;
+};
+
+// Of all connectors if `only` is empty.
+result<std::vector<connector_status>> read_statuses(const client::cluster& cluster, const std::string& only) {
+  PESSOA_TRY(const auto names, only.empty() ? connector_names(cluster) : std::vector{only});
+  std::vector<connector_status> all;
   for (const auto& name : names) {
     const auto found = describe_connector(cluster, name);
     const bool is_foreign =
         !found && (found.error().code == ec::invalid_config || found.error().code == ec::not_found);
-    if (is_foreign && o.name.empty()) continue;
+    if (is_foreign && only.empty()) continue;
     if (!found) return found.error();
     PESSOA_TRY(const auto rows, rows_for(cluster, name, *found));
     const auto workers = found->group.members.size();
-    all.push_back(
-        {{"name", name}, {"type", found->state.type}, {"workers", workers}, {"tasks", json::array()}});
-    std::ranges::transform(rows, std::back_inserter(all.back()["tasks"]), row_as_json);
-    texts.push_back(joined(name, " (", found->state.type, "): ", workers,
-                           workers == 1 ? " worker\n" : " workers\n", rows_as_text(rows)));
+    auto& status = all.emplace_back();
+    status.fields = {
+        {"name", name}, {"type", found->state.type}, {"workers", workers}, {"tasks", json::array()}};
+    std::ranges::transform(rows, std::back_inserter(status.fields["tasks"]), row_as_json);
+    status.text = joined(name, " (", found->state.type, "): ", workers,
+                         workers == 1 ? " worker\n" : " workers\n", rows_as_text(rows));
   }
-  if (texts.empty() && !o.as_json) term.say("no connector has run on this cluster");
-  term.write(o.as_json ? cli::print({{"connectors", all}}) + "\n" : cli::join(texts, "\n"));
+  return all;
+}
+
+result<void> print_status(cli::console& term, const command_options& o) {
+  PESSOA_TRY(const auto cluster, cli::connect(o.connection, term));
+  if (o.as_json) {
+    PESSOA_TRY(const auto all, connectors_as_json(cluster, o.name));
+    term.line(cli::print(all));
+    return {};
+  }
+  PESSOA_TRY(const auto all, read_statuses(cluster, o.name));
+  if (all.empty()) term.say("no connector has run on this cluster");
+  for (const auto& status : all)
+    term.write((&status == &all.front() ? "" : "\n") + status.text);
   return {};
 }
 
 } // namespace
+
+result<json> connectors_as_json(const client::cluster& cluster, const std::string& only) {
+  PESSOA_TRY(const auto all, read_statuses(cluster, only));
+  auto list = json::array();
+  for (const auto& status : all)
+    list.push_back(status.fields);
+  return json{{"connectors", list}};
+}
 
 int show_status(cli::console& term, const command_options& o) {
   const auto printed = print_status(term, o);
