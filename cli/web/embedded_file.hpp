@@ -1,0 +1,11 @@
+// The files of pages/, openapi.json and Chart.js, which embed.cmake puts into the program.
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+namespace pessoa::cli::web {
+
+std::optional<std::string_view> embedded_file(std::string_view name);
+
+} // namespace pessoa::cli::web

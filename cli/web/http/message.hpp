@@ -1,0 +1,60 @@
+// HTTP requests and responses as values, and the JSON form of errors.
+#pragma once
+
+#include "pessoa/error.hpp"
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace pessoa::cli::web {
+
+inline constexpr size_t body_bytes_max = 16U << 20U;
+
+struct request {
+  std::string method;
+  std::string path;                              // still percent-encoded
+  std::multimap<std::string, std::string> query; // decoded
+  std::map<std::string, std::string> headers;    // names in lower case
+  std::string body;
+  std::optional<size_t> body_bytes; // as announced; none if the body is chunked
+  bool keep_alive = false;
+  std::string local_address; // that the caller has reached
+  bool encrypted = false;
+  // Set when the caller has gone, so that long work can stop.
+  std::shared_ptr<std::atomic<bool>> cancelled = std::make_shared<std::atomic<bool>>(false);
+
+  [[nodiscard]] std::string header(const std::string& name) const; // empty if there is none
+  [[nodiscard]] std::string media_type() const;                    // of the body, without parameters
+};
+
+// Blocks until the piece is written. False: the caller has gone.
+using body_writer = std::function<bool(std::string piece)>;
+
+struct response {
+  int status = 200;
+  std::string body = {};
+  std::string content_type = "application/json";
+  std::map<std::string, std::string> headers = {};
+  // Instead of `body`; runs on a thread of its own. If it returns false, the caller sees an incomplete body.
+  std::function<bool(const body_writer&)> stream = {};
+};
+
+// With the headers that every response has. A streamed body follows in chunks.
+std::string response_head(const response& of, bool keep_alive);
+
+int http_status_of(ec code);
+// {"error":{"name","message","hint"}}
+response error_response(const client::error& why);
+response error_response(int status, ec code, std::string message, std::string hint);
+
+std::string lower_case(std::string_view text);
+// None if an escape is not %XX.
+std::optional<std::string> percent_decoded(std::string_view text);
+// Keeps empty parts.
+std::vector<std::string> split_at(std::string_view text, char separator);
+
+} // namespace pessoa::cli::web

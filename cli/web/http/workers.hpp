@@ -1,0 +1,40 @@
+// Threads for calls that block: a pool for requests, and one thread for each streamed response. Both are bounded.
+#pragma once
+
+#include <condition_variable>
+#include <deque>
+#include <functional>
+#include <future>
+#include <list>
+#include <mutex>
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace pessoa::cli::web {
+
+class workers {
+public:
+  static constexpr size_t pool_size = 16, streams_max = 32;
+
+  workers();
+  // Drops the jobs that wait, and waits for those that run.
+  ~workers();
+
+  // The limit of connections bounds the queue: each has at most one job.
+  void submit(std::function<void()> job);
+  // False if `streams_max` are running.
+  bool start_stream(std::function<void()> job);
+
+private:
+  void work();
+
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::deque<std::function<void()>> queue_;
+  bool stopping_ = false;
+  std::list<std::future<void>> streams_;
+  std::vector<std::jthread> pool_; // ends first: it starts streams
+};
+
+} // namespace pessoa::cli::web

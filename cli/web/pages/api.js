@@ -1,0 +1,45 @@
+// Calls of /api/v1.
+
+export class ApiError extends Error {
+  constructor(status, {message, hint}) {
+    super(message);
+    Object.assign(this, {status, hint});
+  }
+}
+
+// A template tag that encodes each value as one segment: path`topics/${name}`.
+export const path = (texts, ...values) => String.raw(texts, ...values.map(encodeURIComponent));
+
+// Parameters without a value are left out.
+export function withQuery(base, query = {}) {
+  const text = new URLSearchParams(Object.entries(query).filter(([, value]) => value || value === 0)).toString();
+  return text ? `${base}?${text}` : base;
+}
+
+export const apiUrl = (route, query) => withQuery('api/v1/' + route, query);
+
+// `body` is sent as JSON, unless it is a Blob. Returns the response, or throws an ApiError.
+export async function request(method, route, {query, body, signal} = {}) {
+  const content = body === undefined || body instanceof Blob ? body : new Blob([JSON.stringify(body)], {type: 'application/json'});
+  const response = await fetch(apiUrl(route, query), {method, body: content, signal}).catch(error => {
+    if (signal?.aborted) throw error;
+    throw new ApiError(0, {message: 'The console does not answer', hint: "check that 'pessoa console' is still running"});
+  });
+  if (response.ok) return response;
+  if (response.status === 401 && route !== 'session') dispatchEvent(new Event('login-needed'));
+  const answer = await response.json().catch(() => ({error: {message: `Status ${response.status} from a proxy`}}));
+  throw Object.assign(new ApiError(response.status, answer.error), {answer});
+}
+
+export const send = async (method, route, body, query) => (await request(method, route, {body, query})).json();
+export const get = async (route, query, signal) => (await request('GET', route, {query, signal})).json();
+
+// Yields the objects of a stream of JSON lines, several at a time.
+export async function* jsonLines(response) {
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = '', piece; !(piece = await reader.read()).done;) {
+    const lines = (rest + piece.value).split('\n');
+    rest = lines.pop();
+    yield lines.map(line => JSON.parse(line));
+  }
+}

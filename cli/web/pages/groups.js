@@ -1,0 +1,130 @@
+// Consumer groups: their lag, their members, and a reset of their offsets.
+import {get, path, send} from './api.js';
+import {h, update} from './dom.js';
+import {count, hostName, pessoa, plural, seconds, sum} from './format.js';
+import {lineChart} from './line_chart.js';
+import {pager, skipOf} from './topics.js';
+import {badge, button, card, confirmDeletion, empty, field, formDialog, heading, input, link, live, notice, stat, stats, table, toast} from './widgets.js';
+
+const PAGE_SIZE = 25;
+
+// Both are null while a partition does not answer.
+const totalLag = ({offsets}) => offsets.some(each => each.lag === null) ? null : sum(offsets.map(each => each.lag));
+const oldestLag = ({offsets}) => offsets.some(each => each.lagSeconds === null) ? null : Math.max(0, ...offsets.map(each => each.lagSeconds));
+const topicsOf = ({offsets}) => [...new Set(offsets.map(each => each.topic))];
+
+export function groupsPage(page) {
+  const details = new Map();
+  const change = values => {
+    page.setQuery({...page.query, skip: 0, ...values});
+    list.refresh();
+  };
+  const detail = (group, show) => details.has(group.id) ? show(details.get(group.id)) : '–';
+  const list = live(page.signal, async show => {
+    const {search = ''} = page.query, skip = skipOf(page), {groups} = await get('groups', {}, page.signal);
+    const matching = groups.filter(group => group.id.toLowerCase().includes(search.toLowerCase())), rows = matching.slice(skip, skip + PAGE_SIZE);
+    if (matching.length === 0) {
+      return card(null, null, search ? empty('groups', 'No group matches', 'Try a shorter part of its id.')
+        : empty('groups', 'No consumer groups yet', 'A group appears when its first consumer subscribes.', 'pessoa consume orders -g billing'));
+    }
+    const render = () => card(null, null, table({
+      'Group': group => link(path`groups/${group.id}`, group.id),
+      'State': group => badge(group.state),
+      'Topics': group => detail(group, each => h('div.clip.key', topicsOf(each).join(', '))),
+      '>Members': group => detail(group, each => count(each.members.length)),
+      '>Lag': group => detail(group, each => count(totalLag(each))),
+      '>Behind by': group => detail(group, each => seconds(oldestLag(each))),
+    }, rows), pager(skip, PAGE_SIZE, matching.length, next => change({skip: next})));
+    for (const {id} of rows) {
+      if (!show(render())) break;
+      // A group that was deleted meanwhile must not hide the others.
+      await get(path`groups/${id}`, {}, page.signal).then(group => details.set(id, group), () => details.delete(id));
+    }
+    return render();
+  }, 3000);
+  return [heading('Consumer groups', 'Consumers that share the partitions of their topics'),
+    h('div.toolbar', input('search', {type: 'search', placeholder: 'Filter by id', 'aria-label': 'Filter by id', value: page.query.search,
+      oninput: ({target}) => change({search: target.value})})), list];
+}
+
+// The first submit only previews, and so does the first one after each edit.
+function resetOffsets(id, done) {
+  const preview = h('div.stack');
+  let previewed = false;
+  const changes = offsets => h('div.card.limited', table({
+    'Topic': each => each.topic, '>Partition': each => each.partition, '>Now': each => count(each.old), '>After': each => count(each.new),
+    '>Difference': each => (each.difference > 0 ? '+' : '') + count(each.difference),
+  }, offsets));
+  formDialog({
+    title: 'Reset the offsets', action: 'Preview',
+    fields: [h('div.row', field('To', input('to', {value: 'start', required: true}), 'start, end, an offset, -N, or @-1h'),
+      field('Topic', input('topic', {placeholder: 'all of the group'}))), preview],
+    command: ({to, topic}) => pessoa('group', 'seek', id, '--to', to, topic && ['--topic', topic]),
+    oninput(go) {
+      previewed = false;
+      update(go, 'Preview');
+      update(preview);
+    },
+    async submit({to, topic}, go) {
+      const answer = await send('PUT', path`groups/${id}/offsets`, {to, topics: topic ? [topic] : [], dryRun: !previewed});
+      if (answer.dryRun) {
+        previewed = true;
+        update(go, 'Reset offsets');
+        update(preview, changes(answer.offsets), answer.members > 0 && notice('warn', `The group has ${plural(answer.members, 'member')}`,
+          'Stop them first, or their commits would overwrite the new offsets.'));
+        return false;
+      }
+      toast('The offsets are reset');
+      done();
+    },
+  });
+}
+
+function deleteGroup(id) {
+  confirmDeletion({
+    title: 'Delete the group', name: id, warning: 'This deletes the committed offsets of the group. The records stay.',
+    command: () => pessoa('group', 'delete', id, '--yes'),
+    async submit() {
+      await send('DELETE', path`groups/${id}`);
+      toast(`Group ${id} is deleted`);
+      location.hash = '#/groups';
+    },
+  });
+}
+
+function groupTables(group) {
+  const owners = new Map(group.members.flatMap(member => member.assignment.map(at => [`${at.topic}/${at.partition}`, member.id])));
+  return [
+    card('Partitions', null, group.offsets.length === 0 ? h('p.placeholder', 'The group has committed no offsets.') : table({
+      'Topic': each => link(path`topics/${each.topic}?partition=${each.partition}&offset=${each.committed < 0 ? 'start' : each.committed}`, each.topic),
+      '>Partition': each => each.partition,
+      '>Committed': each => count(each.committed < 0 ? null : each.committed),
+      '>End': each => count(each.logEnd),
+      '>Lag': each => h('b', count(each.lag)),
+      '>Behind by': each => seconds(each.lagSeconds),
+      'Member': each => h('div.clip.key', h('code', owners.get(`${each.topic}/${each.partition}`) ?? '–')),
+    }, group.offsets)),
+    card('Members', null, group.members.length === 0 ? h('p.placeholder', 'No consumer is connected.') : table({
+      'Member': each => h('code', each.id), 'Client': each => each.clientId, 'Host': each => hostName(each.host),
+      '>Partitions': each => each.assignment.length,
+    }, group.members))];
+}
+
+export function groupPage({names: [id], session, signal}) {
+  const chart = lineChart('group ' + id, 'Lag in records', signal), tables = h('div.stack');
+  const summary = live(signal, async () => {
+    const group = await get(path`groups/${id}`, {}, signal);
+    chart.add(totalLag(group));
+    update(tables, groupTables(group));
+    return [stats(
+      stat('Lag', count(totalLag(group)), 'records not yet read'),
+      stat('Behind by', seconds(oldestLag(group)), 'age of the oldest of them'),
+      stat('Members', count(group.members.length), `reading ${plural(topicsOf(group).length, 'topic')}`),
+      stat('State', group.state.replace(/.*Rebalance/, 'Rebalancing'), `epoch ${group.epoch}`)),
+    group.warnings.length > 0 && notice('warn', 'Some partitions do not answer', group.warnings)];
+  }, 1000);
+  return [
+    heading([link('groups', 'Consumer groups'), h('i', ' / '), id], null, !session.readOnly
+      && [button('Delete', () => deleteGroup(id), 'caution'), button('Reset offsets', () => resetOffsets(id, summary.refresh), 'primary')]),
+    summary, card('Lag over time', h('small', 'sampled while this page is open'), chart), tables];
+}

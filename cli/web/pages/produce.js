@@ -1,0 +1,63 @@
+// Dialogs that write records: one that is typed or sent again, or those of a file.
+import {ApiError, path, send} from './api.js';
+import {h} from './dom.js';
+import {count, pessoa, plural, shellWord} from './format.js';
+import {numberOrNothing, parsePairs} from './topics.js';
+import {checkbox, field, formDialog, input, toast} from './widgets.js';
+
+const IMPORT_BYTES_MAX = 16 << 20;
+
+const produceCommand = (topic, record) => `printf '%s\\n' ${shellWord(JSON.stringify(record))} | ${pessoa('produce', topic, '-f', 'json')}`;
+
+async function store(topic, record, done) {
+  const {records: [stored]} = await send('POST', path`topics/${topic}/records`, record);
+  toast(`Stored in partition ${stored.partition} at offset ${stored.offset}`);
+  done();
+}
+
+// The value is sent as a string, so its bytes stay as they were typed.
+const typedRecord = ({key, value, headers, partition, tombstone}) => ({
+  key: key || undefined, value: tombstone ? null : value, partition: numberOrNothing(partition),
+  headers: headers.trim() ? parsePairs(headers).map(pair => ({key: pair[0], value: pair[1]})) : undefined,
+});
+
+export function produceRecord(topic, done) {
+  formDialog({
+    title: 'Produce a record', action: 'Produce',
+    fields: [
+      h('div.row', field('Key', input('key', {placeholder: 'none'})), field('Partition', input('partition', {type: 'number', min: 0, placeholder: 'by key'}))),
+      field('Value', h('textarea', {name: 'value', rows: 6, spellcheck: 'false'})),
+      checkbox('tombstone', 'No value: a tombstone'),
+      field('Headers', h('textarea', {name: 'headers', rows: 2, placeholder: 'name=value'}), 'One on each line'),
+    ],
+    command: values => produceCommand(topic, typedRecord(values)),
+    submit: values => store(topic, typedRecord(values), done),
+  });
+}
+
+export function resendRecord({topic, partition, offset, key, value, headers}, done) {
+  formDialog({
+    title: 'Send the record again', action: 'Send',
+    fields: [h('p', 'The copy has the same key, value and headers, byte for byte, and a new timestamp.'),
+      field('To the topic', input('target', {value: topic, required: true}))],
+    command: ({target}) => `${pessoa('consume', topic, '-p', partition, '-o', `${offset}:${offset + 1}`, '-f', 'json')} | ${pessoa('produce', target, '-f', 'json')}`,
+    submit: ({target}) => store(target, {key, value, headers, partition: target === topic ? partition : undefined}, done),
+  });
+}
+
+export function importRecords(topic, done) {
+  formDialog({
+    title: 'Import records', action: 'Import',
+    fields: field('File', input('file', {type: 'file', required: true}), 'JSON lines such as {"key":"42","value":"paid"}, as Export writes them; up to 16 MiB'),
+    command: ({file}) => pessoa('produce', topic, '-f', 'json', file?.name || 'FILE'),
+    async submit({file}) {
+      if (file.size > IMPORT_BYTES_MAX) throw new ApiError(413, {message: 'The file exceeds 16 MiB', hint: 'use the command above'});
+      const {acknowledged} = await send('POST', path`topics/${topic}/records`, new Blob([file], {type: 'application/x-ndjson'})).catch(error => {
+        if (error.answer?.acknowledged) error.message = `Only ${count(error.answer.acknowledged)} records were stored: ${error.message}`;
+        throw error;
+      });
+      toast(`Imported ${plural(acknowledged, 'record')}`);
+      done();
+    },
+  });
+}

@@ -1,0 +1,160 @@
+// The records of a topic: seek, search and tail.
+import {ApiError, apiUrl, get, jsonLines, path, request} from './api.js';
+import {h, update} from './dom.js';
+import {bytes, count, dateTime, pessoa, plural} from './format.js';
+import {inline, showRecord} from './record.js';
+import {button, card, commandLine, empty, field, input, loading, problem, select, table, valuesOf} from './widgets.js';
+
+const ROWS_STEP = 100, ROWS_MAX = 1000, PREVIEW_BYTES = 4096, TAIL_INTERVAL_MS = 500;
+
+const newestFirst = (a, b) => b.timestamp - a.timestamp || b.offset - a.offset;
+
+// One reading of the topic. It calls `changed` whenever there is something new to show.
+class Reading {
+  rows = [];
+  scannedRecords = 0;
+  scannedBytes = 0;
+  remaining = 0;
+  state = 'reading'; // or 'tailing', 'paused' (there is more), 'cancelled', 'done', 'failed'
+
+  constructor(route, query, pageSignal, changed) {
+    Object.assign(this, {route, query: {...query, preview: PREVIEW_BYTES}, pageSignal, changed});
+  }
+
+  cancel() {
+    this.stopper?.abort();
+  }
+
+  async run(state, work) {
+    this.stopper = new AbortController();
+    const signal = AbortSignal.any([this.stopper.signal, this.pageSignal]);
+    this.state = state;
+    this.changed();
+    try {
+      this.state = await work(signal);
+    } catch (error) {
+      this.state = signal.aborted ? 'cancelled' : 'failed';
+      this.error = error instanceof ApiError ? error : {message: 'The connection to the console has ended'};
+    }
+    this.changed();
+  }
+
+  // Each request is short and returns a cursor, so a search can stop and go on at any time.
+  read(wanted, order) {
+    return this.run('reading', async signal => {
+      for (let found = 0; found < wanted;) {
+        const answer = await get(this.route, {...this.query, cursor: this.cursor, limit: wanted - found}, signal);
+        found += answer.records.length;
+        const all = [...this.rows, ...answer.records];
+        this.rows = order ? all.sort(order).slice(0, ROWS_MAX) : all.slice(-ROWS_MAX);
+        this.scannedRecords += answer.scannedRecords;
+        this.scannedBytes += answer.scannedBytes;
+        this.remaining = answer.remaining;
+        this.cursor = answer.cursor;
+        if (answer.done) return 'done';
+        this.changed();
+      }
+      return 'paused';
+    });
+  }
+
+  async tail() {
+    const timer = setInterval(this.changed, TAIL_INTERVAL_MS);
+    await this.run('tailing', async signal => {
+      for await (const records of jsonLines(await request('GET', this.route, {query: {...this.query, follow: true}, signal}))) {
+        const failure = records.find(line => line.error);
+        if (failure) throw new ApiError(200, failure.error);
+        this.rows = [...records.reverse(), ...this.rows].slice(0, ROWS_MAX);
+      }
+      return 'done';
+    });
+    clearInterval(timer);
+  }
+}
+
+function filterForm({offset, partition, key, contains, header}, partitionCount, actions) {
+  const partitions = Array.from({length: partitionCount}, (_, index) => index);
+  return h('form.filters',
+    field('From', input('offset', {value: offset, placeholder: 'newest', list: 'offsets', title: 'start, an offset, -N from the end, @TIME, or FROM:TO'})),
+    h('datalist', {id: 'offsets'}, Object.entries({'start': 'the oldest records', '-10': 'the last ten of each partition', '@-1h': 'an hour ago',
+      '100:200': 'a range of offsets'}).map(([value, label]) => h('option', {value, label}))),
+    field('Partition', select('partition', [['', 'All'], ...partitions], partition)),
+    field('Key', input('key', {value: key, placeholder: 'exact'})),
+    field('Contains', input('contains', {value: contains, placeholder: 'in key or value'})),
+    field('Header', input('header', {value: header, placeholder: 'name=value'})),
+    h('div.actions', actions));
+}
+
+function statusText({state, rows, scannedRecords, scannedBytes, remaining}, searches, newest) {
+  if (state === 'tailing') return [h('span.pulse'), `Live, ${plural(rows.length, 'record')}`];
+  const searched = searches && scannedRecords > 0 ? ` in ${count(scannedRecords)} searched (${bytes(scannedBytes)})` : '';
+  return [state === 'reading' && h('progress', {value: scannedRecords, max: scannedRecords + remaining || 1, 'aria-label': 'Progress'}),
+    `${state === 'cancelled' ? 'Stopped: ' : ''}${plural(rows.length, 'record')}${searched}`,
+    newest && rows.length > 0 && h('small', 'the newest of each partition')];
+}
+
+function noRecords(reading, topic, isFiltered) {
+  if (reading.state === 'reading') return loading();
+  if (reading.state === 'failed') return null;
+  if (reading.state === 'tailing') return empty('topics', 'Waiting for records', 'They appear here as they are written.');
+  if (reading.state === 'cancelled') return empty('topics', 'Nothing found so far', 'Reading was stopped before the end.');
+  return isFiltered ? empty('topics', 'No record matches', 'Change the filters, or begin earlier.')
+    : empty('topics', 'No records yet', 'Write the first one with Produce, or from a terminal.', `echo hello | ${pessoa('produce', topic)}`);
+}
+
+// The element's refresh() reads again.
+export function recordsTab(page, topic) {
+  const route = path`topics/${topic.name}/records`, results = h('div.stack');
+  const form = filterForm(page.query, topic.partitions.length, [h('button.primary', 'Search'), button('Tail', () => begin({tail: true}))]);
+  let reading, newestWanted = ROWS_STEP;
+
+  const recordTable = rows => table({
+    'Time': record => button(dateTime(record.timestamp), null, 'link', {'aria-label': `Open partition ${record.partition}, offset ${record.offset}`}),
+    '>Partition': record => record.partition,
+    '>Offset': record => record.offset,
+    'Key': record => h('div.clip.key', inline(record.key)),
+    'Value': record => h('div.clip.value', inline(record.value)),
+    '>Size': record => bytes(record.valueBytes),
+  }, rows, record => ({class: 'clickable', onclick: () => showRecord(page, record, box.refresh)}));
+
+  const hasOlder = rows => topic.partitions.some(({index, logStart}) => rows.findLast(record => record.partition === index)?.offset > logStart);
+
+  function render(filters, {searches, newest, tail}) {
+    const {state, rows} = reading, busy = state === 'reading' || state === 'tailing';
+    const canGoOn = newest ? newestWanted < ROWS_MAX && hasOlder(rows) : !tail && (state === 'paused' || state === 'cancelled');
+    const exportLink = (label, format) => h('a.button.small.quiet', {href: apiUrl(route, {...filters, offset: page.query.offset, format}), download: true,
+      title: 'All records that match the filters'}, label);
+    const showMore = () => {
+      if (!newest) return reading.read(ROWS_STEP);
+      newestWanted = Math.min(ROWS_MAX, newestWanted * 4);
+      begin({});
+    };
+    update(results, h('div', state === 'failed' && problem(reading.error)),
+      card(statusText(reading, searches, newest), [busy && button(tail ? 'Stop' : 'Cancel', () => reading.cancel(), 'small'),
+        exportLink('Export JSON', 'jsonl'), exportLink('Export CSV', 'csv')],
+      rows.length ? h('div.records', recordTable(rows)) : noRecords(reading, topic.name, searches || page.query.offset),
+      !busy && canGoOn && h('footer.pager', button(state === 'cancelled' ? 'Continue' : 'More', showMore, 'small'))),
+      commandLine(searches ? `curl '${location.origin}/${apiUrl(route, {...filters, follow: tail})}'`
+        : pessoa('consume', topic.name, '-o', filters.offset, filters.partition && ['-p', filters.partition], !tail && '-e', '-f', 'json')));
+  }
+
+  function begin({tail}) {
+    reading?.cancel();
+    const values = valuesOf(form), searches = Boolean(values.key || values.contains || values.header);
+    const newest = !values.offset && !searches && !tail;
+    const perPartition = Math.ceil(newestWanted / (values.partition ? 1 : topic.partitions.length));
+    const filters = {...values, offset: tail ? 'end' : newest ? `-${perPartition}` : values.offset || 'start'};
+    page.setQuery({...values, tail});
+    const current = reading = new Reading(route, filters, page.signal, () => current === reading && render(filters, {searches, newest, tail}));
+    tail ? current.tail() : newest ? current.read(ROWS_MAX + topic.partitions.length, newestFirst) : current.read(ROWS_STEP);
+  }
+
+  form.onsubmit = event => {
+    event.preventDefault();
+    begin({});
+  };
+  const box = h('div.stack', form, results);
+  box.refresh = () => reading.state === 'tailing' || begin({});
+  begin({tail: page.query.tail === 'true'});
+  return box;
+}

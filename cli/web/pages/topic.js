@@ -1,0 +1,121 @@
+// One topic: its records, partitions and settings.
+import {get, path, send} from './api.js';
+import {h} from './dom.js';
+import {bytes, count, pessoa, sum} from './format.js';
+import {importRecords, produceRecord} from './produce.js';
+import {recordsTab} from './records.js';
+import {numberOrNothing, pager, skipOf} from './topics.js';
+import {badge, button, card, confirmDeletion, field, formDialog, heading, input, link, live, stat, stats, table, toast} from './widgets.js';
+
+const PAGE_SIZE = 100;
+
+function deleteTopic(name) {
+  confirmDeletion({
+    title: 'Delete the topic', name, warning: 'This deletes the topic and all its records. It cannot be undone.',
+    command: () => pessoa('topic', 'delete', name, '--yes'),
+    async submit() {
+      await send('DELETE', path`topics/${name}`);
+      toast(`Topic ${name} is deleted`);
+      location.hash = '#/topics';
+    },
+  });
+}
+
+function purgeTopic(name, done) {
+  const route = path`topics/${name}/records`;
+  confirmDeletion({
+    title: 'Delete records', name, warning: 'This deletes the older records of every partition. The topic and its settings stay.',
+    fields: field('Before', input('before', {value: 'end', required: true}), 'end for all records, an offset, or a time such as @-1h'),
+    command: ({before}) => `curl -X DELETE '${location.origin}/api/v1/${route}?${new URLSearchParams({before})}'`,
+    async submit({before}) {
+      await send('DELETE', route, undefined, {before});
+      toast('The records are deleted');
+      done();
+    },
+  });
+}
+
+function resizeTopic(topic, done) {
+  formDialog({
+    title: 'Resize the topic', action: 'Apply',
+    fields: h('div.row',
+      field('Partitions', input('partitions', {type: 'number', min: topic.partitions.length, placeholder: topic.partitions.length}),
+        'With more partitions, some keys move'),
+      field('Replicas', input('replicas', {type: 'number', min: 1, placeholder: topic.wantedReplicas}), 'They are copied in the background')),
+    command: ({partitions, replicas}) => pessoa('topic', 'alter', topic.name, partitions && ['-p', partitions], replicas && ['-r', replicas]),
+    submit: ({partitions, replicas}) =>
+      send('PATCH', path`topics/${topic.name}`, {partitions: numberOrNothing(partitions), replicas: numberOrNothing(replicas)}).then(done),
+  });
+}
+
+function editSetting(name, setting, done) {
+  formDialog({
+    title: setting.name, action: 'Save',
+    fields: [h('p', setting.about), field('Value', input('value', {value: setting.value}), 'Leave it empty to restore the default')],
+    command: ({value}) => pessoa('topic', 'alter', name, '-c', `${setting.name}=${value}`),
+    submit: ({value}) => send('PATCH', path`topics/${name}`, {config: {[setting.name]: value}}).then(done),
+  });
+}
+
+const known = number => number < 0 ? null : number;
+
+function partitionsTab(page, topic, refresh) {
+  const skip = skipOf(page);
+  const goTo = next => {
+    page.setQuery({skip: next});
+    refresh();
+  };
+  return card('Partitions', !page.session.readOnly && button('Resize', () => resizeTopic(topic, refresh), 'small'), table({
+    'Partition': p => link(path`topics/${topic.name}?partition=${p.index}`, p.index),
+    'Leader': p => p.leader < 0 ? badge('none', 'bad') : `Node ${p.leader}`,
+    'Replicas': p => [p.replicas.map(id => p.isr.includes(id) ? badge(String(id), 'good') : badge(`${id} out of sync`, 'warn')), p.pinned && badge('pinned')],
+    '>Epoch': p => count(known(p.epoch)),
+    '>Start': p => count(known(p.logStart)),
+    '>High watermark': p => count(known(p.highWatermark)),
+    '>Size': p => bytes(p.logStart < 0 ? null : p.bytes),
+  }, topic.partitions.slice(skip, skip + PAGE_SIZE)), topic.partitions.length > PAGE_SIZE && pager(skip, PAGE_SIZE, topic.partitions.length, goTo));
+}
+
+function settingsTab(page, topic, refresh) {
+  const writable = !page.session.readOnly;
+  return [
+    card('Settings', null, table({
+      'Setting': setting => [h('code', setting.name), h('small.block', setting.about)],
+      'Value': setting => [h('code', setting.value), setting.isSet && badge('set', 'info')],
+      '>': setting => writable && button('Edit', () => editSetting(topic.name, setting, refresh), 'quiet.small', {'aria-label': `Edit ${setting.name}`}),
+    }, topic.settings)),
+    writable && card('Delete', [button('Delete records', () => purgeTopic(topic.name, refresh), 'caution'),
+      button('Delete topic', () => deleteTopic(topic.name), 'caution')])];
+}
+
+function topicStats({partitions, wantedReplicas, settings}) {
+  const setting = name => settings.find(each => each.name === name)?.value;
+  const complete = partitions.every(p => p.logStart >= 0), lagging = partitions.filter(p => p.isr.length < p.replicas.length).length;
+  return stats(
+    stat('Records', count(complete ? sum(partitions.map(p => p.highWatermark - p.logStart)) : null), 'counted by offsets'),
+    stat('Size', bytes(complete ? sum(partitions.map(p => p.bytes)) : null), 'of one replica'),
+    stat('Partitions', count(partitions.length), lagging ? `${lagging} under-replicated` : `replication factor ${wantedReplicas}`, lagging ? 'warn' : ''),
+    stat('Retention', setting('retention.ms'), `policy: ${setting('cleanup.policy')}`));
+}
+
+export function topicPage(page) {
+  const name = page.names[0], tab = ['partitions', 'settings'].includes(page.names[1]) ? page.names[1] : 'records';
+  const details = {partitions: partitionsTab, settings: settingsTab}[tab];
+  const tabs = () => h('nav.tabs', {'aria-label': 'Parts of the topic'}, ['Records', 'Partitions', 'Settings'].map(title =>
+    h('a', {href: path`#/topics/${name}/${title.toLowerCase()}`, 'aria-current': title.toLowerCase() === tab && 'page'}, title)));
+  const holder = h('div');
+  let records;
+  const summary = live(page.signal, async () => {
+    const topic = await get(path`topics/${name}`, {}, page.signal);
+    if (!details && !records) holder.append(records = recordsTab(page, topic));
+    return [topicStats(topic), tabs(), details?.(page, topic, summary.refresh)];
+  }, 3000);
+  const produced = () => {
+    summary.refresh();
+    records?.refresh();
+  };
+  return [
+    heading([link('topics', 'Topics'), h('i', ' / '), name], null, !page.session.readOnly
+      && [button('Import', () => importRecords(name, produced)), button('Produce', () => produceRecord(name, produced), 'primary')]),
+    summary, holder];
+}

@@ -1,0 +1,155 @@
+// The parts that all pages are made of.
+import {h, svg, update} from './dom.js';
+
+const ICONS = {
+  overview: 'M3 12h4l3-8 4 16 3-8h4',
+  topics: 'M4 6h16M4 12h11M4 18h6',
+  groups: 'M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7zM2.5 20a6.5 6.5 0 0 1 13 0M16 4.5a3.5 3.5 0 0 1 0 6.5M18.5 15a6.5 6.5 0 0 1 3 5',
+  transactions: 'M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM8 12.5l3 3 5-6',
+  streams: 'M3 6h4c5 0 4 6 9 6h5M3 18h4c5 0 4-6 9-6M18 9l3 3-3 3',
+  connectors: 'M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4',
+  failover: 'M13 3L5 14h6l-1 7 8-11h-6z',
+  actors: 'M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4',
+  moves: 'M4 8h15M15 4l4 4-4 4M20 16H5M9 12l-4 4 4 4',
+  access: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4',
+  api: 'M8 7l-5 5 5 5M16 7l5 5-5 5',
+  theme: 'M20 14A8 8 0 1 1 10 4a6.5 6.5 0 0 0 10 10z',
+  logout: 'M10 4H5v16h5M10 12h11M17 8l4 4-4 4',
+};
+
+export const icon = name => svg('svg.icon', {viewBox: '0 0 24 24', 'aria-hidden': 'true'}, svg('path', {d: ICONS[name]}));
+export const link = (route, ...content) => h('a', {href: '#/' + route}, content);
+export const button = (label, onclick, style = '', attributes = {}) => h('button.' + style, {type: 'button', onclick, ...attributes}, label);
+
+const TONES = {
+  good: ['up', 'healthy', 'stable', 'running', 'completecommit', 'allow', 'in sync', 'passed'],
+  bad: ['down', 'fenced', 'blocked', 'unhealthy', 'deny', 'lost', 'full', 'diverged', 'unreachable', 'failed'],
+  warn: ['paused', 'retrying', 'starting', 'preparingrebalance', 'completingrebalance', 'prepareabort', 'preparecommit', 'low', 'verifying'],
+  info: ['ongoing', 'controller', 'administrator'],
+};
+
+export function badge(text, tone = Object.keys(TONES).find(name => TONES[name].includes(text.toLowerCase())) ?? '') {
+  return h('span.badge.' + tone, text);
+}
+
+export const heading = (title, about, ...actions) =>
+  h('header.heading', h('div', h('h1', {tabindex: -1}, title), about && h('p', about)), h('div.actions', actions));
+
+export const card = (title, extra, ...content) =>
+  h('section.card', title && h('header', h('h2', title), h('div.actions', extra)), content);
+
+export const stat = (label, value, note, tone = '') => h('div.stat.' + tone, h('span', label), h('strong', value), h('small', note));
+export const stats = (...tiles) => h('div.stats', tiles);
+
+// `columns` maps a title to the function that makes a row's cell. A title that begins with '>' is aligned to the right.
+export function table(columns, rows, rowAttributes = () => ({})) {
+  const all = Object.entries(columns).map(([title, cell]) => ({title: title.replace(/^>/, ''), style: title[0] === '>' ? '.number' : '', cell}));
+  return h('div.scroll', h('table',
+    h('thead', h('tr', all.map(({title, style}) => h('th' + style, {scope: 'col'}, title)))),
+    h('tbody', rows.map(row => h('tr', rowAttributes(row), all.map(({style, cell}) => h('td' + style, cell(row))))))));
+}
+
+export function toast(text, tone = '') {
+  const note = h('div.toast.' + tone, text);
+  document.getElementById('toasts').append(note);
+  setTimeout(() => note.remove(), tone ? 8000 : 4000);
+}
+
+// Without TLS a browser offers no clipboard beyond loopback.
+export const copyButton = text => navigator.clipboard != null && button('Copy', () =>
+  navigator.clipboard.writeText(text).then(() => toast('Copied'), () => toast('The browser refused to copy', 'bad')), 'quiet.small');
+
+export const commandLine = text => h('div.command', h('code', text), copyButton(text));
+
+export const empty = (symbol, title, text, command) => h('div.empty', icon(symbol), h('h3', title), h('p', text), command && commandLine(command));
+export const loading = () => h('div.loading', {role: 'status', 'aria-label': 'Loading'}, h('i'), h('i'), h('i'));
+export const notice = (tone, title, ...lines) =>
+  h('div.notice.' + tone, {role: tone === 'bad' ? 'alert' : null}, h('strong', title), lines.flat().map(line => h('p', line)));
+export const problem = error => notice('bad', error.message, error.hint ? [error.hint] : []);
+
+export const field = (label, control, help) => h('label.field', h('span', label), control, help && h('small', help));
+export const input = (name, attributes = {}) => h('input', {name, autocomplete: 'off', spellcheck: 'false', ...attributes});
+export const checkbox = (name, label, attributes = {}) => h('label.check', input(name, {type: 'checkbox', ...attributes}), label);
+// `options` are values, or pairs of value and label.
+export const select = (name, options, chosen) => h('select', {name}, options.map(option => {
+  const [value, label = value] = [option].flat();
+  return h('option', {value, selected: String(value) === chosen}, label);
+}));
+export const valuesOf = form => Object.fromEntries(new FormData(form));
+
+export function openDialog(title, style, ...content) {
+  const close = button('✕', () => dialog.close(), 'quiet.small', {'aria-label': 'Close'});
+  const dialog = h('dialog.' + style, {'aria-label': title, onclose: () => dialog.remove()}, h('header', h('h2', title), close), content);
+  document.body.append(dialog);
+  dialog.showModal();
+  dialog.querySelector('input, textarea, select')?.focus();
+  return dialog;
+}
+
+// A form that shows its command as it is filled in. It stays open if `submit` throws, or returns false.
+export function formDialog({title, fields, action, danger, command, submit, oninput, style = ''}) {
+  const outcome = h('div'), shown = h('div');
+  const go = h(danger ? 'button.danger' : 'button.primary', action);
+  const form = h('form', fields, shown, outcome, h('footer', button('Cancel', () => dialog.close()), go));
+  const showCommand = () => update(shown, command && commandLine(command(valuesOf(form))));
+  form.oninput = () => {
+    showCommand();
+    oninput?.(go);
+  };
+  form.onsubmit = async event => {
+    event.preventDefault();
+    if (go.ariaBusy) return;
+    go.ariaBusy = 'true';
+    update(outcome);
+    try {
+      if (await submit(valuesOf(form), go) !== false) dialog.close();
+    } catch (error) {
+      update(outcome, problem(error));
+    }
+    go.ariaBusy = null;
+  };
+  showCommand();
+  const dialog = openDialog(title, style, form);
+}
+
+// The user has to type the name.
+export function confirmDeletion({title, name, warning, fields = [], command, submit}) {
+  const typed = input('confirmation', {required: true});
+  typed.oninput = () => typed.setCustomValidity(typed.value === name ? '' : 'This is not the name');
+  formDialog({title, action: 'Delete', danger: true, command, submit,
+    fields: [h('p', warning), fields, field(['Type ', h('code', name), ' to confirm'], typed)]});
+}
+
+const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
+
+// An element that shows what `load` returns, again every `interval` ms while its page is open and visible. After an
+// error the last content stays below the message. Its refresh() loads at once.
+export function live(signal, load, interval = 2000) {
+  const message = h('div'), content = h('div.stack', loading());
+  const box = h('div.live', message, content);
+  let newest = 0;
+  box.refresh = async () => {
+    const turn = ++newest;
+    // For a partial result. False: a newer load has begun.
+    const show = result => {
+      if (turn === newest) update(content, result);
+      return turn === newest;
+    };
+    try {
+      show(await load(show));
+      update(message);
+    } catch (error) {
+      if (signal.aborted) return;
+      if (error.status === undefined) reportError(error); // a bug, not an answer
+      if (content.querySelector('.loading') || error.status === 404) update(content);
+      update(message, problem(error));
+    }
+  };
+  (async () => {
+    for (let first = true; !signal.aborted; first = false) {
+      if (first || !document.hidden) await box.refresh();
+      await sleep(interval);
+    }
+  })();
+  return box;
+}
