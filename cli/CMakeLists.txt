@@ -80,6 +80,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     cluster_moves.cpp
     cluster_verify.cpp
     connect.cpp
+    console.cpp
     node.cpp
     operations.cpp
     command/command.cpp
@@ -146,3 +147,5 @@ pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
 add_executable(pessoa-streams streams/main.cpp)
 target_link_libraries(pessoa-streams PRIVATE -Wl,--as-needed pessoa_cli_streams)
 set_target_properties(pessoa-streams PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
+add_subdirectory(web)

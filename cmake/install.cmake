@@ -5,7 +5,7 @@
 include(CMakePackageConfigHelpers)
 
 if(TARGET pessoa)
-  install(TARGETS pessoa pessoa-streams RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT command)
+  install(TARGETS pessoa pessoa-streams pessoa-console RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT command)
   install(TARGETS pessoa-connect RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT connect)
 endif()
 

@@ -17,6 +17,7 @@ void add_commands(command root, invocation& inv) {
   add_security(root, inv);
   add_streams(root, inv);
   add_connect(root, inv);
+  add_console(root, inv);
   add_cluster(root, inv);
   add_node(root, inv);
   add_backup(root, inv);

@@ -35,6 +35,7 @@ void add_cluster_moves(command parent, invocation& inv);
 void add_cluster_verify(command parent, invocation& inv);
 void add_completion(command root, invocation& inv);
 void add_connect(command root, invocation& inv);
+void add_console(command root, invocation& inv);
 void add_consume(command parent, invocation& inv);
 void add_dev(command root, invocation& inv);
 void add_group(command root, invocation& inv);

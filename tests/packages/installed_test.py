@@ -114,6 +114,10 @@ class Installed(unittest.TestCase):
         self.assertIn('\ndata = "/var/lib/pessoa"\n', settings)
         self.assertIn('\n#kafka-listen = "127.0.0.1:9092"\n', settings)
 
+    def test_the_console_and_the_dashboard_are_installed(self) -> None:
+        self.assertIn("--public-url", self.at.ok("pessoa", "console", "--help"))
+        self.assertIn("pessoa_cluster_healthy", self.at.ok("cat", "/usr/share/pessoa/grafana/pessoa.json"))
+
     def test_streams_run(self) -> None:
         self.ready()
         self.assertEqual(self.at.ok("pessoa", "streams", "run", "try", "--from", "first", "--value", "upper(value)", "-e"), "RECORD\n")

@@ -24,16 +24,19 @@ SEES: dict[str, set[str]] = {
 # Parts of a folder that see less than the whole of it.
 SEES_LESS = {"kafka/codec/": {"kafka", "schema"}, "node/rpc/": {"schema", "protocol", "api"},
              "streams/core/": {"schema", "client"}, "connect/runtime/": {"schema", "client"}}
+# Parts that see more: the console is a program of its own, which reports on connectors too.
+SEES_MORE = {"cli/web/": "connect"}
 # The front and the protocols above it. They reach actors only through api/front.hpp.
 WITHOUT_CAF = ("api/", "kafka/", "node/kafka/", "node/rpc/")
 SEES_ALL = {"simulations", "tests", "bench"}
 
 LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), "leveldb": ("leveldb/",),
-             "re2": ("re2/",), "sqlite": ("sqlite3.h",), "libpq": ("libpq-fe.h",), "curl": ("curl/",)}
+             "re2": ("re2/",), "sqlite": ("sqlite3.h",), "libpq": ("libpq-fe.h",), "curl": ("curl/",), "boost": ("boost/",)}
 
 # Libraries that a single source wraps; no other file includes them.
 WRAPPED_BY = {"re2": "protocol/group/topic_pattern.cpp", "sqlite": "cli/worker/record_query.cpp",
-              "libpq": "connect/connectors/postgres/pg_connection.cpp", "curl": "connect/connectors/http/http_client.cpp"}
+              "libpq": "connect/connectors/postgres/pg_connection.cpp", "curl": "connect/connectors/http/http_client.cpp",
+              "boost": "cli/web/http/request_parser.cpp"}
 
 # Libraries a folder's files do not include themselves.
 NOT_DIRECTLY = {
@@ -110,6 +113,8 @@ def layers(tree: Tree, report: Report) -> None:
         target = path.split("/")[0]
         count[(file.folder, target)] += 1
         if file.folder == target or file.folder in SEES_ALL:
+            continue
+        if any(file.path.startswith(part) and target == seen for part, seen in SEES_MORE.items()):
             continue
         if file.folder not in SEES:
             report(file.path, include.line, f"{file.folder or 'the root'} has no row in the layer table")
