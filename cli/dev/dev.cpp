@@ -6,6 +6,7 @@
 #include "cli/command/table.hpp"
 #include "cli/command/values.hpp"
 #include "cli/connection.hpp"
+#include "cli/console.hpp"
 #include "cli/dev/dev_cluster.hpp"
 #include "cli/dev/dev_ports.hpp"
 
@@ -29,6 +30,7 @@ struct dev_options {
   int64_t id = 0;
   bool purge = false;
   bool secure = false;
+  bool with_console = false;
   bool as_json = false;
 };
 
@@ -226,6 +228,11 @@ int up(console& term, const dev_options& o) {
   announce_dev(term, cluster);
   show(term, cluster, o.as_json);
   if (!o.as_json) next_steps(term, cluster);
+  if (o.with_console) {
+    const auto url = start_dev_console(cluster.name, cluster.directory);
+    if (!url) return term.fail(url.error());
+    term.say("the console is at " + *url);
+  }
   return exit_ok;
 }
 
@@ -242,6 +249,7 @@ int down(console& term, const dev_options& o) {
   if (!cluster) return term.fail(cluster.error());
   announce_dev(term, *cluster);
   cluster_lock lock{cluster->directory};
+  stop_dev_console(cluster->directory);
   ask_to_stop(cluster->nodes); // all at once: the last one could not settle anything alone
   for (auto& node : cluster->nodes) {
     if (auto stopped = stop_node(node); stopped) continue;
@@ -422,6 +430,7 @@ void add_dev(command root, invocation& inv) {
       "Minimum number of nodes (1; existing nodes are kept)");
   start.add_text("--dir", o->directory, "Directory for its data (~/.local/share/pessoa/NAME)");
   start.add_flag("--secure", o->secure, "With TLS, login and access rules; its profile is an administrator");
+  start.add_flag("--console", o->with_console, "Also start the web console, until 'dev down'");
   verb("status", "The nodes and their addresses", status);
   add_node_verb(app, inv, "kill", "SIGKILL; returns when the process is gone", do_kill);
   add_node_verb(app, inv, "pause", "SIGSTOP", do_pause);
