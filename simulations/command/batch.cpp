@@ -6,6 +6,7 @@
 #include "simulations/command/lists.hpp"
 #include "simulations/command/report.hpp"
 #include "simulations/command/shrink.hpp"
+#include "simulations/command/story_page.hpp"
 #include "simulations/plants/plants.hpp"
 #include "simulations/world/streams.hpp"
 
@@ -20,6 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <fstream>
 #include <memory>
@@ -91,12 +93,22 @@ void on_crash(int number) {
   std::raise(number);
 }
 
-void write_timeline(const batch_options& options, const outcome& out, board& shared) {
-  std::ofstream file{options.timeline_file};
-  file << as_timeline(scenario_of(options, out.seed), out) << std::flush;
+std::string as_shell_word(const std::string& text) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::strchr("_-+=:,./@", c) != nullptr;
+  };
+  if (std::ranges::all_of(text, is_plain)) return text;
+  std::string word = "'";
+  for (const char c : text)
+    word += c == '\'' ? R"('\'')" : std::string{c};
+  return word + '\'';
+}
+
+void write_report(const std::string& path, const std::string& text, board& shared) {
+  std::ofstream file{path};
+  file << text << std::flush;
   if (file) return;
-  write_whole(2, "pessoa simulate: " + options.timeline_file + " cannot be written: " + std::strerror(errno)
-                     + "\n");
+  write_whole(2, "pessoa simulate: " + path + " cannot be written: " + std::strerror(errno) + "\n");
   shared.broken = true;
 }
 
@@ -119,7 +131,9 @@ void run_one(const batch_options& options, uint64_t seed, board& shared) {
   // Of many seeds, only the first explains why it is idle.
   if (out.verdict != verdict::idle || options.story.whole || seed == options.first)
     write_whole(2, story(out, replay, options.story));
-  if (!options.timeline_file.empty()) write_timeline(options, out, shared);
+  if (!options.timeline_file.empty())
+    write_report(options.timeline_file, as_timeline(scenario_of(options, seed), out), shared);
+  if (!options.html_file.empty()) write_report(options.html_file, story_page(out, replay), shared);
   if (out.verdict == verdict::failed) {
     ++shared.failed;
     write_whole(2, "\n");
@@ -197,7 +211,7 @@ judged judge_seed(const batch_options& options, uint64_t seed) {
 
 std::string replay_command(const batch_options& options, uint64_t seed) {
   auto out = "pessoa simulate --seed " + std::to_string(seed);
-  if (!options.scenario_argument.empty()) out += " --scenario " + options.scenario_argument;
+  if (!options.scenario_argument.empty()) out += " --scenario " + as_shell_word(options.scenario_argument);
   if (!options.plant.empty()) out += " --plant " + options.plant;
   return out;
 }

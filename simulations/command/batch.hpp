@@ -19,6 +19,7 @@ struct batch_options {
   bool stop_at_first = false;
   story_options story;
   std::string timeline_file; // gets the faults of the one seed as a scenario; empty: none
+  std::string html_file;     // gets its story as a page; empty: none
 };
 
 struct batch_result {

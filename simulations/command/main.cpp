@@ -123,6 +123,7 @@ int main(int argc, char** argv) {
   app.add_flag("--example", example, "Print a commented scenario file");
   app.add_option("--timeline", options.timeline_file,
                  "Write the faults of one seed to this file, as a scenario to edit");
+  app.add_option("--html", options.html_file, "Write one seed to this file, as a page with its timeline");
   app.add_option("--plant", plant, "Switch on a planted bug: --list bugs");
   app.add_option("--jobs", options.jobs, "Processes side by side")->check(CLI::Range(1, 256));
   app.add_flag("--stop-at-first", options.stop_at_first, "End with the first seed that fails");
@@ -130,6 +131,8 @@ int main(int argc, char** argv) {
                  "A..B: the first of these seeds that finds each planted bug, as a table");
   app.add_option("--shrink", shrink_text, "Make this failing seed's run smaller");
   app.add_option("--list", list, "scenarios, bugs, probes, checkers or faults, as JSON");
+  for (const auto* other : {"--example", "--find-plants", "--shrink", "--list"})
+    app.get_option("--html")->excludes(other);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {
@@ -168,8 +171,8 @@ int main(int argc, char** argv) {
       return usage("'" + plants_text + "' is no range of seeds: --find-plants 1..500");
     return show_found(options);
   }
-  const bool one_is_enough =
-      options.story.whole || !options.timeline_file.empty() || (options.what && options.what->timeline);
+  const bool one_is_enough = options.story.whole || !options.timeline_file.empty()
+                             || !options.html_file.empty() || (options.what && options.what->timeline);
   if (seeds_text.empty()) seeds_text = one_is_enough ? "1" : "1..20";
   auto text = !seed_text.empty() ? seed_text : seeds_text;
   if (!read_seeds(text, options.first, options.last) || (!seed_text.empty() && options.first != options.last))
@@ -178,6 +181,7 @@ int main(int argc, char** argv) {
   const bool one_seed = options.first == options.last;
   if (!options.timeline_file.empty() && !one_seed)
     return usage("--timeline takes the faults of one seed: --seed 7");
+  if (!options.html_file.empty() && !one_seed) return usage("--html shows one seed: --seed 7");
   if (story->count() == 0) options.story.whole = one_seed && ::isatty(2) != 0;
   options.story.probes = probes && one_seed;
   return run(options, probes);
