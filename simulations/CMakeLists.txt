@@ -117,6 +117,11 @@ add_custom_command(
   VERBATIM)
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
+# `--html` draws with the console's style and timeline.
+set(pages ${PROJECT_SOURCE_DIR}/cli/web/pages)
+pessoa_embed_files(page_files pessoa::sim ${pages}/style.css ${pages}/dom.js ${pages}/format.js ${pages}/widgets.js ${pages}/timeline.js
+  ${CMAKE_CURRENT_SOURCE_DIR}/command/story_page.js)
+pessoa_library(pessoa_sim_page_files SOURCES ${page_files})
 pessoa_library(pessoa_sim_command
   SOURCES
     ${built_in}
@@ -127,9 +132,10 @@ pessoa_library(pessoa_sim_command
     command/probes.cpp
     command/report.cpp
     command/shrink.cpp
+    command/story_page.cpp
     command/story_text.cpp
     run/scenario.cpp
-  LINK pessoa_sim_world nlohmann_json::nlohmann_json fmt::fmt)
+  LINK pessoa_sim_world pessoa_sim_page_files nlohmann_json::nlohmann_json fmt::fmt)
 add_executable(pessoa-sim command/main.cpp command/memory.cpp)
 target_link_libraries(pessoa-sim PRIVATE pessoa_sim_command CLI11::CLI11)
 set_target_properties(pessoa-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
