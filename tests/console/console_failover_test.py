@@ -1,0 +1,104 @@
+"""`pessoa dev up --console`: the buttons, the sample load, the timeline and the supervision tree."""
+import re
+import shutil
+import unittest
+from pathlib import Path
+from unittest import mock
+
+from browser import Browser
+from console_api_test import assert_documented
+from console_world import Console, ConsoleWorld
+from world import BINARY
+
+LOAD = "topics/console-sample-load"
+# Stands in for the command of a cluster that can cut links, and notes what it is asked.
+CUTTING_COMMAND = """#!/bin/sh
+case "$1 $2 $3" in
+  "console "*) shift; exec "$0-console" "$@" ;;
+  "dev fault --help") echo "Usage: pessoa dev fault" ;;
+  "dev status "*) echo '{"faults":true,"nodes":[{"id":1,"state":"up"}]}' ;;
+  *) printf '[%s]' "$@" >>"$0.log" ;;
+esac
+"""
+
+
+class Failover(ConsoleWorld):
+    def dev_up(self, nodes):
+        self.addCleanup(self.run_command, "dev", "down", "--purge")
+        return Console(re.search(r"the console is at (\S+)", self.ok("dev", "up", "-n", nodes, "--console").err.decode())[1])
+
+    def test_a_killed_leader_gets_a_successor_and_no_record_is_lost(self):
+        api = self.dev_up("3")
+        self.ok("cluster", "health", "-e")
+        browser = Browser(self, api.url)
+        browser.visit("failover")
+        browser.click("Start load")
+        browser.wait(lambda: browser.figure("Acknowledged") not in ("–", "0"), "an acknowledgement")
+        leader = api.get(LOAD)["partitions"][0]["leader"]
+        browser.click("Kill", f"Node {leader}")
+        browser.see(f"Node {leader} was lost")
+        browser.see("first write after")
+        for step in "link down", "fenced", "elected", "first ack":
+            browser.see(step, ".lanes")
+        self.assertRegex(browser.text(".lanes .delay"), r"\+\d+ ms")
+
+        browser.click("Supervision tree")
+        browser.see(f"Node {leader}\ndown")
+        browser.wait(lambda: re.search(r"console-sample-load/0\s+leader\s+epoch [1-9]", browser.text(".tree")), "the successor")
+        browser.click("Overview")
+        browser.see("The cluster is unhealthy")
+
+        browser.click("Failover")
+        browser.click("Start", f"Node {leader}")
+        browser.see("in sync", ".lanes")
+        browser.click("Pause", f"Node {leader}")
+        browser.click("Resume", f"Node {leader}")
+        browser.click("Stop and verify")
+        browser.see("all were read again")
+        stored = len(self.ok("consume", "console-sample-load", "-e").out.split())
+        self.assertEqual([browser.figure(label) for label in ("Acknowledged", "Lost", "Doubled")], [f"{stored:,}", "0", "0"])
+
+    def test_the_counters_see_a_loss_and_a_duplicate(self):
+        api = self.dev_up("1")
+        api.call("POST", "dev/load")
+        self.until(lambda: api.get("dev")["load"]["read"] > 30)
+        api.call("POST", LOAD + "/records", api.get(LOAD + "/records?partition=1&limit=1")["records"][0])
+        self.until(lambda: api.get("dev")["load"]["doubled"] == 1)
+        api.call("DELETE", LOAD + "/records?partition=0&before=2")
+        api.call("DELETE", "dev/load")
+        self.until(lambda: api.get("dev")["load"]["state"] == "stopped")
+        load = api.get("dev")["load"]
+        self.assertEqual((load["lost"], load["doubled"], load["error"]), (2, 1, None))
+
+    def test_the_routes_take_only_node_ids_and_only_for_the_cluster_of_the_profile(self):
+        api = self.dev_up("1")
+        assert_documented(self, api, with_dev=True)
+        self.assertFalse(api.get("dev")["canCut"])
+        for route, pattern in ("--help/kill", "node id"), ("1%3Bid/kill", "node id"), ("1/down", "no action"), ("9/kill", "node 9"):
+            self.refused(api.request("POST", "dev/nodes/" + route), 400, pattern)
+        published = self.start_console("--public-url", "https://console.invalid", "--insecure")
+        self.refused(published.request("POST", "dev/nodes/1/kill"), 404, "nothing at")
+        self.start()
+        other = self.start_console()
+        self.assertFalse(other.get("session")["dev"])
+        self.refused(other.request("POST", "dev/nodes/1/kill"), 404, "another cluster")
+        self.assertEqual(api.get("dev")["nodes"][0]["state"], "up")
+        self.ok("dev", "down")
+        self.assertRaises(ConnectionRefusedError, api.socket)
+
+    def test_a_cut_is_one_command_with_the_node_as_one_argument(self):
+        self.dev_up("1")
+        command = Path(self.path("pessoa"))
+        command.write_text(CUTTING_COMMAND)
+        command.chmod(0o700)
+        shutil.copy(BINARY + "-console", self.root)
+        with mock.patch("console_world.BINARY", str(command)):
+            api = self.start_console()
+        self.assertTrue(api.call("POST", "dev/nodes/1/cut")["canCut"])
+        api.call("POST", "dev/heal")
+        self.assertEqual(command.with_suffix(".log").read_text(),
+                         "[dev][fault][cut_off][node 1][--for][20s][--name=dev][dev][heal][--name=dev]")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,93 @@
+"""The console of a secured cluster. It is started with the secret, which it must never lend."""
+import base64
+import ssl
+import unittest
+
+from browser import Browser
+from console_world import MARKUP, ConsoleWorld
+from secured_world import SecuredWorld
+
+
+def basic(name, password=None):
+    return {"Authorization": "Basic " + base64.b64encode(f"{name}:{password or 'password-of-' + name}".encode()).decode()}
+
+
+class Login(ConsoleWorld, SecuredWorld):
+    def setUp(self):
+        super().setUp()
+        self.node()
+        self.user("ana", "--admin")
+        for topic in "orders", "payroll":
+            self.ok("produce", topic, "--create", stdin=b"confidential\n")
+
+    def test_nothing_is_served_without_a_login(self):
+        api = self.start_console()
+        for route in api.get("routes")["routes"]:
+            if not route["path"].endswith(("/session", "/routes")):
+                self.refused(api.request(route["method"], route["path"]), 401, "secured")
+        for headers in basic("ana", "wrong"), basic("nobody"), {"Authorization": "Bearer guess"}, {"Authorization": "Basic !"}:
+            self.assertEqual(api.request("GET", "topics", headers=headers).status, 401)
+
+    def test_the_cluster_decides_what_each_user_sees(self):
+        api, ana = self.start_console(), basic("ana")
+        bob = basic("bob", api.call("POST", "users", {"name": "bob"}, ana)["password"])
+        rule = api.call("POST", "acls", {"principal": "bob", "operation": "describe", "resource": "topic", "name": "ord",
+                                         "prefixed": True}, ana)
+        self.assertEqual(api.get("acls", ana)["acls"], self.ok("acl", "list", "--output", "json").json())
+        self.assertEqual(api.get("topics", ana)["total"], 2)
+        self.assertEqual([topic["name"] for topic in api.get("topics", bob)["topics"]], ["orders"])
+        for method, route, body in (("GET", "topics/orders/records", None), ("POST", "topics/orders/records", {"value": "a"}),
+                                    ("DELETE", "topics/orders", None), ("GET", "users", None),
+                                    ("POST", "users", {"name": "eve", "admin": True})):
+            self.refused(api.request(method, route, body, bob), 403, "bob")
+        api.call("POST", "acls", {**rule, "operation": "read"}, ana)
+        self.assertEqual(api.get("topics/orders/records", bob)["records"][0]["value"], "confidential")
+        api.call("DELETE", "acls", rule, ana)
+        self.refused(api.request("DELETE", "acls", rule, ana), 404, "no rule")
+        api.call("DELETE", "users/bob", None, ana)
+        self.assertEqual(api.get("acls", ana)["acls"], [])
+        self.until(lambda: api.request("GET", "topics/orders/records", None, bob).status == 401, "the deleted user to be logged out")
+
+    def test_cookies_and_tokens_last_until_the_logout(self):
+        certificate, key = self.certificate("console", "/CN=console")
+        trust = ssl.create_default_context(cafile=certificate)
+        trust.check_hostname = False
+        api = self.start_console("--tls-cert", certificate, "--tls-key", key, tls=trust)
+        login = {"user": "ana", "password": "password-of-ana"}
+        cookie, *attributes = api.request("POST", "session", login).headers["Set-Cookie"].split("; ")
+        self.assertLessEqual({"HttpOnly", "SameSite=Strict", "Secure"}, set(attributes))
+        token = api.call("POST", "session", {**login, "bearer": True})["token"]
+        for headers in {"Cookie": "other=1; " + cookie}, {"Authorization": "Bearer " + token}:
+            self.assertEqual(api.get("session", headers)["user"], "ana")
+            api.call("DELETE", "session", None, headers)
+            self.refused(api.request("GET", "topics", None, headers), 401, "expired")
+        api.tls = None
+        self.refused(api.request("GET", "topics", None, basic("ana")), 400, "TLS")
+        self.fails(2, "without TLS", "console", "--listen", "127.0.0.1:0", "--public-url", "http://console.invalid")
+
+    def test_an_administrator_manages_users_and_rules_in_the_browser(self):
+        browser = Browser(self, self.start_console().url)
+        browser.visit("access")
+        browser.fill(user="ana", password="wrong\n")
+        browser.see("password is wrong")
+        browser.fill(password="password-of-ana\n")
+        browser.click("Create user")
+        browser.fill(name="bob\n")
+        password = browser.find(".secret code").text
+        browser.click("✕")
+        for name, operation in ("orders", "describe"), (MARKUP, "read"):
+            browser.click("Add rule")
+            browser.fill(principal="bob", operation=operation, resource="group" if name == MARKUP else "topic", name=name + "\n")
+            browser.dialog_closes()
+            browser.see(name, "td")
+        browser.click("Log out ana")
+        browser.fill(user="bob", password=password + "\n")
+        browser.click("Topics")
+        browser.click("orders")
+        browser.see("bob", ".notice.bad")
+        self.assertEqual(browser.figure("Records"), "1")
+        self.assertNotIn("confidential", browser.text())
+
+
+if __name__ == "__main__":
+    unittest.main()
