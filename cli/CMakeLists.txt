@@ -77,12 +77,22 @@ pessoa_library(pessoa_cli_dev PRECOMPILED pessoa_cli_headers
   LINK pessoa_cli_base
   PRIVATE_LINK pessoa_kafka_codec pessoa_node_settings pessoa_wire)
 
+# What the commands and the HTTP API both report.
+pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
+  SOURCES
+    access/rule_text.cpp
+    event_order.cpp
+    reports/group_progress.cpp
+    reports/partition_choice.cpp
+    reports/seek_plan.cpp
+    reports/state_json.cpp
+  LINK pessoa_cli_base)
+
 pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
   SOURCES
     access/acl.cpp
     access/login_text.cpp
     access/quota.cpp
-    access/rule_text.cpp
     access/security.cpp
     access/security_mode.cpp
     access/user.cpp
@@ -104,12 +114,12 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     cluster_moves.cpp
     cluster_verify.cpp
     connect.cpp
+    console.cpp
     node.cpp
     operations.cpp
     command/command.cpp
     command/completion.cpp
     command/sibling.cpp
-    event_order.cpp
     group/group.cpp
     group/group_describe.cpp
     group/group_seek.cpp
@@ -140,7 +150,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_move.cpp
     txn/txn.cpp
     version.cpp
-  LINK pessoa_cli_base pessoa_cli_dev pessoa_node)
+  LINK pessoa_cli_reports pessoa_cli_dev pessoa_node)
 
 add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)
@@ -167,3 +177,5 @@ pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
 add_executable(pessoa-streams streams/main.cpp)
 target_link_libraries(pessoa-streams PRIVATE -Wl,--as-needed pessoa_cli_streams)
 set_target_properties(pessoa-streams PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
+add_subdirectory(web)

@@ -6,6 +6,7 @@
 #include "cli/command/table.hpp"
 #include "cli/command/values.hpp"
 #include "cli/connection.hpp"
+#include "cli/console.hpp"
 #include "cli/dev/cluster_lock.hpp"
 #include "cli/dev/dev_ports.hpp"
 #include "cli/dev/guardian/control_socket.hpp"
@@ -30,6 +31,7 @@ struct dev_options {
   bool purge = false;
   bool secure = false;
   bool with_faults = false;
+  bool with_console = false;
   bool as_json = false;
 };
 
@@ -243,6 +245,11 @@ int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
   announce_dev(term, cluster);
   show(term, cluster, o.as_json);
   if (!o.as_json && !cluster.temporary) next_steps(term, cluster);
+  if (o.with_console) {
+    const auto url = start_dev_console(cluster.name, cluster.directory);
+    if (!url) return term.fail(url.error());
+    term.say("the console is at " + *url);
+  }
   return exit_ok;
 }
 
@@ -264,6 +271,7 @@ int down(console& term, const dev_options& o, const chosen_cluster& chosen) {
   (void)ask_guardian(cluster->control_socket(), {{"command", "release"}}); // it may have none
   cluster_lock lock{cluster->directory};
   if (auto now = chosen.load()) cluster = now;
+  stop_dev_console(cluster->directory);
   ask_to_stop(cluster->nodes); // all at once: the last one could not settle anything alone
   for (auto& node : cluster->nodes) {
     if (auto stopped = stop_node(node); stopped) continue;
@@ -471,6 +479,7 @@ void add_dev(command root, invocation& inv) {
       "Minimum number of nodes (1; existing nodes are kept)");
   start.add_text("--dir", o->directory, "Directory for its data (~/.local/share/pessoa/NAME)");
   start.add_flag("--secure", o->secure, "With TLS, login and access rules; its profile is an administrator");
+  start.add_flag("--console", o->with_console, "Also start the web console, until 'dev down'");
   start.add_flag("--faults", o->with_faults, "Allow faults of links and disks too ('pessoa dev fault')");
   verb("status", "The nodes, their addresses, and the faults in force", status);
   add_node_verb(app, inv, "kill", "SIGKILL; returns when the process is gone", do_kill);
