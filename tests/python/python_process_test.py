@@ -113,6 +113,19 @@ def test_a_program_that_forgets_to_close_loses_nothing(bootstrap, cluster, topic
     assert cluster.consumer(topic).poll(PATIENCE)[0].value == b"last"
 
 
+def test_a_member_that_is_not_closed_commits_and_leaves_at_exit(bootstrap, cluster, ten, program):
+    process = program("""
+        import sys, pessoa
+        consumer = pessoa.connect(sys.argv[1]).consumer(sys.argv[2], group=sys.argv[2], settings={"auto.commit.interval.ms": 600_000})
+        for record in consumer:
+            if record.offset == 4:
+                sys.exit()
+        """, bootstrap, ten)
+    assert process.communicate(timeout=PATIENCE) == ("", "")
+    group = cluster.admin().describe_group(ten)
+    assert (group.members, group.offsets) == ([], {(ten, 0): 4})
+
+
 def test_the_interpreter_ends_while_daemon_threads_wait(bootstrap, topic, program, silent):
     process = program("""
         import sys, threading, time, pessoa
