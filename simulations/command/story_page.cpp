@@ -32,7 +32,7 @@ nlohmann::ordered_json page_events(const outcome& of) {
   for (const auto& line : of.story) {
     if (line.at < of.load_began) continue;
     const auto text = line.event && line.text.empty() ? describe(*line.event, line.recorded_by) : line.text;
-    events.push_back({{"time", static_cast<double>((line.at - of.load_began) / microsecond) / 1000},
+    events.push_back({{"time", static_cast<double>(line.at - of.load_began) / millisecond},
                       {"kind", line.event      ? to_string(line.event->kind)
                                : line.is_fault ? "fault"
                                                : "note"},

@@ -62,6 +62,8 @@ class Api(ConsoleWorld):
         records = self.api.get("topics/orders/records")["records"]
         self.assertEqual([(record["key"], record["value"]) for record in records],
                          [("a", '{"id": 9223372036854775807}'), ({"base64": "/w=="}, None), ("raw", {"base64": "AP8K"})])
+        for large in 'a€"\n'.encode() * 40_000, bytes(range(256)) * 1001:  # a stream writes these in pieces
+            self.api.call("POST", "topics/orders/records?partition=1&key=" + quote(',"value":'), large, RAW)
         self.assertEqual(self.api.request("GET", "topics/orders/records?format=jsonl").body,
                          self.ok("consume", "orders", "-e", "-f", "json").out)
 

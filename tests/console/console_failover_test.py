@@ -7,6 +7,7 @@ from unittest import mock
 
 from browser import Browser
 from console_api_test import assert_documented
+from console_login_test import basic
 from console_world import Console, ConsoleWorld
 from world import BINARY
 
@@ -23,9 +24,9 @@ esac
 
 
 class Failover(ConsoleWorld):
-    def dev_up(self, nodes):
+    def dev_up(self, nodes, *flags):
         self.addCleanup(self.run_command, "dev", "down", "--purge")
-        return Console(re.search(r"the console is at (\S+)", self.ok("dev", "up", "-n", nodes, "--console").err.decode())[1])
+        return Console(re.search(r"the console is at (\S+)", self.ok("dev", "up", "-n", nodes, "--console", *flags).err.decode())[1])
 
     def test_a_killed_leader_gets_a_successor_and_no_record_is_lost(self):
         api = self.dev_up("3")
@@ -85,6 +86,17 @@ class Failover(ConsoleWorld):
         self.assertEqual(api.get("dev")["nodes"][0]["state"], "up")
         self.ok("dev", "down")
         self.assertRaises(ConnectionRefusedError, api.socket)
+
+    def test_on_a_secured_cluster_only_an_administrator_may_kill(self):
+        api = self.dev_up("1", "--secure")
+
+        def user(name, *flags):
+            return basic(name, self.ok("user", "create", name, *flags).out.decode().split("sasl.password=")[1].strip())
+        ana, bob = user("ana", "--admin"), user("bob", "--produce", "*")
+        self.refused(api.request("POST", "dev/nodes/1/kill"), 401, "secured")
+        self.refused(api.request("POST", "dev/nodes/1/kill", None, bob), 403, "bob may not")
+        self.assertEqual(api.call("POST", "dev/nodes/1/kill", None, ana)["nodes"][0]["state"], "down")
+        self.assertEqual(api.call("POST", "dev/nodes/1/start", None, ana)["nodes"][0]["state"], "up")
 
     def test_a_cut_is_one_command_with_the_node_as_one_argument(self):
         self.dev_up("1")

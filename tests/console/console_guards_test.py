@@ -115,6 +115,7 @@ class Guards(ConsoleWorld):
             self.until(follow_and_leave, "a free thread")
 
     def test_large_values_stalled_followers_and_searches_stay_within_the_budget(self):
+        self.ok("produce", "orders", stdin=(b"\x01" * 1_000_000 + b"\n") * 8)  # six times as large in JSON
         body = [{"value": "v" * 900_000}] * 17
         with ThreadPoolExecutor(6) as pool:
             list(pool.map(lambda _: self.api.call("POST", "topics/orders/records", body), range(6)))
@@ -126,6 +127,7 @@ class Guards(ConsoleWorld):
             for page in pool.map(lambda _: self.api.get("topics/orders/records?contains=absent"), range(16)):
                 self.assertFalse(page["done"])
                 self.assertLess(page["scannedBytes"], 66 << 20)
+            self.assertIn(200, list(pool.map(lambda _: self.api.request("GET", "topics/orders/records").status, range(16))))
         self.assert_within_memory(self.api)
         stalled[0].close()
         self.until(lambda: self.api.request("GET", follow + "&limit=1").status == 200, "a closed follower to free its thread")

@@ -71,6 +71,16 @@ class Showcase(ConsoleWorld):
                        check=True, capture_output=True)
         browser.driver.get(Path(self.path("run.html")).as_uri())
         shoot("simulation")
+        self.ok("dev", "up", "--name", "secured", "--secure")
+        self.addCleanup(self.run_command, "dev", "down", "--name", "secured", "--purge")
+        self.ok("user", "create", "billing", "--consume", "pay*", "--group", "billing")
+        settings = self.ok("user", "create", "ana", "--admin").out.decode()
+        browser.url = self.start_console().url
+        browser.visit("access")
+        shoot("login")
+        browser.fill(user="ana", password=settings.split("sasl.password=")[1])
+        browser.see("Rules")
+        shoot("users")
 
     def test_screenshots(self):
         self.addCleanup(self.run_command, "dev", "down", "--purge")
@@ -78,12 +88,13 @@ class Showcase(ConsoleWorld):
         self.fill_cluster()
         browser = Browser(self, self.start_console().url)
         browser.prefer("light")
+        browser.resize(1520, 756)
         self.fail_over(browser)
         if folder := os.environ.get("PESSOA_SCREENSHOTS"):
             Path(folder).mkdir(parents=True, exist_ok=True)
             self.every_page(browser, Path(folder))
         else:
-            browser.resize(1360, 740)
+            browser.find("h1").click()  # takes the pointer off the buttons
             browser.driver.save_screenshot(str(ROOT / "docs/images/console.png"))
 
 

@@ -64,6 +64,9 @@ size_t size_of(const client::received& record) {
 
 reply read_page(record_scan& scan, const read_options& options, const request& from) {
   const auto deadline = scan_clock::now() + search_time_max;
+  // In JSON a record can take six times its size. So a large one ends its page, and such pages take turns.
+  static std::mutex large_records;
+  std::unique_lock large_record_turn{large_records, std::defer_lock};
   std::string body = "{\"records\":[";
   int64_t found = 0, scanned = 0;
   size_t scanned_bytes = 0;
@@ -76,7 +79,9 @@ reply read_page(record_scan& scan, const read_options& options, const request& f
     scanned_bytes += size_of(*record);
     if (!options.filter.matches(*record)) continue;
     if (found++ > 0) body += ',';
+    if (size_of(*record) > page_bytes_max / 4 && !options.preview_bytes) large_record_turn.lock();
     append_record_line(body, *record, options.preview_bytes);
+    if (large_record_turn) break;
   }
   const json progress{{"cursor", scan.cursor()},
                       {"done", scan.is_done()},
@@ -87,12 +92,18 @@ reply read_page(record_scan& scan, const read_options& options, const request& f
   return response{200, std::move(body)};
 }
 
-void append_streamed(std::string& out, const client::received& record, const read_options& options,
-                     const record_scan& scan) {
-  if (options.format == "csv") return append_csv_row(out, record);
+// A large record is written at once, behind what `out` has. False: the caller has gone.
+bool append_streamed(std::string& out, const client::received& record, const read_options& options,
+                     const record_scan& scan, const body_writer& write) {
   if (options.format == "events") out += "id: " + scan.cursor() + "\ndata: ";
-  append_record_line(out, record, options.preview_bytes);
+  if (options.format == "csv")
+    append_csv_row(out, record);
+  else if (options.preview_bytes || record.value.value_or("").size() <= chunk_bytes_max)
+    append_record_line(out, record, options.preview_bytes);
+  else if (!write(std::exchange(out, {})) || !write_record_line(record, write))
+    return false;
   if (options.format == "events") out += '\n';
+  return true;
 }
 
 bool stream_records(record_scan& scan, const read_options& options, const body_writer& write) {
@@ -108,7 +119,7 @@ bool stream_records(record_scan& scan, const read_options& options, const body_w
       return false;
     }
     if (*record != nullptr && options.filter.matches(**record)) {
-      append_streamed(chunk, **record, options, scan);
+      if (!append_streamed(chunk, **record, options, scan, write)) return false;
       ++found;
     }
     if (scan.has_buffered() && chunk.size() < chunk_bytes_max) continue;

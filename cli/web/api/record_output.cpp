@@ -73,6 +73,27 @@ void append_record_line(std::string& out, const client::received& record,
                 truncated || header_bytes > bytes_max, "}\n");
 }
 
+bool write_record_line(const client::received& record, const body_writer& write) {
+  constexpr size_t slice_bytes = 48U << 10U; // a multiple of 3, so base64 needs no padding between slices
+  constexpr std::string_view before_value = ",\"value\":";
+  auto without_value = record;
+  without_value.value.reset();
+  std::string frame;
+  append_record_line(frame, without_value, std::nullopt);
+  const auto at =
+      frame.find(before_value) + before_value.size(); // within the key, the quotes would be escaped
+  const bool is_text = is_utf8(*record.value);
+  if (!write(frame.substr(0, at) + (is_text ? "\"" : "{\"base64\":\""))) return false;
+  for (auto rest = *record.value; !rest.empty();) {
+    const auto slice = is_text ? front_of(rest, slice_bytes) : rest.substr(0, slice_bytes);
+    rest.remove_prefix(slice.size());
+    std::string quoted;
+    if (is_text) append_json_string(quoted, slice);
+    if (!write(is_text ? quoted.substr(1, quoted.size() - 2) : base64(slice))) return false;
+  }
+  return write((is_text ? "\"" : "\"}") + frame.substr(at + std::string_view{"null"}.size()));
+}
+
 void append_csv_row(std::string& out, const client::received& record) {
   out += joined(record.partition, ',', record.offset, ',', record.timestamp_ms);
   append_csv_cell(out, readable(record.key));

@@ -77,7 +77,7 @@ private:
       else
         reply = error_response(503, ec::overloaded, "too many large responses are unread", "try again later");
     }
-    piece.bytes = response_head(reply, request_.keep_alive) + reply.body;
+    piece.bytes = std::move(reply.body.insert(0, response_head(reply, request_.keep_alive)));
     post(std::move(piece));
   }
 

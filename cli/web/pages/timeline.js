@@ -25,7 +25,7 @@ export const kindOf = event => KINDS[event.kind] ?? [event.kind, 'plain'];
 export const isTrouble = event => kindOf(event)[1] === 'bad';
 
 const QUIET_MS = 1000, MERGE_MS = 500, STEPS_MAX = 80, LISTED_MAX = 300;
-const LABEL_WIDTH = 76, STEP_WIDTH = 92, AXIS_HEIGHT = 34, LANE_HEIGHT = 54;
+const LABEL_WIDTH = 76, STEP_WIDTH_MIN = 76, STEP_WIDTH_MAX = 110, MARGINS = 100, AXIS_HEIGHT = 34, LANE_HEIGHT = 54;
 
 // A simulated fault, or trouble after a quiet second, begins an incident. The recovery belongs to it, however late it comes.
 // Events are in causal order, and clocks differ, so a time that goes back is raised.
@@ -73,8 +73,10 @@ function outages(steps, node) {
 
 function lanes(steps, nodes) {
   const rows = [...new Set([...nodes, ...steps.map(step => step.node)])].sort((a, b) => a - b);
-  const x = i => LABEL_WIDTH + (i + 0.5) * STEP_WIDTH, y = node => AXIS_HEIGHT + rows.indexOf(node) * LANE_HEIGHT + 18;
-  const width = x(steps.length) - STEP_WIDTH / 2, height = AXIS_HEIGHT + rows.length * LANE_HEIGHT;
+  const room = document.querySelector('main').clientWidth - MARGINS - LABEL_WIDTH;
+  const stepWidth = Math.max(STEP_WIDTH_MIN, Math.min(STEP_WIDTH_MAX, Math.floor(room / steps.length)));
+  const x = i => LABEL_WIDTH + (i + 0.5) * stepWidth, y = node => AXIS_HEIGHT + rows.indexOf(node) * LANE_HEIGHT + 18;
+  const width = x(steps.length) - stepWidth / 2, height = AXIS_HEIGHT + rows.length * LANE_HEIGHT;
   const curve = steps.map((step, i) => i === 0 ? `M${x(0)} ${y(step.node)}`
     : `C${x(i - 0.5)} ${y(steps[i - 1].node)} ${x(i - 0.5)} ${y(step.node)} ${x(i)} ${y(step.node)}`).join('');
   return h('div.scroll.lanes', {tabindex: 0}, svg('svg', {width, height, role: 'img', 'aria-label': 'Timeline; the list below has the same events'},
