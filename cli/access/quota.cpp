@@ -2,7 +2,7 @@
 #include "cli/command/table.hpp"
 #include "cli/command/values.hpp"
 #include "cli/connection.hpp"
-#include "cli/json.hpp"
+#include "cli/reports/state_json.hpp"
 #include "client/access_control.hpp"
 
 #include <fmt/format.h>
@@ -76,10 +76,7 @@ int list_quotas(console& term, const quota_options& o, const client::access_cont
   table text{{"user", "client id", "quota", "on each node"}};
   for (const auto& quota : *all) {
     const auto& [user, client_id, kind] = quota.key;
-    rows.push_back({{"user", user ? json(typed(*user)) : json()},
-                    {"clientId", client_id ? json(typed(*client_id)) : json()},
-                    {"quota", std::string{name_of(kind)}},
-                    {"rate", quota.rate}});
+    rows.push_back(quota_as_json(quota));
     text.row({typed(user.value_or("-")), typed(client_id.value_or("-")), std::string{name_of(kind)},
               format_quota(quota)});
   }

@@ -143,6 +143,16 @@ json rule_as_json(const access_rule& rule) {
           {"host", rule.host}};
 }
 
+json quota_as_json(const quota_change& quota) {
+  const auto typed = [](const std::optional<std::string>& name) {
+    return !name ? json() : json(name->empty() ? "*" : *name);
+  };
+  return {{"user", typed(quota.key.user)},
+          {"clientId", typed(quota.key.client_id)},
+          {"quota", name_of(quota.key.kind)},
+          {"rate", quota.rate}};
+}
+
 json user_as_json(const user_change& user) {
   std::vector<std::string> mechanisms;
   for (const auto digest : scram_digests)

@@ -24,5 +24,6 @@ json transaction_as_json(const client::transaction_info& transaction);
 
 json user_as_json(const user_change& user);
 json rule_as_json(const access_rule& rule);
+json quota_as_json(const quota_change& quota);
 
 } // namespace pessoa::cli

@@ -1,26 +1,13 @@
 """`pessoa dev up --console`: the buttons, the sample load, the timeline and the supervision tree."""
 import re
-import shutil
 import unittest
-from pathlib import Path
-from unittest import mock
 
 from browser import Browser
 from console_api_test import assert_documented
 from console_login_test import basic
 from console_world import Console, ConsoleWorld
-from world import BINARY
 
 LOAD = "topics/console-sample-load"
-# Stands in for the command of a cluster that can cut links, and notes what it is asked.
-CUTTING_COMMAND = """#!/bin/sh
-case "$1 $2 $3" in
-  "console "*) shift; exec "$0-console" "$@" ;;
-  "dev fault --help") echo "Usage: pessoa dev fault" ;;
-  "dev status "*) echo '{"faults":true,"nodes":[{"id":1,"state":"up"}]}' ;;
-  *) printf '[%s]' "$@" >>"$0.log" ;;
-esac
-"""
 
 
 class Failover(ConsoleWorld):
@@ -98,18 +85,20 @@ class Failover(ConsoleWorld):
         self.assertEqual(api.call("POST", "dev/nodes/1/kill", None, ana)["nodes"][0]["state"], "down")
         self.assertEqual(api.call("POST", "dev/nodes/1/start", None, ana)["nodes"][0]["state"], "up")
 
-    def test_a_cut_is_one_command_with_the_node_as_one_argument(self):
-        self.dev_up("1")
-        command = Path(self.path("pessoa"))
-        command.write_text(CUTTING_COMMAND)
-        command.chmod(0o700)
-        shutil.copy(BINARY + "-console", self.root)
-        with mock.patch("console_world.BINARY", str(command)):
-            api = self.start_console()
-        self.assertTrue(api.call("POST", "dev/nodes/1/cut")["canCut"])
-        api.call("POST", "dev/heal")
-        self.assertEqual(command.with_suffix(".log").read_text(),
-                         "[dev][fault][cut_off][node 1][--for][20s][--name=dev][dev][heal][--name=dev]")
+    def test_a_node_is_cut_off_and_healed(self):
+        api = self.dev_up("3", "--faults")
+        self.ok("cluster", "health", "-e")
+        browser = Browser(self, api.url)
+        browser.visit("failover")
+
+        def faults():
+            return [(fault["do"], fault["nodes"]) for fault in self.ok("dev", "status", "--output", "json").json()["faults"]]
+        browser.click("Cut off", "Node 3")
+        self.until(lambda: faults() == [("cut_off", [3])])
+        browser.see("link down", ".lanes")
+        browser.click("Heal all cuts")
+        self.until(lambda: faults() == [])
+        self.ok("cluster", "health", "-e")
 
 
 if __name__ == "__main__":

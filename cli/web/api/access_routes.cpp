@@ -1,4 +1,4 @@
-// users and acls. The cluster decides whether the caller may see or change them.
+// users, acls and quotas. The cluster decides whether the caller may see or change them.
 #include "cli/access/rule_text.hpp"
 #include "cli/reports/state_json.hpp"
 #include "cli/web/api/routes.hpp"
@@ -89,6 +89,45 @@ reply remove_rule(const call& c) {
   return json_response(rule_as_json(rule));
 }
 
+reply list_quotas(const call& c) {
+  PESSOA_TRY(const auto all, access_of(c).quotas());
+  auto list = json::array();
+  std::ranges::transform(all, std::back_inserter(list), quota_as_json);
+  return json_response({{"quotas", std::move(list)}});
+}
+
+// In the form in which it is listed.
+result<quota_change> parse_quota(const request& from, bool needs_rate) {
+  PESSOA_TRY(const auto body, json_body::parse(from, {"user", "clientId", "quota", "rate"}));
+  PESSOA_TRY(const auto name, body.text("quota"));
+  const auto kind = quota_named(name);
+  if (!kind) return error{ec::invalid_argument, "there is no quota " + pessoa::quoted(name)};
+  quota_change out{{{}, {}, *kind}};
+  for (const auto& [field, into] : {std::pair{"user", &out.key.user}, {"clientId", &out.key.client_id}}) {
+    PESSOA_TRY(const auto typed, body.text(field, ""));
+    if (!typed.empty()) *into = typed == "*" ? "" : typed;
+  }
+  if (needs_rate) {
+    PESSOA_TRY(out.rate, body.positive_number("rate"));
+  }
+  return out;
+}
+
+reply set_quota(const call& c) {
+  PESSOA_TRY(const auto quota, parse_quota(c.http, true));
+  PESSOA_CHECK(access_of(c).change({.users = {}, .quotas = {quota}}));
+  return json_response(quota_as_json(quota));
+}
+
+reply remove_quota(const call& c) {
+  PESSOA_TRY(const auto quota, parse_quota(c.http, false));
+  PESSOA_TRY(const auto all, access_of(c).quotas());
+  const auto found = std::ranges::find(all, quota.key, &quota_change::key);
+  if (found == all.end()) return {ec::not_found, "there is no such quota"};
+  PESSOA_CHECK(access_of(c).change({.users = {}, .quotas = {quota}}));
+  return json_response(quota_as_json(*found));
+}
+
 } // namespace
 
 void add_access_routes(route_table& routes) {
@@ -98,6 +137,9 @@ void add_access_routes(route_table& routes) {
   routes.push_back({"GET", "acls", list_rules});
   routes.push_back({"POST", "acls", add_rule});
   routes.push_back({"DELETE", "acls", remove_rule});
+  routes.push_back({"GET", "quotas", list_quotas});
+  routes.push_back({"POST", "quotas", set_quota});
+  routes.push_back({"DELETE", "quotas", remove_quota});
 }
 
 } // namespace pessoa::cli::web

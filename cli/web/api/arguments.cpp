@@ -87,7 +87,7 @@ const json* json_body::find(const std::string& name) const {
 result<std::string> json_body::text(const std::string& name,
                                     const std::optional<std::string>& fallback) const {
   const auto* value = find(name);
-  if (value == nullptr && fallback) return *fallback;
+  if ((value == nullptr || value->is_null()) && fallback) return *fallback;
   if (value == nullptr || !value->is_string()) return must_be(name, "a string");
   return value->get<std::string>();
 }
@@ -96,6 +96,13 @@ result<bool> json_body::flag(const std::string& name) const {
   const auto* value = find(name);
   if (value != nullptr && !value->is_boolean()) return must_be(name, "true or false");
   return value != nullptr && value->get<bool>();
+}
+
+result<double> json_body::positive_number(const std::string& name) const {
+  const auto* value = find(name);
+  if (value == nullptr || !value->is_number() || value->get<double>() <= 0)
+    return must_be(name, "a number above 0");
+  return value->get<double>();
 }
 
 result<std::optional<int32_t>> json_body::integer(const std::string& name, int32_t min, int32_t max) const {

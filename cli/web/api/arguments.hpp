@@ -29,6 +29,7 @@ public:
   [[nodiscard]] result<bool> flag(const std::string& name) const;
   [[nodiscard]] result<std::optional<int32_t>> integer(const std::string& name, int32_t min,
                                                        int32_t max) const;
+  [[nodiscard]] result<double> positive_number(const std::string& name) const;
   // These three are empty if the field is missing.
   [[nodiscard]] result<std::vector<std::string>> texts(const std::string& name) const;
   [[nodiscard]] result<std::vector<int64_t>> partitions(const std::string& name) const;

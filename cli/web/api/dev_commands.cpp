@@ -54,11 +54,6 @@ result<int> run_child(std::vector<std::string> arguments, const memory_file& out
   return status;
 }
 
-// `dev up --faults` leaves a field of this name.
-bool has_faults(const json& cluster) {
-  return cluster.contains("faults") && cluster["faults"] != false && !cluster["faults"].is_null();
-}
-
 } // namespace
 
 std::shared_ptr<dev_commands> dev_commands::find(const connection_options& options, const console& term) {
@@ -69,10 +64,7 @@ std::shared_ptr<dev_commands> dev_commands::find(const connection_options& optio
 
 dev_commands::dev_commands(profile_store store, std::string name)
     : store_(std::move(store)), name_(std::move(name)),
-      program_(std::filesystem::read_symlink("/proc/self/exe").replace_filename("pessoa")) {
-  const auto help = run({"fault", "--help"});
-  has_fault_verb_ = help && help->find("dev fault") != std::string::npos;
-}
+      program_(std::filesystem::read_symlink("/proc/self/exe").replace_filename("pessoa")) {}
 
 client::result<void> dev_commands::check_caller(const session& caller) const {
   if (const auto now = store_.load(name_); !now || now->cluster_id != caller.cluster.id())
@@ -89,7 +81,7 @@ client::result<json> dev_commands::status() const {
   PESSOA_TRY(const auto saved, store_.load(name_));
   const auto printed = json::parse(text);
   return json{{"name", name_},
-              {"canCut", has_fault_verb_ && (has_faults(printed) || has_faults(saved.dev))},
+              {"canCut", saved.dev.is_object() && saved.dev.value("faults", json{}) == true},
               {"nodes", printed.at("nodes")}};
 }
 

@@ -22,7 +22,6 @@ public:
 private:
   const profile_store store_;
   const std::string name_, program_;
-  bool has_fault_verb_ = false;
 };
 
 } // namespace pessoa::cli::web

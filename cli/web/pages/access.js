@@ -2,6 +2,7 @@
 import {get, path, send} from './api.js';
 import {h} from './dom.js';
 import {pessoa} from './format.js';
+import {quotasCard} from './quotas.js';
 import {badge, button, card, checkbox, confirmDeletion, copyButton, empty, field, formDialog, heading, input, live, openDialog, select, table} from './widgets.js';
 
 const OPERATIONS = ['read', 'write', 'describe', 'create', 'delete', 'alter', 'describe-configs', 'alter-configs', 'idempotent-write', 'cluster-action', 'all'];
@@ -56,7 +57,7 @@ export function accessPage({session, signal}) {
   const title = heading('Access', 'A denial wins, and without a rule the answer is no');
   if (!session.secured) {
     return [title, card(null, null, empty('access', 'This cluster is open', 'Everyone who reaches it may do everything. A secured cluster has users and rules.',
-      'pessoa dev up -n 3 --secure'))];
+      'pessoa dev up -n 3 --secure')), quotasCard({session, signal})];
   }
   const action = (label, onclick, style) => !session.readOnly && button(label, onclick, style);
   const lists = live(signal, async () => {
@@ -76,5 +77,5 @@ export function accessPage({session, signal}) {
         '>': rule => action('Remove', () => removeRule(rule, lists.refresh), 'quiet.small'),
       }, acls))];
   }, 5000);
-  return [title, lists];
+  return [title, lists, quotasCard({session, signal})];
 }
