@@ -9,7 +9,7 @@ namespace pessoa::node {
 
 using untyped_call = capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer>;
 
-// A method without a row is refused to all but the holders of the secret.
+// A method without a row fails the build.
 // False: the call has its error. `group` is that of a membership.
 bool admit_call(rpc_caller& caller, const capnp::InterfaceSchema& interface, uint16_t method,
                 const std::string& group, untyped_call& call);

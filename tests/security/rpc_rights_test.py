@@ -1,7 +1,10 @@
 """Every RPC call, on each of three nodes, so direct and forwarded: without rights, without each right, and with all."""
 import asyncio
 import os
+import subprocess
+import sys
 import unittest
+from pathlib import Path
 
 import capnp
 from secured_world import SecuredWorld, address
@@ -135,6 +138,13 @@ class RpcRights(SecuredWorld):
                         self.assertEqual(await denied(targets, method), [False] * 3)
 
         self.run_async(check)
+
+    def test_a_call_without_a_row_fails_the_build(self):
+        root = Path(__file__).parents[2]
+        grown = (root / "schema/wire/client.capnp").read_text().replace("interface Admin {", "interface Admin {\n  wipe @99 () -> ();")
+        checked = subprocess.run([sys.executable, root / "node/rpc/check_call_rights.py", self.save("schema", grown),
+                                  root / "node/rpc/call_rights.cpp", self.path("stamp")], capture_output=True, text=True, check=False)
+        self.assertEqual((checked.returncode, checked.stderr.split("error: ")[1:]), (1, ["Admin.wipe needs a row with its rights\n"]))
 
     def test_a_connection_logs_in_once_and_ends_with_its_user(self):
         node = self.node()
