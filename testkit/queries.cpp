@@ -38,6 +38,7 @@ client::result<int64_t> lag_of_group(const client::admin& admin, const std::stri
     PESSOA_TRY(const auto topic, admin.describe_topic(name));
     for (const auto& each : topic.partitions) {
       if (each.error) return *each.error;
+      if (each.high_watermark < 0) return {ec::leader_not_available, "no confirmed leader has told its end"};
       const auto position = std::max(each.log_start, committed[{name, each.partition.index}]);
       // The end of the log: the high watermark of a new leader may lie below acknowledged records.
       lag += std::max<int64_t>(0, each.log_end - position);

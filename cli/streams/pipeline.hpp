@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/streams/totals.hpp"
+#include "pessoa/error.hpp"
 #include "pessoa/streams/topology.hpp"
 
 namespace pessoa::cli {
