@@ -22,7 +22,7 @@ class Subject:
         self.records = QUOTA * seconds // 1024
         Path(cluster.root, "greedy").write_text("client.id=greedy\n")
         self.greedy = ["--client-settings", f"{cluster.root}/greedy"]
-        self.kcat = ["kcat", "-b", cluster.nodes[0].address(2), "-X", "client.id=greedy", "-t", "bulk"]
+        self.kcat = ["kcat", "-b", cluster.nodes[0].address(3), "-X", "client.id=greedy", "-t", "bulk"]
         for topic in ("bulk", "steady"):
             cluster.create_topic(topic, 3)
         cluster.ask("quota", "set", "--client-id", "greedy", "--produce", str(QUOTA), "--consume", str(QUOTA))
