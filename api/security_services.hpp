@@ -1,4 +1,4 @@
-// What the front needs of a secured node.
+// The services of a secured node for the front: logins, the mode and the audit log.
 #pragma once
 
 #include "api/caller.hpp"

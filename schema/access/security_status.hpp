@@ -1,4 +1,4 @@
-// What a node knows of the way from an open cluster to a secured one.
+// A node's security mode, and the callers that it serves only because it is permissive.
 #pragma once
 
 #include "schema/access/access_records.hpp"

@@ -1,4 +1,4 @@
-// What the guardian shares with the library that is preloaded into a node: the content of a file that both map.
+// The content of a file that the guardian and the library preloaded into a node both map.
 #pragma once
 
 #include <atomic>

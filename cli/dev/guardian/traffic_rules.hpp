@@ -1,4 +1,4 @@
-// What the faults in force do to the traffic through the proxies. Nodes are named by their place; 0 is a client.
+// The effects of the faults in force on the proxies' traffic. Nodes are named by their place; 0 is a client.
 #pragma once
 
 #include "cli/dev/guardian/ack_watcher.hpp"
