@@ -45,6 +45,7 @@ pessoa_library(pessoa_persistence PLANTED
     log/set_aside.cpp
     log/shared_log.cpp
     log/transaction_index.cpp
+    table/compaction_gate.cpp
     table/folded_table.cpp
     table/table.cpp
     table/table_head.cpp

@@ -1,5 +1,6 @@
 #include "persistence/table/table.hpp"
 
+#include "persistence/table/compaction_gate.hpp"
 #include "schema/probes.hpp"
 
 #include <leveldb/cache.h>
@@ -72,10 +73,15 @@ void table_batch::change(std::string_view key, key_change to) {
 table::table(storage_env& env, std::string path) : env_(env), path_(std::move(path)) {}
 
 table::~table() {
-  if (!db_) return;
+  if (db_) close_database();
+}
+
+void table::close_database() {
+  if (gate_) gate_->release();
   env_.drain_scheduled(); // LevelDB's destructor waits for what it has scheduled
   db_.reset();
   env_.drain_scheduled();
+  gate_.reset();
 }
 
 result<void> table::discard(storage_env& env, const std::string& path) {
@@ -121,6 +127,8 @@ result<table::finding> table::start(const table_options& options) {
   static no_logger nowhere;
   leveldb::Options leveldb_options;
   leveldb_options.env = &env_;
+  if (!options.reads_start_compactions)
+    leveldb_options.env = (gate_ = std::make_unique<compaction_gate>(env_)).get();
   leveldb_options.info_log = &nowhere;
   leveldb_options.create_if_missing = true;
   leveldb_options.paranoid_checks = true;
@@ -221,9 +229,7 @@ result<void> table::close() {
     options.sync = true;
     status = db_->Put(options, head_key, head_.encode());
   }
-  env_.drain_scheduled();
-  db_.reset();
-  env_.drain_scheduled();
+  close_database();
   if (!status.ok()) return end_with(to_error(status));
   if (closing_note_) return {}; // nothing was written since it was left
   return replace_file(env_, closing_note_path(), as_bytes(head_.encode()));
@@ -238,12 +244,17 @@ error table::end_with(error why) {
 }
 
 // The head after `batch`: replaced entries leave the digest.
+Status table::look_up(std::string_view key, std::string& value) {
+  const compaction_gate::read_scope reading;
+  return db_->Get(checked_read(), stored_key(key), &value);
+}
+
 result<table_head> table::head_after(const table_batch& batch) {
   auto head = head_;
   std::string former;
   for (auto& [key, change] : batch.changes_) {
     auto& value = change.value;
-    auto status = change.is_new ? Status::NotFound({}) : db_->Get(checked_read(), stored_key(key), &former);
+    auto status = change.is_new ? Status::NotFound({}) : look_up(key, former);
     if (!status.ok() && !status.IsNotFound()) return to_error(status);
     if (status.ok()) head.remove(as_bytes(key), as_bytes(former));
     if (value) head.add(as_bytes(key), as_bytes(*value));
@@ -278,6 +289,7 @@ result<void> table::write(const table_batch& batch, int64_t applied, table_sync 
   options.sync = sync == table_sync::now;
   auto status = db_->Write(options, &changes);
   env_.drain_scheduled();
+  if (gate_) gate_->remove_obsolete_files();
   if (!status.ok()) return end_with(to_error(status));
   head_ = *head;
   unsynced_ = !options.sync;
@@ -289,7 +301,7 @@ result<std::optional<std::string>> table::get(std::string_view key) {
   PESSOA_ASSERT(!closed_);
   if (failed_) return {ec::storage_failed, "table " + path_ + " ended before: " + to_string(*failed_)};
   std::string value;
-  auto status = db_->Get(checked_read(), stored_key(key), &value);
+  auto status = look_up(key, value);
   env_.drain_scheduled(); // reading can ask for a compaction
   if (status.ok()) return std::optional{std::move(value)};
   if (status.IsNotFound()) return std::optional<std::string>{};
@@ -300,6 +312,7 @@ result<void> table::scan(std::string_view prefix, const visitor& visit, std::str
   sole_caller here{busy_};
   PESSOA_ASSERT(!closed_);
   if (failed_) return {ec::storage_failed, "table " + path_ + " ended before: " + to_string(*failed_)};
+  std::optional<compaction_gate::read_scope> reading{std::in_place};
   std::unique_ptr<leveldb::Iterator> at{db_->NewIterator(checked_read())};
   auto starts_with_prefix = [&](std::string_view key) { return key.substr(0, prefix.size()) == prefix; };
   for (at->Seek(stored_key(std::max(prefix, from))); at->Valid(); at->Next()) {
@@ -309,6 +322,7 @@ result<void> table::scan(std::string_view prefix, const visitor& visit, std::str
   }
   auto status = at->status();
   at.reset();
+  reading.reset();
   env_.drain_scheduled();
   if (!status.ok()) return end_with(to_error(status));
   return {};

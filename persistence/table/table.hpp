@@ -36,6 +36,8 @@ class FilterPolicy;
 
 namespace pessoa::persistence {
 
+class compaction_gate;
+
 // Keys and values together. The largest record batch of a log fits.
 inline constexpr size_t table_batch_bytes_max = 2 * message_bytes_max;
 
@@ -43,7 +45,8 @@ struct table_options {
   size_t write_buffer_bytes = 4 << 20;
   size_t cache_bytes = 8 << 20;
   size_t file_bytes = 2 << 20;
-  bool bloom_filters = false; // for users that often look for absent keys
+  bool bloom_filters = false;          // for users that often look for absent keys
+  bool reads_start_compactions = true; // false for large tables with many lookups: compaction_gate.hpp
   // The position that the table had reached, if the caller knows it: an older table has lost writes.
   std::optional<int64_t> applied_at_least;
 };
@@ -124,6 +127,8 @@ private:
   result<finding> read_closing_note();
   result<void> forget_closing_note();
   result<table_head> head_after(const table_batch& batch);
+  leveldb::Status look_up(std::string_view key, std::string& value);
+  void close_database();
   error end_with(error why);
   [[nodiscard]] std::string closing_note_path() const { return path_ + "/CLOSED"; }
 
@@ -131,6 +136,7 @@ private:
   std::string path_;
   std::unique_ptr<leveldb::Cache> cache_;
   std::unique_ptr<const leveldb::FilterPolicy> filter_;
+  std::unique_ptr<compaction_gate> gate_;
   std::unique_ptr<leveldb::DB> db_;
   table_head head_;
   std::optional<table_head> closing_note_;

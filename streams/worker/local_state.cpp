@@ -66,7 +66,8 @@ local_state::local_state(const state_directory& in, const std::string& store,
   table_options_ = {.write_buffer_bytes = memory_bytes * 3 / 8,
                     .cache_bytes = memory_bytes / 4,
                     .file_bytes = 4 << 20,
-                    .bloom_filters = true};
+                    .bloom_filters = true,
+                    .reads_start_compactions = false};
 }
 
 error local_state::disk_error(const pessoa::error& cause) const {

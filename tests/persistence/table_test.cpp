@@ -1,6 +1,7 @@
 #include "persistence/table/table.hpp"
 
 #include "schema/base/crc32c.hpp"
+#include "schema/base/joined.hpp"
 #include "simulations/disk/sim_disk.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -436,4 +437,28 @@ TEST_CASE("table: a disk that fails while opening does not cost the table", "[pe
     }
   }
   CHECK(went_well);
+}
+
+TEST_CASE("table: lookups start compactions only if its options say so", "[persistence][table]") {
+  const bool compacts = GENERATE(true, false);
+  seeded_random random{1};
+  sim_disk disk{random};
+  const table_options options{
+      .write_buffer_bytes = 64 << 10, .bloom_filters = true, .reads_start_compactions = compacts};
+  auto store = open_sound(disk.env(), "table", options);
+  uint64_t written_by_lookups = 0;
+  for (int round = 0; round < 20; ++round) {
+    table_batch batch;
+    for (int i = 0; i < 500; ++i)
+      batch.insert(joined(i, '-', round), std::string(100, 'v'));
+    store->write(batch, round).value();
+    const auto before = disk.counters().bytes_written;
+    for (int i = 0; i < 500; ++i)
+      REQUIRE_FALSE(store->get(joined(i, "-absent")).value());
+    written_by_lookups += disk.counters().bytes_written - before;
+  }
+  CHECK((written_by_lookups > 0) == compacts);
+  CHECK(disk.env().list_directory("table").value().size() < 12);
+  store->close().value();
+  CHECK(all_of(*open_sound(disk.env(), "table", options)).size() == 10'000);
 }
