@@ -13,6 +13,7 @@ public:
       : timed_operator(context, state, std::move(origins), node.within + node.grace), node_(node) {
     state.set_type(left_space, node.left);
     state.set_type(right_space, node.right);
+    state.cache_latest();
   }
 
   void push(const element& record, size_t input) override {
@@ -40,10 +41,11 @@ private:
 
   bool join_with_kept(const element& record, const void* value, bool is_left) {
     const char other_space = is_left ? right_space : left_space;
-    record_key(from_, other_space, *record.key, std::max<int64_t>(0, record.time - node_.within));
+    const auto earliest = std::max<int64_t>(0, record.time - node_.within);
+    record_key(from_, other_space, *record.key, earliest);
     record_key(until_, other_space, *record.key, record.time + node_.within + 1);
     bool matched = false;
-    while (const auto other = state_.first_in(from_, until_)) {
+    while (const auto other = state_.first_in(from_, until_, earliest)) {
       matched = true;
       const element result{record.key, nullptr, std::max(record.time, other->time), record.headers};
       emit(result, is_left ? value : other->value.get(), is_left ? other->value.get() : value);
@@ -55,13 +57,13 @@ private:
 
   void expire(store::slot entry, int64_t) override {
     const auto key = std::string_view{entry.key()}.substr(index_prefix_bytes);
-    if (const auto kept = state_.find(key)) {
-      if (node_.keeps_unmatched && key.front() == left_space && kept->extra == 0)
-        emit({key.substr(key_prefix_bytes, key.size() - key_prefix_bytes - key_suffix_bytes), nullptr,
-              kept->time},
-             kept->value.get(), nullptr);
-      state_.erase(kept);
-    }
+    if (const auto kept =
+            node_.keeps_unmatched && key.front() == left_space ? state_.find(key) : store::slot{};
+        kept && kept->extra == 0)
+      emit({key.substr(key_prefix_bytes, key.size() - key_prefix_bytes - key_suffix_bytes), nullptr,
+            kept->time},
+           kept->value.get(), nullptr);
+    state_.erase(key);
     state_.erase(entry);
   }
 

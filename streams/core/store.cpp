@@ -5,6 +5,8 @@
 #include "schema/topic_config.hpp"
 #include "streams/core/failure.hpp"
 
+#include <algorithm>
+
 namespace pessoa::streams {
 
 namespace {
@@ -35,6 +37,19 @@ int64_t take_varlong(std::string_view& in) {
 store::store(std::string name, committed_state& committed, const origin& present, size_t& uncommitted_bytes)
     : name_(std::move(name)), committed_(committed), present_(present), uncommitted_bytes_(uncommitted_bytes),
       complete_(committed.empty()) {}
+
+void store::cache_latest() {
+  caches_latest_ = true;
+  complete_after_ = INT64_MIN;
+  if (complete_) return;
+  committed_.scan({}, [this](std::string_view, std::string_view value) {
+    const auto bytes = as_bytes(value);
+    int64_t time = 0;
+    if (read_varlong(bytes.data(), bytes.data() + bytes.size(), time) == nullptr) time = INT64_MAX;
+    complete_after_ = std::max(complete_after_, time);
+    return true;
+  });
+}
 
 // -- reading ---
 
@@ -94,11 +109,11 @@ void store::load_range(std::string_view from, std::string_view until, key_range&
   loaded = std::move(range);
 }
 
-store::slot store::first_in(std::string_view from, std::string_view until) {
+store::slot store::first_in(std::string_view from, std::string_view until, int64_t time_min) {
   std::string resume;
   while (from < until) {
     auto known_until = until;
-    if (!complete_) {
+    if (!complete_ && time_min <= complete_after_) {
       auto& range = loaded_[from.front()];
       if (from < range.from || from >= range.until) load_range(from, until, range);
       known_until = std::min<std::string_view>(until, range.until);
@@ -153,6 +168,13 @@ void store::erase(slot at) {
   drop(at.at_);
 }
 
+void store::erase(std::string_view key) {
+  if (const auto at = entries_.find(key); at != entries_.end()) return erase(slot{at});
+  const auto unread = insert(key);
+  unread->committed = true;
+  erase(unread);
+}
+
 void store::drop(entries::iterator at) {
   if (at->second.indexed) index_.erase(at->first);
   entries_.erase(at);
@@ -202,11 +224,28 @@ void store::flush(outbox& out, outbox::address changelog,
   }
 }
 
+// The unchanged entries with later times than this fit into `cache_bytes`.
+int64_t store::latest_time_beyond(size_t cache_bytes) const {
+  std::vector<std::pair<int64_t, uint32_t>> sizes;
+  for (const auto& [key, each] : entries_)
+    if (each.dirty_index == entry::clean) sizes.emplace_back(each.time, each.memory);
+  std::ranges::sort(sizes, std::greater{});
+  size_t bytes = 0;
+  for (const auto& [time, memory] : sizes)
+    if (bytes += memory; bytes > cache_bytes) return time;
+  return INT64_MIN;
+}
+
 void store::trim(size_t cache_bytes) {
   if (clean_bytes_ <= cache_bytes) return;
-  for (auto at = entries_.begin(); at != entries_.end();)
-    if (const auto candidate = at++; candidate->second.dirty_index == entry::clean) drop(candidate);
-  clean_bytes_ = 0;
+  const auto dropped_until = caches_latest_ ? latest_time_beyond(cache_bytes / 2) : INT64_MAX;
+  for (auto at = entries_.begin(); at != entries_.end();) {
+    const auto candidate = at++;
+    if (candidate->second.dirty_index != entry::clean || candidate->second.time > dropped_until) continue;
+    clean_bytes_ -= candidate->second.memory;
+    drop(candidate);
+  }
+  complete_after_ = std::max(complete_after_, dropped_until);
   complete_ = false;
   loaded_.clear();
 }

@@ -64,10 +64,14 @@ public:
   // `present`: the record in hand; `uncommitted_bytes` grows with each changed key. Both outlive the store.
   store(std::string name, committed_state& committed, const origin& present, size_t& uncommitted_bytes);
   void set_type(char space, const detail::state_type& type) { types_[space] = type; }
+  // From now on trim() keeps the entries with the latest times, and first_in() finds those without the committed state.
+  // Reads the committed state once.
+  void cache_latest();
 
   slot find(std::string_view key);
-  // The first entry in [from, until). Requires: `until` is in the key space of `from`, or is its end.
-  slot first_in(std::string_view from, std::string_view until);
+  // The first entry in [from, until). Requires: `until` is in the key space of `from`, or is its end; no entry of the
+  // range has a time below `time_min`.
+  slot first_in(std::string_view from, std::string_view until, int64_t time_min = INT64_MIN);
 
   // Finds or creates an entry, and counts it as changed.
   slot put(std::string_view key);
@@ -75,12 +79,14 @@ public:
   slot insert(std::string_view key);
   void changed(slot at);
   void erase(slot at);
+  // Without a look at the committed state. Requires: the store has the key.
+  void erase(std::string_view key);
 
   [[nodiscard]] bool has_changes() const { return !dirty_.empty(); }
   // Adds the last value of each changed key. They count as committed from now on: if the commit fails, drop the store.
   // `describe` names an input record.
   void flush(outbox& out, outbox::address changelog, const std::function<std::string(origin)>& describe);
-  // Forgets the unchanged entries if they take more than this.
+  // Forgets unchanged entries if they take more than this.
   void trim(size_t cache_bytes);
 
 private:
@@ -93,6 +99,7 @@ private:
   void load_range(std::string_view from, std::string_view until, key_range& loaded);
   void encode(const entries::value_type& item, std::string& out) const;
   void drop(entries::iterator at);
+  [[nodiscard]] int64_t latest_time_beyond(size_t cache_bytes) const;
 
   std::string name_;
   committed_state& committed_;
@@ -103,8 +110,10 @@ private:
   std::unordered_map<std::string_view, entries::iterator> index_; // of the entries that find() was asked for
   std::vector<entries::iterator> dirty_;
   size_t clean_bytes_ = 0;
-  bool complete_;                    // memory has every committed entry
-  std::map<char, key_range> loaded_; // likewise, for one range of each key space
+  bool complete_;                      // memory has every committed entry
+  std::map<char, key_range> loaded_;   // likewise, for one range of each key space
+  int64_t complete_after_ = INT64_MAX; // likewise, for the entries with a later time
+  bool caches_latest_ = false;
 };
 
 // Appends a number that is not negative, so that the bytes sort as the numbers do.
