@@ -211,7 +211,10 @@ result<void> add_worker_setting(const std::string& path, const std::string& key,
     entries given;
     flatten(*node.as_table(), "", path, given);
     for (const auto& [name, each] : given) {
-      const auto& value = out.client_settings[name] = plain_text(each).value_or("");
+      const auto* hidden = std::get_if<secret>(&each.value);
+      PESSOA_TRY(const auto value,
+                 hidden != nullptr ? hidden->reveal() : result<std::string>{plain_text(each).value_or("")});
+      out.client_settings[name] = value;
       if (const auto set = client::settings{}.set(name, value); !set)
         return blocked(joined(path, " line ", each.line, ": ", set.error().message),
                        "docs/client.md lists the client's settings");

@@ -99,6 +99,14 @@ class SecuredLogin(SecuredWorld):
         connector = self.save("lines.toml", '[source.lines]\ntype = "file"\npaths = ["app.log"]\ntopic = "totals"\n')
         self.ok("connect", "run", connector, "-e", "--client-settings", worker)
         self.assertRegex(self.ok("consume", "totals", "-e").out, b'"n":2}\na line\n$')
+        self.save("app.log", "a line\nanother\n")
+        login = '[client]\nsasl.password = { env = "WORKER_PASSWORD" }\n'
+        connector = self.save("login.toml", Path(connector).read_text() + login)
+        settings = Path(worker).read_text().splitlines(keepends=True)
+        worker = self.save("no-password", "".join(line for line in settings if not line.startswith("sasl.password")))
+        self.env["WORKER_PASSWORD"] = "password-of-worker"
+        self.ok("connect", "run", connector, "-e", "--client-settings", worker)
+        self.assertRegex(self.ok("consume", "totals", "-e").out, b'a line\nanother\n$')
         self.env.pop("PESSOA_SECRET_FILE")
         self.env.pop("PESSOA_BOOTSTRAP")
         self.ok("profile", "use", "shop", "--client-settings", self.app)
