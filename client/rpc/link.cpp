@@ -133,7 +133,12 @@ kj::Promise<void> link::refuse(error why) {
 template <class Answer>
 kj::Promise<void> link::greeted(Answer answer) {
   if (phase_ == phase::ended) return stopped();
-  if (answer.hasError()) return refuse(error_of(answer.getError()));
+  if (answer.hasError()) {
+    auto why = error_of(answer.getError());
+    if (why.code == ec::denied)
+      why.hint = "check the client's login; pessoa user create prints the settings for a new user";
+    return refuse(std::move(why));
+  }
   auto welcome = answer.getWelcome();
   cluster_ = wire::read<cluster_id>(welcome.getClusterId());
   node_ = welcome.getNodeId();
