@@ -90,8 +90,8 @@ void stream_application::start_workers() {
     options.given.memory_bytes = chance(knobs, 50) ? 16 << 10 : 4 << 20;
     options.given.log = std::move(log);
     if (backlog_) options.steps_per_turn = 1;
-    // Shorter than the wait for many a fetch answer.
-    if (backlog_ && chance(knobs, 50)) options.idle_after = std::chrono::milliseconds{between(knobs, 1, 20)};
+    // An input that is complete may be idle as soon as a fetch answer shows its end.
+    if (backlog_ && chance(knobs, 50)) options.idle_after = {};
     if (!backlog_) options.idle_after = std::chrono::hours{1}; // a fault may stall the writer for long
     return std::make_unique<hosted_stream_worker>(
         streams::worker::create(in.core(), disk.env(), std::move(options)).value());
