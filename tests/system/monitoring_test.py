@@ -62,8 +62,9 @@ class Monitoring(World):
         self.node[number] = self.start(self.path(str(number)), *listeners, *flags, new=new, prefix=self.place[number].inside)
 
     def eventually(self, node, read, expected):
-        node.until(lambda: read() == expected)
-        self.assertEqual(read(), expected, node.errors())
+        seen = []
+        node.until(lambda: seen.append(read()) or seen[-1] == expected)
+        self.assertEqual(seen[-1], expected, node.errors())
 
     def ask(self, node, verb):
         return self.run_command("cluster", verb, "--output", "json", "-b", node.rpc)
@@ -75,10 +76,10 @@ class Monitoring(World):
         return {number: now[LAG] for number, node in self.node.items() if LAG in (now := metrics(node))}
 
     def await_healthy(self):
-        for node in self.node.values():
-            self.eventually(node, lambda: gauges(node), {"healthy": 1, "has_controller": 1, "nodes_down": 0})
-            self.assertEqual(page(node, "readyz"), (200, "ready\n"))
-            self.assertFalse(self.ask(node, "info").json()["stale"])
+        # A node that returns is healthy by its old metadata, until it reads that it was fenced. The others know better.
+        expected = [({"healthy": 1, "has_controller": 1, "nodes_down": 0}, (200, "ready\n"), False)] * len(self.node)
+        self.eventually(self.node[1], lambda: [(gauges(node), page(node, "readyz"), self.ask(node, "info").json()["stale"])
+                                               for node in self.node.values()], expected)
         self.eventually(self.node[1], lambda: list(self.lags().values()), [2])
 
     def cut(self, number, *others):
