@@ -2,6 +2,7 @@
 // partition where it lies in the request, and the request's memory lives until the last of them is on disk.
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/leader_hints.hpp"
+#include "kafka/handlers/pending_resends.hpp"
 
 #include <atomic>
 
@@ -62,7 +63,7 @@ class open_produce final : public std::enable_shared_from_this<open_produce> {
 public:
   open_produce(exchange x, produce_request asked, std::shared_ptr<answer_listener> to, size_t partitions)
       : exchange_(std::move(x)), loop_(exchange_.to().loop()), asked_(std::move(asked)), to_(std::move(to)),
-        outcomes_(partitions > 1 ? partitions : 0), open_(partitions + 1) {}
+        slots_(partitions > 1 ? partitions : 0), open_(partitions + 1) {}
 
   void begin();
 
@@ -78,12 +79,18 @@ private:
     actors::responder<protocol::produced> reply;
   };
 
+  struct batch_slot {
+    std::optional<outcome> done;
+    pending_resends::partition to;
+    batch_header header; // of no producer, if the batch has none or was not sent
+  };
+
   result<void> send(const produce_request::topic& topic, const produce_request::topic::partition& in,
                     const actors::routing_snapshot& routes, size_t place);
   void heard(size_t place, outcome done);
-  [[nodiscard]] std::optional<outcome>& outcome_at(size_t place) {
-    return outcomes_.empty() ? only_outcome_ : outcomes_[place];
-  }
+  [[nodiscard]] batch_slot& slot_at(size_t place) { return slots_.empty() ? only_slot_ : slots_[place]; }
+  [[nodiscard]] std::optional<outcome>& outcome_at(size_t place) { return slot_at(place).done; }
+  void track_resends(caller& from, batch_slot& slot);
   void finish();
   [[nodiscard]] answer build();
   void add_leader_hints(produce_response& out);
@@ -96,8 +103,8 @@ private:
   instant deadline_, own_disk_deadline_;
   duration pause_{0};                       // by the caller's quota
   std::map<size_t, int32_t> wrong_records_; // by place in the request: which record was it
-  std::optional<outcome> only_outcome_;     // most requests have one partition
-  std::vector<std::optional<outcome>> outcomes_;
+  batch_slot only_slot_;                    // most requests have one partition
+  std::vector<batch_slot> slots_;
   std::atomic<size_t> open_; // without an outcome, and begin() itself
 };
 
@@ -130,6 +137,8 @@ result<void> open_produce::send(const produce_request::topic& topic,
     auto* frame = exchange_.frame.data.get();
     request.batch = {exchange_.frame.data, frame + (in.records->view().data() - frame)};
     request.size = in.records->size();
+    slot_at(place).to = {route->id, in.index};
+    if (const auto header = parse_batch_header(in.records->view())) slot_at(place).header = *header;
   }
   request.charge = exchange_.frame.charge;
   request.acks = asked_.acks;
@@ -161,10 +170,20 @@ void open_produce::finish() {
   std::exchange(to_, nullptr)->answered(std::move(told));
 }
 
+void open_produce::track_resends(caller& from, batch_slot& slot) {
+  if (!slot.header.idempotent()) return;
+  auto& done = *slot.done;
+  if (!done && !from.resends) from.resends = std::make_shared<pending_resends>();
+  if (!done)
+    done = from.resends->refused(slot.to, slot.header, done.error(), from.to->time().now());
+  else if (from.resends)
+    from.resends->stored(slot.to, slot.header);
+}
+
 answer open_produce::build() {
   if (asked_.acks == 0) {
     // The client waits for no answer, so closing the connection is the only way to report an error.
-    for (size_t place = 0; place < std::max<size_t>(outcomes_.size(), 1); ++place)
+    for (size_t place = 0; place < std::max<size_t>(slots_.size(), 1); ++place)
       if (auto& done = outcome_at(place); done && !*done)
         return closing({done->error().code, "acks=0: " + done->error().message});
     return {};
@@ -172,7 +191,9 @@ answer open_produce::build() {
   produce_response out;
   out.throttle_time_ms = throttle_ms(pause_);
   size_t place = 0;
+  const auto from = caller_.lock();
   answer_each(asked_.topics, out.topics, [&](auto& partition, auto& told) {
+    if (from) track_resends(*from, slot_at(place));
     auto& done = *outcome_at(place);
     told = entry_of(exchange_, partition.index, done);
     auto wrong = wrong_records_.find(place++);

@@ -146,3 +146,18 @@ TEST_CASE_METHOD(refusing_node, "kafka: a leader names itself to a client with a
   CHECK(hints(fetch(16)) == strings{"1@3", "1@3"});
   CHECK(endpoints(fetch(16)) == strings{"1 127.0.0.1:9092 (no rack)"});
 }
+
+TEST_CASE_METHOD(refusing_node, "kafka: a gap that the node's own refusal has made is retriable", "[kafka]") {
+  script->add_topic("t", 2, 1);
+  auto answer_to = [&](int32_t sequence, ec code, int32_t partition = 0) {
+    refusal = {code, "refused"};
+    const auto batch = batch_of(2, 10, compression::none, 0, {producer_id{77}, producer_epoch{0}, sequence});
+    return ask(node_peer::produce_of("t", batch, partition), 9).topics.at(0).partitions.at(0).error_code;
+  };
+  constexpr int16_t not_leader = 6, not_enough_replicas = 19, out_of_order = 45;
+  CHECK(answer_to(4, ec::out_of_order_sequence) == out_of_order);
+  CHECK(answer_to(2, ec::not_leader) == not_leader);
+  CHECK(answer_to(4, ec::out_of_order_sequence) == not_enough_replicas);
+  CHECK(answer_to(4, ec::out_of_order_sequence, 1) == out_of_order);
+  CHECK(answer_to(2, ec::out_of_order_sequence) == out_of_order);
+}
