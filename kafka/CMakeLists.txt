@@ -87,7 +87,6 @@ pessoa_library(pessoa_kafka PLANTED
     handlers/offset_fetch.cpp
     handlers/offset_for_leader_epoch.cpp
     handlers/operator_calls.cpp
-    handlers/pending_resends.cpp
     handlers/produce.cpp
     handlers/sasl.cpp
     handlers/scram_credentials.cpp

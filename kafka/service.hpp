@@ -5,6 +5,7 @@
 #pragma once
 
 #include "api/login.hpp"
+#include "api/pending_resends.hpp"
 #include "kafka/codec/writer.hpp"
 #include "schema/seams/io_loop.hpp"
 
@@ -26,7 +27,6 @@ struct request_frame {
 };
 
 class fetch_session;
-class pending_resends;
 
 // One connection, as handlers see it. Only on its loop; lives as long as the connection or the last request on it.
 struct caller {
@@ -37,7 +37,7 @@ struct caller {
   std::shared_ptr<api::login_attempt> login = nullptr; // from SaslHandshake to its end
   bool is_login_raw = false;
   duration pause{0}; // set by serve_directly(): from now on the connection is not read for so long
-  std::shared_ptr<pending_resends> resends = nullptr; // from its first refused batch on
+  std::shared_ptr<api::pending_resends> resends = nullptr; // from its first refused batch on
 };
 
 struct answer {

@@ -1,8 +1,8 @@
 // Produce: one batch to each partition, stored as it came. Record bytes are not copied: a batch goes to its
 // partition where it lies in the request, and the request's memory lives until the last of them is on disk.
+#include "api/pending_resends.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/leader_hints.hpp"
-#include "kafka/handlers/pending_resends.hpp"
 
 #include <atomic>
 
@@ -81,7 +81,7 @@ private:
 
   struct batch_slot {
     std::optional<outcome> done;
-    pending_resends::partition to;
+    api::pending_resends::partition to;
     batch_header header; // of no producer, if the batch has none or was not sent
   };
 
@@ -173,7 +173,7 @@ void open_produce::finish() {
 void open_produce::track_resends(caller& from, batch_slot& slot) {
   if (!slot.header.idempotent()) return;
   auto& done = *slot.done;
-  if (!done && !from.resends) from.resends = std::make_shared<pending_resends>();
+  if (!done && !from.resends) from.resends = std::make_shared<api::pending_resends>();
   if (!done)
     done = from.resends->refused(slot.to, slot.header, done.error(), from.to->time().now());
   else if (from.resends)

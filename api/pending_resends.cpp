@@ -1,6 +1,6 @@
-#include "kafka/handlers/pending_resends.hpp"
+#include "api/pending_resends.hpp"
 
-namespace pessoa::kafka {
+namespace pessoa::api {
 
 namespace {
 
@@ -28,4 +28,4 @@ error pending_resends::refused(const partition& at, const batch_header& header, 
   return why;
 }
 
-} // namespace pessoa::kafka
+} // namespace pessoa::api

@@ -8,7 +8,7 @@
 
 #include <map>
 
-namespace pessoa::kafka {
+namespace pessoa::api {
 
 class pending_resends {
 public:
@@ -22,4 +22,4 @@ private:
   std::map<partition, protocol::refused_sequences> refused_;
 };
 
-} // namespace pessoa::kafka
+} // namespace pessoa::api
