@@ -106,6 +106,7 @@ void partition_queue::close_open() {
 partition_queue::actions partition_queue::advance(instant now, const std::optional<error>& hindrance,
                                                   way towards_node) {
   actions out;
+  advanced_at_ = now;
   if (ended_) end_all(*ended_);
   if (hindrance) {
     for (auto& b : batches_)
@@ -382,7 +383,7 @@ void partition_queue::reset() {
 
 // -- facts ---
 
-std::optional<instant> partition_queue::next_wakeup(instant now) const {
+std::optional<instant> partition_queue::next_wakeup() const {
   if (empty()) return std::nullopt;
   auto first = std::find_if(batches_.begin(), batches_.end(), [](const auto& b) { return !b->told; });
   std::optional<instant> at;
@@ -391,10 +392,10 @@ std::optional<instant> partition_queue::next_wakeup(instant now) const {
     by((*first)->created + settings_.delivery_timeout);
   else if (!open_.records.empty())
     by(open_.created + settings_.delivery_timeout);
-  // A moment that has passed was looked at by advance(); what still waits then, waits for an answer.
-  if (not_before_ > now) by(not_before_);
+  // A batch that advance() found due and did not send waits for an answer or a connection, not for a time.
+  if (not_before_ > advanced_at_) by(not_before_);
   auto lingered = open_.created + settings_.linger;
-  if (!open_.records.empty() && settings_.linger > duration{0} && lingered > now) by(lingered);
+  if (!open_.records.empty() && settings_.linger > duration{0} && lingered > advanced_at_) by(lingered);
   return at;
 }
 

@@ -120,8 +120,8 @@ public:
   }
   void set_request_bytes_max(size_t bytes) { settings_.request_bytes_max = bytes; }
 
-  // After advance(now): when it has to run again at the latest without another event.
-  [[nodiscard]] std::optional<instant> next_wakeup(instant now) const;
+  // When advance() has to run again at the latest without another event. It may have passed already.
+  [[nodiscard]] std::optional<instant> next_wakeup() const;
 
   [[nodiscard]] bool empty() const { return batches_.empty() && open_.records.empty(); }
   [[nodiscard]] size_t record_count() const;
@@ -183,6 +183,7 @@ private:
   std::deque<std::unique_ptr<batch>> batches_; // closed, in order, without an end
   uint64_t next_attempt_ = 1;
   instant not_before_{};  // pause between repetitions
+  instant advanced_at_{}; // the time of the last advance()
   uint32_t failures_ = 0; // in a row
 
   bool settling_ = false;

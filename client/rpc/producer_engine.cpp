@@ -449,7 +449,7 @@ void producer_engine::schedule(const sink_ptr& sink) {
   std::optional<instant> at;
   {
     std::lock_guard lock{sink->mutex};
-    at = sink->queue.next_wakeup(cluster_->now());
+    at = sink->queue.next_wakeup();
   }
   if (at == sink->wakeup) return;
   if (sink->wakeup) wakeups_.erase({*sink->wakeup, sink->number});

@@ -12,6 +12,7 @@ pessoa_test(client
     process_test.cpp
     round_trip_test.cpp
     throughput_bench.cpp
+    wakeup_test.cpp
   LINK pessoa_fake_node)
 target_compile_definitions(test_client PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

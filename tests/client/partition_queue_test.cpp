@@ -67,7 +67,7 @@ struct bench {
     woken = false;
     carry_out(queue.advance(now));
     auto at = node.next();
-    if (auto wakeup = queue.next_wakeup(now); wakeup && (!at || *wakeup < *at)) at = wakeup;
+    if (auto wakeup = queue.next_wakeup(); wakeup && (!at || *wakeup < *at)) at = wakeup;
     if (!at) return false;
     now = std::max(now + 1us, *at);
     for (auto& a : node.take_due(now))
@@ -136,7 +136,7 @@ TEST_CASE("partition queue: a batch lingers until it is full or its time has com
   b.append("small");
   b.carry_out(b.queue.advance(b.now));
   CHECK(b.sends == 0);
-  CHECK(b.queue.next_wakeup(b.now) == b.now + 20ms);
+  CHECK(b.queue.next_wakeup() == b.now + 20ms);
   b.now += 19ms;
   b.carry_out(b.queue.advance(b.now));
   CHECK(b.sends == 0);
