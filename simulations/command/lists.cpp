@@ -109,6 +109,8 @@ const named_list& checkers() {
         {"reads_are_durable", "a reader is given only what lies below a high watermark"},
         {"reads_in_order", "a reader is given records in the order of their offsets"},
         {"reserve_is_kept", "no record is taken while less than the reserve is free"},
+        {"refusals_make_no_gap",
+         "a batch behind one with a retriable error is not told that it is out of order"},
         {"refused_is_absent", "a record that was definitely refused is not there"},
         {resources::bounded, resources::bounded_about},
         {resources::rest, resources::rest_about},

@@ -58,6 +58,7 @@ kafka_queue::batch_ptr kafka_queue::next(const batch_identity& as, world_time no
     seal_batch(out.data);
   }
   out.in_flight = true;
+  out.behind_refusal = false;
   ++in_flight_;
   return *found;
 }
@@ -72,10 +73,12 @@ void kafka_queue::answered(const batch_ptr& which, const kafka::produce_response
     return stored(which, told.base_offset);
   case reaction::in_doubt:
     which->in_doubt = true;
+    mark_those_behind(which);
     if (!options_.idempotent && !options_.repeats)
       return give_up(which, unknown("error " + std::to_string(told.error_code)));
     return again(now + pause);
   case reaction::again:
+    mark_those_behind(which);
     if (!options_.idempotent && !options_.repeats)
       return give_up(which, {ec::overloaded, "error " + std::to_string(told.error_code)});
     return again(now + pause);
@@ -109,6 +112,12 @@ void kafka_queue::again(world_time when) {
   not_before_ = std::max(not_before_, when);
 }
 
+void kafka_queue::mark_those_behind(const batch_ptr& refused) {
+  for (const auto& batch : batches_)
+    if (batch->in_flight && batch->session == refused->session && batch->sequence > refused->sequence)
+      batch->behind_refusal = true;
+}
+
 void kafka_queue::stored(const batch_ptr& which, int64_t base) {
   for (size_t i = 0; i < which->names.size(); ++i)
     history_.acknowledged(which->names[i], at_, base < 0 ? -1 : base + static_cast<int64_t>(i));
@@ -133,6 +142,10 @@ void kafka_queue::out_of_order(const batch_ptr& which, world_time when) {
     return world_.fail("sequences_hold",
                        name_of(which) + ", number " + std::to_string(which->sequence)
                            + ", is told that a batch before it is missing, and all are stored");
+  // librdkafka would begin a new producer epoch, and double the batches in doubt on all its partitions.
+  if (which->behind_refusal)
+    return world_.fail("refusals_make_no_gap",
+                       name_of(which) + " is out of order only because the node refused a batch before it");
   again(when);
 }
 

@@ -7,7 +7,7 @@
 // rest was stored stays unknown. A plain producer repeats the same way, at the risk of storing twice, or not at all.
 //
 // It tells the history what became of each record, and fails the world when an answer is one that no honest producer may
-// hear (checkers "kafka_is_spoken_right", "sequences_hold").
+// hear (checkers "kafka_is_spoken_right", "sequences_hold", "refusals_make_no_gap").
 #pragma once
 
 #include "kafka/messages/produce.hpp"
@@ -25,7 +25,9 @@ struct kafka_batch {
   world_time deadline = 0;
   int32_t sequence = -1; // -1: none yet
   bool in_flight = false;
-  bool in_doubt = false; // a copy of it may be stored, or may still come to be
+  bool in_doubt = false;       // a copy of it may be stored, or may still come to be
+  size_t session = 0;          // on which it was last sent
+  bool behind_refusal = false; // an earlier batch of that session has to be sent again
 };
 
 struct kafka_queue_options {
@@ -65,6 +67,7 @@ public:
 private:
   void come_back(const batch_ptr& which);
   void again(world_time when);
+  void mark_those_behind(const batch_ptr& refused);
   void stored(const batch_ptr& which, int64_t base);
   // Answers its records; a hole is left when its number was given out.
   void give_up(const batch_ptr& which, const client::error& why);

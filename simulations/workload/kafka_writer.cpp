@@ -100,6 +100,7 @@ void kafka_writer::pump() {
     auto& [first_ones, others] = shares[cluster_.place_of(*leader)];
     bool first = true; // one batch for a partition in a request
     while (auto batch = queue.next(identity_, now())) {
+      batch->session = cluster_.place_of(*leader);
       if (options_.together && std::exchange(first, false))
         first_ones.push_back({&queue, std::move(batch)});
       else

@@ -52,6 +52,8 @@ class KafkaWitness:
         # A group delivers at least once: after a rebalance it reads again from its last commit.
         self.evidence.followed = list(dict.fromkeys(self.evidence.followed))
         verdict = judge(self.evidence)
-        expect(not verdict.findings, f"librdkafka: {verdict}")
+        # In a new producer epoch librdkafka sends its batches in doubt as new ones.
+        epochs = [line for line in self.log.read_text().splitlines() if "epoch bump" in line or "Acquired" in line]
+        expect(not verdict.findings, f"librdkafka: {verdict}; its producer epochs: {epochs[-10:]}")
         self.run.say(f"librdkafka: {verdict}")
         self.run.acknowledged[self.topic] += [Record(*at, value.split()[1], value) for at, value in self.evidence.acknowledged]

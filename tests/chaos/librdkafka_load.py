@@ -38,7 +38,7 @@ def main() -> None:
     common: dict[str, Any] = {"bootstrap.servers": bootstrap, "error_cb": report_fatal}
     consumer = Consumer({**common, "group.id": topic, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 100})
     consumer.subscribe([topic])
-    producer = Producer({**common, "enable.idempotence": True})
+    producer = Producer({**common, "enable.idempotence": True, "debug": "eos"})
     for number in itertools.count():
         if select.select([sys.stdin], [], [], 0)[0]:
             break

@@ -95,16 +95,29 @@ TEST_CASE_METHOD(queue_fixture,
   CHECK(past.pending() == 2);
 }
 
-TEST_CASE_METHOD(queue_fixture, "kafka queue: out of order behind a batch that was not stored is no failure",
+TEST_CASE_METHOD(queue_fixture,
+                 "kafka queue: out of order behind a batch that another node refused is no failure",
                  "[sim]") {
   for (auto* name : {"a", "b", "c"})
     add(name);
   answer(next(), 0, 0);
   auto second = next(), third = next();
+  third->session = second->session + 1;
   answer(second, not_enough_replicas);
   answer(third, out_of_order);
   CHECK(failed().empty());
   CHECK(next() == second);
+}
+
+TEST_CASE_METHOD(queue_fixture, "kafka queue: out of order behind the same node's refusal fails the world",
+                 "[sim]") {
+  for (const auto* name : {"a", "b", "c"})
+    add(name);
+  answer(next(), 0, 0);
+  const auto second = next(), third = next();
+  answer(second, not_enough_replicas);
+  answer(third, out_of_order);
+  CHECK(failed() == "refusals_make_no_gap");
 }
 
 TEST_CASE_METHOD(queue_fixture, "kafka queue: out of order when all before is stored fails the world",

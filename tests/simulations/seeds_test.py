@@ -24,7 +24,7 @@ CLUSTER_PLANTS = ["admit_who_lags", "fenced_stays_in_sync", "move_before_it_has_
                   "found_without_listening", "serve_before_formed", "trust_stored_addresses", "end_answered_early",
                   "stale_marker_written", "unstable_offsets", "aborted_keys_replace", "transactions_not_synced",
                   "second_commit_not_synced", "idle_partition_stays_idle", "state_before_commit", "offsets_before_fencing",
-                  "event_time_forgotten", "marks_ignored", "bundles_split", "idle_by_timer"]
+                  "event_time_forgotten", "marks_ignored", "bundles_split", "idle_by_timer", "gap_after_a_refusal"]
 
 
 def sim(*arguments):
