@@ -47,6 +47,7 @@ pessoa_library(pessoa_persistence PLANTED
     log/transaction_index.cpp
     table/compaction_gate.cpp
     table/folded_table.cpp
+    table/key_filter.cpp
     table/table.cpp
     table/table_head.cpp
   LINK pessoa_schema pessoa_leveldb)

@@ -21,6 +21,7 @@ using leveldb::Status;
 constexpr char head_key[] = "h";
 constexpr char entry_mark = 'k';
 constexpr size_t closing_note_bytes_max = 4096;
+constexpr int bloom_bits_per_key = 7; // 3.5 % false positives; the filters of all open files are in memory
 const std::string discarded_suffix = ".discarded";
 
 std::string stored_key(std::string_view key) {
@@ -139,7 +140,8 @@ result<table::finding> table::start(const table_options& options) {
   leveldb_options.max_open_files = 100;
   cache_.reset(leveldb::NewLRUCache(options.cache_bytes));
   leveldb_options.block_cache = cache_.get();
-  if (options.bloom_filters) filter_.reset(leveldb::NewBloomFilterPolicy(10));
+  if (options.bloom_filters) filter_.reset(leveldb::NewBloomFilterPolicy(bloom_bits_per_key));
+  keys_ = key_filter{options.key_filter_bytes};
   leveldb_options.filter_policy = filter_.get();
   leveldb::DB* raw = nullptr;
   auto status = leveldb::DB::Open(leveldb_options, path_, &raw);
@@ -243,12 +245,29 @@ error table::end_with(error why) {
   return why;
 }
 
-// The head after `batch`: replaced entries leave the digest.
-Status table::look_up(std::string_view key, std::string& value) {
-  const compaction_gate::read_scope reading;
-  return db_->Get(checked_read(), stored_key(key), &value);
+Status table::rebuild_key_filter() {
+  auto read = checked_read();
+  read.fill_cache = false;
+  keys_.clear(head_.entries);
+  const std::unique_ptr<leveldb::Iterator> at{db_->NewIterator(read)};
+  for (at->Seek(stored_key({})); at->Valid(); at->Next())
+    keys_.add(text_of(at->key()).substr(1));
+  return at->status();
 }
 
+Status table::look_up(std::string_view key, std::string& value) {
+  if (!keys_.may_contain(key)) return Status::NotFound({});
+  const compaction_gate::read_scope reading;
+  auto status = db_->Get(checked_read(), stored_key(key), &value);
+  if (!status.IsNotFound()) return status;
+  keys_.count_miss();
+  if (!keys_.needs_rebuild(head_.entries)) return status;
+  const auto rebuilt = rebuild_key_filter();
+  // A file that is not found must not pass for an absent key.
+  return rebuilt.ok() ? status : Status::IOError(rebuilt.ToString());
+}
+
+// The head after `batch`: replaced entries leave the digest.
 result<table_head> table::head_after(const table_batch& batch) {
   auto head = head_;
   std::string former;
@@ -280,6 +299,7 @@ result<void> table::write(const table_batch& batch, int64_t applied, table_sync 
   for (auto& [key, change] : batch.changes_) {
     if (change.value) {
       changes.Put(stored_key(key), *change.value);
+      keys_.add(key);
     } else {
       changes.Delete(stored_key(key));
     }

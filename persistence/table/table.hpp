@@ -18,6 +18,7 @@
 #pragma once
 
 #include "persistence/env/storage_env.hpp"
+#include "persistence/table/key_filter.hpp"
 #include "persistence/table/table_head.hpp"
 #include "schema/limits.hpp"
 
@@ -46,6 +47,7 @@ struct table_options {
   size_t cache_bytes = 8 << 20;
   size_t file_bytes = 2 << 20;
   bool bloom_filters = false;          // for users that often look for absent keys
+  size_t key_filter_bytes = 0;         // likewise; the most memory for key_filter.hpp
   bool reads_start_compactions = true; // false for large tables with many lookups: compaction_gate.hpp
   // The position that the table had reached, if the caller knows it: an older table has lost writes.
   std::optional<int64_t> applied_at_least;
@@ -99,6 +101,7 @@ public:
   // Equal on all nodes that have folded the same log to the same position.
   [[nodiscard]] const table_head& head() const { return head_; }
   [[nodiscard]] const std::optional<error>& failed() const { return failed_; }
+  [[nodiscard]] size_t key_filter_bytes() const { return keys_.bytes(); }
 
   // Makes all changes and moves the position, as one. Requires: `applied` above the former one. Errors:
   // invalid_argument (the batch is above its limit; nothing happened); any other ends the table, and
@@ -128,6 +131,7 @@ private:
   result<void> forget_closing_note();
   result<table_head> head_after(const table_batch& batch);
   leveldb::Status look_up(std::string_view key, std::string& value);
+  leveldb::Status rebuild_key_filter();
   void close_database();
   error end_with(error why);
   [[nodiscard]] std::string closing_note_path() const { return path_ + "/CLOSED"; }
@@ -139,6 +143,7 @@ private:
   std::unique_ptr<compaction_gate> gate_;
   std::unique_ptr<leveldb::DB> db_;
   table_head head_;
+  key_filter keys_;
   std::optional<table_head> closing_note_;
   std::optional<error> failed_;
   bool unsynced_ = false; // something was written with table_sync::later since the last synced write

@@ -64,9 +64,10 @@ local_state::local_state(const state_directory& in, const std::string& store,
   deletions_kept_ms_ = config.delete_retention_ms;
   // LevelDB has two write buffers while it saves one.
   table_options_ = {.write_buffer_bytes = memory_bytes * 3 / 8,
-                    .cache_bytes = memory_bytes / 4,
+                    .cache_bytes = memory_bytes / 8,
                     .file_bytes = 4 << 20,
                     .bloom_filters = true,
+                    .key_filter_bytes = memory_bytes * 3 / 8, // counted in index_bytes()
                     .reads_start_compactions = false};
 }
 

@@ -49,8 +49,8 @@ public:
   // Whether compaction may have removed deletions that it has not seen.
   [[nodiscard]] bool may_have_missed_deletions(timestamp now) const;
 
-  // An estimate of what LevelDB keeps in memory for its files.
-  [[nodiscard]] size_t index_bytes() const { return 2 * table_->head().entries; }
+  // An estimate of the memory for LevelDB's indexes and for all filters.
+  [[nodiscard]] size_t index_bytes() const { return 2 * table_->head().entries + table_->key_filter_bytes(); }
 
   // `current_at`: it then has every committed change, as of this time.
   result<void> apply(persistence::table_batch& changes, int64_t position,

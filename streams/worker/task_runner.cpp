@@ -107,8 +107,8 @@ routine<void> task_runner::serve() {
 
 // -- running ---
 
-// A quarter of the memory is for uncommitted changes and their copies during a commit, and a quarter for caches. LevelDB's filters
-// and indexes grow with the state, and take up to seven eighths of the latter.
+// A quarter of the memory is for uncommitted changes and their copies during a commit, and a quarter for caches. Filters and indexes
+// grow with the state, and take from a quarter to seven eighths of the latter: the allocator keeps what a cache once had.
 task::limits task_runner::limits() const {
   const auto quarter = worker_.options.memory_bytes / 4;
   const auto cache = quarter * tables_.size() / std::max<size_t>(worker_.stores, 1);
@@ -116,7 +116,7 @@ task::limits task_runner::limits() const {
   for (const auto& table : tables_)
     indexes += table.index_bytes();
   return {worker_.steps_per_turn, std::clamp(quarter / 2 / worker_.tasks, commit_bytes_min, commit_bytes_max),
-          cache - std::min(indexes, cache / 8 * 7)};
+          cache - std::clamp(indexes, cache / 4, cache / 4 + cache / 8 * 5)};
 }
 
 result<void> task_runner::feed(session& at) {

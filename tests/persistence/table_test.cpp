@@ -439,6 +439,38 @@ TEST_CASE("table: a disk that fails while opening does not cost the table", "[pe
   CHECK(went_well);
 }
 
+TEST_CASE("table: the key filter hides no key while the table grows, shrinks and is reopened",
+          "[persistence][table]") {
+  seeded_random random{1};
+  sim_disk disk{random};
+  const table_options options{.write_buffer_bytes = 64 << 10, .key_filter_bytes = 8 << 10};
+  auto store = open_sound(disk.env(), "table", options);
+  // Round r writes the keys of r, and from 20 on removes those of two earlier rounds.
+  const auto is_present = [](int of, int round) { return of <= round && of >= 2 * (round - 19); };
+  size_t largest = 0;
+  for (int round = 0; round < 38; ++round) {
+    table_batch batch;
+    for (int of = 0; of <= round; ++of)
+      for (int i = 0; i < 200; ++i) {
+        if (of == round) batch.put(joined(i, '-', of), "v");
+        if (!is_present(of, round) && is_present(of, round - 1)) batch.remove(joined(i, '-', of));
+      }
+    store->write(batch, round).value();
+    if (round == 10) {
+      store->close().value();
+      store = open_sound(disk.env(), "table", options);
+    }
+    int wrong = 0;
+    for (int of = 0; of < 50; ++of)
+      for (int i = 0; i < 200; ++i)
+        wrong += store->get(joined(i, '-', of)).value().has_value() == is_present(of, round) ? 0 : 1;
+    REQUIRE(wrong == 0);
+    largest = std::max(largest, store->key_filter_bytes());
+  }
+  CHECK(largest == options.key_filter_bytes);
+  CHECK(store->key_filter_bytes() < largest); // rebuilt without the deleted keys
+}
+
 TEST_CASE("table: lookups start compactions only if its options say so", "[persistence][table]") {
   const bool compacts = GENERATE(true, false);
   seeded_random random{1};
