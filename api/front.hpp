@@ -121,6 +121,8 @@ public:
   duration charge(quota_kind kind, size_t amount);
   // Error: overloaded, if the debt is longer.
   result<void> check_quota(quota_kind kind, duration debt_max);
+  // Units a second; nullopt: the caller has no such quota.
+  std::optional<double> quota_rate(quota_kind kind);
   // Of `bytes`, what each of so many reads may bring at once.
   size_t read_allowance(size_t bytes, size_t readers = 1);
 

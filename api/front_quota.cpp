@@ -20,6 +20,11 @@ duration front::charge(quota_kind kind, size_t amount) {
   return std::min(buckets()->charge(*quota, static_cast<double>(amount), time().now()), quota_pause_max);
 }
 
+std::optional<double> front::quota_rate(quota_kind kind) {
+  const auto& quota = quotas_.quota_of(routes()->access, who_, kind);
+  return quota ? std::optional{quota->rate} : std::nullopt;
+}
+
 size_t front::read_allowance(size_t bytes, size_t readers) {
   const auto& quota = quotas_.quota_of(routes()->access, who_, quota_kind::consume_bytes);
   if (!quota) return bytes;

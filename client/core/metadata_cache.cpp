@@ -22,6 +22,7 @@ void keep_newer_leaders(const known_topic& before, known_topic& now) {
 metadata_cache::verdict metadata_cache::apply(const metadata_answer& answer) {
   if (answer.index < index_) return verdict::too_old;
   index_ = answer.index;
+  produce_quota_ = answer.produce_quota;
   if (!answer.nodes.empty()) {
     nodes_.clear();
     for (auto& node : answer.nodes)

@@ -30,6 +30,7 @@ struct metadata_answer {
   std::vector<std::pair<std::string, error>> missing; // asked for by name, and why there is no answer
   bool all_topics = false;                            // every topic there is, is in it
   bool more = false;                                  // once the parts behind this one are
+  double produce_quota = 0;                           // bytes a second for this client on each node; 0: none
 };
 
 class metadata_cache {
@@ -46,6 +47,7 @@ public:
   [[nodiscard]] const error* missing(const std::string& name) const;
   [[nodiscard]] const node_info* node(int32_t id) const;
   [[nodiscard]] const std::map<int32_t, node_info>& nodes() const { return nodes_; }
+  [[nodiscard]] double produce_quota() const { return produce_quota_; }
 
   // Forgets that a topic is missing, so that the next question is asked anew.
   void forget_missing(const std::string& name) { missing_.erase(name); }
@@ -57,6 +59,7 @@ private:
   std::map<int32_t, node_info> nodes_;
   std::map<std::string, known_topic> topics_;
   std::map<std::string, error> missing_;
+  double produce_quota_ = 0;
 };
 
 } // namespace pessoa::client

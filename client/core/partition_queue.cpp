@@ -23,6 +23,15 @@ bool sequence_is_later(int32_t a, int32_t b) {
 
 int64_t milliseconds(duration d) { return std::chrono::duration_cast<std::chrono::milliseconds>(d).count(); }
 
+// With five in flight, a partition reaches its quota up to a round trip of 100 ms.
+size_t full_batch_bytes(const queue_settings& settings) {
+  constexpr double quota_seconds_per_batch = 0.02, throttled_batch_bytes_min = 16 << 10;
+  if (!(settings.quota > 0)) return settings.request_bytes_max; // or not a number
+  return static_cast<size_t>(
+      std::min(std::max(settings.quota * quota_seconds_per_batch, throttled_batch_bytes_min),
+               static_cast<double>(settings.request_bytes_max)));
+}
+
 } // namespace
 
 partition_queue::partition_queue(std::string name, const queue_settings& settings)
@@ -38,7 +47,7 @@ partition_queue::wake partition_queue::append(const pessoa::record_view& record,
   auto more = batch_builder::upper_bound(record);
   PESSOA_ASSERT(batch_header_size + more <= settings_.request_bytes_max, more, settings_.request_bytes_max);
   bool closed = false;
-  bool full = open_.builder.size() + more > settings_.request_bytes_max
+  bool full = open_.builder.size() + more > full_batch_bytes(settings_)
               || open_.builder.record_count() == batch_builder::records_max;
   if (full && !open_.records.empty()) {
     close_open();

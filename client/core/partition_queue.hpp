@@ -48,6 +48,7 @@ struct queue_settings {
   size_t in_flight_max = 5;
   duration delivery_timeout = std::chrono::minutes{2};
   backoff_policy backoff;
+  double quota = 0; // bytes a second that the node takes; 0: no limit
 };
 
 // A batch's bytes, shared with messages that still refer to them.
@@ -119,6 +120,8 @@ public:
     failures_ = 0;
   }
   void set_request_bytes_max(size_t bytes) { settings_.request_bytes_max = bytes; }
+  // Batches become small, so that the node writes this rate evenly, and other clients do not wait behind large ones.
+  void set_quota(double bytes_per_second) { settings_.quota = bytes_per_second; }
 
   // When advance() has to run again at the latest without another event. It may have passed already.
   [[nodiscard]] std::optional<instant> next_wakeup() const;

@@ -538,6 +538,7 @@ void producer_engine::update_topic(topic_sink& topic, const known_topic& known) 
   topic.known = known;
   topic.message_bytes_max = known.message_bytes_max;
   auto settings = queue_settings_;
+  settings.quota = cluster_->metadata().produce_quota();
   if (known.message_bytes_max != 0)
     settings.request_bytes_max = std::min(settings.request_bytes_max, known.message_bytes_max);
   std::lock_guard lock{topic.mutex};
@@ -545,6 +546,7 @@ void producer_engine::update_topic(topic_sink& topic, const known_topic& known) 
   for (auto& p : topic.partitions) {
     std::lock_guard sink_lock{p->mutex};
     p->queue.set_request_bytes_max(settings.request_bytes_max);
+    p->queue.set_quota(settings.quota);
     auto i = static_cast<size_t>(p->index);
     if (i < std::min(before.size(), topic.infos.size()) && before[i].epoch != topic.infos[i].epoch)
       p->queue.leader_changed();

@@ -116,6 +116,7 @@ metadata_answer read_metadata(wire::Metadata::Reader in, bool all_topics) {
   out.controller = in.getController();
   out.all_topics = all_topics;
   out.more = in.getMore();
+  out.produce_quota = in.getProduceQuota();
   for (auto node : in.getNodes())
     out.nodes.push_back(read_node(node));
   for (auto topic : in.getTopics()) {

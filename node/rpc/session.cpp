@@ -117,6 +117,7 @@ private:
     out.setController(routes->controller.value());
     write_nodes(*routes, out.initNodes(static_cast<unsigned>(routes->nodes.size())));
     out.setMore(found->more);
+    out.setProduceQuota(caller_->to.quota_rate(quota_kind::produce_bytes).value_or(0));
     auto topics = out.initTopics(static_cast<unsigned>(found->topics.size()));
     unsigned i = 0;
     for (auto& [name, route] : found->topics) {

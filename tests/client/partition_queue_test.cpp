@@ -114,6 +114,20 @@ TEST_CASE("partition queue: a single record leaves at once and comes back with i
   CHECK(b.sends == 1);
 }
 
+TEST_CASE("partition queue: a quota keeps batches small, but refuses no record", "[client][producer]") {
+  const auto [quota, batches] = GENERATE(table<double, int>({{0, 6}, {5e6, 12}, {1, 61}}));
+  bench b{2, {}, {.batch_bytes = 1U << 20U}};
+  b.queue.set_quota(quota);
+  b.append(std::string(200'000, 'x'));
+  for (int i = 0; i < 900; ++i)
+    b.append(std::to_string(i) + std::string(1000, '.'));
+  b.run();
+  CHECK(b.sends <= batches);
+  CHECK(b.sends >= batches - 5);
+  for (const auto& [value, end] : b.ends)
+    REQUIRE(end.outcome.ok());
+}
+
 TEST_CASE("partition queue: while batches are on their way records gather into the next one",
           "[client][producer]") {
   bench b{2};

@@ -1,10 +1,13 @@
 """Quotas in both protocols. A busy machine only makes clients slower, so times have lower bounds; bench/quotas has the accuracy."""
+import re
 import struct
 import time
 import unittest
+import urllib.request
 
 from kafka_wire import Connection
 from secured_world import SecuredWorld
+from world import PATIENCE
 
 RECORDS = (b"x" * 999 + b"\n") * 1000
 
@@ -33,6 +36,15 @@ class Quotas(SecuredWorld):
                        lambda: read.append(self.kcat(*kcat, "-C", "-e").stdout.encode())):
             self.assertGreater(self.seconds_of(action), 1.4)
         self.assertEqual(read, [RECORDS * 2] * 2)
+
+    def test_our_producer_learns_its_quota_and_sends_small_batches(self):
+        node = self.start()
+        self.ok("topic", "create", "orders")
+        self.ok("quota", "set", "--client-id", "*", "--produce", "2M")
+        self.ok("produce", "orders", stdin=RECORDS)
+        with urllib.request.urlopen(f"http://{node.at['http']}/metrics", timeout=PATIENCE) as page:
+            batches = re.findall(r"^pessoa_batches_in_total (\S+)$", page.read().decode(), re.M)
+        self.assertGreater(float(batches[0]), len(RECORDS) / 40_000)
 
     def test_client_ids_of_an_open_cluster_have_quotas_that_outlive_a_restart(self):
         node = self.start()
