@@ -80,7 +80,6 @@ result<std::shared_ptr<node_security>> secure_node(const node_settings& settings
 
 ec run_node(const node_settings& settings) {
   keep_standard_streams();
-  keep_freed_buffers();
   auto descriptors = raise_descriptor_limit();
   auto stop_signals = block_stop_signals();
   auto log = make_stderr_log(settings.log_level);
