@@ -1,5 +1,10 @@
 #include "pessoa/streams/flat_json.hpp"
 
+// A namespace of its own, because an application may compile RapidJSON with other options.
+#define RAPIDJSON_NAMESPACE pessoa_rapidjson
+#ifdef __SSE2__
+#  define RAPIDJSON_SSE2
+#endif
 #include <rapidjson/error/en.h>
 #include <rapidjson/memorystream.h>
 #include <rapidjson/reader.h>
@@ -8,10 +13,13 @@
 #include <bitset>
 #include <charconv>
 #include <cmath>
+#include <cstring>
 
 namespace pessoa::streams::detail {
 
 namespace {
+
+namespace rapidjson = pessoa_rapidjson;
 
 constexpr size_t flat_depth_max = 200;
 
@@ -81,9 +89,35 @@ private:
   size_t depth_ = 0;
 };
 
+// Whether all bytes are from 0x20 to 0x7f.
+bool is_plain_ascii(std::string_view text) {
+  constexpr uint64_t each_byte = 0x0101010101010101;
+  uint64_t word = 0, outside = 0;
+  for (; text.size() >= sizeof word; text.remove_prefix(sizeof word)) {
+    std::memcpy(&word, text.data(), sizeof word);
+    outside |= word | (word - ' ' * each_byte);
+  }
+  return (outside & 0x80 * each_byte) == 0
+         && std::ranges::all_of(text, [](unsigned char c) { return c >= ' ' && c < 0x80; });
+}
+
+// Plain ASCII needs no check of its encoding, and is parsed in place in a copy. False: the general parse must judge the record.
+bool read_short_ascii(std::string_view bytes, std::span<const flat_field> fields) {
+  constexpr size_t vector_bytes = 16; // RapidJSON reads whole aligned vectors
+  alignas(vector_bytes) char copy[4096];
+  if (bytes.size() > sizeof copy - vector_bytes || !is_plain_ascii(bytes)) return false;
+  std::fill_n(copy + bytes.copy(copy, bytes.size()), vector_bytes, '\0');
+  field_reader handler{fields};
+  rapidjson::InsituStringStream in{copy};
+  rapidjson::CrtAllocator allocator;
+  rapidjson::Reader reader{&allocator};
+  return !reader.Parse<rapidjson::kParseInsituFlag | rapidjson::kParseNumbersAsStringsFlag>(in, handler)
+              .IsError()
+         && handler.missing() == nullptr;
+}
+
 void append_json(std::string& out, const std::string& text) {
-  if (std::ranges::all_of(text,
-                          [](unsigned char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }))
+  if (is_plain_ascii(text) && text.find('"') == std::string::npos && text.find('\\') == std::string::npos)
     out.append(1, '"').append(text).append(1, '"');
   else
     out += nlohmann::json(text).dump();
@@ -102,6 +136,7 @@ void append_json(std::string& out, Number value) {
 } // namespace
 
 void read_flat_json(std::string_view bytes, std::span<const flat_field> fields) {
+  if (read_short_ascii(bytes, fields)) return;
   field_reader handler{fields};
   rapidjson::MemoryStream in{bytes.data(), bytes.size()};
   rapidjson::Reader reader;

@@ -27,6 +27,31 @@ TEST_CASE("flat JSON: it writes what nlohmann reads, and reads what that writes"
   CHECK(codec<sample>::decode(more.dump(2, ' ', true)) == value);
 }
 
+TEST_CASE("flat JSON: every byte at every place of a string is judged as nlohmann judges it", "[streams]") {
+  for (size_t place = 0; place < 40; ++place)
+    for (int byte = 0; byte < 256; ++byte) {
+      std::string text(40, 'n');
+      text[place] = static_cast<char>(byte);
+      const auto bytes = R"({"flag":true,"large":1,"real":-1.5e+3,"small":-0,"text":")" + text + "\"}";
+      CAPTURE(place, byte);
+      if (!nlohmann::json::accept(bytes)) {
+        REQUIRE_THROWS_AS(codec<sample>::decode(bytes), std::invalid_argument);
+        continue;
+      }
+      const auto expected = nlohmann::json::parse(bytes).get<sample>();
+      REQUIRE(codec<sample>::decode(bytes) == expected);
+      REQUIRE(codec<sample>::decode(bytes + '\n') == expected);
+      REQUIRE(nlohmann::json::parse(codec<sample>::encode(expected)).get<sample>() == expected);
+    }
+}
+
+TEST_CASE("flat JSON: short and long records with escapes read the same", "[streams]") {
+  for (size_t size = 3950; size < 4100; ++size) {
+    const sample value{"\xc3\xbc\"" + std::string(size, 'x'), false, -1, 2, 1e-300};
+    REQUIRE(codec<sample>::decode(nlohmann::json(value).dump(-1, ' ', true)) == value);
+  }
+}
+
 TEST_CASE("flat JSON: a record that does not fit is refused with the reason", "[streams]") {
   const std::string rest = R"("flag":true,"large":1,"real":1,"text":"")";
   const auto [bytes, reason] = GENERATE_COPY(Catch::Generators::table<std::string, std::string>({
