@@ -27,7 +27,12 @@ public:
     for (auto at = entries_.lower_bound(from); at != entries_.end() && visit(at->first, at->second);)
       ++at;
   }
-  void apply(const client::record_ref& change) {
+  [[nodiscard]] uint64_t digest(std::string_view key, std::string_view value) const override {
+    return std::hash<std::string_view>{}(key) + 3 * std::hash<std::string_view>{}(value);
+  }
+  void apply(const client::record_ref& change, std::optional<uint64_t> replaces) {
+    const auto former = get(*change.key);
+    PESSOA_ASSERT(replaces == (former ? std::optional{digest(*change.key, *former)} : std::nullopt));
     if (change.value)
       entries_.insert_or_assign(std::string{*change.key}, std::string{*change.value});
     else
@@ -196,7 +201,7 @@ private:
     }
     for (size_t store = 0; store < each.state.size(); ++store)
       for (auto i = batch->changelog_begins[store]; i < batch->changelog_begins[store + 1]; ++i)
-        each.state[store].apply(batch->records.record(i, headers));
+        each.state[store].apply(batch->records.record(i, headers), batch->records.address_of(i).replaces);
     for (size_t i = 0; i < batch->positions.size(); ++i)
       for (auto& input = input_of(each, i);
            input.fed > 0 && input.records.front().first < batch->positions[i]; --input.fed)

@@ -86,13 +86,13 @@ class Bench:
 
     def await_no_lag(self, application: str, worker: subprocess.Popen[bytes], records: int) -> None:
         """Until the inputs are committed up to `records` in all. A repartition topic ends with a marker, which Kafka may not pass."""
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while worker.poll() is None and time.monotonic() < deadline:
+        began = time.monotonic()
+        while worker.poll() is None and time.monotonic() < began + PATIENCE_SECONDS:
             offsets = json.loads(self.ask("group", "describe", application, "--output", "json", check=False) or "{}").get("offsets", [])
             inputs = [each for each in offsets if "repartition" not in each["topic"]]
             if sum(each["committed"] for each in inputs) >= records and all(each["lag"] <= 1 for each in offsets):
                 return
-            time.sleep(0.1)
+            time.sleep(max(0.1, (time.monotonic() - began) / 100))  # each question takes CPU from the worker
         sys.exit(f"nexmark: the worker has not finished:\n{(self.root / 'log').read_text()[-3000:]}")
 
     def results(self, query: str, application: str) -> list[bytes]:

@@ -21,7 +21,7 @@ using leveldb::Status;
 constexpr char head_key[] = "h";
 constexpr char entry_mark = 'k';
 constexpr size_t closing_note_bytes_max = 4096;
-constexpr int bloom_bits_per_key = 7; // 3.5 % false positives; the filters of all open files are in memory
+constexpr int bloom_bits_per_key = 6; // 5.6 % false positives; the filters of all open files are in memory
 const std::string discarded_suffix = ".discarded";
 
 std::string stored_key(std::string_view key) {
@@ -58,15 +58,34 @@ private:
 
 // -- batch ---
 
-void table_batch::put(std::string_view key, std::string_view value) { change(key, {std::string{value}}); }
-void table_batch::insert(std::string_view key, std::string_view value) {
-  change(key, {std::string{value}, true});
+void table_batch::put(std::string_view key, std::string_view value) {
+  change(key, value, former_entry::unknown);
 }
-void table_batch::remove(std::string_view key) { change(key, {}); }
+void table_batch::remove(std::string_view key) { change(key, std::nullopt, former_entry::unknown); }
+void table_batch::replace(std::string_view key, std::optional<std::string_view> value,
+                          std::optional<uint64_t> former) {
+  change(key, value, former ? former_entry::known : former_entry::absent, former.value_or(0));
+}
 
-void table_batch::change(std::string_view key, key_change to) {
-  bytes_ += key.size() + (to.value ? to.value->size() : 0);
-  if (bytes_ <= table_batch_bytes_max) changes_.insert_or_assign(std::string{key}, std::move(to));
+void table_batch::change(std::string_view key, std::optional<std::string_view> value, former_entry former,
+                         uint64_t digest) {
+  const auto bytes = value.value_or("");
+  bytes_ += key.size() + bytes.size();
+  if (bytes_ > table_batch_bytes_max) return;
+  changes_.push_back({static_cast<uint32_t>(text_.size()), static_cast<uint32_t>(key.size()),
+                      static_cast<uint32_t>(bytes.size()), !value, former, digest});
+  text_.append(key).append(bytes);
+}
+
+std::vector<const table_batch::key_change*> table_batch::final_changes() const {
+  std::vector<const key_change*> out;
+  out.reserve(changes_.size());
+  for (auto at = changes_.rbegin(); at != changes_.rend(); ++at)
+    out.push_back(&*at);
+  const auto key = [this](const key_change* of) { return key_of(*of); };
+  std::ranges::stable_sort(out, {}, key);
+  out.erase(std::ranges::unique(out, {}, key).begin(), out.end());
+  return out;
 }
 
 // -- opening ---
@@ -268,15 +287,19 @@ Status table::look_up(std::string_view key, std::string& value) {
 }
 
 // The head after `batch`: replaced entries leave the digest.
-result<table_head> table::head_after(const table_batch& batch) {
+result<table_head> table::head_after(const table_batch& batch,
+                                     std::span<const table_batch::key_change* const> changes) {
   auto head = head_;
   std::string former;
-  for (auto& [key, change] : batch.changes_) {
-    auto& value = change.value;
-    auto status = change.is_new ? Status::NotFound({}) : look_up(key, former);
-    if (!status.ok() && !status.IsNotFound()) return to_error(status);
-    if (status.ok()) head.remove(as_bytes(key), as_bytes(former));
-    if (value) head.add(as_bytes(key), as_bytes(*value));
+  for (const auto* change : changes) {
+    const auto key = batch.key_of(*change);
+    if (change->former == table_batch::former_entry::known) head.remove(change->former_digest);
+    if (change->former == table_batch::former_entry::unknown) {
+      auto status = look_up(key, former);
+      if (!status.ok() && !status.IsNotFound()) return to_error(status);
+      if (status.ok()) head.remove(as_bytes(key), as_bytes(former));
+    }
+    if (!change->removes) head.add(as_bytes(key), as_bytes(batch.value_of(*change)));
   }
   return head;
 }
@@ -290,18 +313,22 @@ result<void> table::write(const table_batch& batch, int64_t applied, table_sync 
     return {ec::invalid_argument, "table " + path_ + ": a batch of " + std::to_string(batch.bytes_)
                                       + " bytes, at most " + std::to_string(table_batch_bytes_max)};
   if (auto forgotten = forget_closing_note(); !forgotten.ok()) return end_with(forgotten.error());
-  auto head = head_after(batch);
+  const auto final_changes = batch.final_changes();
+  auto head = head_after(batch, final_changes);
   env_.drain_scheduled();
   if (!head.ok()) return end_with(head.error());
   head->applied = applied;
 
   leveldb::WriteBatch changes;
-  for (auto& [key, change] : batch.changes_) {
-    if (change.value) {
-      changes.Put(stored_key(key), *change.value);
-      keys_.add(key);
+  std::string stored(1, entry_mark);
+  for (const auto* change : final_changes) {
+    const auto key = batch.key_of(*change), value = batch.value_of(*change);
+    stored.replace(1, std::string::npos, key);
+    if (change->removes) {
+      changes.Delete(stored);
     } else {
-      changes.Delete(stored_key(key));
+      changes.Put(stored, {value.data(), value.size()});
+      keys_.add(key);
     }
   }
   changes.Put(head_key, head->encode());

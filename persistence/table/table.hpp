@@ -28,6 +28,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace leveldb {
 class Cache;
@@ -57,20 +58,34 @@ struct table_options {
 class table_batch {
 public:
   void put(std::string_view key, std::string_view value);
-  // Saves the search for the former value. Requires: the table lacks the key; else the next open discards it.
-  void insert(std::string_view key, std::string_view value);
   void remove(std::string_view key);
+  // Saves the search for the former value. `former`: its entry_digest(); nullopt: the table lacks the key. Requires: that is true;
+  // else the next open discards the table.
+  void replace(std::string_view key, std::optional<std::string_view> value, std::optional<uint64_t> former);
   [[nodiscard]] bool empty() const { return changes_.empty(); }
 
 private:
   friend class table;
+  enum class former_entry : uint8_t { unknown, absent, known };
   struct key_change {
-    std::optional<std::string> value; // nullopt: removed
-    bool is_new = false;
+    uint32_t begin = 0, key_size = 0, value_size = 0; // in text_
+    bool removes = false;
+    former_entry former = former_entry::unknown;
+    uint64_t former_digest = 0;
   };
-  void change(std::string_view key, key_change to);
+  void change(std::string_view key, std::optional<std::string_view> value, former_entry former,
+              uint64_t digest = 0);
+  [[nodiscard]] std::string_view key_of(const key_change& of) const {
+    return {text_.data() + of.begin, of.key_size};
+  }
+  [[nodiscard]] std::string_view value_of(const key_change& of) const {
+    return {text_.data() + of.begin + of.key_size, of.value_size};
+  }
+  // The last change of each key, in the order of the keys.
+  [[nodiscard]] std::vector<const key_change*> final_changes() const;
 
-  std::map<std::string, key_change, std::less<>> changes_;
+  std::string text_;
+  std::vector<key_change> changes_;
   size_t bytes_ = 0;
 };
 
@@ -129,7 +144,8 @@ private:
   result<finding> check_content(const table_options& options);
   result<finding> read_closing_note();
   result<void> forget_closing_note();
-  result<table_head> head_after(const table_batch& batch);
+  result<table_head> head_after(const table_batch& batch,
+                                std::span<const table_batch::key_change* const> changes);
   leveldb::Status look_up(std::string_view key, std::string& value);
   leveldb::Status rebuild_key_filter();
   void close_database();

@@ -39,10 +39,12 @@ void table_head::add(byte_view key, byte_view value) {
   digest += entry_digest(key, value);
 }
 
-void table_head::remove(byte_view key, byte_view value) {
+void table_head::remove(byte_view key, byte_view value) { remove(entry_digest(key, value)); }
+
+void table_head::remove(uint64_t digest_of_entry) {
   PESSOA_ASSERT(entries > 0);
   --entries;
-  digest -= entry_digest(key, value);
+  digest -= digest_of_entry;
 }
 
 std::string table_head::encode() const {

@@ -20,6 +20,7 @@ struct table_head {
 
   void add(byte_view key, byte_view value);
   void remove(byte_view key, byte_view value);
+  void remove(uint64_t digest_of_entry);
 
   // docs/formats/table.md. Errors: corrupt_data, unsupported_version.
   [[nodiscard]] std::string encode() const;

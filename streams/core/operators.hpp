@@ -85,6 +85,8 @@ protected:
   // Lets a record's time count, and returns T.
   int64_t observe(int64_t time);
   [[nodiscard]] int64_t time() const { return time_; }
+  // Everything that was due by this T is emitted.
+  [[nodiscard]] int64_t closed_time() const { return closed_time_; }
   void late(const element& record, output to = output::late);
 
   // Valid until the next call.
@@ -109,7 +111,7 @@ private:
   int64_t delay_;
   bool behind_marks_;
   int64_t time_ = no_time, saved_time_ = no_time;
-  int64_t closed_time_ = no_time;     // everything that was due by then is emitted
+  int64_t closed_time_ = no_time;
   std::optional<int64_t> quiet_base_; // T when the input fell quiet
   std::string index_from_ = "x";      // no entry lies before it
   int64_t next_due_ = 0;              // nor before this

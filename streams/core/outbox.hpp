@@ -18,7 +18,8 @@ public:
     std::optional<int32_t> partition = {};
     std::optional<int64_t> time = {};
     origin cause = {};
-    bool new_key = false; // of a changelog: the store did not have it
+    // Of a changelog: the digest of the key's committed entry, if it has one.
+    std::optional<uint64_t> replaces = {};
   };
 
   void add(const address& to, std::optional<std::string_view> key, std::optional<std::string_view> value,

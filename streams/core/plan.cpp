@@ -58,7 +58,8 @@ result<std::string> define(const stream_join_node& node) {
   PESSOA_CHECK(check_span(node.name, "distance", node.within, 0));
   PESSOA_CHECK(check_span(node.name, "grace", node.grace, 0));
   return joined(node.keeps_unmatched ? "left join" : "join", ", within ", node.within, " ms, grace ",
-                node.grace, " ms; codec versions ", node.left.version, " and ", node.right.version);
+                node.grace, " ms; codec versions ", node.left.version, " and ", node.right.version,
+                "; layout 2");
 }
 
 result<std::string> define(const table_node& node) {

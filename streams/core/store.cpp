@@ -56,6 +56,7 @@ void store::cache_latest() {
 store::entries::iterator store::load(std::string_view key, std::string_view bytes) {
   entry loaded;
   loaded.committed = true;
+  loaded.digest = committed_.digest(key, bytes);
   loaded.memory = memory_of(key.size(), bytes.size());
   try {
     loaded.time = take_varlong(bytes);
@@ -118,7 +119,8 @@ store::slot store::first_in(std::string_view from, std::string_view until, int64
       if (from < range.from || from >= range.until) load_range(from, until, range);
       known_until = std::min<std::string_view>(until, range.until);
     }
-    for (auto at = entries_.lower_bound(from); at != entries_.end() && at->first < known_until; ++at)
+    for (auto at = entries_.lower_bound(from); at != entries_.end() && key_order{}(at->first, known_until);
+         ++at)
       if (at->second.live) return slot{at};
     if (known_until == until) break;
     from = resume = known_until;
@@ -168,11 +170,42 @@ void store::erase(slot at) {
   drop(at.at_);
 }
 
-void store::erase(std::string_view key) {
-  if (const auto at = entries_.find(key); at != entries_.end()) return erase(slot{at});
-  const auto unread = insert(key);
-  unread->committed = true;
-  erase(unread);
+size_t store::erase_range(std::string& from, std::string_view until, size_t count) {
+  std::string end{until};
+  size_t erased = 0, visited = 0;
+  auto at = entries_.lower_bound(from);
+  if (!complete_)
+    committed_.scan(from, [&](std::string_view key, std::string_view value) {
+      if (key >= until) return false;
+      if (visited++ == count) {
+        end = key;
+        return false;
+      }
+      const auto known = entries_.size();
+      at = entries_.try_emplace(at, std::string{key});
+      if (entries_.size() > known) {
+        at->second.committed = true;
+        at->second.digest = committed_.digest(key, value);
+        clean_bytes_ += at->second.memory = memory_of(key.size(), 0);
+        erase(slot{at});
+        ++erased;
+      }
+      ++at;
+      return true;
+    });
+  visited = 0;
+  for (at = entries_.lower_bound(from); at != entries_.end() && at->first < end;) {
+    const auto next = at++;
+    if (!next->second.live) continue;
+    if (visited++ == count) {
+      end = next->first;
+      break;
+    }
+    erase(slot{next});
+    ++erased;
+  }
+  from = std::move(end);
+  return erased;
 }
 
 void store::drop(entries::iterator at) {
@@ -197,7 +230,7 @@ void store::flush(outbox& out, outbox::address changelog,
   for (const auto at : std::exchange(dirty_, {})) {
     auto& changed = at->second;
     changelog.cause = changed.changed_by;
-    changelog.new_key = !changed.committed;
+    changelog.replaces = changed.committed ? std::optional{changed.digest} : std::nullopt;
     if (!changed.live) {
       out.add(changelog, at->first, std::nullopt);
       drop(at);
@@ -219,6 +252,7 @@ void store::flush(outbox& out, outbox::address changelog,
                       "keep less for each key, or spread it over more keys or smaller windows")};
     out.add(changelog, at->first, bytes);
     changed.committed = true;
+    changed.digest = committed_.digest(at->first, bytes);
     changed.dirty_index = entry::clean;
     clean_bytes_ += changed.memory = memory_of(at->first.size(), bytes.size());
   }

@@ -4,6 +4,8 @@
 #pragma once
 
 #include "pessoa/streams/graph.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/base/endian.hpp"
 #include "streams/core/outbox.hpp"
 
 #include <unordered_map>
@@ -22,6 +24,21 @@ public:
   virtual std::optional<std::string> get(std::string_view key) = 0;
   // In order from `from` on, until `visit` returns false.
   virtual void scan(std::string_view from, const visitor& visit) = 0;
+  // A change names the entry that it replaces by this, which saves the state a second read.
+  [[nodiscard]] virtual uint64_t digest(std::string_view key, std::string_view value) const = 0;
+};
+
+// The order of bytes. Keys are short, so a call of memcmp would cost more than the comparison.
+struct key_order {
+  using is_transparent = void;
+  bool operator()(std::string_view a, std::string_view b) const {
+    constexpr size_t word = sizeof(uint64_t);
+    for (; a.size() >= word && b.size() >= word; a.remove_prefix(word), b.remove_prefix(word)) {
+      const auto of_a = load_be<uint64_t>(as_bytes(a).data()), of_b = load_be<uint64_t>(as_bytes(b).data());
+      if (of_a != of_b) return of_a < of_b;
+    }
+    return a < b;
+  }
 };
 
 class store {
@@ -35,6 +52,7 @@ public:
     friend class store;
     static constexpr uint32_t clean = UINT32_MAX;
     origin changed_by;
+    uint64_t digest = 0; // of the committed entry
     uint32_t memory = 0;
     uint32_t dirty_index = clean;
     bool live = true;       // false: a deletion that is not committed yet
@@ -43,7 +61,7 @@ public:
   };
 
 private:
-  using entries = std::map<std::string, entry, std::less<>>;
+  using entries = std::map<std::string, entry, key_order>;
 
 public:
   // Valid until the entry is erased, or flush() or trim() is called.
@@ -79,8 +97,9 @@ public:
   slot insert(std::string_view key);
   void changed(slot at);
   void erase(slot at);
-  // Without a look at the committed state. Requires: the store has the key.
-  void erase(std::string_view key);
+  // Erases the first entries of [from, until) without decoding them: at most `count` committed ones, and as many of those in memory.
+  // Moves `from` behind them, and returns their number.
+  size_t erase_range(std::string& from, std::string_view until, size_t count);
 
   [[nodiscard]] bool has_changes() const { return !dirty_.empty(); }
   // Adds the last value of each changed key. They count as committed from now on: if the commit fails, drop the store.
@@ -131,10 +150,13 @@ inline int64_t read_sortable(std::string_view key, size_t at) {
   return static_cast<int64_t>(number);
 }
 
-// Begins a key with a record's key, behind its length: no record key is then a prefix of another.
-inline void begin_key(std::string& key, char space, std::string_view record_key) {
-  key.assign({space, static_cast<char>(record_key.size() >> 8), static_cast<char>(record_key.size())});
+// A record's key goes behind its length: no record key is then a prefix of another.
+inline void append_record_key(std::string& key, std::string_view record_key) {
+  key.append({static_cast<char>(record_key.size() >> 8), static_cast<char>(record_key.size())});
   key += record_key;
+}
+inline void begin_key(std::string& key, char space, std::string_view record_key) {
+  append_record_key(key.assign(1, space), record_key);
 }
 inline constexpr size_t key_prefix_bytes = 3;
 

@@ -52,7 +52,8 @@ result<void> state_directory::remove_unused(const std::set<std::string>& in_use)
 // -- one table ---
 
 local_state::local_state(const state_directory& in, const std::string& store,
-                         const client::known_topic& changelog, int32_t partition, size_t memory_bytes)
+                         const client::known_topic& changelog, int32_t partition, size_t memory_bytes,
+                         access usual)
     : env_(in.env()),
       path_(in.path() + '/' + state_directory::table_name(store, partition)), changelog_{changelog.info.name,
                                                                                          partition},
@@ -62,12 +63,13 @@ local_state::local_state(const state_directory& in, const std::string& store,
       given != changelog.info.config.end())
     static_cast<void>(config.set(given->first, given->second)); // the node has checked it
   deletions_kept_ms_ = config.delete_retention_ms;
+  const bool has_filters = usual == access::lookups;
   // LevelDB has two write buffers while it saves one.
-  table_options_ = {.write_buffer_bytes = memory_bytes * 3 / 8,
+  table_options_ = {.write_buffer_bytes = memory_bytes * (has_filters ? 3 : 6) / 8,
                     .cache_bytes = memory_bytes / 8,
                     .file_bytes = 4 << 20,
-                    .bloom_filters = true,
-                    .key_filter_bytes = memory_bytes * 3 / 8, // counted in index_bytes()
+                    .bloom_filters = has_filters,
+                    .key_filter_bytes = has_filters ? memory_bytes * 3 / 8 : 0, // counted in index_bytes()
                     .reads_start_compactions = false};
 }
 

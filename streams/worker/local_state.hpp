@@ -36,9 +36,12 @@ private:
 // All errors are those of the local disk, with the changelog's position and a remedy.
 class local_state final : public committed_state {
 public:
+  // Filters serve only lookups; a table that is scanned uses their memory to compact less often.
+  enum class access { lookups, scans };
+
   // `memory_bytes`: for LevelDB's buffers and cache.
   local_state(const state_directory& in, const std::string& store, const client::known_topic& changelog,
-              int32_t partition, size_t memory_bytes);
+              int32_t partition, size_t memory_bytes, access usual = access::lookups);
 
   // Opens the table unless it is open, and empties it unless the changelog can bring it up to date. That ends at `end`.
   // Returns why a table was discarded, if one was.
@@ -59,6 +62,9 @@ public:
   [[nodiscard]] bool empty() const override { return table_->head().entries <= 1; }
   std::optional<std::string> get(std::string_view key) override;
   void scan(std::string_view from, const visitor& visit) override;
+  [[nodiscard]] uint64_t digest(std::string_view key, std::string_view value) const override {
+    return persistence::entry_digest(as_bytes(key), as_bytes(value));
+  }
 
 private:
   result<std::optional<std::string>> open(timestamp now);

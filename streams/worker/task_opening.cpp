@@ -26,10 +26,13 @@ routine<void> task_runner::open(session& at) {
   PESSOA_AWAIT_CHECK(at.writer.fence());
   PESSOA_AWAIT_TRY(const auto offsets, read_offsets(worker_.cluster, group, stage_, partition_));
   PESSOA_AWAIT_TRY(const auto ends, find_changelog_ends(at));
-  for (size_t store = tables_.size(); store < stage_.stores.size(); ++store)
-    tables_.emplace_back(worker_.directory, stage_.stores[store].name,
-                         worker_.layout.topics.at(stage_.stores[store].changelog), partition_,
-                         worker_.options.memory_bytes / 4 / worker_.stores);
+  for (const auto& store : std::span{stage_.stores}.subspan(tables_.size())) {
+    const auto* join = std::get_if<detail::stream_join_node>(&worker_.of->graph.nodes[store.node].kind);
+    tables_.emplace_back(worker_.directory, store.name, worker_.layout.topics.at(store.changelog), partition_,
+                         worker_.options.memory_bytes / 4 / worker_.stores,
+                         join != nullptr && !join->keeps_unmatched ? local_state::access::scans
+                                                                   : local_state::access::lookups);
+  }
   for (size_t store = 0; store < tables_.size(); ++store)
     PESSOA_AWAIT_CHECK(restore(store, ends[store]));
   const auto started = start(at, offsets);

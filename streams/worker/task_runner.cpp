@@ -181,12 +181,7 @@ result<void> task_runner::apply_to_tables(const commit_batch& batch, const std::
     persistence::table_batch changes;
     for (auto i = batch.changelog_begins[store]; i < batch.changelog_begins[store + 1]; ++i) {
       const auto record = batch.records.record(i, headers);
-      if (!record.value)
-        changes.remove(*record.key);
-      else if (batch.records.address_of(i).new_key)
-        changes.insert(*record.key, *record.value);
-      else
-        changes.put(*record.key, *record.value);
+      changes.replace(*record.key, record.value, batch.records.address_of(i).replaces);
     }
     if (!changes.empty())
       PESSOA_CHECK(tables_[store].apply(changes, ends[store], worker_.cluster.core()->wall()));

@@ -15,7 +15,7 @@ client::client_config config_for_tasks(const worker_options& options) {
   config.group = options.of->application();
   config.read_committed = true;
   config.reset = client::offset_reset::none;
-  config.fetch_ahead_bytes_max = options.given.memory_bytes / 16;
+  config.fetch_ahead_bytes_max = options.given.memory_bytes / 32;
   // An answer is copied once, and the allocator is slow to reuse large pieces.
   config.partition_fetch_bytes_max = std::min<size_t>(config.partition_fetch_bytes_max, 128 << 10);
   config.transactional_id.clear();

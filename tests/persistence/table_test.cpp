@@ -15,6 +15,7 @@
 using namespace pessoa;
 using namespace pessoa::persistence;
 using namespace pessoa::sim;
+using namespace std::string_view_literals;
 
 namespace {
 
@@ -471,6 +472,50 @@ TEST_CASE("table: the key filter hides no key while the table grows, shrinks and
   CHECK(store->key_filter_bytes() < largest); // rebuilt without the deleted keys
 }
 
+TEST_CASE("table: the key filter keeps most lookups of absent keys from the disk", "[persistence][table]") {
+  seeded_random random{1};
+  sim_disk disk{random};
+  auto store = open_sound(disk.env(), "table",
+                          {.write_buffer_bytes = 64 << 10, .cache_bytes = 0, .key_filter_bytes = 64 << 10});
+  for (int round = 0; round < 10; ++round) {
+    table_batch batch;
+    for (int i = 0; i < 1000; ++i)
+      batch.replace(joined(i, '-', round), std::string(100, 'v'), std::nullopt);
+    store->write(batch, round).value();
+  }
+  const auto reads_for_absent_keys = [&](int count) {
+    const auto before = disk.counters().reads;
+    for (int i = 0; i < count; ++i)
+      REQUIRE_FALSE(store->get(joined(i, "-absent")).value());
+    return disk.counters().reads - before;
+  };
+  CHECK(reads_for_absent_keys(2000) > 1000); // these pay for the filter
+  CHECK(reads_for_absent_keys(2000) < 100);
+}
+
+TEST_CASE("table: a change that names the entry it replaces reads nothing, and a wrong one is noticed",
+          "[persistence][table]") {
+  const bool is_right = GENERATE(true, false);
+  seeded_random random{1};
+  sim_disk disk{random};
+  auto store = open_sound(disk.env(), "table");
+  put(*store, 0, "changed", "old");
+  put(*store, 1, "removed", "old");
+  store->close().value();
+  store = open_sound(disk.env(), "table", {.cache_bytes = 0});
+  table_batch batch;
+  batch.replace("changed", "new",
+                entry_digest(as_bytes("changed"sv), as_bytes(is_right ? "old"sv : "other"sv)));
+  batch.replace("removed", std::nullopt, entry_digest(as_bytes("removed"sv), as_bytes("old"sv)));
+  const auto reads = disk.counters().reads;
+  store->write(batch, 2).value();
+  CHECK(disk.counters().reads == reads);
+  store->close().value();
+  const auto opened = table::open(disk.env(), "table").value();
+  CHECK(opened.rebuild.has_value() != is_right);
+  CHECK(all_of(*opened.store) == (is_right ? entries{{"changed", "new"}} : entries{}));
+}
+
 TEST_CASE("table: lookups start compactions only if its options say so", "[persistence][table]") {
   const bool compacts = GENERATE(true, false);
   seeded_random random{1};
@@ -482,7 +527,7 @@ TEST_CASE("table: lookups start compactions only if its options say so", "[persi
   for (int round = 0; round < 20; ++round) {
     table_batch batch;
     for (int i = 0; i < 500; ++i)
-      batch.insert(joined(i, '-', round), std::string(100, 'v'));
+      batch.replace(joined(i, '-', round), std::string(100, 'v'), std::nullopt);
     store->write(batch, round).value();
     const auto before = disk.counters().bytes_written;
     for (int i = 0; i < 500; ++i)

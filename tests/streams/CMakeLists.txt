@@ -3,6 +3,7 @@ pessoa_test(streams
     bad_input_test.cpp
     event_time_test.cpp
     flat_json_test.cpp
+    join_test.cpp
     local_state_test.cpp
     operators_test.cpp
     restart_test.cpp

@@ -21,7 +21,7 @@ struct state_fixture {
 
   static result<void> put(local_state& into, int64_t position, const std::string& value) {
     persistence::table_batch batch;
-    batch.insert("key" + std::to_string(position), value);
+    batch.put("key" + std::to_string(position), value);
     return into.apply(batch, position, timestamp{0});
   }
 };
