@@ -4,6 +4,9 @@ function(pessoa_bench name)
   add_executable(${name} ${arg_SOURCES})
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${name} PRIVATE ${arg_LINK})
+  if(PESSOA_SANITIZE) # no test runs them
+    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
 endfunction()
 
 pessoa_bench(commit_crossover SOURCES commit_crossover.cpp LINK pessoa_persistence)

@@ -14,6 +14,8 @@ else()
   foreach(false_warning maybe-uninitialized array-bounds stringop-overread stringop-overflow)
     add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-${false_warning}>)
   endforeach()
+  # By default g++ collects its garbage from 128 MiB on, which the headers of a unity batch fill.
+  add_compile_options(--param=ggc-min-heapsize=786432)
 endif()
 
 if(PESSOA_SANITIZE)

@@ -1,9 +1,9 @@
 # tests/ mirrors the tree: one executable per folder, one ctest per test case.
 include(/usr/lib/cmake/Catch2/Catch.cmake)
 
-# What a test asserts runs once and is compiled often: -O1 takes two thirds of the time of -O2, and the suite is no slower
-# for it, because the libraries, where its time goes, keep the flags of the preset.
-set(PESSOA_TEST_FLAGS -O1 CACHE STRING "Optimisation of the sources of tests")
+# What a test asserts runs once and is compiled often: -Og is the quickest level that still inlines. The libraries,
+# where the suite's time goes, keep the flags of the preset.
+set(PESSOA_TEST_FLAGS -Og CACHE STRING "Optimisation of the sources of tests")
 set(test_flags ${PESSOA_TEST_FLAGS})
 
 # The precompiled headers of tests, for programs without and with actors. Programs are compiled with -fPIE.
@@ -24,12 +24,20 @@ function(pessoa_test name)
   target_include_directories(test_${name} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(test_${name} PRIVATE ${arg_LINK} Catch2::Catch2WithMain)
   target_compile_options(test_${name} PRIVATE ${test_flags})
+  set_target_properties(test_${name} PROPERTIES UNITY_BUILD ${PESSOA_UNITY} UNITY_BUILD_MODE GROUP)
+  pessoa_unity_batches(batch ${arg_SOURCES})
+  pessoa_has_coroutines(test_${name})
   if(arg_CAF)
     pessoa_precompile(test_${name} pessoa_actor_test_headers)
   else()
     pessoa_precompile(test_${name} pessoa_test_headers)
   endif()
   catch_discover_tests(test_${name} EXTRA_ARGS --warn NoTests PROPERTIES TIMEOUT 300)
+endfunction()
+
+# Keeps sources out of the unity batches: their names or macros clash with others in a way that unity_batches.py does not see.
+function(pessoa_compile_alone)
+  set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
 foreach(folder schema protocol persistence actors api kafka node client streams cli connect simulations testkit scripts tidy system security dev console python chaos interop packages)

@@ -14,6 +14,7 @@ pessoa_test(client
     throughput_bench.cpp
     wakeup_test.cpp
   LINK pessoa_fake_node)
+pessoa_compile_alone(leader_test.cpp)
 target_compile_definitions(test_client PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(test_client PRIVATE -Wno-maybe-uninitialized) # as in client/CMakeLists.txt

@@ -20,6 +20,7 @@ pessoa_test(persistence
     table_test.cpp
     vote_file_test.cpp
   LINK pessoa_persistence pessoa_sim_disk)
+pessoa_compile_alone(log_rewrite_test.cpp)
 
 # Links the library with planted bugs, so it is a program of its own.
 pessoa_test(storage_crash

@@ -12,11 +12,12 @@ pessoa_test(simulations
     timeline_test.cpp
     world_test.cpp
   LINK pessoa_sim_command)
+pessoa_compile_alone(disk_leveldb_test.cpp)
 
 find_program(PESSOA_PYTHON python3 REQUIRED)
 add_test(NAME simulations.seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/seeds_test.py)
 set_tests_properties(simulations.seeds PROPERTIES
-  ENVIRONMENT "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>;PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONDONTWRITEBYTECODE=1"
+  ENVIRONMENT "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>;PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SANITIZE=${PESSOA_SANITIZE};PYTHONDONTWRITEBYTECODE=1"
   TIMEOUT 1800 PROCESSORS 2)
 
 add_test(NAME simulations.story COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/story_test.py)

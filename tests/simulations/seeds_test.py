@@ -11,6 +11,7 @@ SIM = os.environ["PESSOA_SIM"]
 PRODUCT = os.environ["PESSOA_BIN"]
 FRESH = int(os.environ.get("PESSOA_FRESH_SEEDS", "100"))
 PATIENCE = int(os.environ.get("PESSOA_PATIENCE", "280"))  # seconds for a whole batch
+searches_plants = unittest.skipIf(os.environ.get("PESSOA_SANITIZE"), "it tests the checkers, which needs no sanitizer")
 
 # Planted bugs that one of the first seeds finds, some in a scenario of theirs; --find-plants tells what finds the others.
 PLANTS = {"answer_before_sync": None, "skip_directory_sync": None, "no_epoch_bump": None, "no_dedup": None,
@@ -77,6 +78,7 @@ class Seeds(unittest.TestCase):
             with self.subTest(scenario=scenario, seed=seed):
                 self.assertEqual(run.returncode, 0, run.stderr[-3000:])
 
+    @searches_plants
     def test_planted_bugs_are_found_and_replayed(self):
         def where(plant):
             return ["--plant", plant] + (["--scenario", PLANTS[plant]] if PLANTS[plant] else [])
@@ -105,6 +107,7 @@ class Seeds(unittest.TestCase):
         self.assertEqual(run.returncode, 1, run.stderr)
         self.assertIn("| scan_behind_truncation | not in 1 | | | two_owners |", run.stdout)
 
+    @searches_plants
     def test_a_rule_of_the_cluster_is_missed_in_its_scenario(self):
         for plant in CLUSTER_PLANTS:
             with self.subTest(plant=plant):
