@@ -53,6 +53,10 @@ def records(cluster, topic):
     return sorted(found, key=lambda record: (record["partition"], record["offset"]))
 
 
+def newest_by_key(found):
+    return {record["key"]: record for record in found}
+
+
 def ranges(cluster, topic):
     return [(p["logStart"], p["highWatermark"]) for p in cluster.describe(topic)["partitions"]]
 
@@ -75,12 +79,13 @@ def spawn(cluster, *arguments, **options):
 
 def kill_when(process, holds, what):
     """Lets the process run in short turns, so that it cannot finish between two looks."""
-    deadline = time.monotonic() + PATIENCE
+    began = time.monotonic()
+    deadline = began + PATIENCE
     process.send_signal(signal.SIGSTOP)
     while not holds():
         expect(process.poll() is None and time.monotonic() < deadline, f"the command ended with {process.returncode} before {what}")
         process.send_signal(signal.SIGCONT)
-        time.sleep(0.003)
+        time.sleep(max(0.003, (time.monotonic() - began) / 1000))  # a slow build needs longer turns
         process.send_signal(signal.SIGSTOP)
     process.kill()
     process.communicate()
@@ -132,7 +137,9 @@ def other_sizes(run):
             expect(len(prefix) >= acknowledged, f"{len(prefix)} records were restored, and {acknowledged} acknowledged before the backup")
             expect(prefix == [r for r in records(run.cluster, "live") if r["offset"] < ends[r["partition"]][1]], "live is no prefix")
             kept = records(target, COMPACTED)
-            expect(len(kept) < 400 and all(record in kept for record in records(run.cluster, COMPACTED)), "the compacted topic differs")
+            expect(len(kept) < 400, f"the compacted topic has {len(kept)} records")
+            # Each cluster compacts on its own, so either may have dropped more superseded records.
+            expect(newest_by_key(kept) == newest_by_key(records(run.cluster, COMPACTED)), "the compacted topic differs")
             rest = must(target, "consume", TOPIC, "-g", GROUP, "-e", "-f", "%p %o\\n").splitlines()
             expect(sorted(rest) == sorted(f"{p} {o}" for p in range(3) for o in range(100, 200)), f"the group reads {len(rest)} records")
             expect(must(target, "produce", "emptied", "--report", "%o", stdin="next\n").split() == ["7"], "offsets do not go on")

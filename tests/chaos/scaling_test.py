@@ -120,7 +120,7 @@ def interrupted_moves(run: Run) -> None:
     run.must("topic", "move", "bulk", "-p", "0", "--to", "1,2,3")
     await_balance(run, 3)
     run.produce("bulk", [(0, None, f"{number} " + "x" * 4000) for number in range(10_000)])
-    run.must("cluster", "moves", "--pause", "--rate", "1MiB")
+    run.must("cluster", "moves", "--pause", "--rate", "512KiB")
     witness = Witness(run.cluster, TOPIC, rate=200)
     run.must("topic", "move", "bulk", "-p", "0", "--to", "4,2,3")
     copied = 0
