@@ -94,6 +94,8 @@ routine<void> task_runner::serve() {
     if (commits) {
       commit_due = cluster.now() + worker_.options.commit_interval;
       PESSOA_AWAIT_CHECK(commit(at));
+      // Otherwise commits that outlast the interval would follow each other with one slice of input between them.
+      commit_due = std::max(commit_due, cluster.now() + worker_.options.commit_interval / 2);
     }
     if (ends) co_return steps ? result<void>{} : fatal(steps.error());
     delete_consumed(at);
