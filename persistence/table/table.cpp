@@ -84,7 +84,9 @@ std::vector<const table_batch::key_change*> table_batch::final_changes() const {
     out.push_back(&*at);
   const auto key = [this](const key_change* of) { return key_of(*of); };
   std::ranges::stable_sort(out, {}, key);
-  out.erase(std::ranges::unique(out, {}, key).begin(), out.end());
+  const auto same_key = [&](const key_change* a, const key_change* b) { return key(a) == key(b); };
+  // clang 14 cannot compile std::ranges::unique.
+  out.erase(std::unique(out.begin(), out.end(), same_key), out.end());
   return out;
 }
 
