@@ -68,45 +68,48 @@ class appending_view final : public leveldb::WritableFile {
 public:
   appending_view(storage_env& env, std::string path, std::unique_ptr<random_file> file, uint64_t end,
                  leveldb_care care)
-      : env_(env), path_(std::move(path)), file_(std::move(file)), end_(end), care_(care) {}
+      : env_(env), path_(std::move(path)), file_(std::move(file)), end_(end), care_(care),
+        is_table_(ends_with(path_, ".ldb")) {}
   ~appending_view() override { Close(); }
 
   Status Append(const Slice& data) override {
     if (failed_) return *failed_;
     if (buffer_.size() + data.size() > write_buffer_bytes) {
-      auto status = Flush();
+      auto status = write_buffer();
       if (!status.ok()) return status;
     }
     if (data.size() > write_buffer_bytes) return write(as_bytes({data.data(), data.size()}));
     buffer_.append(data.data(), data.size());
     return Status::OK();
   }
-  Status Flush() override {
-    if (failed_) return *failed_;
-    if (buffer_.empty()) return Status::OK();
-    auto status = write(as_bytes(buffer_));
-    buffer_.clear();
-    return status;
-  }
+  // LevelDB flushes a table file after each block of 4 KiB, but reads it only after it is synced and closed.
+  Status Flush() override { return is_table_ && !failed_ ? Status::OK() : write_buffer(); }
   Status Sync() override {
     if (failed_) return *failed_;
     // The tables that a MANIFEST names must be there by name before it is.
     if (parent_names_matter())
       if (auto named = env_.sync_directory(parent_directory(path_)); !named.ok())
         return remember(to_status(named));
-    auto status = Flush();
+    auto status = write_buffer();
     if (!status.ok()) return status;
     auto synced = file_->sync();
     return synced.ok() ? Status::OK() : remember(to_status(synced));
   }
   Status Close() override {
     if (!file_) return Status::OK();
-    auto status = failed_ ? *failed_ : Flush();
+    auto status = write_buffer();
     file_.reset();
     return status;
   }
 
 private:
+  Status write_buffer() {
+    if (failed_) return *failed_;
+    if (buffer_.empty()) return Status::OK();
+    auto status = write(as_bytes(buffer_));
+    buffer_.clear();
+    return status;
+  }
   bool parent_names_matter() const {
     auto slash = path_.find_last_of('/');
     return path_.compare(slash == std::string::npos ? 0 : slash + 1, 8, "MANIFEST") == 0;
@@ -132,6 +135,7 @@ private:
   std::unique_ptr<random_file> file_;
   uint64_t end_;
   leveldb_care care_;
+  bool is_table_;
   std::string buffer_;
   std::optional<Status> failed_;
 };

@@ -219,6 +219,19 @@ inline void leveldb_contract(storage_env& env, const std::string& root) {
     CHECK(env.NewSequentialFile(root + "/none", &sequential).IsNotFound());
     CHECK(env.NewRandomAccessFile(root + "/none", &random).IsNotFound());
   }
+  SECTION("a flush writes a log at once, and leaves a table file to its sync") {
+    for (const auto& [name, flushed] : {std::pair{"/000002.log", 5U}, {"/000003.ldb", 0U}}) {
+      const auto path = root + name;
+      leveldb::WritableFile* raw = nullptr;
+      REQUIRE(env.NewWritableFile(path, &raw).ok());
+      const std::unique_ptr<leveldb::WritableFile> out{raw};
+      REQUIRE(out->Append("block").ok());
+      REQUIRE(out->Flush().ok());
+      CHECK(read_whole_file(env, path, 100).value().size() == flushed);
+      REQUIRE(out->Sync().ok());
+      CHECK(read_whole_file(env, path, 100).value().size() == 5);
+    }
+  }
   SECTION("LevelDB's directory calls keep what is not empty") {
     REQUIRE(env.CreateDir(root + "/d").ok());
     env.open_file(root + "/d/x", open_mode::create).value();
