@@ -5,3 +5,5 @@ foreach(file secured_nodes secured_login token_login kafka_rights rpc_rights rol
     "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/kafka:${CMAKE_SOURCE_DIR}/third_party/python")
 endforeach()
 set_tests_properties(security.secured_nodes PROPERTIES RESOURCE_LOCK default-ports) # for `pessoa dev up`
+# It starts the command for each change of a rule, and a start is slow under a sanitizer.
+set_tests_properties(security.rpc_rights PROPERTIES TIMEOUT 1200)
