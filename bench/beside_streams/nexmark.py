@@ -179,8 +179,8 @@ class Bench:
                 began, worker = time.monotonic(), self.worker("pessoa", "keys", application, PAUSED_SESSION_MS)
                 self.await_no_lag(application, worker, count + count // 10)
                 seconds[count].append(time.monotonic() - began)
-                print(f"{count:,} keys: {seconds[count][-1]:.1f} s, {cpu_seconds(worker):.1f} CPU s, {peak_mib(worker):.0f} MiB",
-                      flush=True)
+                print(f"{count:,} keys: {seconds[count][-1]:.1f} s, {cpu_seconds(worker):.1f} CPU s, {peak_mib(worker):.0f} MiB, "
+                      f"of which program code {status_mib(worker, 'RssFile'):.0f}", flush=True)
                 worker.kill()
                 self.delete_topics(application)
         growth = statistics.median(seconds[keys]) / statistics.median(seconds[keys // 10])
@@ -192,8 +192,12 @@ def cpu_seconds(process: subprocess.Popen[bytes]) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
+def status_mib(process: subprocess.Popen[bytes], field: str) -> float:
+    return int(Path(f"/proc/{process.pid}/status").read_text().split(f"{field}:")[1].split()[0]) / 1024
+
+
 def peak_mib(process: subprocess.Popen[bytes]) -> float:
-    return int(Path(f"/proc/{process.pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
+    return status_mib(process, "VmHWM")
 
 
 def main() -> None:
