@@ -1,6 +1,7 @@
 """What the console refuses, and its budgets."""
 import http.client
 import socket
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -105,6 +106,23 @@ class Guards(ConsoleWorld):
             with connection.makefile("rb") as rest:
                 self.assertEqual(rest.read().count(b"HTTP/1.1 200 OK"), 2)
         self.assertEqual(self.stored(), b"one\ntwo\nthree\n")
+
+    def test_a_large_body_that_queues_behind_a_stalled_one_outlasts_the_timeout_for_callers(self):
+        def head(length):
+            return POST + b"Expect: 100-continue\r\nContent-Length: %d\r\n\r\n" % length
+        invitation = b"HTTP/1.1 100 Continue\r\n\r\n"
+        with self.api.socket() as queued:
+            time.sleep(3)  # so that its 30 s end before those of the stalled caller
+            with self.api.socket() as stalled:
+                stalled.sendall(head(16 << 20))
+                self.assertEqual(stalled.recv(len(invitation), socket.MSG_WAITALL), invitation)
+                queued.sendall(head(100_000))
+                queued.settimeout(90)
+                self.assertEqual(queued.recv(len(invitation), socket.MSG_WAITALL), invitation)
+                self.assertEqual(stalled.recv(1), b"")
+            queued.sendall(b"v" * 100_000)
+            self.assertEqual(read_answer(queued).status, 200)
+        self.assertEqual(self.stored(), b"v" * 100_000 + b"\n")
 
     def test_a_follower_that_has_gone_frees_its_thread_also_on_a_silent_topic(self):
         def follow_and_leave():

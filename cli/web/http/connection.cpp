@@ -13,6 +13,7 @@ namespace {
 using node::byte_budget;
 
 constexpr kj::Duration caller_timeout = 30 * kj::SECONDS; // for a head, a body, or one write
+constexpr kj::Duration queue_timeout = 120 * kj::SECONDS; // for room in the budget of bodies
 constexpr size_t body_budget_bytes = 16U << 20U, response_budget_bytes = 32U << 20U;
 // Smaller messages need no budget, so stalled callers cannot lock out the others.
 constexpr size_t unbudgeted_bytes_max = 64U << 10U;
@@ -170,8 +171,22 @@ private:
       return answer(*reply, head.keep_alive && parser_->is_complete());
     const auto bytes = head.body_bytes.value_or(body_bytes_max);
     if (bytes <= unbudgeted_bytes_max) return invite_body();
-    return server_->bodies->acquire(arrival_.loop, bytes).then([this](byte_budget::ticket charge) {
+    return queue_for_body(bytes);
+  }
+
+  // The caller waits for the server here, so its own deadline does not run.
+  kj::Promise<void> queue_for_body(size_t bytes) {
+    deadline_.reset();
+    auto admitted = server_->bodies->acquire(arrival_.loop, bytes).then([this](byte_budget::ticket charge) {
       body_charge_ = std::move(charge);
+      return true;
+    });
+    auto expired = arrival_.loop.timer().afterDelay(queue_timeout).then([] { return false; });
+    return admitted.exclusiveJoin(kj::mv(expired)).then([this](bool has_room) {
+      if (!has_room)
+        return answer(error_response(503, ec::overloaded, "too many large requests are being received",
+                                     "try again later, or send fewer at a time"),
+                      false);
       start_deadline();
       return invite_body();
     });
