@@ -182,15 +182,34 @@ public:
 private:
   using addresses = std::vector<socket_address>;
 
+  struct name_lookup {
+    std::mutex mutex;
+    // Null once the caller has gone. Only the loop changes or uses it; the lookup's thread tests it under the mutex.
+    kj::Own<kj::PromiseFulfiller<result<addresses>>> caller;
+  };
+
   // The C library's lookup of a name blocks and cannot be cancelled, so each has a thread. That thread may outlive its caller
-  // and this loop. KJ's own lookup would then print its failure to the program's stderr.
-  static kj::Promise<addresses> look_up(const host_port& at) {
+  // and this loop. KJ's own lookup would then print its failure to the program's stderr, and ThreadSanitizer cannot see the
+  // locks of KJ's cross-thread promises.
+  kj::Promise<addresses> look_up(const host_port& at) {
     if (auto numbers = find_addresses(at.host, at.port, AI_NUMERICHOST); numbers.ok())
       return std::move(*numbers);
-    auto made = kj::newPromiseAndCrossThreadFulfiller<result<addresses>>();
-    auto to = std::make_shared<decltype(made.fulfiller)>(kj::mv(made.fulfiller));
-    std::thread{[at, to] { (*to)->fulfill(find_addresses(at.host, at.port, AI_ADDRCONFIG)); }}.detach();
-    return made.promise.then([](result<addresses> found) {
+    auto made = kj::newPromiseAndFulfiller<result<addresses>>();
+    auto lookup = std::make_shared<name_lookup>();
+    lookup->caller = kj::mv(made.fulfiller);
+    auto abandon = kj::defer([lookup] {
+      std::lock_guard guard{lookup->mutex};
+      lookup->caller = nullptr;
+    });
+    std::thread{[this, at, lookup] {
+      auto found = find_addresses(at.host, at.port, AI_ADDRCONFIG);
+      std::lock_guard guard{lookup->mutex};
+      if (!lookup->caller) return; // and the loop may have ended
+      post([lookup, found = std::move(found)]() mutable {
+        if (lookup->caller) lookup->caller->fulfill(std::move(found));
+      });
+    }}.detach();
+    return made.promise.attach(kj::mv(abandon)).then([](result<addresses> found) {
       if (!found) kj::throwFatalException(disconnected("its name was not found: " + found.error().message));
       return std::move(*found);
     });
