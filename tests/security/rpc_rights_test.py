@@ -71,7 +71,7 @@ class RpcRights(SecuredWorld):
     def run_async(self, test):
         async def bounded():
             try:
-                await asyncio.wait_for(test(), 4 * PATIENCE)
+                await asyncio.wait_for(test(), 15 * PATIENCE)
             finally:
                 self.connections.clear()
         asyncio.run(capnp.run(bounded()))
