@@ -1,9 +1,12 @@
 // Limits the requests on one connection, and queues partitions that wait for room.
 //
 // With linger.ms = 0 a batch leaves as soon as it can. With a thousand partitions that makes a thousand
-// requests of a few records, each as expensive as a large one. So while `limit` requests are on their way,
-// batches that are not full stay and grow, and leave in the order in which they began to wait. At low rates
+// requests of a few records, each as expensive as a large one. So once `limit` batches are on their way,
+// those that are not full stay and grow, and leave in the order in which they began to wait. At low rates
 // nothing waits.
+//
+// The gate opens again only when there is room for a burst. A node may answer a request in parts; if each part let
+// as many batches go as it answers, requests would only ever split, until each held one batch.
 //
 // Not thread-safe. Keeps the waiting partitions, each once.
 #pragma once
@@ -18,13 +21,18 @@ namespace pessoa::client {
 template <class Waiter>
 class send_gate {
 public:
-  explicit send_gate(size_t limit) : limit_(limit) {}
+  // Requires: 1 <= burst <= limit.
+  send_gate(size_t limit, size_t burst) : limit_(limit), burst_(burst) {}
 
-  [[nodiscard]] bool busy() const { return on_their_way_ >= limit_; }
+  [[nodiscard]] bool busy() const { return closed_; }
   [[nodiscard]] bool unused() const { return on_their_way_ == 0 && queue_.empty(); }
-  void sent() { ++on_their_way_; }
+  void sent() {
+    if (++on_their_way_ >= limit_) closed_ = true;
+  }
   // Requires: called once per sent().
-  void answered() { --on_their_way_; }
+  void answered() {
+    if (--on_their_way_ + burst_ <= limit_) closed_ = false;
+  }
 
   void wait(const Waiter& who) {
     if (waiting_.insert(who).second) queue_.push_back(who);
@@ -39,8 +47,9 @@ public:
   }
 
 private:
-  size_t limit_;
+  size_t limit_, burst_;
   size_t on_their_way_ = 0;
+  bool closed_ = false;
   std::deque<Waiter> queue_;
   std::set<Waiter> waiting_;
 };

@@ -12,8 +12,8 @@ namespace {
 
 // The node answers a request that took too long; only when it does not, the connection is given up.
 constexpr duration produce_answer_grace = std::chrono::seconds{1};
-// Batches on their way to one node from which those that are not full wait and grow.
-constexpr size_t batches_in_flight_busy = 64;
+// Batches on their way to one node from which those that are not full wait and grow, and how many then leave together.
+constexpr size_t batches_in_flight_busy = 96, batches_per_burst = 32;
 // A batch is a segment of its message, of which a node takes few. Smaller ones cost less as a copy.
 constexpr size_t referenced_bytes_min = 2048;
 constexpr size_t referenced_batches_max = rpc_segments_max - 4;
@@ -46,7 +46,7 @@ void producer_engine::send(const sink_ptr& sink, const partition_queue::send& wh
   PESSOA_ASSERT(topic && at, sink->index);
   (what.number == 1 ? batches_sent_ : batches_repeated_) += 1;
   bytes_sent_ += what.size;
-  gates_.try_emplace(at, batches_in_flight_busy).first->second.sent();
+  gates_.try_emplace(at, batches_in_flight_busy, batches_per_burst).first->second.sent();
   outgoing_.add(at, {sink, what, topic->known.id, epoch_of(*topic, *sink)});
 }
 

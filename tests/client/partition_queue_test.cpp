@@ -207,7 +207,7 @@ TEST_CASE("partition queue: who lingers is not held back by a busy way", "[clien
 
 TEST_CASE("send gate: who waits goes in the order of waiting, once, and only when there is room",
           "[client][producer]") {
-  send_gate<int> gate{2};
+  send_gate<int> gate{2, 1};
   CHECK(gate.unused());
   gate.sent();
   CHECK_FALSE(gate.busy());
@@ -228,6 +228,23 @@ TEST_CASE("send gate: who waits goes in the order of waiting, once, and only whe
   CHECK(gate.next() == 7);
   CHECK(gate.next() == std::nullopt);
   CHECK(gate.unused());
+}
+
+TEST_CASE("send gate: waiting partitions leave in bursts, although answers come one by one",
+          "[client][producer]") {
+  send_gate<int> gate{6, 3};
+  for (int count = 0; count < 6; ++count)
+    gate.sent();
+  for (int who = 0; who < 7; ++who)
+    gate.wait(who);
+  std::vector<int> released;
+  while (!gate.unused()) {
+    gate.answered();
+    released.push_back(0);
+    for (; gate.next(); ++released.back())
+      gate.sent();
+  }
+  CHECK(released == std::vector{0, 0, 3, 0, 0, 3, 0, 0, 1, 0, 0, 0, 0});
 }
 
 TEST_CASE("partition queue: what cannot leave grows up to the largest request and no further",
