@@ -1,5 +1,6 @@
 """What the console refuses, and its budgets."""
 import http.client
+import os
 import socket
 import time
 import unittest
@@ -134,7 +135,8 @@ class Guards(ConsoleWorld):
 
     def test_large_values_stalled_followers_and_searches_stay_within_the_budget(self):
         self.ok("produce", "orders", stdin=(b"\x01" * 1_000_000 + b"\n") * 8)  # six times as large in JSON
-        body = [{"value": "v" * 900_000}] * 17
+        # A sanitizer reads JSON slowly. The six bodies exceed their budget either way.
+        body = [{"value": "v" * 900_000}] * (4 if os.environ.get("PESSOA_SANITIZE") else 17)
         with ThreadPoolExecutor(6) as pool:
             list(pool.map(lambda _: self.api.call("POST", "topics/orders/records", body), range(6)))
         follow = "topics/orders/records?follow=true"
