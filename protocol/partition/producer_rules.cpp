@@ -76,7 +76,7 @@ void refused_sequences::note(const batch_header& header, ec why, instant now, si
   if (stale || earlier) known = fresh;
 }
 
-result<void> refused_sequences::check(const batch_header& header, instant now) const {
+result<void> refused_sequences::check(const batch_header& header, instant now) {
   if (!header.idempotent()) return {};
   auto at = first_.find(header.producer);
   if (at == first_.end() || at->second.epoch != header.pepoch || at->second.noted + patience <= now)
@@ -84,6 +84,11 @@ result<void> refused_sequences::check(const batch_header& header, instant now) c
   auto& known = at->second;
   auto ahead = sequence_distance(known.sequence, header.base_sequence);
   if (ahead == 0 || ahead >= ahead_max) return {}; // what lies before it is admit()'s to judge
+  if (known.followers == followers_max) {
+    return refusal(ec::out_of_order_sequence, header,
+                   "but sequence " + std::to_string(known.sequence) + " was refused and has not been resent");
+  }
+  ++known.followers;
   return refusal(known.why, header,
                  "but sequence " + std::to_string(known.sequence) + " was refused and must be resent first");
 }

@@ -41,11 +41,15 @@ class refused_sequences {
 public:
   // Kafka's delivery.timeout.ms: later than that, the client has told its user that the batch failed.
   static constexpr duration patience = std::chrono::seconds{120};
+  // A client has at most five batches in flight, and resends them in order. If more arrive behind a refused
+  // sequence, the client has given that one up.
+  static constexpr int followers_max = 5;
 
   // Notes that `header` was refused because of `why`. The earliest refused sequence of an epoch stays noted.
   void note(const batch_header& header, ec why, instant now, size_t producers_max);
   // Refuses batches behind a refused sequence, with the same code, until that sequence has come again.
-  [[nodiscard]] result<void> check(const batch_header& header, instant now) const;
+  // After `followers_max` of them the code is out_of_order_sequence, which tells that a batch is not stored.
+  [[nodiscard]] result<void> check(const batch_header& header, instant now);
   // `header` was admitted: its producer is where it was, or has begun a new epoch. From here on admit() knows
   // enough.
   void admitted(const batch_header& header);
@@ -60,6 +64,7 @@ private:
     int32_t sequence = 0;
     ec why = ec::none;
     instant noted;
+    int followers = 0; // refused since `noted`
   };
   std::map<producer_id, mark> first_;
 };

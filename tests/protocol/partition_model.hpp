@@ -46,6 +46,7 @@ public:
     int32_t sequence;
     ec why;
     instant noted;
+    int followers = 0;
   };
 
   // -- state, open to the test ---
@@ -267,7 +268,7 @@ private:
       auto at = marks.find(h.producer.value());
       if (at != marks.end() && at->second.epoch == h.pepoch.value() && h.base_sequence > at->second.sequence
           && fresh(at->second, now)) {
-        return at->second.why;
+        return ++at->second.followers > 5 ? ec::out_of_order_sequence : at->second.why;
       }
       if (auto known = remembered(h.producer); !known.empty()) {
         auto& newest = known.back().header;

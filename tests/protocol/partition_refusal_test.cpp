@@ -74,6 +74,25 @@ PARTITION_TEST("an overload in the middle of a pipeline does not end the produce
   CHECK(answer_of(next).base == offset{2});
 }
 
+PARTITION_TEST("a client that has given up a refused batch learns that the next one is not stored") {
+  produce(batch_of(7, 0, 0));
+  refuse(0);
+  for (int i = 0; i < refused_sequences::followers_max; ++i)
+    CHECK(error_of(produce(batch_of(7, 0, 1))) == ec::disk_full);
+  CHECK(error_of(produce(batch_of(7, 0, 1))) == ec::out_of_order_sequence);
+  CHECK(error_of(produce(batch_of(7, 0, 2))) == ec::out_of_order_sequence);
+  SECTION("the refused sequence is still accepted") {
+    const auto again = produce(batch_of(7, 0, 0));
+    commit_all();
+    CHECK(answer_of(again).base == offset{0});
+  }
+  SECTION("another refusal of that sequence makes the error retriable again") {
+    produce(batch_of(7, 0, 0));
+    refuse(0);
+    CHECK(error_of(produce(batch_of(7, 0, 1))) == ec::disk_full);
+  }
+}
+
 PARTITION_TEST("refused batches with acks=0 are undone too, and nobody is made to wait for them") {
   auto a = produce(batch_of(7, 0, 0), acks::none);
   refuse(0);

@@ -25,7 +25,8 @@ CLUSTER_PLANTS = ["admit_who_lags", "fenced_stays_in_sync", "move_before_it_has_
                   "found_without_listening", "serve_before_formed", "trust_stored_addresses", "end_answered_early",
                   "stale_marker_written", "unstable_offsets", "aborted_keys_replace", "transactions_not_synced",
                   "second_commit_not_synced", "idle_partition_stays_idle", "state_before_commit", "offsets_before_fencing",
-                  "event_time_forgotten", "marks_ignored", "bundles_split", "idle_by_timer", "gap_after_a_refusal"]
+                  "event_time_forgotten", "marks_ignored", "bundles_split", "idle_by_timer", "gap_after_a_refusal",
+                  "wait_for_abandoned_batch"]
 
 
 def sim(*arguments):
@@ -99,7 +100,7 @@ class Seeds(unittest.TestCase):
                 self.assertEqual(lines(whole)[0]["verdict"], "ok", "it fails without the plant")
 
     def test_the_search_for_a_planted_bug_is_a_table(self):
-        run = sim("--find-plants", "1..3", "--plant", "no_epoch_bump")
+        run = sim("--find-plants", "1..3", "--plant", "no_epoch_bump", "--scenario", "default")
         self.assertEqual(run.returncode, 0, run.stderr)
         self.assertIn("| no_epoch_bump | 1 | epoch_is_served_once | ok |", run.stdout)
         # A bug that no seed can show is reported as missing: a single node never truncates its log.
