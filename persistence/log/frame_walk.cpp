@@ -23,9 +23,7 @@ frame_defect follows(const frame_view& view, const walk_end& before) {
 
 } // namespace
 
-uint64_t head_reading(uint32_t frame_length) {
-  return frame_length < frames_apart ? frame_length : frame_head_size;
-}
+uint64_t head_reading(uint32_t frame_length) { return std::min(frame_length, frames_apart); }
 
 result<walk_end> walk_frames(const random_file& file, const partition_key& key, walk_start start,
                              uint64_t file_end, walk_depth depth, const frame_visitor& visit) {

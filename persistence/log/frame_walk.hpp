@@ -44,7 +44,8 @@ result<walk_end> walk_frames(const random_file& file, const partition_key& key, 
 result<walk_end> walk_frames(read_window& bytes, const partition_key& key, walk_start start, walk_depth depth,
                              const frame_visitor& visit);
 
-// About what a walk over heads reads for a frame of that length.
+// About what a walk over heads costs for a frame of that length, in bytes. A head that is read alone counts for more than
+// its size: it takes a disk access of its own once its page is evicted.
 uint64_t head_reading(uint32_t frame_length);
 
 // The largest durable end that any frame header of that generation or a later one recorded, from `from` on; nullopt without

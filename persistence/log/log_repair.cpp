@@ -78,8 +78,7 @@ result<void> log_repair::write_again(scan_result scan, const journal_frames& jou
     mutex_lock lock{log_.mutex};
     log_.segments.active().facts = active.facts;
     log_.log_end = log_.durable_end = log_.synced_end = synced_end;
-    log_.epochs.truncate(synced_end);
-    log_.epochs_saved = false;
+    if (log_.epochs.truncate(synced_end)) log_.epochs_saved = false;
   }
   if (!in_journal) return copy_to_new_segment(synced_end, std::move(scan.unsynced));
   PESSOA_TRY(auto file, active.file->file());

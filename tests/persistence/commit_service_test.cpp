@@ -267,6 +267,21 @@ TEST_CASE_METHOD(journal_fixture, "commit: after a kill the journal is read once
     CHECK(log->log_end() == offset{600});
 }
 
+TEST_CASE_METHOD(journal_fixture,
+                 "commit: a start that replays the journal does not rewrite unchanged epochs",
+                 "[persistence][commit][journal]") {
+  start(4);
+  round();
+  for (auto& log : logs)
+    log->sync().value();
+  round();
+  crash(sim::crash_kind::kill);
+  start(0);
+  const auto before = disk.counters().syncs;
+  CHECK(open_log(keys[0])->log_end() == offset{2});
+  CHECK(disk.counters().syncs - before == 1); // the segment's
+}
+
 TEST_CASE_METHOD(journal_fixture, "commit: a crash before recovery is complete loses nothing",
                  "[persistence][commit][journal]") {
   start(6);

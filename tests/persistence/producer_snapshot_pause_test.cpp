@@ -27,3 +27,18 @@ TEST_CASE_METHOD(log_fixture, "log: a busy log pauses between producer snapshots
   CHECK(second == offset{41});
   CHECK(commit(600, 6000) > second);
 }
+
+TEST_CASE_METHOD(log_fixture, "log: a start after a kill reads few heads of large frames", "[persistence]") {
+  settings.segment_bytes = 1 << 20;
+  settings.index_interval_bytes = 16 << 10;
+  open();
+  for (int i = 0; i < 200; ++i) {
+    append(1, 1, leader_epoch{0}, 4000);
+    log->sync().value();
+  }
+  crash(sim::crash_kind::kill);
+  const auto before = disk.counters().reads;
+  open();
+  CHECK(log->log_end() == offset{200});
+  CHECK(disk.counters().reads - before < 60);
+}
