@@ -38,6 +38,7 @@ struct fetched {
   persistence::stored_extent there;        // what lay there to be read
   offset last_stable = no_offset;          // -1: the high watermark
   std::vector<aborted_range> aborted = {}; // of a committed fetch: those that overlap the batches
+  bool cold = false;                       // read from behind the page cache's budget
 
   [[nodiscard]] offset stable_end() const { return last_stable == no_offset ? high_watermark : last_stable; }
 };
@@ -57,6 +58,12 @@ struct fetch_command {
   responder_ptr<fetched> reply;
   protocol::request_id id = 0; // the partition's own
   bool committed = false;      // reads below the last stable offset only
+};
+// INTERNAL: the answer to a fetch, which the leader sends when it is due (protocol::cold_read_pacer).
+struct paced_fetch {
+  responder_ptr<fetched> reply;
+  fetched answer;
+  instant due;
 };
 // The caller of a parked fetch has gone.
 struct fetch_abandoned {

@@ -8,6 +8,7 @@
 #include "persistence/env/storage_env.hpp"
 #include "persistence/log/partition_log.hpp"
 #include "protocol/group/group_settings.hpp"
+#include "protocol/partition/cold_read_pacer.hpp"
 #include "protocol/partition/move_pacer.hpp"
 #include "protocol/transaction/requests.hpp"
 #include "schema/base/counters.hpp"
@@ -45,6 +46,8 @@ struct actor_counters : counter_list {
                      "Duplicate batches, detected and not appended again."};
   counter bytes_out{*this, "pessoa_bytes_out_total", "Bytes of batches read for consumers."};
   counter fetches{*this, "pessoa_fetches_total", "Fetches that reached a partition."};
+  counter fetches_paced{*this, "pessoa_fetches_paced_total",
+                        "Fetches whose answer was delayed because of `--cold-read-share`."};
   counter produce_errors{*this, errors, errors_about, {{"api", "produce"}}};
   counter fetch_errors{*this, errors, errors_about, {{"api", "fetch"}}};
   counter leaderships{*this, "pessoa_partition_leaderships_total", "Leader epochs that began on this node."};
@@ -125,6 +128,7 @@ struct environment {
   duration node_lost_after = std::chrono::minutes{10}; // down for longer, a node is replaced by others
   bool balance = true;                                 // as the controller, this node balances the cluster
   protocol::move_budget moves_in, moves_out;           // the broker sets their rate
+  protocol::cold_read_pacer cold_reads;
 
   protocol::group_settings groups;
   protocol::transaction_settings transactions;

@@ -94,6 +94,7 @@ using leader_actor = caf::typed_actor<
   caf::reacts_to<ptr<compaction_done>>,
   caf::reacts_to<compact_atom>,
   caf::reacts_to<ptr<follower_read>>,
+  caf::reacts_to<ptr<paced_fetch>>,
   caf::reacts_to<ptr<proposal_answered>>,
   caf::reacts_to<tick_atom>>;
 

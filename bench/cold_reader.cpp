@@ -1,6 +1,6 @@
 // A reader that starts far behind, on a node with a page cache budget and, in turn, on one that leaves the cache to the kernel
 // (--page-cache 0). Both read the same files, which are evicted first. Each round measures the reader alone, then the p99 of
-// `bench end-to-end` on another topic, without the reader and beside it.
+// `bench end-to-end` on another topic, without the reader and beside it. --share is the first node's --cold-read-share.
 //
 // The bars: with the budget the reader is at least as fast, and at most doubles the tail's p99.
 #include "bench/support/command.hpp"
@@ -22,6 +22,7 @@ struct arguments {
   double gibibytes = 20;
   int rounds = 3;
   int tail_seconds = 5;
+  int share = 100;
 };
 
 struct contestant {
@@ -54,13 +55,19 @@ public:
     node_process node{home_.path(), who.flags};
     who.quiet_p99.push_back(tail_p99(node));
     const child reader{bench(node, "consume", "old", {"--records", records_}), log_};
+    const auto began = now_seconds();
     who.disturbed_p99.push_back(tail_p99(node));
-    if (node.metric("pessoa_bytes_out_total") >= options_.gibibytes * gib)
+    const auto read_bytes = node.metric("pessoa_bytes_out_total");
+    const auto speed_beside = read_bytes / 1e6 / (now_seconds() - began);
+    if (read_bytes >= options_.gibibytes * gib)
       throw std::runtime_error(
           "the reader ended before the tail was measured: raise --gib, or lower --tail-seconds");
     stop(node);
-    std::fprintf(stderr, "%-10s %5.0f MB/s; the tail's p99 %.2f ms alone, %.2f ms beside the reader\n",
-                 who.name, who.megabytes_per_second.back(), who.quiet_p99.back(), who.disturbed_p99.back());
+    std::fprintf(
+        stderr,
+        "%-10s %5.0f MB/s, %.0f beside the tail; the tail's p99 %.2f ms alone, %.2f ms beside the reader\n",
+        who.name, who.megabytes_per_second.back(), speed_beside, who.quiet_p99.back(),
+        who.disturbed_p99.back());
   }
 
 private:
@@ -91,7 +98,8 @@ private:
 
 int measure(const arguments& o) {
   experiment files{o};
-  std::array<contestant, 2> both{contestant{"budget", {}}, contestant{"kernel", {"--page-cache", "0"}}};
+  std::array<contestant, 2> both{contestant{"budget", {"--cold-read-share", std::to_string(o.share)}},
+                                 contestant{"kernel", {"--page-cache", "0"}}};
   for (size_t round = 0; round < static_cast<size_t>(o.rounds); ++round)
     for (size_t turn = 0; turn < both.size(); ++turn)
       files.round(both[(round + turn) % both.size()]);
@@ -109,6 +117,12 @@ int main(int argc, char** argv) {
   arguments o;
   return run(
       argc, argv,
-      {{"--gib", "G", &o.gibibytes}, {"--rounds", "N", &o.rounds}, {"--tail-seconds", "S", &o.tail_seconds}},
-      [&] { return o.gibibytes > 0 && o.rounds >= 1 && o.tail_seconds >= 1; }, [&] { return measure(o); });
+      {{"--gib", "G", &o.gibibytes},
+       {"--rounds", "N", &o.rounds},
+       {"--tail-seconds", "S", &o.tail_seconds},
+       {"--share", "PERCENT", &o.share}},
+      [&] {
+        return o.gibibytes > 0 && o.rounds >= 1 && o.tail_seconds >= 1 && o.share >= 1 && o.share <= 100;
+      },
+      [&] { return measure(o); });
 }

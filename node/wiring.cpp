@@ -183,6 +183,7 @@ result<void> running_node::open_stores() {
         },
         *commit_pool_, settings_.page_cache_bytes);
   env_.logs.cache = page_cache_.get();
+  env_.cold_reads.set_share(settings_.cold_read_percent);
   env_.disk_reserve_bytes = settings_.disk_reserve_bytes;
   env_.metadata_snapshot_bytes = settings_.metadata_snapshot_bytes;
   env_.waiting_bytes_max = settings_.partition_queue_bytes_max;

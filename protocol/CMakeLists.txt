@@ -56,6 +56,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/topic_rules.cpp
     partition/append_checks.cpp
     partition/appended_bytes.cpp
+    partition/cold_read_pacer.cpp
     partition/compaction.cpp
     partition/epoch_rules.cpp
     partition/follower_fetches.cpp

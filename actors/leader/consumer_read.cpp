@@ -1,5 +1,8 @@
 #include "actors/leader/consumer_read.hpp"
 
+#include "actors/environment.hpp"
+#include "persistence/log/page_cache.hpp"
+
 #include <algorithm>
 
 namespace pessoa::actors {
@@ -25,6 +28,7 @@ result<fetched> read_segment(const persistence::partition_log& log, const protoc
   out.aborted = std::move(data.aborted);
   out.batches = std::move(data.data);
   out.next = data.next;
+  out.cold = data.cold;
   return out;
 }
 
@@ -55,6 +59,12 @@ result<fetched> read_for_consumer(const persistence::partition_log& log, const p
   out.batches = bytes::take(std::move(all));
   out.charge = std::move(charges);
   return out;
+}
+
+instant answer_time(const fetched& answer, instant began, environment& env) {
+  if (!answer.cold) return began;
+  const auto written = env.logs.cache->current_usage().written_bytes;
+  return env.cold_reads.send_at({began, env.time->now(), answer.batches.size(), written});
 }
 
 } // namespace pessoa::actors

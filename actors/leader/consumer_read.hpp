@@ -6,8 +6,13 @@
 
 namespace pessoa::actors {
 
+struct environment;
+
 // Reserves the memory through `command` before it reads. Errors: overloaded, and those of the log.
 result<fetched> read_for_consumer(const persistence::partition_log& log, const protocol::read_log& read,
                                   const fetch_command& command);
+
+// When an answer whose read began at `began` may be sent: later than now if it is cold, and paced.
+instant answer_time(const fetched& answer, instant began, environment& env);
 
 } // namespace pessoa::actors

@@ -309,15 +309,31 @@ void leader_state::perform(read_log& read) {
   open_.erase(found);
   if (answer_from_tail(read, *command)) return;
   used_since_upkeep_ = files_open_ = true;
-  env_->reads->post([log = log_, command, read, env = env_, replica = replica_] {
+  env_->reads->post([log = log_, command, read, env = env_, replica = replica_, me = leader_actor{self}] {
+    const auto began = env->time->now();
     auto data = read_for_consumer(*log, read, *command);
     if (!data) {
       env->counters->fetch_errors.fetch_add(1, std::memory_order_relaxed);
       return command->reply->answer(after_failed_read(data.error(), log->key(), *env, replica));
     }
     env->counters->bytes_out.fetch_add(data->batches.size(), std::memory_order_relaxed);
-    command->reply->answer(std::move(data));
+    const auto due = answer_time(*data, began, *env);
+    if (due <= env->time->now()) return command->reply->answer(std::move(data));
+    caf::anon_send(me, std::make_shared<paced_fetch>(paced_fetch{command->reply, std::move(*data), due}));
   });
+}
+
+void leader_state::hold(const ptr<paced_fetch>& paced) {
+  env_->counters->fetches_paced.fetch_add(1, std::memory_order_relaxed);
+  paced_fetches_.emplace(paced->due, paced);
+  schedule_tick();
+}
+
+void leader_state::answer_paced_fetches() {
+  while (!paced_fetches_.empty() && paced_fetches_.begin()->first <= env_->time->now()) {
+    const auto paced = paced_fetches_.extract(paced_fetches_.begin()).mapped();
+    paced->reply->answer(std::move(paced->answer));
+  }
 }
 
 void leader_state::perform(answer_fetch& answer) {
@@ -561,6 +577,7 @@ void leader_state::upkeep_finished(const upkeep_done& done) {
 void leader_state::tick() {
   timer_.fired();
   release_held_reads();
+  answer_paced_fetches();
   if (auto due = late_sync_->due(); due && *due <= env_->time->now()) late_sync_->look(env_->time->now());
   carry_out(leader_->tick(env_->time->now(), env_->time->wall()));
 }
@@ -570,6 +587,7 @@ void leader_state::schedule_tick() {
   if (auto sync = late_sync_->due(); sync && (!due || *sync < *due)) due = sync;
   for (auto& [node, added] : added_)
     if (added.held && (!due || added.due < *due)) due = added.due;
+  if (!paced_fetches_.empty()) due = std::min(due.value_or(instant::max()), paced_fetches_.begin()->first);
   // While a job runs, its end looks at them.
   if (!waiting_deletes_.empty() && !upkeep_running_ && commits_ == 0 && !log_->failed())
     due = due ? std::min(*due, waiting_deletes_.front().deadline) : waiting_deletes_.front().deadline;

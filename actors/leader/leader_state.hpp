@@ -71,6 +71,7 @@ struct leader_state {
   void commit_finished(const commit_done& done);
   void upkeep_finished(const upkeep_done& done);
   void compacted(const compaction_done& done);
+  void hold(const ptr<paced_fetch>& paced);
   void compact_again(); // after a pause
   void tick();
 
@@ -128,6 +129,7 @@ private:
   void send_with_markers(node_id follower, peer::replica_diverged diverged);
 
   bool answer_from_tail(const protocol::read_log& read, fetch_command& command);
+  void answer_paced_fetches();
   void tell_of_late_syncs() const;
   void next_job();
   [[nodiscard]] bool wants_second_commit() const;
@@ -155,9 +157,10 @@ private:
   std::vector<persistence::frame_input> waiting_;                 // stamped, in order of offset
   size_t waiting_bytes_ = 0;
   tail_cache tail_;
-  std::map<node_id, added_replica> added_; // by a move
-  size_t commits_ = 0;                     // in flight
-  std::optional<error> refusal_;           // of one of them; acted on when none is left
+  std::multimap<instant, ptr<paced_fetch>> paced_fetches_; // by due time
+  std::map<node_id, added_replica> added_;                 // by a move
+  size_t commits_ = 0;                                     // in flight
+  std::optional<error> refusal_;                           // of one of them; acted on when none is left
   bool acknowledged_any_ = false;
   bool upkeep_running_ = false;
   std::deque<waiting_deletion> waiting_deletes_;

@@ -100,6 +100,7 @@ struct node_settings {
   uint64_t journal_bytes_max = 256ull << 20;
   uint64_t commit_overlap_bytes = 256 << 10;
   uint64_t page_cache_bytes = 256ull << 20;
+  uint32_t cold_read_percent = 100;
   uint64_t index_interval_bytes = 64 << 10;
   uint64_t producer_snapshot_bytes = 64 << 10;
   uint64_t metadata_snapshot_bytes = 4 << 20;

@@ -264,7 +264,8 @@ result<read_batches> log_reader::read_batches_from(offset from, offset limit, si
         packed * 4 < wanted ? bytes::copy({buffer.get(), packed}) : bytes{buffer, {buffer.get(), packed}};
     hint(out.next, at.file->base(), begin + in);
     auto* cache = log_.current_settings().cache;
-    if (cache != nullptr && cache->read(at.file, {at.position, begin + in})) file->expect_sequential_reads();
+    out.cold = cache != nullptr && cache->read(at.file, {at.position, begin + in});
+    if (out.cold) file->expect_sequential_reads();
   }
   keep_few_open(at);
   return out;

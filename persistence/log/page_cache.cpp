@@ -68,7 +68,7 @@ bool page_cache::read(const std::shared_ptr<segment>& file, byte_range bytes) {
 
 page_cache::usage page_cache::current_usage() const {
   std::lock_guard lock{mutex_};
-  return {written_.bytes + read_.bytes, read_.clock};
+  return {written_.bytes + read_.bytes, read_.clock, written_.clock};
 }
 
 // -- readers ---

@@ -36,6 +36,7 @@ public:
   struct usage {
     uint64_t cached_bytes = 0;
     uint64_t cold_read_bytes = 0; // cumulative
+    uint64_t written_bytes = 0;   // likewise
   };
 
   using evictor = std::function<void(const std::string& path, byte_range bytes)>; // as storage_env::evict

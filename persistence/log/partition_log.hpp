@@ -127,6 +127,7 @@ struct read_batches {
   offset next{0};                       // one past the last record in `data`
   timestamp append_time = no_timestamp; // of the newest frame; another copy of it keeps that time
   std::vector<aborted_range> aborted = {}; // of read_with_aborted(), by marker
+  bool cold = false;                       // from behind the page cache's budget
 };
 
 // How far partition_log::verify() has come.

@@ -216,6 +216,30 @@ TEST_CASE_METHOD(replica_fixture, "replica: a parked fetch is answered empty at 
   CHECK(heard->front()->high_watermark == offset{0});
 }
 
+TEST_CASE_METHOD(replica_fixture, "replica: a paced fetch is answered when it is due, or when its epoch ends",
+                 "[actors][partition]") {
+  lead(0);
+  auto hold = [&](duration pause) {
+    auto [heard, reply] = listen<fetched>();
+    caf::anon_send(leader(), std::make_shared<paced_fetch>(
+                                 paced_fetch{std::move(reply), {.next = offset{7}}, time.now() + pause}));
+    return heard;
+  };
+  const auto late = hold(90ms);
+  const auto soon = hold(10ms);
+  run();
+  pass(9ms);
+  CHECK(soon->empty());
+  pass(2ms);
+  REQUIRE(soon->size() == 1);
+  CHECK(soon->front()->next == offset{7});
+  CHECK(late->empty());
+  lead(1);
+  settle();
+  REQUIRE(late->size() == 1);
+  CHECK(late->front().error().code == ec::not_leader);
+}
+
 TEST_CASE_METHOD(replica_fixture, "replica: a new epoch waits until the old one's write is over",
                  "[actors][replica]") {
   lead(0);

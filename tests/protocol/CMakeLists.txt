@@ -3,6 +3,7 @@ pessoa_test(protocol
     access_rules_test.cpp
     append_checks_test.cpp
     balance_test.cpp
+    cold_read_pacer_test.cpp
     compaction_test.cpp
     controller_rules_test.cpp
     epoch_rules_test.cpp

@@ -37,10 +37,6 @@ class Kafka(World):
             return data
         return take(struct.unpack(">i", take(4))[0])
 
-    def metric(self, node, name):
-        page = urllib.request.urlopen(f"http://{node.at['http']}/metrics", timeout=PATIENCE).read().decode()
-        return float(re.search(rf"^{name} (\S+)$", page, re.M)[1])
-
     def test_clients_are_told_the_versions_in_the_order_of_their_requests(self):
         node = self.start()
         client = self.connect(node.kafka)
@@ -50,11 +46,11 @@ class Kafka(World):
         # An unknown version is answered in version 0 with what there is, and the connection goes on.
         self.assertEqual(struct.unpack(">ihihhh", second), (2, 35, 1, 18, 0, 4))
         self.assertEqual(struct.unpack(">ih", third[:6]), (3, 0))
-        self.assertEqual(self.metric(node, "pessoa_kafka_connections"), 1)
-        self.assertEqual(self.metric(node, "pessoa_kafka_requests_total"), 3)
+        self.assertEqual(node.metric("pessoa_kafka_connections"), 1)
+        self.assertEqual(node.metric("pessoa_kafka_requests_total"), 3)
         # The client may have read its answer before the node hears that it was written.
-        node.until(lambda: self.metric(node, "pessoa_kafka_requests_open") == 0)
-        self.assertEqual(self.metric(node, "pessoa_kafka_requests_open"), 0)
+        node.until(lambda: node.metric("pessoa_kafka_requests_open") == 0)
+        self.assertEqual(node.metric("pessoa_kafka_requests_open"), 0)
         self.assertEqual(node.end(signal.SIGTERM), 0)  # with the connection open
         self.assertEqual(client.recv(1), b"")
 

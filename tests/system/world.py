@@ -12,6 +12,7 @@ import tempfile
 import threading
 import time
 import unittest
+import urllib.request
 
 BINARY = os.environ["PESSOA_BIN"]
 PATIENCE = 60  # seconds that anything may take before the test gives up
@@ -60,6 +61,10 @@ class Node:
     def errors(self):
         # Not through the file's own position: the node writes at it.
         return os.pread(self.log.fileno(), 1 << 24, 0).decode(errors="replace")
+
+    def metric(self, name):
+        page = urllib.request.urlopen(f"http://{self.at['http']}/metrics", timeout=PATIENCE).read().decode()
+        return float(re.search(rf"^{name} (\S+)$", page, re.M)[1])
 
     def until(self, holds):
         """Asks `holds` until it does, for PATIENCE at most; a node that has ended is not waited for."""
