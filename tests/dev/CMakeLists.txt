@@ -5,4 +5,5 @@ foreach(file effects run up)
   set_tests_properties(dev.${file} PROPERTIES TIMEOUT 600
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_FAULTS_LIBRARY=$<TARGET_FILE:pessoa_faults>;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
-set_tests_properties(dev.up PROPERTIES RESOURCE_LOCK default-ports)
+# Its killed node must get the default ports back, and any node without --peer-listen takes one of them if it is free.
+set_tests_properties(dev.up PROPERTIES RUN_SERIAL ON)
