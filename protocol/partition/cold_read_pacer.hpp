@@ -1,7 +1,7 @@
 // Limits the disk time of consumers that are far behind, so that commits do not queue behind their reads.
 //
-// Only while the node writes, and only for what they read beyond twice the written bytes: pacing never keeps a
-// consumer from catching up. One for the node; any thread.
+// Only while the node writes, and only for what they read beyond twice the written bytes, so that a single
+// consumer still catches up. One for the node; any thread.
 #pragma once
 
 #include "schema/seams/clock.hpp"
