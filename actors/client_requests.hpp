@@ -25,8 +25,9 @@ struct produce_command {
   responder_ptr<protocol::produced> reply;
   // Another batch of the same partition that came at the same moment: one message for all of them.
   std::shared_ptr<produce_command> next;
-  bool restored = false;       // as in protocol::produce_input
-  bool adds_partition = false; // likewise
+  bool restored = false;               // as in protocol::produce_input
+  bool adds_partition = false;         // likewise
+  bool follows_unacknowledged = false; // likewise
 };
 
 struct fetched {

@@ -13,7 +13,6 @@ pessoa_library(pessoa_api
     login.cpp
     moves.cpp
     operator_requests.cpp
-    pending_resends.cpp
     produce_request.cpp
     quota_meter.cpp
     replica_statuses.cpp

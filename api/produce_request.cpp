@@ -49,6 +49,7 @@ make_produce_command(produce_request request, const topic_config& config, int32_
   command->deadline = request.deadline;
   command->known_epoch = request.known_epoch;
   command->adds_partition = request.adds_partition;
+  command->follows_unacknowledged = request.follows_unacknowledged;
   return command;
 }
 

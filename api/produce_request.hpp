@@ -18,6 +18,7 @@ struct produce_request {
   bool kafka_checks = false;   // Kafka's errors for a malformed batch, and its demand for base offset 0
   bool zstd_allowed = true;    // old versions of Kafka's protocol do not know it
   bool adds_partition = false; // a transactional batch adds its partition to the transaction (KIP-890)
+  bool follows_unacknowledged = false; // as in protocol::produce_input
   // As Kafka's request has named it, perhaps as empty; valid during front::produce(). Our own protocol names none.
   std::optional<std::string_view> transactional_id = {};
 };

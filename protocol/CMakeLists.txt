@@ -72,6 +72,7 @@ pessoa_library(pessoa_protocol PLANTED
     partition/partition_leader_transactions.cpp
     partition/producer_rules.cpp
     partition/replica_roles.cpp
+    partition/unacknowledged_batches.cpp
     partition/waiting_produces.cpp
     raft/raft.cpp
     raft/raft_election.cpp

@@ -92,6 +92,7 @@ void leader_state::produce(const ptr<produce_command>& first) {
                         command->known_epoch,
                         command->restored,
                         command->adds_partition};
+    input.follows_unacknowledged = command->follows_unacknowledged;
     open_.emplace(id, open_request{std::move(command)});
     perform(leader_->produce(input, env_->time->now(), env_->time->wall()));
     command = std::move(next);

@@ -1,8 +1,8 @@
 // Produce: one batch to each partition, stored as it came. Record bytes are not copied: a batch goes to its
 // partition where it lies in the request, and the request's memory lives until the last of them is on disk.
-#include "api/pending_resends.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/leader_hints.hpp"
+#include "protocol/partition/unacknowledged_batches.hpp"
 
 #include <atomic>
 
@@ -81,8 +81,7 @@ private:
 
   struct batch_slot {
     std::optional<outcome> done;
-    api::pending_resends::partition to;
-    batch_header header; // of no producer, if the batch has none or was not sent
+    protocol::unacknowledged_batches::ticket ticket;
   };
 
   result<void> send(const produce_request::topic& topic, const produce_request::topic::partition& in,
@@ -90,7 +89,7 @@ private:
   void heard(size_t place, outcome done);
   [[nodiscard]] batch_slot& slot_at(size_t place) { return slots_.empty() ? only_slot_ : slots_[place]; }
   [[nodiscard]] std::optional<outcome>& outcome_at(size_t place) { return slot_at(place).done; }
-  void track_resends(caller& from, batch_slot& slot);
+  static void track_outcome(caller& from, batch_slot& slot);
   void finish();
   [[nodiscard]] answer build();
   void add_leader_hints(produce_response& out);
@@ -130,15 +129,20 @@ void open_produce::begin() {
 result<void> open_produce::send(const produce_request::topic& topic,
                                 const produce_request::topic::partition& in,
                                 const actors::routing_snapshot& routes, size_t place) {
+  auto& ticket = slot_at(place).ticket;
+  // Before anything can refuse the batch.
+  if (asked_.acks != 0 && in.records) {
+    if (const auto header = parse_batch_header(in.records->view()))
+      ticket = exchange_.from->batches.sent(topic.name, in.index, *header);
+  }
   PESSOA_TRY(auto* route, exchange_.topic_for(access_operation::write, routes, topic.name));
   api::produce_request request;
+  request.follows_unacknowledged = ticket.follows_unacknowledged;
   request.to = {route->id, partition_id{in.index}};
   if (in.records && !in.records->empty()) {
     auto* frame = exchange_.frame.data.get();
     request.batch = {exchange_.frame.data, frame + (in.records->view().data() - frame)};
     request.size = in.records->size();
-    slot_at(place).to = {route->id, in.index};
-    if (const auto header = parse_batch_header(in.records->view())) slot_at(place).header = *header;
   }
   request.charge = exchange_.frame.charge;
   request.acks = asked_.acks;
@@ -170,14 +174,13 @@ void open_produce::finish() {
   std::exchange(to_, nullptr)->answered(std::move(told));
 }
 
-void open_produce::track_resends(caller& from, batch_slot& slot) {
-  if (!slot.header.idempotent()) return;
+void open_produce::track_outcome(caller& from, batch_slot& slot) {
+  if (slot.ticket.number == 0) return;
   auto& done = *slot.done;
-  if (!done && !from.resends) from.resends = std::make_shared<api::pending_resends>();
-  if (!done)
-    done = from.resends->refused(slot.to, slot.header, done.error(), from.to->time().now());
-  else if (from.resends)
-    from.resends->stored(slot.to, slot.header);
+  if (done)
+    from.batches.stored(slot.ticket);
+  else
+    done = from.batches.refused(slot.ticket, done.error());
 }
 
 answer open_produce::build() {
@@ -193,7 +196,7 @@ answer open_produce::build() {
   size_t place = 0;
   const auto from = caller_.lock();
   answer_each(asked_.topics, out.topics, [&](auto& partition, auto& told) {
-    if (from) track_resends(*from, slot_at(place));
+    if (from) track_outcome(*from, slot_at(place));
     auto& done = *outcome_at(place);
     told = entry_of(exchange_, partition.index, done);
     auto wrong = wrong_records_.find(place++);

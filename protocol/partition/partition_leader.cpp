@@ -126,6 +126,12 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
     PESSOA_PROBE("out_of_order_refused");
     return refuse(checked.error());
   }
+  if (input.follows_unacknowledged) {
+    if (auto checked = check_predecessor(producers_, header); !checked.ok()) {
+      PESSOA_PROBE("first_batch_missing");
+      return refuse(checked.error());
+    }
+  }
   auto admitted = check_not_cut_off();
   if (admitted.ok() && input.level == acks::all) admitted = check_in_sync();
   if (admitted.ok()) admitted = check_room(waiting_produce::bookkeeping_bytes + header.size());

@@ -80,6 +80,8 @@ struct produce_input {
   bool restored = false;       // from a backup: it belongs at its own base offset, and may lack records
   bool adds_partition = false; // as in transactional_write
   int64_t granted = 0;         // likewise; the leader sets it
+  // The batch before it came over the same connection and is not acknowledged, so this one cannot be the first.
+  bool follows_unacknowledged = false;
 };
 
 struct fetch_input {

@@ -61,6 +61,11 @@ result<void> admit(const producer_table& table, const batch_header& header) {
   return refusal(ec::out_of_order_sequence, header, "but the next sequence is " + std::to_string(expected));
 }
 
+result<void> check_predecessor(const producer_table& table, const batch_header& header) {
+  if (const auto* known = table.find(header.producer); known != nullptr && known->count > 0) return {};
+  return refusal(ec::out_of_order_sequence, header, "but the batch before it is not stored");
+}
+
 void refused_sequences::note(const batch_header& header, ec why, instant now, size_t producers_max) {
   if (!header.idempotent()) return;
   mark fresh{header.pepoch, header.base_sequence, why, now};

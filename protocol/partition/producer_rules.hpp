@@ -28,6 +28,9 @@ const producer_batch* find_duplicate(const producer_table& table, const batch_he
 // state may have expired.
 result<void> admit(const producer_table& table, const batch_header& header);
 
+// For an admitted batch that is known to have a predecessor: out_of_order_sequence if `table` has no batch of its producer.
+result<void> check_predecessor(const producer_table& table, const batch_header& header);
+
 // Sequences that were refused with "nothing was done, try again", per producer: the first one that must come
 // again.
 //

@@ -66,6 +66,7 @@ const named_list& probes() {
       {"epoch_bumped", "a registration raised an epoch"},
       {"fetch_out_of_range", "a fetch was outside the log"},
       {"fetch_timed_out", "a parked fetch was answered at its deadline"},
+      {"first_batch_missing", "a leader refused a producer's second batch, because the first was not stored"},
       {"group_read_from_table", "a coordinator read a group without members from its table"},
       {"held_behind_a_refusal", "a batch had to wait for one before it that was refused"},
       {"leader_balanced", "balancing gave a partition another preferred leader"},

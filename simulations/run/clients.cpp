@@ -192,6 +192,7 @@ void clients::work() {
   if (what_.administrators > 0) add_administrator();
   foreign_ = std::make_unique<foreign_clients>(world_, history_, topics_, "10.0.2.");
   foreign_->add_writers(what_.kafka_writers);
+  foreign_->add_short_writers(what_.kafka_short_writers);
   foreign_->add_readers(what_.kafka_readers, !what_.wants_faults());
   foreign_->add_hostile(what_.hostile);
   add_group();

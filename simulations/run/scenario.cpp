@@ -234,6 +234,7 @@ const std::vector<client_count>& client_counts() {
       {"transactors", &scenario::transactors, 20},
       {"kafka_readers", &scenario::kafka_readers, 100},
       {"kafka_writers", &scenario::kafka_writers, 100},
+      {"kafka_short_writers", &scenario::kafka_short_writers, 100},
       {"compacted_topics", &scenario::compacted_topics, 100},
       {"operators", &scenario::operators, 1},
       {"resizers", &scenario::resizers, 1},

@@ -49,8 +49,9 @@ struct scenario {
   // Of the administrators: change what a batch may weigh, and remove records, again and again.
   int32_t resizers = 0, removers = 0;
   int32_t operators = 0; // moves partitions, drains nodes and changes replication factors
-  int32_t kafka_writers = 0, kafka_readers = 0;       // clients that speak Kafka's protocol
-  int32_t hostile = 0;                                // clients that mean no good
+  int32_t kafka_writers = 0, kafka_readers = 0; // clients that speak Kafka's protocol
+  int32_t kafka_short_writers = 0;              // they take a new producer id after each acknowledgement
+  int32_t hostile = 0;                          // clients that mean no good
   int32_t group_members = 0, group_kafka_members = 0; // of one consumer group, which come and go
   int32_t group_static_members = 0;   // likewise, and each has a name that its next process takes
   int32_t group_stale_committers = 0; // likewise, and they also commit for partitions that have moved away

@@ -77,9 +77,26 @@ kafka_reader_options foreign_clients::draw_reader() {
 void foreign_clients::add_writers(int32_t count) {
   for (int32_t i = 0; i < count; ++i) {
     auto& in = add_program("kafka_writer");
-    auto& made = *writers_.emplace_back(std::make_unique<kafka_writer>(in, history_, draw_writer()));
-    in.loop().enter([&made] { made.start(); });
+    start_writer(in, draw_writer());
   }
+}
+
+void foreign_clients::add_short_writers(int32_t count) {
+  for (int32_t i = 0; i < count; ++i) {
+    auto& in = add_program("kafka_writer");
+    auto options = draw_writer();
+    options.short_lived = true;
+    options.queue = {.idempotent = true, .in_flight_max = 5};
+    options.acks = -1;
+    options.pause_mean = 40 * millisecond;
+    options.session.backoff_mean = 5 * millisecond;
+    start_writer(in, std::move(options));
+  }
+}
+
+void foreign_clients::start_writer(program& in, kafka_writer_options options) {
+  auto& made = *writers_.emplace_back(std::make_unique<kafka_writer>(in, history_, std::move(options)));
+  in.loop().enter([&made] { made.start(); });
 }
 
 void foreign_clients::add_readers(int32_t count, bool undisturbed) {

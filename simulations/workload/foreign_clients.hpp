@@ -20,6 +20,7 @@ public:
 
   // Begin to work at once.
   void add_writers(int32_t count); // idempotent or plain, by draw
+  void add_short_writers(int32_t count);
   void add_readers(int32_t count, bool undisturbed = false);
   void add_hostile(int32_t count);
 
@@ -33,6 +34,7 @@ public:
 private:
   program& add_program(const std::string& kind);
   kafka_writer_options draw_writer();
+  void start_writer(program& in, kafka_writer_options options);
   kafka_reader_options draw_reader();
 
   world& world_;

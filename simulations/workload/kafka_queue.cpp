@@ -38,11 +38,15 @@ client::error unknown(const std::string& why) { return {ec::unknown_result, why}
 
 // -- sending ---
 
-kafka_queue::batch_ptr kafka_queue::next(const batch_identity& as, world_time now) {
+kafka_queue::batch_ptr kafka_queue::next(const batch_identity& as, size_t session, world_time now) {
   if (settling_ && in_flight_ == 0) settling_ = false;
-  // A node that knows nothing of the id takes any number: until it has one, batches travel alone.
-  auto most = options_.idempotent && !proven_ ? 1 : options_.in_flight_max;
-  if (hole_ || settling_ || now < not_before_ || in_flight_ >= most) return nullptr;
+  if (hole_ || settling_ || now < not_before_ || in_flight_ >= options_.in_flight_max) return nullptr;
+  // A node that knows nothing of the id takes any number. Like librdkafka, wait for the previous leader's answers.
+  const auto is_elsewhere = [session](const auto& batch) {
+    return batch->in_flight && batch->session != session;
+  };
+  if (options_.idempotent && !proven_ && std::any_of(batches_.begin(), batches_.end(), is_elsewhere))
+    return nullptr;
   auto found = std::find_if(batches_.begin(), batches_.end(), [](auto& b) { return !b->in_flight; });
   if (found == batches_.end()) return nullptr;
   auto& out = **found;
@@ -58,6 +62,7 @@ kafka_queue::batch_ptr kafka_queue::next(const batch_identity& as, world_time no
     seal_batch(out.data);
   }
   out.in_flight = true;
+  out.session = session;
   out.behind_refusal = false;
   ++in_flight_;
   return *found;
@@ -122,7 +127,7 @@ void kafka_queue::stored(const batch_ptr& which, int64_t base) {
   for (size_t i = 0; i < which->names.size(); ++i)
     history_.acknowledged(which->names[i], at_, base < 0 ? -1 : base + static_cast<int64_t>(i));
   // Numbers are stored in their order: a batch that was certainly not stored cannot lie before this one.
-  if (options_.idempotent && proven_ && !history_.is_loose(at_.topic) && !history_.is_damaged(at_))
+  if (options_.idempotent && !history_.is_loose(at_.topic) && !history_.is_damaged(at_))
     for (auto& before : batches_) {
       if (before == which) break;
       if (!before->in_doubt && !before->in_flight)

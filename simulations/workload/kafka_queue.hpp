@@ -46,7 +46,7 @@ public:
   // The history knows its records.
   void add(kafka_batch made) { batches_.push_back(std::make_shared<kafka_batch>(std::move(made))); }
   // The next one to be sent now, stamped for this producer; null: none. It is in flight then.
-  batch_ptr next(const batch_identity& as, world_time now);
+  batch_ptr next(const batch_identity& as, size_t session, world_time now);
 
   // The result of a batch that was in flight. An answer that tells to try again says when: `pause` from now.
   void answered(const batch_ptr& which, const kafka::produce_response::topic::partition& told, world_time now,
@@ -57,6 +57,8 @@ public:
 
   // A number that was given out will never be stored: nothing is sent until the producer has another id.
   [[nodiscard]] bool has_hole() const { return hole_; }
+  // A batch was stored under the current id.
+  [[nodiscard]] bool has_stored() const { return proven_; }
   // The producer has another id. Requires: nothing is in flight.
   void begin_again();
 

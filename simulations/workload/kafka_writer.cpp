@@ -83,8 +83,10 @@ std::vector<uint8_t> kafka_writer::build(const std::vector<std::string>& names) 
 void kafka_writer::pump() {
   if (cluster_.any() == nullptr) return;
   if (options_.queue.idempotent) {
-    bool hole = std::any_of(queues_.begin(), queues_.end(), [](auto& q) { return q.second.has_hole(); });
-    if (hole || identity_.producer == no_producer) return want_identity();
+    const bool ended = std::any_of(queues_.begin(), queues_.end(), [this](auto& q) {
+      return q.second.has_hole() || (options_.short_lived && q.second.has_stored());
+    });
+    if (ended || identity_.producer == no_producer) return want_identity();
   }
   struct share {
     std::vector<sent> first_ones; // in one request, before those that follow them
@@ -99,8 +101,7 @@ void kafka_writer::pump() {
     }
     auto& [first_ones, others] = shares[cluster_.place_of(*leader)];
     bool first = true; // one batch for a partition in a request
-    while (auto batch = queue.next(identity_, now())) {
-      batch->session = cluster_.place_of(*leader);
+    while (auto batch = queue.next(identity_, cluster_.place_of(*leader), now())) {
       if (options_.together && std::exchange(first, false))
         first_ones.push_back({&queue, std::move(batch)});
       else

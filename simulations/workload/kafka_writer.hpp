@@ -20,6 +20,8 @@ struct kafka_writer_options {
   int32_t timeout_ms = 2000; // the node's, for a request
   world_time delivery_timeout = 60 * second;
   bool together = false; // one request for what is there for all partitions
+  bool short_lived =
+      false; // a new producer id after each acknowledgement, so that most batches are first ones
   compression codec = compression::none;
 };
 

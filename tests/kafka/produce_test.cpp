@@ -292,6 +292,22 @@ TEST_CASE("kafka: an idempotent producer's repetition gets the first answer, a g
   CHECK(c.produce("t", batch(4, 0)).error_code == 47);
 }
 
+TEST_CASE("kafka: a new producer's second batch is not stored before its refused first", "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  node_peer c{n};
+  auto batch = [](int32_t sequence) {
+    return batch_of(2, 16, compression::none, 1'700'000'000'000,
+                    {producer_id{77}, producer_epoch{0}, sequence});
+  };
+  CHECK(c.produce("t", batch(0)).error_code == 3);
+  c.create("t");
+  CHECK(c.produce("t", batch(2)).error_code == 19);
+  CHECK(c.produce("t", batch(4)).error_code == 19);
+  for (const int32_t sequence : {0, 2, 4})
+    CHECK(c.produce("t", batch(sequence)).base_offset == sequence);
+}
+
 TEST_CASE("kafka: with LogAppendTime a producer is told the time, and its batch is stamped", "[kafka]") {
   one_thread_node n;
   REQUIRE(n.start().ok());

@@ -34,7 +34,7 @@ public:
     past.sent(name, at, true, true);
     queue->add({{name}, builder.finish(), 60 * second});
   }
-  kafka_queue::batch_ptr next() { return queue->next(someone, now); }
+  kafka_queue::batch_ptr next(size_t session = 0) { return queue->next(someone, session, now); }
   void answer(const kafka_queue::batch_ptr& which, int16_t code, int64_t offset = -1) {
     kafka::produce_response::topic::partition told;
     told.error_code = code;
@@ -55,7 +55,7 @@ int32_t number_in(const kafka_batch& b) { return parse_batch_header(b.data)->bas
 
 } // namespace
 
-TEST_CASE_METHOD(queue_fixture, "kafka queue: the first batch travels alone, then several", "[sim]") {
+TEST_CASE_METHOD(queue_fixture, "kafka queue: first batches go to one node at a time", "[sim]") {
   for (auto* name : {"a", "b", "c"})
     add(name);
   auto first = next();
@@ -63,9 +63,10 @@ TEST_CASE_METHOD(queue_fixture, "kafka queue: the first batch travels alone, the
   CHECK(number_in(*first) == 0);
   CHECK(parse_batch_header(first->data)->producer == producer_id{7});
   CHECK(batch_crc_matches(first->data));
-  CHECK_FALSE(next());
+  CHECK_FALSE(next(1));
+  auto second = next();
   answer(first, 0, 100);
-  auto second = next(), third = next();
+  auto third = next(1);
   REQUIRE((second && third));
   CHECK(number_in(*second) == 1);
   CHECK(number_in(*third) == 2);
@@ -101,8 +102,7 @@ TEST_CASE_METHOD(queue_fixture,
   for (auto* name : {"a", "b", "c"})
     add(name);
   answer(next(), 0, 0);
-  auto second = next(), third = next();
-  third->session = second->session + 1;
+  auto second = next(), third = next(1);
   answer(second, not_enough_replicas);
   answer(third, out_of_order);
   CHECK(failed().empty());
@@ -133,7 +133,7 @@ TEST_CASE_METHOD(queue_fixture, "kafka queue: a batch that is stored before an e
                  "[sim]") {
   for (auto* name : {"a", "b", "c"})
     add(name);
-  answer(next(), 0, 0);
+  if (GENERATE(false, true)) answer(next(), 0, 0);
   auto second = next(), third = next();
   SECTION("when that certainly was not stored") {
     answer(second, not_enough_replicas);
