@@ -135,6 +135,7 @@ void kafka_queue::stored(const batch_ptr& which, int64_t base) {
                     name_of(which) + " is stored, and " + name_of(before) + " before it was not");
     }
   proven_ = true;
+  stored_on_ = which->session;
   std::erase(batches_, which);
 }
 
@@ -143,7 +144,10 @@ void kafka_queue::out_of_order(const batch_ptr& which, world_time when) {
   if (!options_.idempotent)
     return world_.fail("sequences_hold",
                        name_of(which) + " has no number, and is told that it is out of order");
-  if (is_first(which) && !hole_ && !history_.is_loose(at_.topic) && !history_.is_damaged(at_))
+  // A former leader that has not heard of its successor lacks what that one has stored. Produce names no epoch.
+  const bool may_be_former = proven_ && which->session != stored_on_;
+  if (is_first(which) && !hole_ && !may_be_former && !history_.is_loose(at_.topic)
+      && !history_.is_damaged(at_))
     return world_.fail("sequences_hold",
                        name_of(which) + ", number " + std::to_string(which->sequence)
                            + ", is told that a batch before it is missing, and all are stored");

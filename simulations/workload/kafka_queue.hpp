@@ -84,6 +84,7 @@ private:
   std::deque<batch_ptr> batches_;
   size_t in_flight_ = 0;
   int32_t next_sequence_ = 0;
+  size_t stored_on_ = 0;  // the session of the last acknowledgement
   bool proven_ = false;   // the node has stored something under the id: it knows which number is next
   bool settling_ = false; // nothing is sent until all has come back
   bool hole_ = false;

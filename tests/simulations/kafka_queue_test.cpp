@@ -129,6 +129,17 @@ TEST_CASE_METHOD(queue_fixture, "kafka queue: out of order when all before is st
   CHECK(failed() == "sequences_hold");
 }
 
+TEST_CASE_METHOD(queue_fixture, "kafka queue: out of order from what may be a former leader is retried",
+                 "[sim]") {
+  add("a");
+  add("b");
+  answer(next(0), 0, 0);
+  const auto second = next(1);
+  answer(second, out_of_order);
+  CHECK(failed().empty());
+  CHECK(next(0) == second);
+}
+
 TEST_CASE_METHOD(queue_fixture, "kafka queue: a batch that is stored before an earlier one fails the world",
                  "[sim]") {
   for (auto* name : {"a", "b", "c"})
