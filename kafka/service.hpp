@@ -5,8 +5,8 @@
 #pragma once
 
 #include "api/login.hpp"
+#include "api/unacknowledged_batches.hpp"
 #include "kafka/codec/writer.hpp"
-#include "protocol/partition/unacknowledged_batches.hpp"
 #include "schema/seams/io_loop.hpp"
 
 #include <memory>
@@ -37,7 +37,7 @@ struct caller {
   std::shared_ptr<api::login_attempt> login = nullptr; // from SaslHandshake to its end
   bool is_login_raw = false;
   duration pause{0}; // set by serve_directly(): from now on the connection is not read for so long
-  protocol::unacknowledged_batches batches = {};
+  api::unacknowledged_batches batches = {};
 };
 
 struct answer {

@@ -1,8 +1,8 @@
 // Produce: one batch to each partition, stored as it came. Record bytes are not copied: a batch goes to its
 // partition where it lies in the request, and the request's memory lives until the last of them is on disk.
+#include "api/unacknowledged_batches.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/leader_hints.hpp"
-#include "protocol/partition/unacknowledged_batches.hpp"
 
 #include <atomic>
 
@@ -81,7 +81,7 @@ private:
 
   struct batch_slot {
     std::optional<outcome> done;
-    protocol::unacknowledged_batches::ticket ticket;
+    api::unacknowledged_batches::ticket ticket;
   };
 
   result<void> send(const produce_request::topic& topic, const produce_request::topic::partition& in,
