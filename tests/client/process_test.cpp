@@ -84,6 +84,8 @@ TEST_CASE("process: a fork is told that it has no connection, and may make one",
   auto p = std::optional{producer::create(*on).value()};
   auto c = std::optional{consumer::create(*on).value()};
   c->assign("t").value();
+  // AddressSanitizer's allocator stays locked in a child if another thread was in it. Let the consumer's start end first.
+  CHECK(c->poll(200ms).value().empty());
   pid_t child = ::fork();
   REQUIRE(child >= 0);
   if (child == 0) {
