@@ -113,7 +113,11 @@ bool cluster_checks::look_at(const protocol::partition_leader& leader, const nod
     return false;
   }
   epoch now{&of, leader.begin(), leader.high_watermark()};
-  if (known.by == nullptr) tell(moment::election, of);
+  if (known.by == nullptr) {
+    auto& newest = newest_leaders_[to_string(leader.key())];
+    if (leader.epoch() > newest.epoch) newest = {leader.epoch(), of.on().address()};
+    tell(moment::election, of);
+  }
   if (bool proposes = leader.in_sync().outstanding().has_value();
       proposes != std::exchange(all.proposed, proposes) && proposes)
     tell(moment::proposal, of);
@@ -194,6 +198,11 @@ void cluster_checks::look_at_copies(const partition_key& key, const partition& o
 offset cluster_checks::shown(const partition_key& key) const {
   auto found = partitions_.find(key);
   return found == partitions_.end() ? offset{0} : found->second.shown;
+}
+
+leadership cluster_checks::newest_leader(const std::string& key) const {
+  auto found = newest_leaders_.find(key);
+  return found == newest_leaders_.end() ? leadership{} : found->second;
 }
 
 std::optional<std::string> cluster_checks::difference() const {

@@ -7,6 +7,7 @@
 #include "protocol/partition/partition_leader.hpp"
 #include "simulations/check/damage.hpp"
 #include "simulations/check/durability.hpp"
+#include "simulations/check/leadership.hpp"
 #include "simulations/check/quorum_checks.hpp"
 #include "simulations/check/restore_checks.hpp"
 #include "simulations/run/fault_kinds.hpp"
@@ -42,6 +43,8 @@ public:
 
   // The highest high watermark of the partition that was shown to a client.
   [[nodiscard]] offset shown(const partition_key& key) const;
+  // The highest epoch in which a node has led the partition "TOPICID-INDEX"; no_epoch if none has.
+  [[nodiscard]] leadership newest_leader(const std::string& key) const;
   // Why the cluster is not whole: a node is missing, a partition has no leader, a replica is not in sync. nullopt: it is.
   [[nodiscard]] std::optional<std::string> trouble() const;
 
@@ -79,6 +82,7 @@ private:
   world& world_;
   std::function<damage(const partition_key&)> damaged_;
   std::map<partition_key, partition> partitions_;
+  std::map<std::string, leadership> newest_leaders_;
   std::map<metadata_index, uint64_t> images_; // digests
   // Topics of which each replica takes old records away at its own times. True: also by age, whatever their keys.
   std::map<topic_id, bool> compacted_;

@@ -121,6 +121,7 @@ void run::add_nodes() {
     survivals_.push_back(std::make_unique<survival>(world_, node));
     if (node.settings().producers_max < producers_at_once) history_.forgets_producers();
   }
+  history_.leaders([this](const std::string& key) { return together_->newest_leader(key); });
   if (!synced_later) history_.high_watermarks([this](auto& key) { return together_->shown(key); });
 }
 

@@ -187,6 +187,12 @@ bool history::is_damaged(const place& at) const {
   return id != topic_ids_.end() && is_damaged(id->second + "-" + std::to_string(at.partition));
 }
 
+leadership history::newest_leader(const place& at) const {
+  auto id = topic_ids_.find(at.topic);
+  if (!leaders_ || id == topic_ids_.end()) return {};
+  return leaders_(id->second + "-" + std::to_string(at.partition));
+}
+
 bool history::has_damage(const std::string& topic) const {
   auto id = topic_ids_.find(topic);
   if (all_damaged_ || id == topic_ids_.end()) return all_damaged_;

@@ -9,6 +9,7 @@
 
 #include "pessoa/error.hpp"
 #include "simulations/check/damage.hpp"
+#include "simulations/check/leadership.hpp"
 #include "simulations/workload/write_pauses.hpp"
 #include "simulations/world/world.hpp"
 
@@ -50,6 +51,11 @@ public:
   void writers_finished() { pauses_.finish(world_.now()); }
   // A producer was given this id.
   void id_given(int64_t id);
+
+  // `newest` gives the newest leader of the partition "TOPICID-INDEX".
+  void leaders(std::function<leadership(const std::string& key)> newest) { leaders_ = std::move(newest); }
+  // Its epoch is no_epoch while the partition or its topic's id is unknown.
+  [[nodiscard]] leadership newest_leader(const place& at) const;
 
   // The node remembers few producers, and the longest idle one makes room: it may be in doubt, and its repetition is stored again
   // (docs/guarantees.md).
@@ -163,6 +169,7 @@ private:
   std::map<std::string, std::string> topic_ids_;
   std::set<int64_t> producer_ids_;
   std::function<offset(const partition_key&)> shown_;
+  std::function<leadership(const std::string&)> leaders_;
   std::function<bool()> online_; // empty before the calm
   uint64_t sent_ = 0;
   uint64_t acknowledged_ = 0, unknown_ = 0, failed_ = 0, reads_ = 0, doubled_ = 0, errors_ = 0;

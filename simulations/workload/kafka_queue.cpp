@@ -38,7 +38,8 @@ client::error unknown(const std::string& why) { return {ec::unknown_result, why}
 
 // -- sending ---
 
-kafka_queue::batch_ptr kafka_queue::next(const batch_identity& as, size_t session, world_time now) {
+kafka_queue::batch_ptr kafka_queue::next(const batch_identity& as, size_t session, const std::string& host,
+                                         world_time now) {
   if (settling_ && in_flight_ == 0) settling_ = false;
   if (hole_ || settling_ || now < not_before_ || in_flight_ >= options_.in_flight_max) return nullptr;
   // A node that knows nothing of the id takes any number. Like librdkafka, wait for the previous leader's answers.
@@ -63,6 +64,7 @@ kafka_queue::batch_ptr kafka_queue::next(const batch_identity& as, size_t sessio
   }
   out.in_flight = true;
   out.session = session;
+  out.sent_to = {history_.newest_leader(at_).epoch, host};
   out.behind_refusal = false;
   ++in_flight_;
   return *found;
@@ -145,7 +147,8 @@ void kafka_queue::out_of_order(const batch_ptr& which, world_time when) {
     return world_.fail("sequences_hold",
                        name_of(which) + " has no number, and is told that it is out of order");
   // A former leader that has not heard of its successor lacks what that one has stored. Produce names no epoch.
-  const bool may_be_former = proven_ && which->session != stored_on_;
+  const bool led_throughout = which->sent_to == history_.newest_leader(at_);
+  const bool may_be_former = proven_ && which->session != stored_on_ && !led_throughout;
   if (is_first(which) && !hole_ && !may_be_former && !history_.is_loose(at_.topic)
       && !history_.is_damaged(at_))
     return world_.fail("sequences_hold",

@@ -27,6 +27,7 @@ struct kafka_batch {
   bool in_flight = false;
   bool in_doubt = false;       // a copy of it may be stored, or may still come to be
   size_t session = 0;          // on which it was last sent
+  leadership sent_to;          // the node that got it, and the partition's newest epoch at that time
   bool behind_refusal = false; // an earlier batch of that session has to be sent again
 };
 
@@ -45,8 +46,8 @@ public:
 
   // The history knows its records.
   void add(kafka_batch made) { batches_.push_back(std::make_shared<kafka_batch>(std::move(made))); }
-  // The next one to be sent now, stamped for this producer; null: none. It is in flight then.
-  batch_ptr next(const batch_identity& as, size_t session, world_time now);
+  // The next one to be sent now to `host`, stamped for this producer; null: none. It is in flight then.
+  batch_ptr next(const batch_identity& as, size_t session, const std::string& host, world_time now);
 
   // The result of a batch that was in flight. An answer that tells to try again says when: `pause` from now.
   void answered(const batch_ptr& which, const kafka::produce_response::topic::partition& told, world_time now,

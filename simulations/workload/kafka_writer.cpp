@@ -101,7 +101,7 @@ void kafka_writer::pump() {
     }
     auto& [first_ones, others] = shares[cluster_.place_of(*leader)];
     bool first = true; // one batch for a partition in a request
-    while (auto batch = queue.next(identity_, cluster_.place_of(*leader), now())) {
+    while (auto batch = queue.next(identity_, cluster_.place_of(*leader), leader->node().host, now())) {
       if (options_.together && std::exchange(first, false))
         first_ones.push_back({&queue, std::move(batch)});
       else

@@ -16,7 +16,11 @@ const batch_identity someone{producer_id{7}, producer_epoch{0}, -1};
 
 class queue_fixture {
 public:
-  queue_fixture() { begin(true); }
+  queue_fixture() {
+    past.known_as(at.topic, "id");
+    past.leaders([this](const std::string& key) { return key == "id-0" ? newest : leadership{}; });
+    begin(true);
+  }
 
   void begin(bool idempotent, bool repeats = true) {
     kafka_queue_options options;
@@ -34,7 +38,11 @@ public:
     past.sent(name, at, true, true);
     queue->add({{name}, builder.finish(), 60 * second});
   }
-  kafka_queue::batch_ptr next(size_t session = 0) { return queue->next(someone, session, now); }
+  kafka_queue::batch_ptr next(size_t session = 0) {
+    return queue->next(someone, session, host_of(session), now);
+  }
+  static std::string host_of(size_t session) { return "10.0.0." + std::to_string(session + 1); }
+  void elect(size_t session) { newest = {leader_epoch{newest.epoch.value() + 1}, host_of(session)}; }
   void answer(const kafka_queue::batch_ptr& which, int16_t code, int64_t offset = -1) {
     kafka::produce_response::topic::partition told;
     told.error_code = code;
@@ -47,6 +55,7 @@ public:
   world w{1};
   history past{w};
   place at{"t", 0};
+  leadership newest;
   std::unique_ptr<kafka_queue> queue;
   world_time now = 0;
 };
@@ -129,15 +138,40 @@ TEST_CASE_METHOD(queue_fixture, "kafka queue: out of order when all before is st
   CHECK(failed() == "sequences_hold");
 }
 
-TEST_CASE_METHOD(queue_fixture, "kafka queue: out of order from what may be a former leader is retried",
-                 "[sim]") {
+TEST_CASE_METHOD(queue_fixture, "kafka queue: out of order from a former leader is retried", "[sim]") {
   add("a");
   add("b");
+  elect(1);
+  elect(0);
   answer(next(0), 0, 0);
   const auto second = next(1);
   answer(second, out_of_order);
   CHECK(failed().empty());
   CHECK(next(0) == second);
+}
+
+TEST_CASE_METHOD(queue_fixture, "kafka queue: out of order from a new leader fails the world", "[sim]") {
+  add("a");
+  add("b");
+  elect(0);
+  answer(next(0), 0, 0);
+  elect(1);
+  answer(next(1), out_of_order);
+  CHECK(failed() == "sequences_hold");
+}
+
+TEST_CASE_METHOD(queue_fixture,
+                 "kafka queue: out of order from a node that was elected again meanwhile is retried",
+                 "[sim]") {
+  add("a");
+  add("b");
+  elect(1);
+  elect(0);
+  answer(next(0), 0, 0);
+  const auto second = next(1);
+  elect(1);
+  answer(second, out_of_order);
+  CHECK(failed().empty());
 }
 
 TEST_CASE_METHOD(queue_fixture, "kafka queue: a batch that is stored before an earlier one fails the world",
