@@ -6,6 +6,13 @@ include(/usr/lib/cmake/Catch2/Catch.cmake)
 set(PESSOA_TEST_FLAGS -Og CACHE STRING "Optimisation of the sources of tests")
 set(test_flags ${PESSOA_TEST_FLAGS})
 
+# Seconds for one end-to-end test. Under a sanitizer the command starts and works several times slower.
+if(PESSOA_SANITIZE)
+  set(end_to_end_timeout 1500)
+else()
+  set(end_to_end_timeout 300)
+endif()
+
 # The precompiled headers of tests, for programs without and with actors. Programs are compiled with -fPIE.
 pessoa_precompiled(pessoa_test_headers ONLY_GNU PRIVATE_LINK Catch2::Catch2 OPTIONS ${test_flags} -fPIE
   HEADERS ${PESSOA_COMMON_HEADERS} <catch2/catch.hpp>)

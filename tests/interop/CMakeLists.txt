@@ -3,7 +3,7 @@ foreach(file kcat kafka_python confluent groups native_groups changes pycapnp tr
   # The clients are packages of Debian's own Python, which is not always the first python3 on the path.
   add_test(NAME interop.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(interop.${file} PROPERTIES
-    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" LABELS interop TIMEOUT 300)
+    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" LABELS interop TIMEOUT ${end_to_end_timeout})
 endforeach()
 set_property(TEST interop.pycapnp APPEND PROPERTY ENVIRONMENT "PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp")
 add_executable(native_member native_member.cpp)

@@ -10,7 +10,7 @@ import unittest
 
 SIM = os.environ["PESSOA_SIM"]
 PRODUCT = os.environ["PESSOA_BIN"]
-PATIENCE = 280
+PATIENCE = int(os.environ.get("PESSOA_PATIENCE", "280"))
 
 CUT = """cluster = { nodes = 5, seconds = 60 }
 timeline = [

@@ -7,7 +7,7 @@ set(files cluster cold_reads compaction consume dev events files group_lag http 
 foreach(file ${files})
   add_test(NAME system.${file} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(system.${file} PROPERTIES
-    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_PLAIN_CLIENT=$<TARGET_FILE:plain_client>;PYTHONDONTWRITEBYTECODE=1" TIMEOUT 300)
+    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_PLAIN_CLIENT=$<TARGET_FILE:plain_client>;PYTHONDONTWRITEBYTECODE=1" TIMEOUT ${end_to_end_timeout})
 endforeach()
 # Data and programs of earlier releases, where they are kept beside this project.
 set(released ${CMAKE_SOURCE_DIR}/../shared/released)
@@ -26,7 +26,7 @@ if(EXISTS ${released}/check AND PESSOA_ZSTD)
   add_test(NAME system.released COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/released_test.py)
   set_tests_properties(system.released PROPERTIES
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_RELEASED_CHECK=${released}/check;PESSOA_RELEASED_PROGRAMS=${programs};PYTHONDONTWRITEBYTECODE=1"
-    TIMEOUT 300)
+    TIMEOUT ${end_to_end_timeout})
 endif()
 set_tests_properties(system.monitoring system.reach PROPERTIES SKIP_RETURN_CODE 77) # where no network of its own is to be had
 # These run clusters of `pessoa dev` on the default ports, which a node that is started again must get back.

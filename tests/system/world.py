@@ -15,7 +15,7 @@ import unittest
 import urllib.request
 
 BINARY = os.environ["PESSOA_BIN"]
-PATIENCE = 60  # seconds that anything may take before the test gives up
+PATIENCE = int(os.environ.get("PESSOA_PATIENCE", "60"))  # seconds that anything may take before the test gives up
 
 
 class Ended:
