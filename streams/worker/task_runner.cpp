@@ -55,7 +55,6 @@ routine<void> task_runner::live() {
   }
 }
 
-// A node that is behind does not know a new topic either. The client's metadata never goes back.
 routine<void> task_runner::check_topics_exist() {
   auto names = stage_.outputs;
   for (const auto& input : stage_.inputs)
@@ -63,11 +62,9 @@ routine<void> task_runner::check_topics_exist() {
   for (const auto& store : stage_.stores)
     names.push_back(store.changelog);
   for (const auto& name : names) {
-    PESSOA_AWAIT(const auto found, find_topic(worker_.cluster, name));
-    const auto before = worker_.layout.topics.find(name);
-    const bool is_output = before == worker_.layout.topics.end();
-    if (found ? is_output || found->id == before->second.id : found.error().code != ec::unknown_topic)
-      continue;
+    PESSOA_AWAIT_TRY(const bool deleted, was_deleted(worker_.cluster, worker_.layout, name));
+    if (!deleted) continue;
+    const bool is_output = !worker_.layout.topics.contains(name);
     co_return with_remedy(
         ec::unknown_topic_id,
         joined("topic ", name, ", partition ", partition_, " was deleted while the application ran"),

@@ -153,4 +153,12 @@ routine<topic_layout> set_up_topics(cluster_access& cluster, const plan& of, con
   co_return layout;
 }
 
+// A node that is behind does not know a new topic either. The client's metadata never goes back.
+routine<bool> was_deleted(cluster_access& cluster, const topic_layout& layout, std::string topic) {
+  PESSOA_AWAIT(const auto found, find_topic(cluster, topic));
+  if (!found) co_return found.error().code == ec::unknown_topic;
+  const auto before = layout.topics.find(topic);
+  co_return before != layout.topics.end() && found->id != before->second.id;
+}
+
 } // namespace pessoa::streams

@@ -15,4 +15,7 @@ struct topic_layout {
 // The arguments outlive the routine. After an error that is not permanent it may be repeated.
 routine<topic_layout> set_up_topics(cluster_access& cluster, const plan& of, const settings& options);
 
+// Whether a topic that the set-up found is gone, or was created again. False while the cluster does not answer.
+routine<bool> was_deleted(cluster_access& cluster, const topic_layout& layout, std::string topic);
+
 } // namespace pessoa::streams

@@ -8,7 +8,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr duration stop_time_max = 10s, sweep_interval = 10min;
+constexpr duration stop_time_max = 10s, sweep_interval = 10min, input_check_interval = 1s;
 
 client::client_config config_for_tasks(const worker_options& options) {
   auto config = options.client;
@@ -89,8 +89,10 @@ routine<void> worker::live() {
   cluster_.core()->loop().post([group = group_.shared(), bundles] { group->subscribe_bundles(bundles); });
   joined_ = true;
 
+  auto watch = watch_unassigned_inputs();
   for (;;) {
     if (const auto why = group_->failure()) fail(*why);
+    if (!stop_by_ && watch.poll()) fail(watch.take().error());
     poll_tasks();
     if (stop_by_ && tasks_.empty()) break;
     follow_group();
@@ -157,6 +159,22 @@ result<void> worker::take_up(const std::vector<client::group_position>& partitio
       if (holds({i, partition})) tasks_.try_emplace({i, partition}, context_, i, partition);
     }
   return {};
+}
+
+// The group may revoke a deleted topic's partitions before a task has noticed the deletion. Ends only with an error.
+routine<void> worker::watch_unassigned_inputs() {
+  for (;;) {
+    PESSOA_AWAIT_CHECK(cluster_.sleep(input_check_interval));
+    for (const auto& each : context_.of->stages)
+      for (const auto& input : each.inputs) {
+        if (std::ranges::find(held_, input.topic, &client::topic_partition::topic) != held_.end()) continue;
+        PESSOA_AWAIT_TRY(const bool deleted, was_deleted(cluster_, context_.layout, input.topic));
+        if (deleted)
+          co_return with_remedy(
+              ec::unknown_topic_id, "topic " + input.topic + " was deleted while the application ran",
+              "start over with: pessoa streams reset " + context_.of->application() + " --yes");
+      }
+  }
 }
 
 // -- the tasks ---

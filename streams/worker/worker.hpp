@@ -41,6 +41,7 @@ private:
   void follow_group();
   [[nodiscard]] bool holds(const task_id& id) const;
   result<void> take_up(const std::vector<client::group_position>& partitions);
+  routine<void> watch_unassigned_inputs();
   void poll_tasks();
   void count_tasks();
   void remove_unused_state();

@@ -206,7 +206,18 @@ class Workers(Orders):
         self.read("counts", 1)
         self.ok("topic", "delete", "orders", "--yes")
         self.assertNotEqual(worker.process.wait(PATIENCE), 0)
-        self.assertRegex(worker.log(), "topic orders, partition . was deleted")
+        self.assertRegex(worker.log(), "topic orders(, partition .)? was deleted")
+
+    def test_deleting_an_input_stops_a_worker_that_has_none_of_its_partitions(self):
+        self.ok("topic", "create", "single", "-p", "1")
+        copy = ["copy", "--from", "single", "--to", "out", "--state-dir"]
+        workers = [self.worker(*copy, self.path(name)) for name in ("first", "second")]
+        self.until(lambda: any("has 1 task" in worker.log() for worker in workers), "one runs")
+        self.until(lambda: len(self.ok("group", "describe", "copy", "--output", "json").json()["members"]) == 2, "both have joined")
+        self.ok("topic", "delete", "single", "--yes")
+        for worker in workers:
+            self.assertEqual(worker.process.wait(PATIENCE), 4)
+            self.assertRegex(worker.log(), "topic single(, partition 0)? was deleted.*\\s*.*pessoa streams reset copy")
 
     def test_the_node_does_not_link_sqlite(self):
         self.assertNotIn("sqlite", subprocess.run(["ldd", BINARY], capture_output=True, text=True, check=True).stdout)
