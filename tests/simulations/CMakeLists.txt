@@ -19,6 +19,9 @@ add_test(NAME simulations.seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_
 set_tests_properties(simulations.seeds PROPERTIES
   ENVIRONMENT "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>;PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SANITIZE=${PESSOA_SANITIZE};PYTHONDONTWRITEBYTECODE=1"
   TIMEOUT 1800 PROCESSORS 2)
+if(PESSOA_SANITIZE) # the kept seeds alone take a quarter of an hour
+  set_tests_properties(simulations.seeds PROPERTIES TIMEOUT 3600)
+endif()
 
 add_test(NAME simulations.story COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/story_test.py)
 set_tests_properties(simulations.story PROPERTIES
