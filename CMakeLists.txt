@@ -1,4 +1,4 @@
-# Pessoa. One library per folder, so that the link line is the layer rule (docs/architecture.md).
+# Pessoa. One library per folder, so that the link line is the layer rule (docs/internals/architecture.md).
 cmake_minimum_required(VERSION 3.25)
 project(pessoa VERSION 0.1.0 LANGUAGES C CXX)
 

@@ -22,7 +22,7 @@ struct peer_word {
   peer::message what;
 };
 
-// The link to a node has changed: it is there (again), or the node is down (docs/protocols/links.md). This is no
+// The link to a node has changed: it is there (again), or the node is down (docs/internals/protocols/links.md). This is no
 // message: actors learn of it through the peer actor (actors/peer/peer_monitor.hpp).
 struct peer_changed {
   peer_identity peer;

@@ -1,7 +1,7 @@
 // Answers cannot get lost: a request carries a responder, a shared object whose destructor answers.
 //
 // In CAF 0.17.6 a request parked in an actor that dies is never answered
-// (docs/decisions/0001-dependencies.md). So requests are plain sends that carry one of these; its last owner
+// (docs/internals/decisions/0001-dependencies.md). So requests are plain sends that carry one of these; its last owner
 // ends the wait, by an answer or by its own end.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Where a request goes: an immutable snapshot that network threads read without asking an actor
-// (docs/architecture.md).
+// (docs/internals/architecture.md).
 //
 // The broker publishes a new snapshot after each change it has applied; readers keep the one they took for as long as
 // they look at it. A snapshot may be a moment old: the partition's epoch check decides, not the snapshot.

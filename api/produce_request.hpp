@@ -23,7 +23,7 @@ struct produce_request {
   std::optional<std::string_view> transactional_id = {};
 };
 
-// Checks in Kafka's order (docs/formats/record-batch.md): the batch's form, codec, size, checksum and records, then
+// Checks in Kafka's order (docs/internals/formats/record-batch.md): the batch's form, codec, size, checksum and records, then
 // acks. The command has no `reply` yet. If one record is at fault, `wrong_record` gets its index.
 // Errors: invalid_record, unsupported_compression, invalid_required_acks, and those of validate_batch.
 result<std::shared_ptr<actors::produce_command>>

@@ -1,4 +1,4 @@
-# Programs that measure. Each prints its table; what it means stands in docs/performance.md. Binaries: build/PRESET/bench/.
+# Programs that measure. Each prints its table; what it means stands in docs/reference/performance.md. Binaries: build/PRESET/bench/.
 function(pessoa_bench name)
   cmake_parse_arguments(arg "" "" "SOURCES;LINK" ${ARGN})
   add_executable(${name} ${arg_SOURCES})

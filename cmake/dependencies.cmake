@@ -1,4 +1,4 @@
-# Everything comes from Debian's packages; docs/decisions/0001-dependencies.md says why each is here.
+# Everything comes from Debian's packages; docs/internals/decisions/0001-dependencies.md says why each is here.
 set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)

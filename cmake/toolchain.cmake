@@ -47,7 +47,7 @@ add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-ma
                     -fdebug-prefix-map=${CMAKE_BINARY_DIR}=.)
 
 # Three settings make ccache hit: the sloppiness, without which a precompiled header makes every object uncacheable;
-# the base directory and NOHASHDIR, without which a second work tree misses. docs/hacking.md has the figures.
+# the base directory and NOHASHDIR, without which a second work tree misses. docs/internals/hacking.md has the figures.
 find_program(PESSOA_CCACHE ccache)
 if(PESSOA_CCACHE)
   set(launcher ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
@@ -70,7 +70,7 @@ endif()
 # [OPTIONS flags...] HEADERS headers...) makes a library without code; pessoa_precompile(TARGET NAME) lets a target have its
 # precompiled header. The target must be compiled with the same flags (g++ refuses the header otherwise, which is an error
 # here), but may define macros that none of the headers looks at. Each file still includes what it uses, so that it means the
-# same without this. ONLY_GNU: for clang it would cost more than it brings, see docs/hacking.md. Cap'n Proto's headers cannot be
+# same without this. ONLY_GNU: for clang it would cost more than it brings, see docs/internals/hacking.md. Cap'n Proto's headers cannot be
 # precompiled: g++ 12 forgets the pragmas in them that switch off false warnings.
 option(PESSOA_PCH "Precompile headers that many files include" ON)
 function(pessoa_precompiled name)

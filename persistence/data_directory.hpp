@@ -1,6 +1,6 @@
 // A node's data directory: its lock, its identity, how its last life ended, and where everything lies in it.
 //
-//   pessoa.lock  identity  clean-stop  boot     this file; docs/formats/data-directory.md
+//   pessoa.lock  identity  clean-stop  boot     this file; docs/internals/formats/data-directory.md
 //   starts  other-voters  recovering  secured  ballast   likewise
 //   set-aside/                                  set_aside.hpp
 //   topics/TOPICID-INDEX/                       the log of one partition

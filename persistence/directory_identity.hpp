@@ -1,7 +1,7 @@
 // The identity of a data directory, and how its last process ended: two small text files with a version and a
 // checksum.
 //
-// docs/formats/data-directory.md shows them. Decoding accepts exactly what encoding writes.
+// docs/internals/formats/data-directory.md shows them. Decoding accepts exactly what encoding writes.
 #pragma once
 
 #include "schema/base/bytes.hpp"

@@ -1,7 +1,7 @@
 // The term of this node and its vote in it, which Raft must know after a crash; and the newest record of the metadata log that
 // the node has acted on.
 //
-// Two slots in one file, written in turn: a torn write leaves the older one. docs/formats/vote.md shows the
+// Two slots in one file, written in turn: a torn write leaves the older one. docs/internals/formats/vote.md shows the
 // bytes.
 #pragma once
 

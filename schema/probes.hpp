@@ -1,4 +1,4 @@
-// Probes: named places that a good set of simulated seeds must reach (docs/simulations.md). In the product
+// Probes: named places that a good set of simulated seeds must reach (docs/internals/simulator.md). In the product
 // PESSOA_PROBE("...") is nothing. Libraries built with PESSOA_PROBES, which only the simulator links, count them.
 #pragma once
 

@@ -3,7 +3,7 @@
 // Most pieces of a round run beside the log's one writer. A few short ones need the writer's turn
 // (work_alone()). One partition of a node at a time is compacted, which bounds memory and bytes a second.
 //
-// protocol::compaction_round decides which records stay, persistence::log_rewrite writes the files. docs/protocols/compaction.md
+// protocol::compaction_round decides which records stay, persistence::log_rewrite writes the files. docs/internals/protocols/compaction.md
 #pragma once
 
 #include "actors/environment.hpp"

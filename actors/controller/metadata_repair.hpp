@@ -1,4 +1,4 @@
-// Opens the metadata log of a node, and replaces it by an empty one if it is damaged or gone. docs/protocols/raft.md.
+// Opens the metadata log of a node, and replaces it by an empty one if it is damaged or gone. docs/internals/protocols/raft.md.
 #pragma once
 
 #include "actors/controller/metadata_log.hpp"

@@ -1,5 +1,5 @@
 // The bytes of a log's segments that a killed node could not know to be durable, found from the files alone:
-// written apart from the product's recovery, so that the two can disagree (docs/life_of_a_record.md, hop 20).
+// written apart from the product's recovery, so that the two can disagree (docs/internals/life_of_a_record.md, hop 20).
 #pragma once
 
 #include <filesystem>

@@ -1,4 +1,4 @@
-// The file manifest.json of a backup: the topics, and which part of which file belongs to them. docs/formats/backup.md.
+// The file manifest.json of a backup: the topics, and which part of which file belongs to them. docs/internals/formats/backup.md.
 #pragma once
 
 #include "schema/base/result.hpp"

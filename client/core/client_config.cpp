@@ -319,7 +319,8 @@ error unknown_key(std::string_view key) {
     names.push_back(r.info.name);
   error e{ec::invalid_config, "there is no setting " + quoted(key)};
   auto near = nearest(key, names);
-  e.hint = near.empty() ? "docs/client.md lists the settings" : "did you mean '" + near + "'?";
+  e.hint =
+      near.empty() ? "docs/reference/client-settings.md lists the settings" : "did you mean '" + near + "'?";
   return e;
 }
 

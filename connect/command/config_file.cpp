@@ -217,7 +217,7 @@ result<void> add_worker_setting(const std::string& path, const std::string& key,
       out.client_settings[name] = value;
       if (const auto set = client::settings{}.set(name, value); !set)
         return blocked(joined(path, " line ", each.line, ": ", set.error().message),
-                       "docs/client.md lists the client's settings");
+                       "docs/reference/client-settings.md lists the client's settings");
     }
   } else {
     return mistake_at(

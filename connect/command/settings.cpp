@@ -47,7 +47,7 @@ error settings::mistake(const std::string& key, const std::string& why) const {
   const auto found = entries_.find(key);
   return blocked(joined(file_, found == entries_.end() ? "" : joined(" line ", found->second.line), ": [",
                         section_, '.', name_, "] ", why),
-                 "docs/connect.md lists each connector's settings");
+                 "docs/reference/connectors.md lists each connector's settings");
 }
 
 void settings::refuse(const std::string& key, const std::string& why) {

@@ -1,4 +1,4 @@
-// The sink behind S3 and files: a chain of objects for each partition. docs/formats/connect.md
+// The sink behind S3 and files: a chain of objects for each partition. docs/internals/formats/connect.md
 //
 // An object is named after its first offset, records the next one, and is created only if it is absent. Rival workers therefore
 // choose the same name, and one of them wins.

@@ -1,4 +1,4 @@
-// The records of the topic connect.NAME: settings, the status of tasks, and positions. docs/formats/connect.md
+// The records of the topic connect.NAME: settings, the status of tasks, and positions. docs/internals/formats/connect.md
 #pragma once
 
 #include "connect/runtime/definition.hpp"

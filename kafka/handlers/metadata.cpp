@@ -1,5 +1,5 @@
 // Metadata: brokers, topics, leaders. By name, by id (12), or all; topics come into being when they are asked for, where the
-// node and the request allow it. How answers speed up a client's failover: docs/protocols/links.md.
+// node and the request allow it. How answers speed up a client's failover: docs/internals/protocols/links.md.
 #include "kafka/handlers/handlers.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"

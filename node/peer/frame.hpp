@@ -1,4 +1,4 @@
-// The head of each frame between nodes (docs/protocols/links.md): its kind and sizes, checked before memory
+// The head of each frame between nodes (docs/internals/protocols/links.md): its kind and sizes, checked before memory
 // is allocated.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The links of this node to all others (docs/protocols/links.md).
+// The links of this node to all others (docs/internals/protocols/links.md).
 //
 // It keeps two connections, one per lane, to every node whose address is known, and sends over them; messages
 // of the others come over their connections. A handshake proves cluster, node, directory and process before a

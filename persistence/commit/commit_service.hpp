@@ -1,4 +1,4 @@
-// Durability as a service of the data directory, shared by all its partitions (docs/protocols/durability.md).
+// Durability as a service of the data directory, shared by all its partitions (docs/internals/protocols/durability.md).
 //
 // All waiting requests are taken together as one *round*. With much data for each log, the round writes and syncs
 // their segments. Otherwise it writes the segments without sync, puts the same frames into one journal, syncs
@@ -31,7 +31,7 @@ struct commit_outcome {
 
 struct commit_settings {
   // The journal is used in rounds of at least so many dirty logs, with at most so many bytes for each on average: more
-  // bytes cost more when they are written twice than the syncs they save (docs/performance.md).
+  // bytes cost more when they are written twice than the syncs they save (docs/reference/performance.md).
   size_t journal_from_logs = 4;
   uint64_t journal_bytes_per_log_max = 32u << 10;
   // Smaller rounds do not overlap: more rounds would cost them more than the waiting does.

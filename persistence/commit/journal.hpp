@@ -8,7 +8,7 @@
 // length on the disk, and waits for the data alone.
 //
 // append() is for one caller at a time (the round); everything else may run beside it.
-// docs/formats/journal.md has the bytes, journal_recovery.hpp the way back.
+// docs/internals/formats/journal.md has the bytes, journal_recovery.hpp the way back.
 #pragma once
 
 #include "persistence/commit/journal_format.hpp"

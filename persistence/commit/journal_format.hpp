@@ -1,4 +1,4 @@
-// The bytes of the journal (docs/formats/journal.md): files of records, each a partition's frames of one
+// The bytes of the journal (docs/internals/formats/journal.md): files of records, each a partition's frames of one
 // round.
 //
 //   file header, 32 bytes:

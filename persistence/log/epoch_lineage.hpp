@@ -1,7 +1,7 @@
 // Which leadership epoch wrote which offsets: where each epoch of a log began.
 //
 // A value. A follower truncates its log by the answer to "where does epoch e end?"
-// (docs/protocols/replication.md), so that is never guessed: the file that holds it is rebuilt from frames
+// (docs/internals/protocols/replication.md), so that is never guessed: the file that holds it is rebuilt from frames
 // when in doubt (failures S11).
 #pragma once
 

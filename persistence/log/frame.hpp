@@ -1,4 +1,4 @@
-// The frame around a batch on disk. Recovery trusts frames and nothing else (docs/formats/segment.md).
+// The frame around a batch on disk. Recovery trusts frames and nothing else (docs/internals/formats/segment.md).
 //
 //    0 magic u32 | 4 version u16 | 6 header size u16 | 8 frame length u32 | 12 batch length u32
 //   16 topic id hash u64 | 24 partition i32 | 28 leader epoch i32 | 32 base offset i64 | 40 append time i64

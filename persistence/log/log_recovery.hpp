@@ -1,4 +1,4 @@
-// Reads a log's directory at a start and returns what is in it (docs/formats/segment.md, Recovery).
+// Reads a log's directory at a start and returns what is in it (docs/internals/formats/segment.md, Recovery).
 //
 // After a clean stop the checkpoint says where the log ends. Otherwise the active segment is scanned, and the
 // recorded durable ends are compared with what segment and journal can restore: if one is higher, records are

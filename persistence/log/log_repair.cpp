@@ -181,7 +181,7 @@ result<void> log_repair::finish(bool is_new) {
 }
 
 // After a crash the file, the names in its directory and the directory's own name may be in the page cache
-// only (docs/protocols/durability.md).
+// only (docs/internals/protocols/durability.md).
 result<void> log_repair::sync_recovered(bool is_new) {
   const auto active = log_.active_segment();
   const auto end = log_.current_end();

@@ -2,7 +2,7 @@
 //
 // Segments are read from the first on. The records that stay are written to a file beside the log; once that
 // is durable, it replaces as many segments as it holds. A crash leaves the old segments, or the new one, or
-// the new one and some of the old behind it, which the next start knows (docs/formats/segment.md,
+// the new one and some of the old behind it, which the next start knows (docs/internals/formats/segment.md,
 // Compaction).
 #pragma once
 

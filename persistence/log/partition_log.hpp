@@ -2,7 +2,7 @@
 //
 // Segments, epoch lineage and producer state are one object: exactly one actor owns it
 // at a time, lends it to an epoch and gets it back. Indexes, lineage and producer snapshots lie beside the
-// segments and are rebuilt from them when in doubt. docs/formats/segment.md describes the files.
+// segments and are rebuilt from them when in doubt. docs/internals/formats/segment.md describes the files.
 //
 // Threads: write, sync, truncate, remove_before, roll and close are called by one thread at a time, except that
 // sync and note_durable_in_journal may run beside the next commit's write; read, offset_for_time and the getters may run beside them.
@@ -10,7 +10,7 @@
 // Blocking: everything that says so touches files and belongs on the storage pool. Getters never block on
 // I/O.
 //
-// Failure: the first failed write or sync ends the store (docs/protocols/durability.md). From then on every write says
+// Failure: the first failed write or sync ends the store (docs/internals/protocols/durability.md). From then on every write says
 // storage_failed; an error means "unknown", never "not there". disk_full before the first byte of a write
 // leaves the log usable.
 #pragma once

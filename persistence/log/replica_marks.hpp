@@ -1,4 +1,4 @@
-// Facts about a replica that its frames do not show, in small files beside its segments (docs/formats/segment.md).
+// Facts about a replica that its frames do not show, in small files beside its segments (docs/internals/formats/segment.md).
 //
 // Each is safe to lose: a missing or damaged file reads as "nothing is known". Thread-safe; functions that say so block.
 #pragma once

@@ -1,5 +1,5 @@
 // A sparse index of a segment by offset and time, and a durable mark. It is a hint: a reader checks each
-// entry against the frame it points to, and the index is rebuilt when in doubt (docs/formats/segment.md).
+// entry against the frame it points to, and the index is rebuilt when in doubt (docs/internals/formats/segment.md).
 //
 //   header, 64 bytes:
 //      0 magic u32 | 4 version u16 | 6 entry size u16 | 8 topic id hash u64 | 16 partition i32 | 20 zero

@@ -2,7 +2,7 @@
 //
 // BASE.txn has the table at the end of a sealed segment, with the aborted ranges whose markers lie in it. It is derived:
 // a missing, damaged or outdated one is rebuilt from the table before and the segment's frames. The file `markers` cannot
-// be rebuilt, so it is durable before segments go. A log without transactions has neither. docs/formats/transactions.md
+// be rebuilt, so it is durable before segments go. A log without transactions has neither. docs/internals/formats/transactions.md
 //
 // Any thread; everything blocks. Requires: the given segments are not replaced or removed during the call.
 #pragma once

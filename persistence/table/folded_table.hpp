@@ -5,7 +5,7 @@
 // has failed, is ahead of the log, comes from another history, or lacks records that the log no longer has.
 //
 // Writes are not synced: after a power loss the table has an earlier position, or is rebuilt. Nothing is opened or created
-// until the log has a record. One caller at a time, on a thread that may block. docs/formats/table.md
+// until the log has a record. One caller at a time, on a thread that may block. docs/internals/formats/table.md
 #pragma once
 
 #include "persistence/log/partition_log.hpp"

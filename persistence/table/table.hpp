@@ -14,7 +14,7 @@
 //
 // Does not: take snapshots (LevelDB 1.23's compaction is wrong with them), reuse logs, repair, or share
 // itself: one caller at a time, on a thread that may block. Opening reads the whole table.
-// docs/formats/table.md describes what lies on disk.
+// docs/internals/formats/table.md describes what lies on disk.
 #pragma once
 
 #include "persistence/env/storage_env.hpp"

@@ -22,7 +22,7 @@ struct table_head {
   void remove(byte_view key, byte_view value);
   void remove(uint64_t digest_of_entry);
 
-  // docs/formats/table.md. Errors: corrupt_data, unsupported_version.
+  // docs/internals/formats/table.md. Errors: corrupt_data, unsupported_version.
   [[nodiscard]] std::string encode() const;
   static result<table_head> decode(byte_view data);
   friend bool operator==(const table_head&, const table_head&) = default;

@@ -1,4 +1,4 @@
-// Decides whether an empty node that was started with --new founds a cluster. docs/protocols/forming.md.
+// Decides whether an empty node that was started with --new founds a cluster. docs/internals/protocols/forming.md.
 //
 // The node asks every address of its list, round after round. A member of a cluster lets it join, which is no decision
 // of this class. No timeout founds a cluster, and neither does a majority: two wiped nodes of three would start a second one.

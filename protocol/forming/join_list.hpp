@@ -1,5 +1,5 @@
 // Decides when a member dials the addresses of its --join list. Addresses in the metadata are hints: when all have
-// changed, the list is the only way by which the nodes find each other again. docs/protocols/forming.md.
+// changed, the list is the only way by which the nodes find each other again. docs/internals/protocols/forming.md.
 #pragma once
 
 #include "schema/seams/clock.hpp"

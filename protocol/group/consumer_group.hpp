@@ -9,7 +9,7 @@
 // Pure: requests, now and state in; records and answers out, through the decision queue. Each durable change
 // is written as a record by the call that makes it; apply() makes the same state from the newest record of each key.
 //
-// Rules and differences from Kafka: docs/protocols/groups.md.
+// Rules and differences from Kafka: docs/internals/protocols/groups.md.
 #pragma once
 
 #include "protocol/group/classic_members.hpp"

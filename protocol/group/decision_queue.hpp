@@ -1,7 +1,7 @@
 // Decisions on their way to the log, and the answers that wait for them.
 //
 // A coordinator decides by its newest state and answers from committed state: an answer, also a refusal,
-// waits until all decisions before it are committed (docs/protocols/groups.md). Some answers need a proof
+// waits until all decisions before it are committed (docs/internals/protocols/groups.md). Some answers need a proof
 // that this coordinator still had its epoch after the request came: they wait for a later decision to be
 // committed, or for a barrier record, one for all waiting answers.
 #pragma once

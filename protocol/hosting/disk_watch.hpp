@@ -1,4 +1,4 @@
-// Decides which marks a node reports for its disk, and when. docs/protocols/membership.md.
+// Decides which marks a node reports for its disk, and when. docs/internals/protocols/membership.md.
 //
 // Below the reserve the disk is *full*. Below twice the reserve it is *low*, and also for an hour after it was full, so that
 // leaderships do not move back and forth while a disk hovers at the limit.

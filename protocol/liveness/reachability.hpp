@@ -1,7 +1,7 @@
 // What the state of a node's links means for the partitions that it leads. Pure, one object per node.
 //
 // A link that goes down is first left to the controller, which fences a dead node for all partitions in one
-// decision. Only a link that stays down is reported to the leaders. docs/protocols/links.md.
+// decision. Only a link that stays down is reported to the leaders. docs/internals/protocols/links.md.
 #pragma once
 
 #include "schema/ids.hpp"

@@ -3,7 +3,7 @@
 // The measure is the sum of squared counts on three levels: the racks of each partition, the nodes of each topic, the nodes
 // of all topics. Every change lowers it on one level and raises none before that. Running moves count as done. So balancing
 // ends, and cannot flap. Pinned partitions, and those that are not fully in sync, are counted and left alone.
-// docs/protocols/moves.md.
+// docs/internals/protocols/moves.md.
 #pragma once
 
 #include "protocol/metadata/metadata_image.hpp"

@@ -5,7 +5,7 @@
 // anybody can know, it has every committed record.
 //
 // Kept in memory by the controller that leads; candidates repeat themselves, so the next one learns the same.
-// docs/protocols/membership.md.
+// docs/internals/protocols/membership.md.
 #pragma once
 
 #include "protocol/metadata/metadata_image.hpp"

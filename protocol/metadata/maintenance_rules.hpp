@@ -1,5 +1,5 @@
 // The controller's decisions about stopping, draining, losing and removing nodes. They set marks; the moves and the
-// changes of voters follow from those. docs/protocols/moves.md.
+// changes of voters follow from those. docs/internals/protocols/moves.md.
 #pragma once
 
 #include "protocol/metadata/operator_decision.hpp"

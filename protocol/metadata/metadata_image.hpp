@@ -6,7 +6,7 @@
 // (failures C9).
 //
 // Does not decide anything (controller_rules.hpp does) and does not store anything. See
-// docs/protocols/metadata.md.
+// docs/internals/protocols/metadata.md.
 #pragma once
 
 #include "protocol/access/access_state.hpp"
@@ -49,7 +49,7 @@ struct partition_state {
 
 [[nodiscard]] bool contains(const std::vector<node_id>& nodes, node_id node);
 
-// The effective min.insync.replicas of a partition (docs/protocols/membership.md): the topic's setting, at
+// The effective min.insync.replicas of a partition (docs/internals/protocols/membership.md): the topic's setting, at
 // most the number of replicas. Without a setting it is 1 for one and two replicas, so that two survive the
 // loss of one, else the majority.
 [[nodiscard]] int16_t effective_min_in_sync(const topic_config& settings, size_t replicas);

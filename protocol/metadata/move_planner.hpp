@@ -1,6 +1,6 @@
 // Carries out all moves. It sets the targets that repairs, removals and the replication factor need, and walks each partition
 // towards its target: one replica at a time, adding before removing. The partition's leader ends each step
-// (in_sync_rules.hpp). docs/protocols/moves.md.
+// (in_sync_rules.hpp). docs/internals/protocols/moves.md.
 #pragma once
 
 #include "protocol/metadata/metadata_image.hpp"

@@ -1,4 +1,4 @@
-// The beginning and the end of a topic's restore. Both may be repeated: then they decide nothing. docs/protocols/backup.md.
+// The beginning and the end of a topic's restore. Both may be repeated: then they decide nothing. docs/internals/protocols/backup.md.
 #pragma once
 
 #include "protocol/metadata/topic_rules.hpp"

@@ -2,7 +2,7 @@
 //
 // Voters that were restored from backups use term numbers and indexes again, so Raft's log matching cannot tell their log
 // from the original. The nonces can: a node follows only a leader whose history has the position that it has acted on.
-// docs/protocols/raft.md.
+// docs/internals/protocols/raft.md.
 #pragma once
 
 #include "schema/records/peer_messages.hpp"

@@ -1,6 +1,6 @@
 // The checks of a batch that depend on its topic; schema's validate_batch does the others before.
 //
-// In Kafka's order (docs/formats/record-batch.md): size, then the batch's kind, then the records'
+// In Kafka's order (docs/internals/formats/record-batch.md): size, then the batch's kind, then the records'
 // times. The producer's sequence is judged after that (producer_rules.hpp).
 #pragma once
 

@@ -12,7 +12,7 @@
 //
 // Aborted records replace nothing and go. Batches that stay lose their transactional bit, so they need no marker.
 //
-// Pure. docs/protocols/compaction.md
+// Pure. docs/internals/protocols/compaction.md
 #pragma once
 
 #include "protocol/partition/key_offsets.hpp"

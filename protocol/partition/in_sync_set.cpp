@@ -258,7 +258,7 @@ std::optional<change_in_sync_request> in_sync_set::propose_successor(offset own_
   if (!next) return std::nullopt;
   --hand_overs_left_;
   if (!reaches(*next) && can_spare_leader()) return propose_hand_over();
-  // The unchanged set, with the successor first (docs/protocols/replication.md).
+  // The unchanged set, with the successor first (docs/internals/protocols/replication.md).
   auto order = members_;
   std::erase(order, *next);
   order.insert(order.begin(), *next);

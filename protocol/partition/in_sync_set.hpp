@@ -8,7 +8,7 @@
 //
 // Invariants: at most one proposal is outstanding, and it is repeated unchanged; it counts until a higher
 // partition epoch is known. A replica that has not reported in this epoch counts with durable end 0.
-// docs/protocols/replication.md.
+// docs/internals/protocols/replication.md.
 #pragma once
 
 #include "protocol/liveness/reachability.hpp"

@@ -12,7 +12,7 @@
 // stops; unless the topic acknowledges before it syncs, which is to say that this may happen.
 //
 // Invariants: log_start <= log_end; high_watermark <= durable_end <= log_end; unsynced bytes are bounded.
-// docs/protocols/replication.md
+// docs/internals/protocols/replication.md
 #pragma once
 
 #include "protocol/partition/epoch_rules.hpp"

@@ -13,8 +13,8 @@
 // watermark and log end; no parked fetch is due; waiting requests are bounded by `parked_fetches_max` and
 // `waiting_bytes_max`.
 //
-// How a request goes through it, and the differences from Kafka: docs/protocols/partition.md; messages
-// between replicas: docs/protocols/replication.md.
+// How a request goes through it, and the differences from Kafka: docs/internals/protocols/partition.md; messages
+// between replicas: docs/internals/protocols/replication.md.
 //
 // Sources: KIP-98 (idempotence); KIP-74, KIP-227 (fetches).
 #pragma once

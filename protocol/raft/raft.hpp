@@ -11,7 +11,7 @@
 //
 // Invariants (check_invariants): one leader per term; what is committed is never cut; what is told as committed is on disk here.
 //
-// Sources: Ongaro, "Consensus: Bridging Theory and Practice" (sections are cited by number); docs/protocols/raft.md says where
+// Sources: Ongaro, "Consensus: Bridging Theory and Practice" (sections are cited by number); docs/internals/protocols/raft.md says where
 // this differs from it.
 #pragma once
 

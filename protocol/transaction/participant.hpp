@@ -2,7 +2,7 @@
 // grants, decides which markers are new, acknowledges them, and asks about open transactions.
 //
 // Pure, for one leader epoch. Its owner keeps the transaction table and the held requests, and appends.
-// Rules: docs/protocols/transactions.md.
+// Rules: docs/internals/protocols/transactions.md.
 #pragma once
 
 #include "protocol/partition/requests.hpp"

@@ -4,7 +4,7 @@
 // of its own id; a refusal or a repeated answer also for a proof that the epoch lasts. If a batch is refused, or its result
 // is unknown, this object is dropped and a new one begins from the log.
 //
-// Rules: docs/protocols/transactions.md.
+// Rules: docs/internals/protocols/transactions.md.
 #pragma once
 
 #include "protocol/coordinator/record_queue.hpp"

@@ -1,4 +1,4 @@
-"""A real cluster for tests, with faults on command. docs/faults.md lists them; pessoa.pytest_plugin makes it a fixture."""
+"""A real cluster for tests, with faults on command. docs/reference/fault-injection.md lists them; pessoa.pytest_plugin makes it a fixture."""
 from __future__ import annotations
 
 import contextlib
@@ -164,7 +164,7 @@ class DevCluster:
             except (OSError, ValueError) as error:
                 raise ClusterError(f"'pessoa dev run' does not answer at {self.environment['PESSOA_DEV']}: {error}") from None
         if not answer["ok"]:
-            raise Error(answer["code"], answer["error"], "docs/faults.md lists the faults and their targets")
+            raise Error(answer["code"], answer["error"], "docs/reference/fault-injection.md lists the faults and their targets")
         return answer
 
 

@@ -11,7 +11,7 @@ Settings = Mapping[str, str | int | bool]
 
 
 class Error(Exception):
-    """A failure of the client or the cluster. docs/errors.md lists the codes and categories."""
+    """A failure of the client or the cluster. docs/reference/errors.md lists the codes and categories."""
 
     def __init__(self, code: str, message: str, hint: str = "", category: str = "request", attempts: int = 0,
                  last_causes: Sequence[str] = ()) -> None:

@@ -1,5 +1,5 @@
 // The figures that a part of the node counts. Each is declared once, with its series in /metrics; the page and
-// docs/metrics.md follow from that:
+// docs/reference/metrics.md follow from that:
 //
 //   struct actor_counters : counter_list {
 //     counter records_in{*this, "pessoa_records_in_total", "Records appended."};

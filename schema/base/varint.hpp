@@ -3,7 +3,7 @@
 //
 // Reading never passes `end` and refuses what does not fit the type: a sixth byte of a varint, an eleventh of
 // a varlong, or bits in the last byte beyond the 32nd or 64th. Longer forms than needed are read (Kafka reads
-// them too); writing always gives the shortest. docs/formats/record-batch.md has examples.
+// them too); writing always gives the shortest. docs/internals/formats/record-batch.md has examples.
 #pragma once
 
 #include <cstddef>

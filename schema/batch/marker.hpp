@@ -1,6 +1,6 @@
 // The control batch that ends a transaction in one partition, and the ranges of aborted records that readers leave out.
 //
-// A marker is Kafka's control record, with the transaction number appended to its value (docs/formats/transactions.md).
+// A marker is Kafka's control record, with the transaction number appended to its value (docs/internals/formats/transactions.md).
 #pragma once
 
 #include "schema/batch/record_batch.hpp"

@@ -1,6 +1,6 @@
 // The unit on the wire and on disk: Kafka's record batch, version 2, untouched from client to disk to client.
 //
-// Layout, all big-endian (Kafka's DefaultRecordBatch; docs/formats/record-batch.md has a worked example):
+// Layout, all big-endian (Kafka's DefaultRecordBatch; docs/internals/formats/record-batch.md has a worked example):
 //
 //   0 base_offset i64 | 8 length i32 (bytes after this field) | 12 leader_epoch i32 | 16 magic i8 = 2 | 17 crc u32
 //   21 attributes i16 | 23 last_offset_delta i32 | 27 base_timestamp i64 | 35 max_timestamp i64 | 43 producer_id i64

@@ -76,7 +76,7 @@ struct log_tip {
 };
 
 // The leader of a partition proposes another in-sync set. Compared for equality with what is committed: (epoch, partition
-// epoch). It counts from the proposal on, until the leader knows a higher partition epoch (docs/protocols/membership.md).
+// epoch). It counts from the proposal on, until the leader knows a higher partition epoch (docs/internals/protocols/membership.md).
 struct change_in_sync_request {
   partition_key key;
   member_life leader;

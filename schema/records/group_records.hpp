@@ -1,7 +1,7 @@
 // The topic of committed offsets has consumer groups as records, each a key with its newest value.
 //
 // The coordinator of a group (actors/group) writes them, and reads them when it begins. All changes of one
-// decision are in one batch. Format and versions: docs/formats/group-records.md.
+// decision are in one batch. Format and versions: docs/internals/formats/group-records.md.
 #pragma once
 
 #include "schema/base/bytes.hpp"

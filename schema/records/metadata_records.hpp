@@ -22,7 +22,7 @@ struct cluster_created {
 };
 
 // A node entered, or came back: the index of this record is its incarnation. Every partition that it led gets a new
-// leader epoch by partition_changed records in the same proposal (docs/protocols/membership.md).
+// leader epoch by partition_changed records in the same proposal (docs/internals/protocols/membership.md).
 struct node_registered {
   node_id node;
   directory_id directory;

@@ -9,7 +9,7 @@ namespace pessoa {
 
 namespace {
 
-// The snapshot, little-endian (docs/formats/producer-snapshot.md): a head, the entries in order of id, a CRC
+// The snapshot, little-endian (docs/internals/formats/producer-snapshot.md): a head, the entries in order of id, a CRC
 // of all that.
 constexpr uint32_t snapshot_magic = 0x44525050; // "PPRD"
 constexpr uint16_t snapshot_version = 2, version_without_transactions = 1;

@@ -74,7 +74,7 @@ public:
   [[nodiscard]] const transaction_table& transactions() const { return transactions_; }
   [[nodiscard]] transaction_table& transactions() { return transactions_; }
 
-  // A snapshot with format version and CRC (docs/formats/producer-snapshot.md). decode refuses anything else.
+  // A snapshot with format version and CRC (docs/internals/formats/producer-snapshot.md). decode refuses anything else.
   [[nodiscard]] std::vector<uint8_t> encode() const;
   static result<producer_table> decode(byte_view data);
 

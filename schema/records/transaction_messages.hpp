@@ -1,7 +1,7 @@
 // The messages between a transaction coordinator and a participant: a partition's leader, or a group coordinator.
 //
 // The producer id names the coordinator. Each message goes to the node that leads its receiver now, may be lost, and is
-// repeated by the side that waits (docs/protocols/transactions.md).
+// repeated by the side that waits (docs/internals/protocols/transactions.md).
 #pragma once
 
 #include "schema/batch/marker.hpp"

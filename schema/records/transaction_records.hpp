@@ -1,5 +1,5 @@
 // The records of the topic that holds transactions. One record is the whole state of a transactional id.
-// Format: docs/formats/transactions.md.
+// Format: docs/internals/formats/transactions.md.
 #pragma once
 
 #include "schema/batch/marker.hpp"

@@ -49,7 +49,7 @@ public:
     return entries_.empty() && aborted_.empty() && aborted_from_ == offset{0};
   }
 
-  // Without a checksum (docs/formats/transactions.md). Error: corrupt_data.
+  // Without a checksum (docs/internals/formats/transactions.md). Error: corrupt_data.
   [[nodiscard]] std::vector<uint8_t> encode() const;
   static result<transaction_table> decode(byte_view data);
 

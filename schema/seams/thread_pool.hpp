@@ -1,4 +1,4 @@
-// Threads that may block. No file or LevelDB call runs anywhere else (docs/architecture.md, Threads).
+// Threads that may block. No file or LevelDB call runs anywhere else (docs/internals/architecture.md, Threads).
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// A snapshot of the metadata as bytes: the same on disk and between nodes. docs/formats/metadata-snapshot.md shows them.
+// A snapshot of the metadata as bytes: the same on disk and between nodes. docs/internals/formats/metadata-snapshot.md shows them.
 #pragma once
 
 #include "schema/base/bytes.hpp"

@@ -1,5 +1,5 @@
 @0xf4fcaa93492a73b4;
-# The messages between nodes. A frame (docs/protocols/links.md) holds one PeerMessage, with the batches it
+# The messages between nodes. A frame (docs/internals/protocols/links.md) holds one PeerMessage, with the batches it
 # speaks of behind it as they lie in the log, or one PeerSignal, which is for the links themselves. Fields are
 # only added, at the end; a reader that meets an unknown union tag refuses the frame.
 

@@ -16,7 +16,7 @@ namespace {
 constexpr int32_t lost_terms_max = 6; // in a row; votes are split now and then
 // A controller that lives speaks several times a second. After a longer silence it has been standing still.
 constexpr world_time looks_apart_max = 500 * millisecond;
-// Until then a leader without a majority has ended, and a silent node is known to be down (docs/protocols/links.md).
+// Until then a leader without a majority has ended, and a silent node is known to be down (docs/internals/protocols/links.md).
 constexpr world_time deposed_max = 2 * second, silence_max = 3 * second;
 constexpr uint64_t room_min = 1 << 20; // for the record that says so
 

@@ -1,4 +1,4 @@
-// pessoa-sim: what `pessoa simulate` runs. Its options and output: docs/simulations.md.
+// pessoa-sim: what `pessoa simulate` runs. Its options and output: docs/internals/simulator.md.
 //
 // Exit status: 0 no seed failed, 1 one did, 2 a wrong command, above 2 the simulator itself.
 #include "simulations/command/batch.hpp"

@@ -4,7 +4,7 @@
 //
 //   run_storage_seed(7)  ->  {ok, what failed, what happened}
 //
-// The same seed gives the same run, byte for byte. docs/simulations.md says what is checked and how to read a
+// The same seed gives the same run, byte for byte. docs/internals/simulator.md says what is checked and how to read a
 // failure.
 #pragma once
 

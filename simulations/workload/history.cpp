@@ -53,7 +53,7 @@ void history::failed(const std::string& name, const client::error& why) {
   if (is_accusation(why.code) && !excused)
     return world_.fail("correct_clients_go_on", name + " failed: " + client::to_string(why));
   // A clock that jumped stays wrong in calm; and a batch that had been made before an administrator lowered what its topic takes
-  // is refused as a whole (docs/kafka-compatibility.md).
+  // is refused as a whole (docs/reference/kafka-compatibility.md).
   bool late = why.code == ec::unknown_result && why.message.find("invalid_timestamp") != std::string::npos;
   bool refused_rightly = why.code == ec::invalid_timestamp || why.code == ec::message_too_large || late
                          || (why.code == ec::unknown_result && resized_.count(what.to.topic) > 0);

@@ -1,4 +1,4 @@
-// An operator's state: decoded entries in memory, in front of the committed ones. docs/formats/streams.md has the bytes.
+// An operator's state: decoded entries in memory, in front of the committed ones. docs/internals/formats/streams.md has the bytes.
 //
 // The first byte of a key is its key space, which decides the type of its value. Errors are thrown as task_failure.
 #pragma once

@@ -1,4 +1,4 @@
-// The content of the topic APP.topology: what each name meant when its state was made. docs/formats/streams.md
+// The content of the topic APP.topology: what each name meant when its state was made. docs/internals/formats/streams.md
 #pragma once
 
 #include "pessoa/record.hpp"

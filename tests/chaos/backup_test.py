@@ -240,7 +240,7 @@ def crc32c(data):
 
 
 def shift_offsets(directory, distance):
-    """Rewrites a backup by docs/formats/backup.md, as if its logs had begun so much later."""
+    """Rewrites a backup by docs/internals/formats/backup.md, as if its logs had begun so much later."""
     file = json.loads((directory / "manifest.json").read_text())
     for topic in file["backup"]["topics"]:
         for index, partition in enumerate(topic["partitions"]):

@@ -71,9 +71,9 @@ TEST_CASE("settings: every default is a legal value and other tools' words are u
   CHECK(*s.get("acks") == "all");
 }
 
-TEST_CASE("settings: docs/client.md has every setting with its type, default and sentence",
+TEST_CASE("settings: docs/reference/client-settings.md has every setting with its type, default and sentence",
           "[client][settings]") {
-  std::ifstream file{PESSOA_SOURCE_DIR "/docs/client.md"};
+  std::ifstream file{PESSOA_SOURCE_DIR "/docs/reference/client-settings.md"};
   std::string document{std::istreambuf_iterator<char>{file}, {}};
   REQUIRE_FALSE(document.empty());
   for (auto& info : client::settings::known()) {

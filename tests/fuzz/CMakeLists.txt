@@ -1,4 +1,4 @@
-# The libFuzzer targets: preset `fuzz` builds these and what they link, and nothing else (docs/hacking.md, Fuzzing).
+# The libFuzzer targets: preset `fuzz` builds these and what they link, and nothing else (docs/internals/hacking.md, Fuzzing).
 #
 # Our own libraries are instrumented too (cmake/toolchain.cmake): a target that enters through a library of Debian's
 # is blind in it, so aim at our code.

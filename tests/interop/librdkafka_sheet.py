@@ -1,4 +1,4 @@
-"""The score sheet of librdkafka's tests: docs/interop/librdkafka.md, made of librdkafka.txt and of the outcomes of a run.
+"""The score sheet of librdkafka's tests: docs/internals/interop/librdkafka.md, made of librdkafka.txt and of the outcomes of a run.
 
 librdkafka_sheet.py RESULTS, where RESULTS are the lines of JSON that librdkafka_test.py wrote.
 """
@@ -9,7 +9,7 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROWS = os.path.join(HERE, "librdkafka.txt")
-SHEET = os.path.join(HERE, "..", "..", "docs", "interop", "librdkafka.md")
+SHEET = os.path.join(HERE, "..", "..", "docs", "internals", "interop", "librdkafka.md")
 
 # One test number: its name, Apache Kafka's outcome, "in" or "out" of scope, and the reason or a remark.
 Row = collections.namedtuple("Row", "number name apache scope reason")

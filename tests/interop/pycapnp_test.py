@@ -1,4 +1,4 @@
-"""Cap'n Proto RPC from Python, with the schema as it is installed: examples/python, and the promises of docs/rpc.md."""
+"""Cap'n Proto RPC from Python, with the schema as it is installed: examples/python, and the promises of docs/reference/rpc.md."""
 import asyncio
 import functools
 import os

@@ -1,4 +1,4 @@
-// The tables of docs/kafka-compatibility.md are made here, from the code they are about.
+// The tables of docs/reference/kafka-compatibility.md are made here, from the code they are about.
 #include "kafka/codec/advertised.hpp"
 #include "kafka/errors.hpp"
 #include "kafka/handlers/topic_settings.hpp"
@@ -17,7 +17,7 @@ using namespace pessoa::kafka;
 
 namespace {
 
-const std::string path = PESSOA_SOURCE_DIR "/docs/kafka-compatibility.md";
+const std::string path = PESSOA_SOURCE_DIR "/docs/reference/kafka-compatibility.md";
 
 std::string range(version_range r) { return std::to_string(r.min) + " to " + std::to_string(r.max); }
 
@@ -122,6 +122,6 @@ TEST_CASE("kafka: the compatibility document says what the code does", "[kafka]"
     std::ofstream{path} << expected;
     return;
   }
-  INFO("docs/kafka-compatibility.md says how its tables are written anew");
+  INFO("docs/reference/kafka-compatibility.md says how its tables are written anew");
   CHECK(document == expected);
 }

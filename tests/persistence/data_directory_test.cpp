@@ -263,7 +263,7 @@ TEST_CASE("data_directory: an identity is read back, and no changed byte of it i
   for (size_t size = 0; size < text.size(); ++size)
     CHECK(directory_identity::decode(as_bytes(text).subspan(0, size)).error().code == ec::corrupt_data);
   CHECK_FALSE(directory_identity::decode(as_bytes(text + "\n")).ok());
-  // The examples of docs/formats/data-directory.md.
+  // The examples of docs/internals/formats/data-directory.md.
   CHECK(some_identity().encode()
         == "pessoa-directory 1\ncluster xRDHD22vQrOqTDZHllU7hQ\ndirectory FEUqCFaXSJKno2bCexwuZA\nnode "
            "3\ncrc 0aade608\n");

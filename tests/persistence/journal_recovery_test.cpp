@@ -96,7 +96,7 @@ buffer written_over(buffer old, const buffer& recent) {
 
 } // namespace
 
-TEST_CASE("journal: the worked example of docs/formats/journal.md is what is written",
+TEST_CASE("journal: the worked example of docs/internals/formats/journal.md is what is written",
           "[persistence][journal]") {
   partition_key key{topic_id{*parse_uuid("00112233-4455-4677-8899-aabbccddeeff")}, partition_id{3}};
   file_of_records file{1, 0x5eed0001};

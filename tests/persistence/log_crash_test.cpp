@@ -1,4 +1,4 @@
-// Storage seeds in the suite: logs and their commit service on the simulated disk (docs/simulations.md).
+// Storage seeds in the suite: logs and their commit service on the simulated disk (docs/internals/simulator.md).
 #include "simulations/plants/plants.hpp"
 #include "simulations/storage/storage_seed.hpp"
 

@@ -123,7 +123,8 @@ TEST_CASE_METHOD(log_fixture, "log: a record is found by its time", "[persistenc
   CHECK_FALSE(log->offset_for_time(timestamp{1455}, offset{92}).value());
 }
 
-TEST_CASE("log: the worked example of docs/formats/segment.md is what is written", "[persistence][log]") {
+TEST_CASE("log: the worked example of docs/internals/formats/segment.md is what is written",
+          "[persistence][log]") {
   seeded_random random{1};
   sim::sim_disk disk{random};
   disk.env().create_directories("data").value();

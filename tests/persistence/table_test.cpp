@@ -225,7 +225,7 @@ TEST_CASE("table: a head is read back, and a damaged or newer one is told apart"
   table_head head{.applied = -7, .entries = 3, .digest = 0xfedcba9876543210};
   CHECK(table_head::decode(as_bytes(head.encode())).value() == head);
   CHECK(table_head::decode(as_bytes(table_head{}.encode())).value() == table_head{});
-  // The example of docs/formats/table.md.
+  // The example of docs/internals/formats/table.md.
   table_head example;
   example.applied = 41;
   example.add(as_bytes("key"), as_bytes("value"));

@@ -1,4 +1,4 @@
-// Kafka's append checks that depend on the topic (docs/formats/record-batch.md).
+// Kafka's append checks that depend on the topic (docs/internals/formats/record-batch.md).
 #include "protocol/partition/append_checks.hpp"
 #include "tests/protocol/partition_fixture.hpp"
 

@@ -46,8 +46,8 @@ TEST_CASE("error: every entry of the list is described, once and in order", "[sc
   }
 }
 
-TEST_CASE("error: docs/errors.md has every entry of the list, as it is", "[schema][error]") {
-  std::ifstream file{PESSOA_SOURCE_DIR "/docs/errors.md"};
+TEST_CASE("error: docs/reference/errors.md has every entry of the list, as it is", "[schema][error]") {
+  std::ifstream file{PESSOA_SOURCE_DIR "/docs/reference/errors.md"};
   std::string document{std::istreambuf_iterator<char>{file}, {}};
   auto heading = document.find("\n## The list\n");
   REQUIRE(heading != std::string::npos);

@@ -1,4 +1,4 @@
-// The bytes of docs/formats/metadata-snapshot.md.
+// The bytes of docs/internals/formats/metadata-snapshot.md.
 #include "schema/wire/metadata_snapshot.hpp"
 
 #include "schema/base/crc32c.hpp"

@@ -10,7 +10,7 @@ using namespace pessoa::test;
 
 namespace {
 
-// The batch of docs/formats/record-batch.md: three records of producer 4711, epoch 3, whose sequences wrap.
+// The batch of docs/internals/formats/record-batch.md: three records of producer 4711, epoch 3, whose sequences wrap.
 // Built once with kafka-python 3.0.12, which writes leader epoch 0.
 const std::string worked_example = "0000000000000000 0000005b 00000000 02 95c0d61b 0000 00000002"
                                    "0000018bcfe56800 0000018bcfe5687b 0000000000001267 0003 7ffffffe 00000003"

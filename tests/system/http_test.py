@@ -8,12 +8,12 @@ import urllib.request
 
 from world import PATIENCE, World
 
-MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "metrics.md")
+MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "reference", "metrics.md")
 ALERTS = os.path.join(os.path.dirname(MANUAL), "..", "packaging", "prometheus", "alerts.yml")
 
 
 def table(exposition):
-    """The rows of docs/metrics.md: each family of /metrics with its type, labels and meaning."""
+    """The rows of docs/reference/metrics.md: each family of /metrics with its type, labels and meaning."""
     help_of = dict(re.findall(r"^# HELP (\S+) (.*)$", exposition, re.M))
     rows = []
     for name, kind in re.findall(r"^# TYPE (\S+) (.*)$", exposition, re.M):
@@ -46,7 +46,7 @@ class Http(World):
             with open(MANUAL, "w", encoding="utf-8") as stream:
                 stream.write(text[:begin] + made)
         else:
-            self.assertEqual(text[begin:], made, "PESSOA_WRITE_DOCS=1 with this test writes the table of docs/metrics.md anew")
+            self.assertEqual(text[begin:], made, "PESSOA_WRITE_DOCS=1 with this test writes the table of docs/reference/metrics.md anew")
 
     def test_the_alert_rules_use_only_metrics_that_exist_and_the_manual_lists_them(self):
         with open(ALERTS, encoding="utf-8") as rules, open(MANUAL, encoding="utf-8") as manual:

@@ -1,11 +1,11 @@
-"""docs/settings.md lists the settings of `pessoa start --help`. PESSOA_WRITE_DOCS=1 rewrites its table."""
+"""docs/reference/settings.md lists the settings of `pessoa start --help`. PESSOA_WRITE_DOCS=1 rewrites its table."""
 import os
 import re
 import unittest
 
 from world import World
 
-MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "settings.md")
+MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "reference", "settings.md")
 HEADER = "| Setting | Values | Default | Meaning |\n|---|---|---|---|\n"
 
 
@@ -33,7 +33,7 @@ class SettingsDoc(World):
             with open(MANUAL, "w", encoding="utf-8") as stream:
                 stream.write(text[:begin] + expected)
         else:
-            self.assertEqual(text[begin:], expected, "run this test with PESSOA_WRITE_DOCS=1 to update docs/settings.md")
+            self.assertEqual(text[begin:], expected, "run this test with PESSOA_WRITE_DOCS=1 to update docs/reference/settings.md")
 
 
 if __name__ == "__main__":

@@ -77,7 +77,7 @@ class Example(unittest.TestCase):
         self.assertIn("pessoa-testkit", self.without_testkit.stdout)
 
     def test_the_manual_shows_this_file(self):
-        self.assertIn(text_of(TREE, "examples", "testkit", "billing_test.cpp"), text_of(TREE, "docs", "testing.md"))
+        self.assertIn(text_of(TREE, "examples", "testkit", "billing_test.cpp"), text_of(TREE, "docs", "testing-your-programs.md"))
 
 
 if __name__ == "__main__":

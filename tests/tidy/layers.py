@@ -1,4 +1,4 @@
-"""Who may include whom: the table of docs/architecture.md as a check, with the edge counts for people."""
+"""Who may include whom: the table of docs/internals/architecture.md as a check, with the edge counts for people."""
 from __future__ import annotations
 
 from collections import Counter

@@ -1,4 +1,4 @@
-"""What comes in from outside only: time, randomness, files, sockets, threads (docs/architecture.md, the seams).
+"""What comes in from outside only: time, randomness, files, sockets, threads (docs/internals/architecture.md, the seams).
 
 Each pattern carries an example; the self-test plants every one of them, so that none of these lines is dead.
 """

@@ -128,7 +128,7 @@ def names(tree: Tree, report: Report) -> None:
 # -- documents and failures that are cited ---
 
 _DOCUMENT = re.compile(r"(?<![\w/.*-])(?:[\w.-]+/)*[A-Za-z][\w-]*\.md\b")
-FAILURES = "docs/failures.md"
+FAILURES = "docs/internals/known-failures.md"
 _FAILURE_ROW = re.compile(r"^\| ([A-Z]\d+) \|", re.M)
 # "failures C4, C5", "Catalogue: R1 to R9, S14"; the list may go on behind the next line's // or #
 _FAILURES_CITED = re.compile(r"(?:\bfailures|\bCatalogue:)((?:[\s#/,]|\b(?:and|to)\b|[A-Z]\d+\b)+)")
@@ -187,7 +187,7 @@ def subjects(tree: Tree, report: Report) -> None:
     print(f"  {len(found)} sentences, at most {most} ({SUBJECTS_MAX})")
     if len(found) > most:
         for path, line in found:
-            report(path, line, 'a sentence begins with "Who" or "What": name the thing (docs/style.md)')
+            report(path, line, 'a sentence begins with "Who" or "What": name the thing (docs/internals/style.md)')
 
 
 # -- warnings: counted, never red ---

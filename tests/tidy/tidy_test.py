@@ -29,7 +29,7 @@ CLEAN = {
                     "```\n[not a link](gone.md) `docs/gone.md`\n```\n",
     "docs/guarantees.md": "`a: b, c`, `a: in two pieces`, `m: by a macro`, `system.k: test_it`; `p::known_(x)`, `std::gone`\n",
     "scripts/build": "#!/bin/sh\n",
-    "docs/failures.md": "| S1 | x |\n",
+    "docs/internals/known-failures.md": "| S1 | x |\n",
     "schema/asks.hpp": "// What does it cost? The part that waits.\n",
     "schema/cites.hpp": "// failures S1, plan.md and docs/plan.md\n",
     "schema/a.hpp": "// steady_clock, std::thread and ::open( in a comment\n#include <string>\nint make_system_clock();\n",
@@ -162,7 +162,7 @@ PLANTS = {
         ("schema/b.hpp", "\n// see gone.md 2\n", "schema/b.hpp:2"),
         ("schema/b.hpp", "// a rule (failures S1, S2)\n", "schema/b.hpp:1"),
         ("schema/b.toml", "# Catalogue: S1 to\n# S3.\n", "schema/b.toml:1"),
-        ("docs/failures.md", "| S1 | x |\n| S2 | x |\n", "docs/failures.md:2"),
+        ("docs/internals/known-failures.md", "| S1 | x |\n| S2 | x |\n", "docs/internals/known-failures.md:2"),
     ],
     "subjects": [
         ("schema/b.hpp", "int a;\n// What waits is dropped.\n", "schema/b.hpp:2"),

@@ -1,4 +1,4 @@
-// The Unix socket of a guardian: a JSON object on one line asks, and one answers (docs/faults.md).
+// The Unix socket of a guardian: a JSON object on one line asks, and one answers (docs/reference/fault-injection.md).
 #pragma once
 
 #include "cli/dev/descriptor.hpp"

@@ -1,4 +1,4 @@
-// Time and threads for a program that is also to run in the test kit (docs/testing.md). There they are virtual and follow
+// Time and threads for a program that is also to run in the test kit (docs/testing-your-programs.md). There they are virtual and follow
 // from the seed; everywhere else they are the system's.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Tests of your own programs against a real cluster in virtual time: docs/testing.md.
+// Tests of your own programs against a real cluster in virtual time: docs/testing-your-programs.md.
 #pragma once
 
 #include "pessoa/client.hpp"
