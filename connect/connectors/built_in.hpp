@@ -1,4 +1,4 @@
-// The connectors of the program pessoa-connect. docs/connect.md has their settings.
+// The connectors of the program pessoa-connect. docs/reference/connectors.md has their settings.
 #pragma once
 
 #include "pessoa/connect.hpp"

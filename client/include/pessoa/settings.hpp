@@ -5,7 +5,7 @@
 //   settings.set("bootstrap.servers", "127.0.0.1:18880").value();
 //   settings.set("compression.type", "lz4").value();
 //
-// One object serves cluster, producer, consumer and admin: each uses its own settings. docs/client.md has the
+// One object serves cluster, producer, consumer and admin: each uses its own settings. docs/reference/client-settings.md has the
 // table.
 #pragma once
 
