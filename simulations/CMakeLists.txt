@@ -124,7 +124,7 @@ add_custom_command(
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 # `--html` draws with the console's style and timeline.
-set(pages ${PROJECT_SOURCE_DIR}/cli/web/pages)
+set(pages ${PROJECT_SOURCE_DIR}/tools/console/pages)
 pessoa_embed_files(page_files pessoa::sim ${pages}/style.css ${pages}/dom.js ${pages}/format.js ${pages}/widgets.js ${pages}/timeline.js
   ${CMAKE_CURRENT_SOURCE_DIR}/command/story_page.js)
 pessoa_library(pessoa_sim_page_files SOURCES ${page_files})

@@ -2,14 +2,14 @@
 #define TOML_ENABLE_FORMATTERS 0
 #include "connect/command/config_file.hpp"
 
-#include "cli/command/files.hpp"
-#include "cli/command/values.hpp"
-#include "cli/records/record_json.hpp"
-#include "cli/records/text_encoding.hpp"
 #include "connect/command/expressions.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/common/formats/record_json.hpp"
+#include "tools/common/formats/text_encoding.hpp"
+#include "tools/common/program/files.hpp"
+#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 #include <toml++/toml.h>

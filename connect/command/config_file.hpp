@@ -1,9 +1,9 @@
 // The TOML file of a worker: its connectors, checked as far as that needs no connection.
 #pragma once
 
-#include "cli/connection.hpp"
 #include "connect/runtime/definition.hpp"
 #include "pessoa/connect.hpp"
+#include "tools/common/program/connection.hpp"
 
 namespace pessoa::connect {
 

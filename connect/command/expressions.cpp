@@ -1,6 +1,6 @@
 #include "connect/command/expressions.hpp"
 
-#include "cli/worker/record_query.hpp"
+#include "tools/common/worker/record_query.hpp"
 
 namespace pessoa::connect {
 

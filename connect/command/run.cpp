@@ -1,12 +1,12 @@
 // pessoa connect run FILE [-e]: two threads for each connector, one for its worker's steps and one for its calls.
-#include "cli/command/interrupt.hpp"
-#include "cli/command/values.hpp"
-#include "cli/worker/metrics_page.hpp"
 #include "client/cluster_state.hpp"
 #include "connect/command/call_thread.hpp"
 #include "connect/command/prometheus.hpp"
 #include "connect/command/verbs.hpp"
 #include "connect/runtime/worker.hpp"
+#include "tools/common/program/interrupt.hpp"
+#include "tools/common/program/values.hpp"
+#include "tools/common/worker/metrics_page.hpp"
 
 #include <sys/resource.h>
 

@@ -1,10 +1,10 @@
 #include "pessoa/connect/settings.hpp"
 
-#include "cli/command/files.hpp"
-#include "cli/command/values.hpp"
 #include "pessoa/connect/connector.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/common/program/files.hpp"
+#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,12 +1,12 @@
 // pessoa connect status [NAME]
 #include "connect/command/status.hpp"
 
-#include "cli/command/table.hpp"
-#include "cli/command/values.hpp"
-#include "cli/json.hpp"
 #include "connect/command/description.hpp"
 #include "connect/command/verbs.hpp"
 #include "schema/base/joined.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 

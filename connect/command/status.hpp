@@ -1,8 +1,8 @@
 // The state of connectors and their tasks, for `pessoa connect status` and the HTTP API.
 #pragma once
 
-#include "cli/json.hpp"
 #include "pessoa/cluster.hpp"
+#include "tools/common/program/json.hpp"
 
 namespace pessoa::connect {
 

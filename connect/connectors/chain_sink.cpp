@@ -1,9 +1,9 @@
 #include "connect/connectors/chain_sink.hpp"
 
-#include "cli/command/values.hpp"
-#include "cli/json.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/batch/compression.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/values.hpp"
 
 #include <fmt/format.h>
 

@@ -1,9 +1,9 @@
 #include "connect/connectors/lines.hpp"
 
-#include "cli/records/json_input.hpp"
-#include "cli/records/record_json.hpp"
-#include "cli/records/text_encoding.hpp"
 #include "schema/base/joined.hpp"
+#include "tools/common/formats/json_input.hpp"
+#include "tools/common/formats/record_json.hpp"
+#include "tools/common/formats/text_encoding.hpp"
 
 namespace pessoa::connect {
 

@@ -11,7 +11,7 @@
 
 namespace pessoa::sim {
 
-// story_page.js, and the console's style and timeline; cli/web/embed.cmake defines it.
+// story_page.js, and the console's style and timeline; tools/console/embed.cmake defines it.
 std::optional<std::string_view> embedded_file(std::string_view name);
 
 namespace {

@@ -1,8 +1,8 @@
 // Shows the run that story_page.cpp has put into the page.
-import {h, svg} from '../../cli/web/pages/dom.js';
-import {count, duration, plural, sum} from '../../cli/web/pages/format.js';
-import {incidentCard, kindOf, splitIntoIncidents} from '../../cli/web/pages/timeline.js';
-import {badge, card, commandLine, empty, heading, notice, stat, stats} from '../../cli/web/pages/widgets.js';
+import {h, svg} from '../../tools/console/pages/dom.js';
+import {count, duration, plural, sum} from '../../tools/console/pages/format.js';
+import {incidentCard, kindOf, splitIntoIncidents} from '../../tools/console/pages/timeline.js';
+import {badge, card, commandLine, empty, heading, notice, stat, stats} from '../../tools/console/pages/widgets.js';
 
 const run = JSON.parse(document.getElementById('run').textContent);
 const runNodes = [...new Set(run.events.map(event => event.node))].sort((a, b) => a - b);

@@ -1,6 +1,6 @@
-#include "cli/connection.hpp"
-#include "cli/profile.hpp"
 #include "tests/cli/run.hpp"
+#include "tools/common/program/connection.hpp"
+#include "tools/common/program/profile.hpp"
 
 #include <fstream>
 

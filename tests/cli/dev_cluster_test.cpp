@@ -1,6 +1,6 @@
-#include "cli/dev/dev_cluster.hpp"
-#include "cli/dev/dev_ports.hpp"
 #include "tests/cli/run.hpp"
+#include "tools/dev/dev_cluster.hpp"
+#include "tools/dev/dev_ports.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>

@@ -1,4 +1,4 @@
-#include "cli/event_order.hpp"
+#include "tools/common/reports/event_order.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "cli/bench/histogram.hpp"
+#include "tools/cli/bench/histogram.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "cli/backup/manifest.hpp"
+#include "tools/cli/backup/manifest.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "cli/records/offset_expression.hpp"
+#include "tools/common/formats/offset_expression.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "cli/records/output_queue.hpp"
+#include "tools/cli/records/output_queue.hpp"
 
 #include <catch2/catch.hpp>
 

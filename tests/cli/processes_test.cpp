@@ -1,6 +1,6 @@
-#include "cli/command/files.hpp"
-#include "cli/dev/processes.hpp"
 #include "tests/cli/run.hpp"
+#include "tools/common/program/files.hpp"
+#include "tools/dev/processes.hpp"
 
 #include <csignal>
 #include <linux/filter.h>

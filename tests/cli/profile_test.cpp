@@ -1,6 +1,6 @@
-#include "cli/command/files.hpp"
-#include "cli/profile.hpp"
 #include "tests/cli/run.hpp"
+#include "tools/common/program/files.hpp"
+#include "tools/common/program/profile.hpp"
 
 #include <cerrno>
 #include <functional>

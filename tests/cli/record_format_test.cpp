@@ -1,4 +1,4 @@
-#include "cli/records/record_format.hpp"
+#include "tools/common/formats/record_format.hpp"
 
 #include <catch2/catch.hpp>
 

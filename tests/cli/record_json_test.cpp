@@ -1,5 +1,5 @@
-#include "cli/records/json_input.hpp"
-#include "cli/records/record_json.hpp"
+#include "tools/common/formats/json_input.hpp"
+#include "tools/common/formats/record_json.hpp"
 
 #include <catch2/catch.hpp>
 

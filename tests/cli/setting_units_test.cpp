@@ -1,5 +1,5 @@
-#include "cli/topic/setting_units.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/common/formats/setting_units.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "cli/command/values.hpp"
+#include "tools/common/program/values.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -180,7 +180,7 @@ class Api(ConsoleWorld):
 
 def assert_documented(test, console, with_dev):
     served = console.get("openapi.json")
-    test.assertEqual(served, json.loads((ROOT / "cli/web/openapi.json").read_text()))
+    test.assertEqual(served, json.loads((ROOT / "tools/console/openapi.json").read_text()))
     documented = {(method.upper(), "/api/v1" + path):
                   sorted(each["name"] for each in operation.get("parameters", []) if each["in"] == "query")
                   for path, methods in served["paths"].items() for method, operation in methods.items()

@@ -27,7 +27,7 @@ SEES: dict[str, set[str]] = {
 SEES_LESS = {"kafka/codec/": {"kafka", "schema"}, "node/rpc/": {"schema", "protocol", "api"},
              "streams/core/": {"schema", "client"}, "connect/runtime/": {"schema", "client"}}
 # Parts that see more: the console is a program of its own, which reports on connectors too.
-SEES_MORE = {"cli/web/": "connect"}
+SEES_MORE = {"tools/console/": "connect"}
 # The front and the protocols above it. They reach actors only through api/front.hpp.
 WITHOUT_CAF = ("api/", "kafka/", "node/kafka/", "node/rpc/")
 SEES_ALL = {"simulations", "tests", "bench"}
@@ -36,9 +36,9 @@ LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), 
              "re2": ("re2/",), "sqlite": ("sqlite3.h",), "libpq": ("libpq-fe.h",), "curl": ("curl/",), "boost": ("boost/",)}
 
 # Libraries that a single source wraps; no other file includes them.
-WRAPPED_BY = {"re2": "protocol/group/topic_pattern.cpp", "sqlite": "cli/worker/record_query.cpp",
+WRAPPED_BY = {"re2": "protocol/group/topic_pattern.cpp", "sqlite": "tools/common/worker/record_query.cpp",
               "libpq": "connect/connectors/postgres/pg_connection.cpp", "curl": "connect/connectors/http/http_client.cpp",
-              "boost": "cli/web/http/request_parser.cpp"}
+              "boost": "tools/console/http/request_parser.cpp"}
 
 # Libraries a folder's files do not include themselves.
 NOT_DIRECTLY = {

@@ -56,7 +56,7 @@ CLEAN = {
     "kafka/codec/k.hpp": '#include "kafka/messages/m.hpp"\n#include "kafka/messages/all.hpp"\n#include "schema/a.hpp"\n',
     "client/include/pessoa/client.hpp": '#include "schema/a.hpp"\n',
     "client/core/c.cpp": '#include "pessoa/client.hpp"\n',
-    "cli/main.cpp": '#include "node/n.hpp"\n#include <pessoa/client.hpp>\n',
+    "tools/cli/main.cpp": '#include "node/n.hpp"\n#include <pessoa/client.hpp>\n',
     "node/n.hpp": "",
     "tests/t.cpp": '#include "actors/r.hpp"\nTEST_CASE("a: b, c", "[x]") { f(";"); }\n'
                    'TEST_CASE("a: in two "\n  "pieces") {}\nM_TEST("by a macro") {}\n',

@@ -1,8 +1,8 @@
 // A chain of files: write, sync, link, sync the directory. The next offset is an extended attribute.
-#include "cli/command/console.hpp"
 #include "connect/connectors/built_in.hpp"
 #include "connect/connectors/chain_sink.hpp"
 #include "connect/connectors/file/tailed_file.hpp"
+#include "tools/common/program/console.hpp"
 
 #include <fcntl.h>
 #include <random>

@@ -1,12 +1,12 @@
 // Bulk requests to Elasticsearch or OpenSearch. A document's version is its record's offset, so a repeat has no effect.
-#include "cli/json.hpp"
-#include "cli/records/json_members.hpp"
-#include "cli/records/record_json.hpp"
 #include "connect/connectors/built_in.hpp"
 #include "connect/connectors/http/http_client.hpp"
 #include "connect/connectors/names.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/common/formats/json_members.hpp"
+#include "tools/common/formats/record_json.hpp"
+#include "tools/common/program/json.hpp"
 
 #include <algorithm>
 

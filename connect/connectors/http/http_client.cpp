@@ -1,9 +1,9 @@
 #include "connect/connectors/http/http_client.hpp"
 
-#include "cli/command/values.hpp"
-#include "cli/records/record_json.hpp"
 #include "connect/connectors/names.hpp"
 #include "schema/base/joined.hpp"
+#include "tools/common/formats/record_json.hpp"
+#include "tools/common/program/values.hpp"
 
 #include <curl/curl.h>
 #include <fmt/format.h>

@@ -1,9 +1,9 @@
 #include "connect/connectors/postgres/captured_tables.hpp"
 
-#include "cli/command/values.hpp"
 #include "connect/connectors/names.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 

@@ -1,10 +1,10 @@
 // Change capture: claim the slot's name, create the slot with a snapshot, select, stream.
 //
 // An interrupted snapshot keeps the slot, selects again and streams from the slot's beginning: a new slot would miss deletions.
-#include "cli/command/values.hpp"
 #include "connect/connectors/built_in.hpp"
 #include "connect/connectors/names.hpp"
 #include "connect/connectors/postgres/change_decoder.hpp"
+#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #include "connect/connectors/postgres/row_encoder.hpp"
 
-#include "cli/records/record_json.hpp"
+#include "tools/common/formats/record_json.hpp"
 
 #include <algorithm>
 

@@ -1,10 +1,10 @@
 #include "connect/connectors/postgres/target_table.hpp"
 
-#include "cli/command/values.hpp"
-#include "cli/records/json_members.hpp"
-#include "cli/records/record_json.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/common/formats/json_members.hpp"
+#include "tools/common/formats/record_json.hpp"
+#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 #include <unordered_set>

@@ -1,10 +1,10 @@
 // A chain's position is the first offset of its next object, and the bytes taken of that.
-#include "cli/json.hpp"
 #include "connect/connectors/chain_sink.hpp"
 #include "connect/connectors/names.hpp"
 #include "connect/connectors/s3/reading_plan.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/common/program/json.hpp"
 
 namespace pessoa::connect {
 

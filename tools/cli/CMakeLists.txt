@@ -1,0 +1,83 @@
+# The `pessoa` command: everything that can be tested in libraries, and main(). The binary is build/PRESET/pessoa.
+pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
+  SOURCES
+    access/acl.cpp
+    access/login_text.cpp
+    access/quota.cpp
+    access/security.cpp
+    access/security_mode.cpp
+    access/user.cpp
+    backup/backup.cpp
+    backup/backup_directory.cpp
+    backup/batch_file.cpp
+    backup/manifest.cpp
+    backup/partition_backup.cpp
+    backup/partition_restore.cpp
+    backup/report.cpp
+    backup/restore.cpp
+    bench/bench.cpp
+    bench/bench_consume.cpp
+    bench/bench_end_to_end.cpp
+    bench/bench_produce.cpp
+    bench/histogram.cpp
+    cluster.cpp
+    cluster_actors.cpp
+    cluster_events.cpp
+    cluster_moves.cpp
+    cluster_verify.cpp
+    connect.cpp
+    console.cpp
+    node.cpp
+    operations.cpp
+    command/command.cpp
+    command/completion.cpp
+    command/sibling.cpp
+    group/group.cpp
+    group/group_describe.cpp
+    group/group_seek.cpp
+    profile_command.cpp
+    records/assignment_wait.cpp
+    records/atomic_write.cpp
+    records/consume.cpp
+    records/consume_command.cpp
+    records/consume_group.cpp
+    records/delivery_log.cpp
+    records/growth_watch.cpp
+    records/input_source.cpp
+    records/latest_records.cpp
+    records/output_queue.cpp
+    records/produce.cpp
+    recover.cpp
+    set_aside.cpp
+    simulate.cpp
+    start.cpp
+    streams/launcher.cpp
+    topic/topic.cpp
+    topic/topic_alter.cpp
+    topic/topic_create.cpp
+    topic/topic_delete.cpp
+    topic/topic_describe.cpp
+    topic/topic_elect.cpp
+    topic/topic_list.cpp
+    topic/topic_move.cpp
+    txn/txn.cpp
+    version.cpp
+  LINK pessoa_cli_reports pessoa_cli_dev pessoa_node)
+
+add_executable(pessoa main.cpp)
+target_link_libraries(pessoa PRIVATE pessoa_cli_core)
+add_dependencies(pessoa pessoa_faults)
+set_target_properties(pessoa PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
+# `pessoa streams`, a program of its own beside it.
+pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
+  SOURCES
+    streams/administration.cpp
+    streams/pipeline.cpp
+    streams/preview.cpp
+    streams/run.cpp
+    streams/totals.cpp
+  LINK pessoa_cli_worker pessoa_cli_stream_reports)
+add_executable(pessoa-streams streams/main.cpp)
+target_link_libraries(pessoa-streams PRIVATE -Wl,--as-needed pessoa_cli_streams)
+set_target_properties(pessoa-streams PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

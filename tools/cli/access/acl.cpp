@@ -1,0 +1,133 @@
+// pessoa acl add | remove | check | list
+#include "client/access_control.hpp"
+#include "schema/topic_config.hpp"
+#include "tools/common/program/connection.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/reports/rule_text.hpp"
+#include "tools/common/reports/state_json.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+constexpr auto operation_list = "all, read, write, create, delete, alter, describe, cluster-action, "
+                                "describe-configs, alter-configs, idempotent-write";
+
+struct acl_options {
+  connection_options connection;
+  std::string user, host = "*";
+  access_operation operation = access_operation::all;
+  std::vector<std::string> topics, groups, transactional_ids;
+  bool cluster = false, deny = false, as_json = false;
+
+  [[nodiscard]] std::vector<access_rule> rules() const {
+    std::vector<access_rule> out;
+    const std::vector<std::string> clusters(cluster ? 1 : 0, std::string{cluster_resource});
+    for (const auto& [kind, patterns] : {std::pair{resource_kind::topic, &topics},
+                                         {resource_kind::group, &groups},
+                                         {resource_kind::transactional_id, &transactional_ids},
+                                         {resource_kind::cluster, &clusters}})
+      for (const auto& pattern : *patterns) {
+        out.push_back(rule_for(user, operation, kind, pattern));
+        out.back().deny = deny;
+        out.back().host = host;
+      }
+    return out;
+  }
+};
+
+result<access_operation> parse_operation(const std::string& text) {
+  if (const auto found = operation_named(text)) return *found;
+  return error{ec::invalid_argument, pessoa::quoted(text) + " is not one of " + operation_list};
+}
+
+int add_rules(console& term, const acl_options& o, const client::access_control& control) {
+  if (const auto done = control.change({{}, o.rules()}); !done) return fail(term, done.error());
+  for (const auto& rule : o.rules())
+    term.say("added: " + to_string(rule));
+  return exit_ok;
+}
+
+int remove_rules(console& term, const acl_options& o, const client::access_control& control) {
+  const auto all = control.list();
+  if (!all) return fail(term, all.error());
+  for (const auto& rule : o.rules())
+    if (std::ranges::count(all->rules, rule) == 0)
+      return term.fail(
+          {ec::not_found, "there is no rule \"" + to_string(rule) + "\"; 'pessoa acl list' shows all"});
+  if (const auto done = control.change({{}, {}, o.rules()}); !done) return fail(term, done.error());
+  for (const auto& rule : o.rules())
+    term.say("removed: " + to_string(rule));
+  return exit_ok;
+}
+
+int check_rules(console& term, const acl_options& o, const client::access_control& control) {
+  int status = exit_ok;
+  for (const auto& question : o.rules()) {
+    const auto verdict = control.check(question);
+    if (!verdict) return fail(term, verdict.error());
+    term.line((verdict->allowed ? "allowed: " : "denied: ") + verdict->reason);
+    if (!verdict->allowed) status = exit_denied;
+  }
+  return status;
+}
+
+int list_rules(console& term, const acl_options& o, const client::access_control& control) {
+  const auto all = control.list();
+  if (!all) return fail(term, all.error());
+  json rows = json::array();
+  table text{{"principal", "permission", "operation", "resource", "name", "host"}};
+  for (const auto& rule : all->rules) {
+    if (!o.user.empty() && rule.principal != principal_named(o.user)) continue;
+    rows.push_back(rule_as_json(rule));
+    text.row({rule.principal, rule.deny ? "deny" : "allow", std::string{name_of(rule.operation)},
+              std::string{name_of(rule.kind)}, pattern_of(rule), rule.host});
+  }
+  term.write(o.as_json ? print(rows) + '\n' : text.text());
+  return exit_ok;
+}
+
+using acl_action = int (*)(console&, const acl_options&, const client::access_control&);
+
+int run_acl(console& term, const acl_options& o, acl_action action) {
+  if (action != list_rules && o.rules().empty())
+    return term.usage("name a resource: --topic, --group, --transactional-id or --cluster", "pessoa acl");
+  const auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  if (action == add_rules || action == remove_rules) announce(term, *cluster);
+  return action(term, o, client::access_control{*cluster});
+}
+
+} // namespace
+
+void add_acl(command root, invocation& inv) {
+  auto app = root.add_subcommand("acl", "Access rules of a secured cluster");
+  app.require_subcommand();
+  auto o = std::make_shared<acl_options>();
+  const auto verb = [&](const char* name, const char* about, acl_action action) {
+    auto sub = app.add_subcommand(name, about);
+    add_connection(sub, o->connection);
+    sub.callback(
+        [&inv, o, action] { inv.run = [&term = inv.term, o, action] { return run_acl(term, *o, action); }; });
+    const auto user = sub.add_text("USER", o->user, "A user's name, or * for all");
+    if (action == list_rules) return add_output(sub, o->as_json);
+    user.required();
+    sub.add_parsed("OPERATION", o->operation, parse_operation, operation_list).required();
+    sub.add_texts("--topic", o->topics, "A topic; 'pay*' is a prefix, '*' all");
+    sub.add_texts("--group", o->groups, "A consumer group");
+    sub.add_texts("--transactional-id", o->transactional_ids, "A transactional id");
+    sub.add_flag("--cluster", o->cluster, "The cluster");
+    sub.add_text("--host", o->host,
+                 action == check_rules ? "The client's address"
+                                       : "Only from this address or network, such as 10.0.0.0/8");
+    if (action != check_rules)
+      sub.add_flag("--deny", o->deny, "A denial, which wins over all rules that allow");
+  };
+  verb("add", "Add a rule", add_rules);
+  verb("remove", "Remove a rule", remove_rules);
+  verb("check", "Whether a user may do something, and by which rule", check_rules);
+  verb("list", "All rules, or those of one user", list_rules);
+}
+
+} // namespace pessoa::cli

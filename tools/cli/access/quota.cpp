@@ -1,0 +1,128 @@
+// pessoa quota set | remove | list
+#include "client/access_control.hpp"
+#include "tools/common/program/connection.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/program/values.hpp"
+#include "tools/common/reports/state_json.hpp"
+
+#include <fmt/format.h>
+
+namespace pessoa::cli {
+
+namespace {
+
+struct quota_options {
+  connection_options connection;
+  std::optional<std::string> user, client_id;
+  std::array<double, quota_kinds.size()> rates{}; // 0: not given
+  std::array<bool, quota_kinds.size()> removes{};
+  bool as_json = false;
+
+  [[nodiscard]] quota_key key(quota_kind kind) const {
+    const auto stored = [](const std::optional<std::string>& name) {
+      return name == "*" ? std::optional<std::string>{""} : name;
+    };
+    return {stored(user), stored(client_id), kind};
+  }
+};
+
+constexpr std::array quota_flags{"--produce", "--consume", "--mutations"};
+
+result<double> parse_byte_rate(const std::string& text) {
+  PESSOA_TRY(const auto bytes, parse_amount(text.ends_with("/s") ? text.substr(0, text.size() - 2) : text,
+                                            "bytes for each second"));
+  if (bytes == 0) return error{ec::invalid_argument, "a quota is above 0; 'pessoa quota remove' removes one"};
+  return static_cast<double>(bytes);
+}
+
+std::string format_quota(const quota_change& quota) {
+  return (quota.key.kind == quota_kind::mutations ? fmt::format("{} partitions", quota.rate)
+                                                  : format_bytes(quota.rate))
+         + "/s";
+}
+
+int set_quotas(console& term, const quota_options& o, const client::access_control& control) {
+  access_changed change;
+  for (const auto kind : quota_kinds)
+    if (const auto rate = o.rates.at(static_cast<size_t>(kind)); rate > 0)
+      change.quotas.push_back({o.key(kind), rate});
+  if (const auto done = control.change(change); !done) return fail(term, done.error());
+  for (const auto& quota : change.quotas)
+    term.say("set: " + to_string(quota.key) + ", " + format_quota(quota) + " on each node");
+  return exit_ok;
+}
+
+int remove_quotas(console& term, const quota_options& o, const client::access_control& control) {
+  const auto all = control.quotas();
+  if (!all) return fail(term, all.error());
+  const bool removes_all = std::ranges::count(o.removes, true) == 0;
+  access_changed change;
+  for (const auto& [key, rate] : *all)
+    if (key == o.key(key.kind) && (removes_all || o.removes.at(static_cast<size_t>(key.kind))))
+      change.quotas.push_back({key});
+  if (change.quotas.empty())
+    return term.fail({ec::not_found, "there is no such quota; 'pessoa quota list' shows all"});
+  if (const auto done = control.change(change); !done) return fail(term, done.error());
+  for (const auto& quota : change.quotas)
+    term.say("removed: " + to_string(quota.key));
+  return exit_ok;
+}
+
+int list_quotas(console& term, const quota_options& o, const client::access_control& control) {
+  const auto all = control.quotas();
+  if (!all) return fail(term, all.error());
+  const auto typed = [](const std::string& name) { return name.empty() ? "*" : name; };
+  json rows = json::array();
+  table text{{"user", "client id", "quota", "on each node"}};
+  for (const auto& quota : *all) {
+    const auto& [user, client_id, kind] = quota.key;
+    rows.push_back(quota_as_json(quota));
+    text.row({typed(user.value_or("-")), typed(client_id.value_or("-")), std::string{name_of(kind)},
+              format_quota(quota)});
+  }
+  term.write(o.as_json ? print(rows) + '\n' : text.text());
+  return exit_ok;
+}
+
+using quota_action = int (*)(console&, const quota_options&, const client::access_control&);
+
+int run_quota(console& term, const quota_options& o, quota_action action) {
+  if (action != list_quotas && ((!o.user && !o.client_id) || o.user == "" || o.client_id == ""))
+    return term.usage("name a --user, a --client-id, or both; '*' stands for each", "pessoa quota");
+  if (action == set_quotas && std::ranges::max(o.rates) == 0)
+    return term.usage("give a rate: --produce, --consume or --mutations", "pessoa quota set");
+  const auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  if (action != list_quotas) announce(term, *cluster);
+  return action(term, o, client::access_control{*cluster});
+}
+
+} // namespace
+
+void add_quota(command root, invocation& inv) {
+  auto app = root.add_subcommand("quota", "Limit the rates of users and client ids");
+  app.require_subcommand();
+  auto o = std::make_shared<quota_options>();
+  const auto verb = [&](const char* name, const char* about, quota_action action) {
+    auto sub = app.add_subcommand(name, about);
+    add_connection(sub, o->connection);
+    sub.callback([&inv, o, action] {
+      inv.run = [&term = inv.term, o, action] { return run_quota(term, *o, action); };
+    });
+    if (action == list_quotas) return sub;
+    sub.add_text("--user", o->user, "A user's name; '*' is each user without a quota of its own");
+    sub.add_text("--client-id", o->client_id, "A client id; '*' likewise");
+    return sub;
+  };
+  const auto set = verb("set", "Set quotas, which hold on each node", set_quotas);
+  set.add_parsed(quota_flags[0], o->rates[0], parse_byte_rate, "Bytes written in a second, such as 10MiB");
+  set.add_parsed(quota_flags[1], o->rates[1], parse_byte_rate, "Bytes read in a second");
+  set.add_parsed(quota_flags[2], o->rates[2], parse_rate, "Partitions created or deleted in a second");
+  const auto remove = verb("remove", "Remove the quotas of a user or client id", remove_quotas);
+  for (size_t i = 0; i < quota_flags.size(); ++i)
+    remove.add_flag(quota_flags.at(i), o->removes.at(i),
+                    "Only its " + std::string{name_of(quota_kinds.at(i))});
+  add_output(verb("list", "All quotas", list_quotas), o->as_json);
+}
+
+} // namespace pessoa::cli

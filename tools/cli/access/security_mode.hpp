@@ -1,0 +1,10 @@
+// pessoa security status | enforce | relax
+#pragma once
+
+#include "tools/common/program/command.hpp"
+
+namespace pessoa::cli {
+
+void add_security_mode(command security, invocation& inv);
+
+} // namespace pessoa::cli

@@ -1,0 +1,157 @@
+// pessoa user create | alter | delete | list
+#include "client/access_control.hpp"
+#include "schema/access/scram.hpp"
+#include "tools/cli/access/login_text.hpp"
+#include "tools/common/program/connection.hpp"
+#include "tools/common/program/files.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/program/values.hpp"
+#include "tools/common/reports/rule_text.hpp"
+#include "tools/common/reports/state_json.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+struct user_options {
+  connection_options connection;
+  std::string name;
+  std::vector<std::string> produce, consume, groups, transactional_ids;
+  std::optional<std::string> password_file;
+  client_family family = client_family::profile;
+  bool admin = false, not_admin = false, new_password = false, no_password = false, as_json = false;
+};
+
+// The file's first line, or a random one.
+result<std::string> choose_password(const user_options& o) {
+  if (!o.password_file) return to_hex(secure_random(16));
+  PESSOA_TRY(auto text, read_file(*o.password_file));
+  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
+  text.resize(std::min(text.find_first_of("\r\n"), text.size()));
+  if (text.empty() || text.find('\0') != std::string::npos || text.front() == ' ' || text.back() == ' ')
+    return error{ec::invalid_argument, "the first line of " + *o.password_file
+                                           + " must be the password, in UTF-8 and without blanks around it"};
+  return text;
+}
+
+std::vector<access_rule> granted_rules(const user_options& o) {
+  std::vector<access_rule> out;
+  const auto grant = [&](const std::vector<std::string>& patterns, access_operation operation,
+                         resource_kind kind) {
+    for (const auto& pattern : patterns)
+      out.push_back(rule_for("User:" + o.name, operation, kind, pattern));
+  };
+  grant(o.produce, access_operation::write, resource_kind::topic);
+  grant(o.consume, access_operation::read, resource_kind::topic);
+  grant(o.groups, access_operation::read, resource_kind::group);
+  grant(o.transactional_ids, access_operation::write, resource_kind::transactional_id);
+  return out;
+}
+
+// The settings are made first: a generated password that cannot be printed would be lost.
+int store_user(console& term, const user_options& o, const client::cluster& cluster,
+               user_change::action action) {
+  const client::access_control control{cluster};
+  user_change user{o.name, action};
+  if (o.admin || o.not_admin) user.admin = !o.not_admin;
+  std::string settings;
+  if (o.password_file || o.new_password || (action == user_change::action::create && !o.no_password)) {
+    const auto password = choose_password(o);
+    if (!password) return term.fail(password.error());
+    const auto all = control.list();
+    const auto info = cluster.info();
+    if (!all || !info) return fail(term, all ? info.error() : all.error());
+    const auto text = connection_text(o.family, *info, all->authorities, term.env());
+    if (!text) return term.fail(text.error());
+    settings = *text + password_text(o.family, o.name, *password);
+    user.verifiers = {make_verifier(digest_kind::sha256, *password),
+                      make_verifier(digest_kind::sha512, *password)};
+  }
+  if (const auto done = control.change({{user}, granted_rules(o)}); !done) return fail(term, done.error());
+  term.say("user " + pessoa::quoted(o.name)
+           + (action == user_change::action::create ? " is created" : " is changed")
+           + (settings.empty() ? "" : "; save these settings, which are shown only now"));
+  term.write(settings);
+  return exit_ok;
+}
+
+int create_user(console& term, const user_options& o, const client::cluster& cluster) {
+  return store_user(term, o, cluster, user_change::action::create);
+}
+
+int alter_user(console& term, const user_options& o, const client::cluster& cluster) {
+  return store_user(term, o, cluster, user_change::action::alter);
+}
+
+int delete_user(console& term, const user_options& o, const client::cluster& cluster) {
+  const client::access_control control{cluster};
+  auto all = control.list();
+  if (!all) return fail(term, all.error());
+  const auto removal = user_removal(o.name, all->rules);
+  if (const auto done = control.change(removal); !done) return fail(term, done.error());
+  term.say("user " + pessoa::quoted(o.name) + " is deleted, with the rules that allowed it something: "
+           + std::to_string(removal.removed.size()));
+  return exit_ok;
+}
+
+int list_users(console& term, const user_options& o, const client::cluster& cluster) {
+  const auto all = client::access_control{cluster}.list();
+  if (!all) return fail(term, all.error());
+  json rows = json::array();
+  table text{{"name", "admin", "mechanisms"}};
+  for (const auto& user : all->users) {
+    rows.push_back(user_as_json(user));
+    const std::vector<std::string> mechanisms = rows.back()["mechanisms"];
+    text.row(
+        {user.name, user.admin == true ? "yes" : "no", mechanisms.empty() ? "-" : join(mechanisms, ",")});
+  }
+  term.write(o.as_json ? print(rows) + '\n' : text.text());
+  return exit_ok;
+}
+
+void add_grants(command app, user_options& o) {
+  app.add_flag("--admin", o.admin, "May do everything");
+  app.add_texts("--produce", o.produce, "May write this topic; 'pay*' is a prefix");
+  app.add_texts("--consume", o.consume, "May read this topic");
+  app.add_texts("--group", o.groups, "May be a member of this consumer group");
+  app.add_texts("--transactional-id", o.transactional_ids, "May use this transactional id");
+  app.add_text("--password-file", o.password_file, "A file with the password; otherwise one is generated");
+  app.add_parsed("--for", o.family, parse_client_family,
+                 "Print the settings for profile (our command and client), librdkafka or java");
+}
+
+} // namespace
+
+void add_user(command root, invocation& inv) {
+  auto app = root.add_subcommand("user", "Users of a secured cluster");
+  app.require_subcommand();
+  auto o = std::make_shared<user_options>();
+  const auto verb = [&](const char* name, const char* about,
+                        int (*run)(console&, const user_options&, const client::cluster&)) {
+    auto sub = app.add_subcommand(name, about);
+    if (run != list_users) sub.add_text("NAME", o->name, "The user").required();
+    add_connection(sub, o->connection);
+    sub.callback([&inv, o, run] {
+      inv.run = [&term = inv.term, o, run] {
+        const auto cluster = connect(o->connection, term);
+        if (cluster && run != list_users) announce(term, *cluster);
+        return cluster ? run(term, *o, *cluster) : fail(term, cluster.error());
+      };
+    });
+    return sub;
+  };
+  auto create = verb("create", "Create a user with its rules, and print its client's settings", create_user);
+  add_grants(create, *o);
+  create.add_flag("--no-password", o->no_password,
+                  "For a certificate; NAME is its subject, such as CN=app,O=shop");
+  auto alter = verb("alter", "Give a user more rights, or a new password", alter_user);
+  add_grants(alter, *o);
+  alter.add_flag("--new-password", o->new_password,
+                 "Generate a password; connections with the former one end");
+  alter.add_flag("--no-admin", o->not_admin, "Only the rules apply from now on");
+  verb("delete", "Delete a user and the rules that allow it something; its connections end", delete_user);
+  add_output(verb("list", "All users", list_users), o->as_json);
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,164 @@
+#include "tools/cli/backup/manifest.hpp"
+
+#include "schema/base/crc32c.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/base/murmur2.hpp"
+#include "schema/limits.hpp"
+#include "schema/topic_config.hpp"
+#include "tools/common/program/json.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+namespace pessoa::cli {
+
+namespace {
+
+constexpr int manifest_format = 1;
+
+// Group ids and offset metadata may be any bytes, and JSON holds only UTF-8.
+std::string percent_encoded(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<uint8_t>(c);
+    if (byte < 0x20 || byte > 0x7e || c == '%')
+      out += fmt::format("%{:02X}", byte);
+    else
+      out += c;
+  }
+  return out;
+}
+
+std::string percent_decoded(const std::string& text) {
+  std::string out;
+  for (size_t i = 0; i < text.size(); ++i) {
+    uint8_t byte = 0;
+    const char* digits = text.data() + i + 1;
+    const bool escaped = text[i] == '%' && i + 2 < text.size()
+                         && std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
+    out += escaped ? static_cast<char>(byte) : text[i];
+    if (escaped) i += 2;
+  }
+  return out;
+}
+
+json topic_to_json(const saved_topic& topic) {
+  auto config = json::object(), partitions = json::array(), groups = json::array();
+  for (const auto& [key, value] : topic.config)
+    config[key] = percent_encoded(value);
+  for (const auto& p : topic.partitions)
+    partitions.push_back({{"generation", p.generation},
+                          {"start", p.start},
+                          {"end", p.end},
+                          {"bytes", p.bytes},
+                          {"crc32c", p.crc32c}});
+  for (const auto& [id, offsets] : topic.groups) {
+    auto list = json::array();
+    for (const auto& o : offsets)
+      list.push_back({{"partition", o.partition},
+                      {"committed", o.committed},
+                      {"metadata", percent_encoded(o.metadata)}});
+    groups.push_back({{"id", percent_encoded(id)}, {"offsets", std::move(list)}});
+  }
+  return {{"name", topic.name},
+          {"id", topic.id},
+          {"savedAtMs", topic.saved_at_ms},
+          {"replicas", topic.replicas},
+          {"config", std::move(config)},
+          {"partitions", std::move(partitions)},
+          {"groups", std::move(groups)}};
+}
+
+// Throws json::exception for a missing field or a wrong type.
+saved_topic topic_from_json(const json& in) {
+  saved_topic out;
+  in.at("name").get_to(out.name);
+  in.at("id").get_to(out.id);
+  in.at("savedAtMs").get_to(out.saved_at_ms);
+  in.at("replicas").get_to(out.replicas);
+  for (const auto& [key, value] : in.at("config").items())
+    out.config[key] = percent_decoded(value.get<std::string>());
+  for (const auto& p : in.at("partitions"))
+    out.partitions.push_back({p.at("generation").get<uint32_t>(), p.at("start").get<int64_t>(),
+                              p.at("end").get<int64_t>(), p.at("bytes").get<uint64_t>(),
+                              p.at("crc32c").get<uint32_t>()});
+  for (const auto& group : in.at("groups")) {
+    auto& offsets = out.groups[percent_decoded(group.at("id").get<std::string>())];
+    for (const auto& o : group.at("offsets"))
+      offsets.push_back({o.at("partition").get<int32_t>(), o.at("committed").get<int64_t>(),
+                         percent_decoded(o.at("metadata").get<std::string>())});
+  }
+  return out;
+}
+
+// The id is part of file names, so it must not be a path.
+bool is_plausible(const saved_topic& topic) {
+  const auto count = static_cast<int64_t>(topic.partitions.size());
+  auto has_range = [](const saved_partition& p) {
+    return 0 <= p.start && p.start <= p.end && p.end <= INT64_MAX / 2;
+  };
+  auto has_partition = [count](const saved_offset& o) {
+    return o.partition >= 0 && o.partition < count && o.committed >= 0;
+  };
+  return check_topic_name(topic.name).ok() && parse_uuid(topic.id) && topic.replicas >= 1
+         && topic.replicas <= INT16_MAX && count >= 1 && count <= partitions_per_topic_max
+         && std::ranges::all_of(topic.partitions, has_range)
+         && std::ranges::all_of(topic.groups, [&](const auto& group) {
+              return std::ranges::all_of(group.second, has_partition);
+            });
+}
+
+result<manifest> manifest_from_json(const json& file) {
+  if (const auto format = file.at("format").get<int64_t>(); format != manifest_format)
+    return error{ec::unsupported_version,
+                 joined("it has format ", format, ", and this release reads format ", manifest_format)};
+  const auto& body = file.at("backup");
+  if (crc32c(as_bytes(print(body))) != file.at("crc32c").get<uint32_t>())
+    return error{ec::corrupt_data, "it does not match its checksum"};
+  manifest out{body.at("cluster").get<std::string>(), {}};
+  for (const auto& entry : body.at("topics")) {
+    auto topic = topic_from_json(entry);
+    if (!is_plausible(topic) || !out.topics.emplace(topic.name, topic).second)
+      return error{ec::corrupt_data, "the entry of topic " + pessoa::quoted(topic.name) + " is invalid"};
+  }
+  return out;
+}
+
+} // namespace
+
+std::string saved_topic::file_name(size_t partition, uint32_t generation) const {
+  return joined(id, ".", partition, ".", generation, ".batches");
+}
+
+uint64_t saved_topic::fingerprint() const {
+  auto content = topic_to_json(*this);
+  content.erase("savedAtMs");
+  const auto text = print(content);
+  return (uint64_t{crc32c(as_bytes(text))} << 32 | static_cast<uint32_t>(murmur2(as_bytes(text)))) | 1;
+}
+
+std::string encode_manifest(const manifest& backup) {
+  json body{{"cluster", backup.cluster}, {"topics", json::array()}};
+  for (const auto& [name, topic] : backup.topics)
+    body["topics"].push_back(topic_to_json(topic));
+  return json{{"format", manifest_format}, {"crc32c", crc32c(as_bytes(print(body)))}, {"backup", body}}.dump(
+             1)
+         + "\n";
+}
+
+result<manifest> decode_manifest(std::string_view text) {
+  constexpr int depth_max = 16; // printing recurses
+  bool too_deep = false;
+  const auto file = json::parse(
+      text, [&](int depth, json::parse_event_t, json&) { return !(too_deep |= depth > depth_max); }, false);
+  if (file.is_discarded() || too_deep) return error{ec::corrupt_data, "it is cut short, or is no JSON"};
+  try {
+    return manifest_from_json(file);
+  } catch (const json::exception& e) {
+    return error{ec::corrupt_data, std::string{"a field is missing or has a wrong type: "} + e.what()};
+  }
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,27 @@
+// Copies one partition into its file, and keeps what earlier runs have copied if that is still a part of the log.
+//
+// Bytes that the present manifest names are never changed: a log that must be copied anew gets a file of the next generation.
+#pragma once
+
+#include "client/backup_access.hpp"
+#include "tools/cli/backup/backup_directory.hpp"
+
+namespace pessoa::cli {
+
+struct partition_job {
+  const client::topic_info& topic;
+  const saved_topic& entry; // for the names of files
+  int32_t index = 0;
+  client::offset_range range;
+  const saved_partition* earlier = nullptr; // in the present manifest
+  bool compacted = false;
+  // False if compaction may have removed a tombstone that the earlier copy lacks: a restore would bring its key back.
+  bool earlier_is_recent = true;
+  std::function<void(uint64_t bytes)> copied;
+};
+
+// The file is synced when this returns.
+client::result<saved_partition> back_up_partition(const client::backup_access& from,
+                                                  const backup_directory& to, const partition_job& job);
+
+} // namespace pessoa::cli

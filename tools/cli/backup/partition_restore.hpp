@@ -1,0 +1,26 @@
+// The file of one partition in a backup: checks it, and sends it to a cluster.
+#pragma once
+
+#include "client/backup_access.hpp"
+#include "tools/cli/backup/manifest.hpp"
+
+#include <functional>
+
+namespace pessoa::cli {
+
+// Reads the whole file. Errors: corrupt_data, and those of batch_file.
+result<void> verify_partition_file(const std::string& path, const saved_partition& saved);
+
+struct restore_job {
+  const client::topic_info& topic; // as begin_restore() has returned it
+  int32_t index = 0;
+  const saved_partition& saved;
+  std::string path;
+  int64_t committed_end = 0; // that an earlier run has reached
+  std::function<void(uint64_t bytes)> copied;
+};
+
+// The log then ends where the saved one did. Its start is left to the caller.
+client::result<void> restore_partition(const client::backup_access& to, const restore_job& job);
+
+} // namespace pessoa::cli

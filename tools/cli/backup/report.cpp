@@ -1,0 +1,58 @@
+#include "tools/cli/backup/report.hpp"
+
+#include "schema/base/joined.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/values.hpp"
+
+namespace pessoa::cli {
+
+void add_backup_options(command app, backup_options& options) {
+  app.add_text("directory", options.directory, "The directory of the backup").required();
+  app.add_texts("--topic", options.patterns,
+                "Only these topics: a name, or a pattern such as 'orders*'; may be repeated");
+  add_output(app, options.as_json);
+  add_connection(app, options.connection);
+}
+
+void transfer_report::copied(const std::string& topic, uint64_t bytes) {
+  copied_ += bytes;
+  term_.progress(format_bytes(static_cast<double>(copied_)) + " copied, now " + topic);
+}
+
+void transfer_report::finished(const saved_topic& topic) {
+  ++topics_;
+  partitions_ += topic.partitions.size();
+  for (const auto& partition : topic.partitions)
+    bytes_ += partition.bytes;
+  for (const auto& [id, offsets] : topic.groups)
+    groups_.insert(id);
+}
+
+void transfer_report::note(const std::string& text) {
+  term_.end_progress();
+  term_.say(text);
+  notes_.push_back(text);
+}
+
+int transfer_report::end(const client::result<void>& outcome, const std::string& verb, bool as_json) {
+  term_.end_progress();
+  if (!outcome) return fail(term_, outcome.error());
+  auto counted = [](uint64_t count, const char* noun) {
+    return joined(count, " ", noun, count == 1 ? "" : "s");
+  };
+  if (as_json)
+    term_.line(print({{"topics", topics_},
+                      {"partitions", partitions_},
+                      {"groups", groups_.size()},
+                      {"bytes", bytes_},
+                      {"bytesCopied", copied_},
+                      {"notes", notes_}}));
+  else
+    term_.line(joined(verb, " ", counted(topics_, "topic"), " with ", counted(partitions_, "partition"),
+                      " and the offsets of ", counted(groups_.size(), "group"), ": ",
+                      format_bytes(static_cast<double>(bytes_)), ", ",
+                      format_bytes(static_cast<double>(copied_)), " copied now"));
+  return exit_ok;
+}
+
+} // namespace pessoa::cli

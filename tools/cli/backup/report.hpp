@@ -1,0 +1,36 @@
+// The options, the progress and the last line that backup and restore share.
+#pragma once
+
+#include "tools/cli/backup/manifest.hpp"
+#include "tools/common/program/connection.hpp"
+
+#include <set>
+
+namespace pessoa::cli {
+
+struct backup_options {
+  connection_options connection;
+  std::string directory;
+  std::vector<std::string> patterns;
+  bool as_json = false;
+};
+void add_backup_options(command app, backup_options& options);
+
+class transfer_report {
+public:
+  explicit transfer_report(console& term) : term_(term) {}
+
+  void copied(const std::string& topic, uint64_t bytes);
+  void finished(const saved_topic& topic);
+  void note(const std::string& text);
+  // Prints the totals after `verb`, or the error. Returns the exit status.
+  int end(const client::result<void>& outcome, const std::string& verb, bool as_json);
+
+private:
+  console& term_;
+  uint64_t topics_ = 0, partitions_ = 0, bytes_ = 0, copied_ = 0;
+  std::set<std::string> groups_;
+  std::vector<std::string> notes_;
+};
+
+} // namespace pessoa::cli

@@ -1,0 +1,143 @@
+// pessoa restore DIR [--topic PATTERN]
+#include "tools/cli/backup/backup_directory.hpp"
+#include "tools/cli/backup/partition_restore.hpp"
+#include "tools/cli/backup/report.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+class restore_run {
+public:
+  restore_run(const client::cluster& cluster, const backup_directory& directory, transfer_report& report)
+      : admin_(cluster), access_(cluster), directory_(directory), report_(report) {}
+
+  // Nothing is created unless every topic can be.
+  client::result<void> run(const std::vector<const saved_topic*>& topics) {
+    PESSOA_CHECK(check_names_are_free(topics));
+    for (const auto* saved : topics)
+      PESSOA_CHECK(verify_files(*saved));
+    // All are marked first, so that no client creates one of the later names meanwhile.
+    std::vector<client::topic_info> created;
+    for (const auto* saved : topics) {
+      const client::new_topic wanted{saved->name, static_cast<int32_t>(saved->partitions.size()),
+                                     saved->replicas, saved->config};
+      PESSOA_TRY(auto topic, access_.begin_restore(wanted, saved->fingerprint()));
+      created.push_back(std::move(topic));
+    }
+    for (size_t i = 0; i < topics.size(); ++i)
+      if (created[i].restoring) PESSOA_CHECK(restore_records(*topics[i], created[i]));
+    // A group that reads several topics gets all its offsets before it can read any of them.
+    for (size_t i = 0; i < topics.size(); ++i)
+      if (created[i].restoring) PESSOA_CHECK(restore_groups(*topics[i]));
+    for (size_t i = 0; i < topics.size(); ++i) {
+      if (!created[i].restoring)
+        report_.note("topic " + created[i].name
+                     + " was restored from this backup before, and stays as it is");
+      PESSOA_CHECK(access_.finish_restore(created[i]));
+      report_.finished(*topics[i]);
+    }
+    return {};
+  }
+
+private:
+  [[nodiscard]] std::string file_of(const saved_topic& saved, size_t partition) const {
+    return directory_.path_of(saved.file_name(partition, saved.partitions[partition].generation));
+  }
+
+  client::result<void> check_names_are_free(const std::vector<const saved_topic*>& topics) const {
+    PESSOA_TRY(const auto existing, admin_.list_topics());
+    std::map<std::string, uint64_t> sources;
+    for (const auto& topic : existing)
+      sources.emplace(topic.name, topic.restore_source);
+    for (const auto* saved : topics)
+      if (const auto found = sources.find(saved->name);
+          found != sources.end() && found->second != saved->fingerprint())
+        return with_hint(
+            {ec::topic_exists,
+             "topic " + saved->name + " exists, and is not from this backup; nothing was restored"},
+            "a restore never overwrites: delete the topic, or choose the others with --topic");
+    return {};
+  }
+
+  client::result<void> verify_files(const saved_topic& saved) const {
+    for (size_t i = 0; i < saved.partitions.size(); ++i)
+      if (auto intact = verify_partition_file(file_of(saved, i), saved.partitions[i]); !intact)
+        return with_hint({intact.error().code,
+                          "topic " + saved.name + ": " + intact.error().message + "; nothing was restored"},
+                         "use another copy of the backup, run 'pessoa backup' again, or choose the other "
+                         "topics with --topic");
+    return {};
+  }
+
+  client::result<void> restore_records(const saved_topic& saved, const client::topic_info& topic) {
+    PESSOA_TRY(const auto now, admin_.describe_topic(topic.name));
+    for (size_t i = 0; i < saved.partitions.size(); ++i) {
+      const auto index = static_cast<int32_t>(i);
+      const auto& partition = saved.partitions[i];
+      const restore_job job{topic,
+                            index,
+                            partition,
+                            file_of(saved, i),
+                            i < now.partitions.size() ? now.partitions[i].high_watermark : 0,
+                            [&](uint64_t bytes) { report_.copied(topic.name, bytes); }};
+      PESSOA_CHECK(restore_partition(access_, job));
+      if (partition.start > 0) PESSOA_CHECK(admin_.delete_records({topic.name, index}, partition.start));
+    }
+    return {};
+  }
+
+  client::result<void> restore_groups(const saved_topic& saved) const {
+    for (const auto& [group, offsets] : saved.groups) {
+      std::vector<client::group_offset> wanted;
+      for (const auto& one : offsets)
+        wanted.push_back({{saved.name, one.partition}, one.committed, one.metadata});
+      const auto done = access_.restore_group(group, wanted);
+      if (!done && done.error().code == ec::invalid_argument)
+        return with_hint({ec::topic_restoring, done.error().message},
+                         "stop the group's consumers, and run the command again");
+      PESSOA_CHECK(done);
+    }
+    return {};
+  }
+
+  const client::admin admin_;
+  const client::backup_access access_;
+  const backup_directory& directory_;
+  transfer_report& report_;
+};
+
+client::result<void> restore_backup(console& term, const backup_options& o, transfer_report& report) {
+  PESSOA_TRY(const auto directory, backup_directory::open(o.directory, backup_directory::access::read));
+  std::vector<const saved_topic*> topics;
+  std::vector<std::string> names;
+  for (const auto& [name, topic] : directory.finished()->topics) {
+    if (!is_selected(o.patterns, name)) continue;
+    topics.push_back(&topic);
+    names.push_back(name);
+  }
+  PESSOA_CHECK(check_patterns(o.patterns, names, "the backup"));
+  PESSOA_TRY(const auto cluster, connect(o.connection, term));
+  announce(term, cluster);
+  return restore_run{cluster, directory, report}.run(topics);
+}
+
+} // namespace
+
+void add_restore(command root, invocation& inv) {
+  auto app = root.add_subcommand(
+      "restore", "Create the topics of a backup, with the same offsets, on a cluster of any size");
+  app.footer("No topic is overwritten. Run it again to continue after an interruption; until it has "
+             "finished, its topics\n"
+             "refuse other clients.");
+  auto o = std::make_shared<backup_options>();
+  add_backup_options(app, *o);
+  app.callback([&inv, o] {
+    inv.run = [&term = inv.term, o] {
+      transfer_report report{term};
+      return report.end(restore_backup(term, *o, report), "restored", o->as_json);
+    };
+  });
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,79 @@
+// pessoa cluster actors [--node ID]
+#include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
+#include "tools/common/program/connection.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/program/values.hpp"
+#include "tools/common/reports/state_json.hpp"
+
+#include <pessoa/admin.hpp>
+
+namespace pessoa::cli {
+
+namespace {
+
+struct actors_options {
+  connection_options connection;
+  std::optional<int64_t> node;
+  bool as_json = false;
+};
+
+std::string actor_detail(const client::actor_info& actor) {
+  if (actor.role == "member") return joined(actor.count, " in group ", pessoa::quoted(actor.group));
+  if (!actor.other_node) return {};
+  return joined(actor.role == "peer" ? "stands for node " : "follows node ", *actor.other_node);
+}
+
+std::vector<std::string> actor_row(int32_t node, const client::actor_info& actor) {
+  return {std::to_string(node), std::string(2 * static_cast<size_t>(actor.depth), ' ') + actor.role,
+          actor.partition ? joined(actor.partition->topic, "/", actor.partition->partition) : "",
+          actor.epoch ? std::to_string(*actor.epoch) : "", actor_detail(actor)};
+}
+
+client::result<std::vector<int32_t>> nodes_to_list(const client::admin& admin, const actors_options& o) {
+  if (o.node) return std::vector{static_cast<int32_t>(*o.node)};
+  auto info = admin.info();
+  if (!info) return info.error();
+  std::vector<int32_t> out;
+  for (const auto& node : info->nodes)
+    out.push_back(node.id);
+  return out;
+}
+
+int print_actors(console& term, const actors_options& o) {
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  const client::admin admin{*cluster};
+  auto nodes = nodes_to_list(admin, o);
+  if (!nodes) return fail(term, nodes.error());
+  table rows{{">NODE", "ROLE", "PARTITION", ">EPOCH", "DETAIL"}};
+  auto list = json::array();
+  for (auto node : *nodes) {
+    auto actors = admin.actors(node);
+    if (!actors && o.node) return fail(term, actors.error());
+    if (!actors) {
+      term.say(joined("node ", node, " is left out: ", actors.error().message));
+      continue;
+    }
+    for (const auto& actor : *actors)
+      o.as_json ? list.push_back(actor_as_json(node, actor)) : rows.row(actor_row(node, actor));
+  }
+  term.write(o.as_json ? print({{"actors", list}}) + "\n" : rows.text());
+  return exit_ok;
+}
+
+} // namespace
+
+void add_cluster_actors(command parent, invocation& inv) {
+  auto app = parent.add_subcommand("actors", "The live supervision tree of each node");
+  auto o = std::make_shared<actors_options>();
+  app.add_parsed(
+      "--node", o->node, [](std::string_view id) { return parse_integer(id, 1, INT32_MAX, "a node id"); },
+      "Only this node");
+  add_output(app, o->as_json);
+  add_connection(app, o->connection);
+  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return print_actors(term, *o); }; });
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,84 @@
+// pessoa cluster verify [TOPIC]
+#include "schema/base/joined.hpp"
+#include "tools/common/program/connection.hpp"
+#include "tools/common/program/json.hpp"
+
+#include <pessoa/admin.hpp>
+
+namespace pessoa::cli {
+
+namespace {
+
+struct verify_options {
+  connection_options connection;
+  std::optional<std::string> topic;
+  bool as_json = false;
+};
+
+struct totals {
+  uint64_t partitions = 0, replicas = 0, bytes = 0;
+  std::vector<std::string> problems;
+};
+
+client::result<std::vector<client::topic_info>> topics_to_verify(const client::admin& admin,
+                                                                 const verify_options& o) {
+  if (!o.topic) return admin.list_topics();
+  auto one = admin.describe_topic(*o.topic);
+  if (!one) return one.error();
+  return std::vector{one->topic};
+}
+
+void print_totals(console& term, const totals& sum, bool as_json) {
+  if (as_json)
+    return term.line(print({{"ok", sum.problems.empty()},
+                            {"partitions", sum.partitions},
+                            {"replicas", sum.replicas},
+                            {"bytes", sum.bytes},
+                            {"problems", sum.problems}}));
+  term.line(
+      joined("read ", sum.bytes, " bytes in ", sum.replicas, " replicas of ", sum.partitions, " partitions: ",
+             sum.problems.empty() ? "all are intact and equal" : joined("problems: ", sum.problems.size())));
+}
+
+int verify(console& term, const verify_options& o) {
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  client::admin admin{*cluster};
+  auto topics = topics_to_verify(admin, o);
+  if (!topics) return fail(term, topics.error());
+  totals sum;
+  for (auto& topic : *topics) {
+    for (auto& partition : topic.partitions) {
+      auto report = admin.verify({topic.name, partition.index});
+      if (!report) return fail(term, report.error());
+      ++sum.partitions;
+      sum.replicas += report->replicas;
+      sum.bytes += report->bytes;
+      for (auto& problem : report->problems) {
+        sum.problems.push_back(joined(topic.name, "[", partition.index, "]: ", problem));
+        if (!o.as_json) term.line(sum.problems.back());
+      }
+      term.flush();
+    }
+  }
+  print_totals(term, sum, o.as_json);
+  if (sum.problems.empty()) return exit_ok;
+  term.flush();
+  term.say("a damaged replica is copied again by itself while another one is in sync; verify again when the "
+           "cluster is healthy");
+  return exit_unhealthy;
+}
+
+} // namespace
+
+void add_cluster_verify(command parent, invocation& inv) {
+  auto app = parent.add_subcommand(
+      "verify", "Read all replicas now and compare them; exit 3 on damage or a difference");
+  auto o = std::make_shared<verify_options>();
+  app.add_text("topic", o->topic, "Only this topic");
+  add_output(app, o->as_json);
+  add_connection(app, o->connection);
+  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return verify(term, *o); }; });
+}
+
+} // namespace pessoa::cli

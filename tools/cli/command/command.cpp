@@ -1,0 +1,39 @@
+#include "tools/common/program/command.hpp"
+
+namespace pessoa::cli {
+
+void add_commands(command root, invocation& inv) {
+  root.require_subcommand();
+  add_simulate(root, inv);
+  add_start(root, inv);
+  add_dev(root, inv);
+  add_topic(root, inv);
+  add_produce(root, inv);
+  add_consume(root, inv);
+  add_group(root, inv);
+  add_txn(root, inv);
+  add_user(root, inv);
+  add_acl(root, inv);
+  add_quota(root, inv);
+  add_security(root, inv);
+  add_streams(root, inv);
+  add_connect(root, inv);
+  add_console(root, inv);
+  add_cluster(root, inv);
+  add_node(root, inv);
+  add_backup(root, inv);
+  add_restore(root, inv);
+  add_recover(root, inv);
+  add_set_aside(root, inv);
+  add_bench(root, inv);
+  add_profile(root, inv);
+  add_completion(root, inv);
+  add_version(root, inv);
+}
+
+int run_command(const std::vector<std::string>& arguments, console& term) {
+  return run_program("pessoa", "Pessoa: an event-streaming platform in which every role is an actor.",
+                     add_commands, arguments, term);
+}
+
+} // namespace pessoa::cli

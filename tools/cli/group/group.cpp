@@ -1,0 +1,132 @@
+// pessoa group list | describe GROUP | members GROUP | seek GROUP --to PLACE | delete GROUP [--topic T] --yes
+#include "tools/cli/group/group.hpp"
+#include "tools/cli/records/consume.hpp"
+#include "tools/common/program/table.hpp"
+
+#include <set>
+
+namespace pessoa::cli {
+
+namespace {
+
+void add_group_id(command app, std::string& target) {
+  app.add_text("GROUP,--group", target, "The consumer group").required();
+}
+
+// -- list ---
+
+int list(console& term, const group_options& o) {
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  auto groups = client::admin{*cluster}.list_groups();
+  if (!groups) return fail(term, groups.error());
+  json rows = json::array();
+  table text{{"id", "state", "protocol"}};
+  for (auto& group : *groups) {
+    rows.push_back(group_summary_as_json(group));
+    text.row({group.id, group.state, group.protocol_type});
+  }
+  if (o.as_json)
+    term.line(print(rows));
+  else if (groups->empty())
+    term.say("there are no consumer groups; one is created by pessoa consume TOPIC -g GROUP, or when a Kafka "
+             "client subscribes");
+  else
+    term.write(text.text());
+  return exit_ok;
+}
+
+// -- members ---
+
+int members(console& term, const group_options& o) {
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  auto group = client::admin{*cluster}.describe_group(o.id);
+  if (!group) return fail(term, group.error());
+  if (o.as_json) {
+    term.line(print(members_as_json(*group)));
+    return exit_ok;
+  }
+  if (group->members.empty()) term.say("consumer group " + o.id + " has no members now");
+  table text{{"member", "client", "host", "partitions"}};
+  for (auto& member : group->members) {
+    std::string parts;
+    for (auto& part : member.assignment)
+      parts += (parts.empty() ? "" : " ") + client::to_string(part);
+    text.row({member.id, member.client_id, member.host, parts});
+  }
+  if (!group->members.empty()) term.write(text.text());
+  return exit_ok;
+}
+
+// -- delete ---
+
+int remove_offsets(console& term, const client::admin& admin, const group_options& o) {
+  for (auto& topic : std::set<std::string>{o.topics.begin(), o.topics.end()}) {
+    if (auto deleted = admin.delete_group_offsets(o.id, topic); !deleted)
+      return refuse_change(term, o, deleted.error());
+    term.say("the offsets of consumer group " + o.id + " in topic " + topic + " are deleted");
+  }
+  return exit_ok;
+}
+
+int remove(console& term, const group_options& o) {
+  auto effect = o.topics.empty() ? "deleting " + o.id + " deletes its committed offsets"
+                                 : "this deletes the committed offsets of " + o.id + " in each --topic";
+  if (!o.yes) return term.usage(effect + ": confirm with --yes", "pessoa group delete");
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  announce(term, *cluster);
+  if (!o.topics.empty()) return remove_offsets(term, client::admin{*cluster}, o);
+  if (auto deleted = client::admin{*cluster}.delete_group(o.id); !deleted)
+    return refuse_change(term, o, deleted.error());
+  term.say("consumer group " + o.id + " is deleted");
+  return exit_ok;
+}
+
+} // namespace
+
+int refuse_change(console& term, const group_options& o, const client::error& why) {
+  if (why.code != ec::invalid_argument) return fail(term, why);
+  return term.refuse(exit_failed, why.message, "'pessoa group members " + o.id + "' names them");
+}
+
+void add_group(command root, invocation& inv) {
+  auto app = root.add_subcommand("group", "Consumer groups: members, committed offsets and lag");
+  app.require_subcommand();
+  auto o = std::make_shared<group_options>();
+  auto add = [&](const char* name, const char* about, int (*what)(console&, const group_options&)) {
+    auto sub = app.add_subcommand(name, about);
+    sub.callback([&inv, o, what] { inv.run = [&term = inv.term, o, what] { return what(term, *o); }; });
+    return sub;
+  };
+  auto listing = add("list", "All consumer groups", list);
+  add_output(listing, o->as_json);
+  add_connection(listing, o->connection);
+  auto one = add("describe", "One group: its members, their partitions, and its lag", describe_group);
+  add_group_id(one, o->id);
+  one.add_flag("-w,--watch", o->watch, "Keep running, and print every change");
+  add_output(one, o->as_json);
+  add_connection(one, o->connection);
+  auto who = add("members", "A group's members and their assigned partitions", members);
+  add_group_id(who, o->id);
+  add_output(who, o->as_json);
+  add_connection(who, o->connection);
+  auto seek = add("seek", "Reset the offsets of a group without members", seek_group);
+  seek.footer(std::string{offset_help} + "Example: pessoa group seek billing --to @-1h --dry-run");
+  add_group_id(seek, o->id);
+  seek.add_parsed("--to", o->to, parse_place_now, "The new offset, for every selected partition").required();
+  seek.add_texts("--topic", o->topics, "Only this topic; may be repeated (all that the group has read)");
+  add_partitions(seek, o->partitions);
+  seek.add_flag("--dry-run", o->dry_run, "Only show what would change");
+  add_output(seek, o->as_json);
+  add_connection(seek, o->connection);
+  auto deletion = add("delete", "Delete a group without members, and its offsets", remove);
+  add_group_id(deletion, o->id);
+  deletion.add_texts("--topic", o->topics,
+                     "Only its offsets in this topic, to which no member may subscribe; may be repeated");
+  deletion.add_flag("--yes", o->yes, "Do not ask");
+  add_connection(deletion, o->connection);
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,70 @@
+// pessoa group describe GROUP: its members, offsets and lag. With -w as it changes.
+#include "tools/cli/group/group.hpp"
+#include "tools/common/program/interrupt.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/reports/group_progress.hpp"
+
+#include <chrono>
+#include <map>
+
+namespace pessoa::cli {
+
+namespace {
+
+std::string or_unknown(const std::optional<int64_t>& number) {
+  return number ? std::to_string(*number) : "?";
+}
+
+std::string as_text(const client::group_description& group, const std::vector<partition_progress>& offsets) {
+  std::string out = "id     " + group.group.id + "\nstate  " + group.group.state + "\nepoch  "
+                    + std::to_string(group.epoch) + "\n";
+  std::map<client::topic_partition, std::string> owners;
+  for (auto& member : group.members)
+    for (auto& part : member.assignment)
+      owners[part] = member.id;
+  if (!group.members.empty()) {
+    table members{{"member", "client", "host", ">partitions"}};
+    for (auto& member : group.members)
+      members.row({member.id, member.client_id, member.host, std::to_string(member.assignment.size())});
+    out += "\n" + members.text();
+  }
+  if (offsets.empty()) return out;
+  table places{{"topic", ">partition", ">committed", ">end", ">lag", ">seconds", "member"}};
+  for (auto& each : offsets)
+    places.row({each.offset.at.topic, std::to_string(each.offset.at.partition),
+                each.offset.committed < 0 ? "-" : std::to_string(each.offset.committed),
+                or_unknown(each.log_end), or_unknown(each.lag()), or_unknown(each.lag_seconds),
+                owners[each.offset.at]});
+  return out + "\n" + places.text();
+}
+
+client::result<std::string> look(console& term, const client::cluster& cluster, const group_options& o) {
+  auto group = client::admin{cluster}.describe_group(o.id);
+  if (!group) return group.error();
+  PESSOA_TRY(const auto offsets,
+             measure_progress(cluster, *group, [&term](const std::string& text) { term.warn(text); }));
+  return o.as_json ? print(group_as_json(*group, offsets)) + "\n" : as_text(*group, offsets);
+}
+
+} // namespace
+
+int describe_group(console& term, const group_options& o) {
+  constexpr std::chrono::milliseconds between_looks{500};
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  std::optional<interrupts> signals;
+  if (o.watch) signals.emplace();
+  for (std::string shown;;) {
+    auto now = look(term, *cluster, o);
+    if (!now) return fail(term, now.error());
+    if (*now != shown) {
+      if (!shown.empty() && !o.as_json) term.line("");
+      term.write(*now);
+      shown = *now;
+      if (!term.flush()) return exit_ok;
+    }
+    if (!o.watch || !signals->wait_for(between_looks) || term.reader_gone()) return exit_ok;
+  }
+}
+
+} // namespace pessoa::cli

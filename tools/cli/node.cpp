@@ -1,0 +1,146 @@
+// pessoa node can-stop|drain|undrain|remove
+#include "schema/base/joined.hpp"
+#include "tools/cli/operations.hpp"
+#include "tools/common/program/interrupt.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <algorithm>
+
+namespace pessoa::cli {
+
+namespace {
+
+struct node_options {
+  connection_options connection;
+  std::vector<int32_t> nodes;
+  int32_t node = -1;
+  std::optional<std::chrono::milliseconds> timeout, keep;
+  bool as_json = false, wait = false, force = false, lower_replicas = false, cancel = false, yes = false;
+};
+
+std::string name_nodes(const std::vector<int32_t>& nodes) {
+  return (nodes.size() == 1 ? "node " : "nodes ") + join(nodes, ", ");
+}
+
+int print_verdict(console& term, const client::decision& verdict, const node_options& o) {
+  const bool can = verdict.obstacles.empty();
+  if (o.as_json) {
+    term.line(print({{"canStop", can}, {"reasons", verdict.obstacles}, {"notes", verdict.notes}}));
+  } else {
+    term.line(name_nodes(o.nodes) + (can ? " can stop" : " cannot stop"));
+    for (const auto& obstacle : verdict.obstacles)
+      term.line("reason  " + obstacle);
+    for (const auto& note : verdict.notes)
+      term.line("note    " + note);
+  }
+  return can ? exit_ok : exit_unhealthy;
+}
+
+int run_can_stop(console& term, const node_options& o) {
+  if (o.timeout && !o.wait) return term.usage("--timeout needs -e, which waits", "pessoa node can-stop");
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  const interrupts signals;
+  const auto deadline = std::chrono::steady_clock::now() + o.timeout.value_or(std::chrono::seconds{60});
+  for (;;) {
+    auto verdict = client::admin{*cluster}.can_stop(o.nodes);
+    if (!verdict) return fail(term, verdict.error());
+    if (verdict->obstacles.empty() || !o.wait || std::chrono::steady_clock::now() >= deadline
+        || !signals.wait_for(std::chrono::milliseconds{250}))
+      return print_verdict(term, *verdict, o);
+  }
+}
+
+// Scripts stop the node next, so the command waits until it has handed over what it can.
+void await_hand_over(const client::admin& admin, int32_t node, client::decision& decided) {
+  constexpr int unchanged_max = 30;
+  const interrupts signals;
+  uint32_t leaders = UINT32_MAX;
+  bool controls = false;
+  for (int unchanged = 0; unchanged < unchanged_max; ++unchanged) {
+    auto info = admin.info();
+    if (!info) return;
+    auto found = std::ranges::find(info->nodes, node, &client::node_info::id);
+    if (found == info->nodes.end()) return;
+    if (found->leaders < std::exchange(leaders, found->leaders)) unchanged = 0;
+    controls = info->controller == node;
+    if ((leaders == 0 && !controls && info->controller >= 0)
+        || !signals.wait_for(std::chrono::milliseconds{100}))
+      break;
+  }
+  if (leaders > 0)
+    decided.notes.push_back(joined("it still leads ", leaders, " partitions, until another replica can"));
+  if (controls) decided.notes.emplace_back("it is still the controller, until another voter can be");
+}
+
+int run_drain(console& term, const node_options& o) {
+  auto drain = [&](const client::admin& admin) {
+    auto decided = admin.drain(o.node, {o.force, o.keep.value_or(std::chrono::milliseconds{0})});
+    if (decided) await_hand_over(admin, o.node, *decided);
+    return decided;
+  };
+  return run_operation(term, o.connection, drain,
+                       joined("node ", o.node, " is drained, until 'pessoa node undrain ", o.node, "'"));
+}
+
+int run_undrain(console& term, const node_options& o) {
+  return run_operation(
+      term, o.connection, [&](const client::admin& admin) { return admin.undrain(o.node); },
+      joined("node ", o.node, " gets its leaderships back"));
+}
+
+int run_removal(console& term, const node_options& o) {
+  if (o.cancel)
+    return run_operation(
+        term, o.connection, [&](const client::admin& admin) { return admin.cancel_removal(o.nodes); },
+        "the removal of " + name_nodes(o.nodes) + " is cancelled");
+  if (!o.yes)
+    return term.usage("a removed node never returns: confirm the removal of " + name_nodes(o.nodes)
+                          + " with --yes",
+                      "pessoa node remove");
+  return run_operation(
+      term, o.connection,
+      [&](const client::admin& admin) { return admin.remove_nodes(o.nodes, o.lower_replicas); },
+      "the removal of " + name_nodes(o.nodes) + " has begun; it is over when 'pessoa cluster moves -w' ends");
+}
+
+} // namespace
+
+void add_node(command root, invocation& inv) {
+  auto app = root.add_subcommand("node", "Check whether a node can stop; drain and remove nodes");
+  app.require_subcommand();
+  auto o = std::make_shared<node_options>();
+  auto verb = [&](const char* name, const char* about, int (*run)(console&, const node_options&)) {
+    auto sub = app.add_subcommand(name, about);
+    add_connection(sub, o->connection);
+    sub.callback([&inv, o, run] { inv.run = [&term = inv.term, o, run] { return run(term, *o); }; });
+    return sub;
+  };
+
+  auto check = verb("can-stop", "Exit 0 when the nodes can stop without an outage, 3 when not", run_can_stop);
+  check.add_parsed("NODES", o->nodes, parse_node_ids, "Node ids, such as 2 or 2,5").required();
+  check.add_flag("-e,--exit-when-safe", o->wait, "Wait until they can");
+  check.add_parsed("--timeout", o->timeout, parse_duration, "How long -e waits (60s)");
+  add_output(check, o->as_json);
+
+  auto drain =
+      verb("drain", "Move a node's leaderships away, if it can stop; it keeps its replicas", run_drain);
+  drain.add_parsed("NODE", o->node, parse_node_id, "The node id").required();
+  drain.add_parsed("--for", o->keep, parse_duration,
+                   "For so long its replicas are not recreated on other nodes");
+  drain.add_flag("--force", o->force, "Also if it cannot stop");
+
+  verb("undrain", "Let a drained node lead again", run_undrain)
+      .add_parsed("NODE", o->node, parse_node_id, "The node id")
+      .required();
+
+  auto remove =
+      verb("remove", "Move the replicas of living or dead nodes away, and remove the nodes", run_removal);
+  remove.add_parsed("NODES", o->nodes, parse_node_ids, "Node ids, such as 4 or 4,5,6").required();
+  remove.add_flag("--lower-replicas", o->lower_replicas, "Drop the replicas that no remaining node can take");
+  remove.add_flag("--cancel", o->cancel, "Cancel a removal that is not over");
+  remove.add_flag("--yes", o->yes, "Confirm the removal");
+}
+
+} // namespace pessoa::cli

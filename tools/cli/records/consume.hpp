@@ -1,0 +1,57 @@
+// Options and output shared by consuming alone and as a member of a group.
+#pragma once
+
+#include "pessoa/consumer.hpp"
+#include "tools/common/formats/offset_expression.hpp"
+#include "tools/common/formats/record_format.hpp"
+#include "tools/common/program/connection.hpp"
+#include "tools/common/reports/partition_choice.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace pessoa::cli {
+
+struct consume_options {
+  connection_options connection;
+  std::vector<std::string> topics; // no name twice
+  reading_range range;
+  std::vector<int64_t> partitions;
+  std::optional<int64_t> count;
+  bool stop_at_end = false;
+  bool latest = false;
+  bool uncommitted = false;
+  std::optional<std::string> group;
+  std::optional<record_printer> format;
+  std::optional<std::string> null_text;
+};
+
+// Prints records as the options say.
+class consume_printer {
+public:
+  consume_printer(console& term, const consume_options& o);
+  void append(std::string& out, const client::received& record);
+
+private:
+  console& term_;
+  const consume_options& o_;
+  bool explain_tombstone_; // the first one that looks like an empty value
+};
+
+// The topics, and a reader for them.
+struct opened_topics {
+  client::cluster cluster;
+  std::vector<client::topic_info> topics;
+  client::consumer reader;
+};
+client::result<opened_topics> open_topics(const client::settings& settings,
+                                          const std::vector<std::string>& names);
+
+// -p,--partition, which may be repeated.
+void add_partitions(command app, std::vector<int64_t>& target);
+
+int consume_alone(console& term, const consume_options& o);
+int consume_in_group(console& term, const consume_options& o);
+
+} // namespace pessoa::cli

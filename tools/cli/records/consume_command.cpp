@@ -1,0 +1,99 @@
+// pessoa consume TOPIC...: its options, and which of them go together.
+#include "schema/topic_config.hpp"
+#include "tools/cli/records/consume.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <algorithm>
+
+namespace pessoa::cli {
+
+namespace {
+
+// The options as they were typed.
+struct consume_arguments {
+  consume_options options;
+  bool output_json = false, embed_json = false, from_beginning = false, has_offset = false;
+};
+
+timestamp wall_clock() {
+  auto now = std::chrono::system_clock::now().time_since_epoch();
+  return timestamp{std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
+}
+
+int run_consume(console& term, const consume_arguments& typed) {
+  auto refuse = [&](std::string_view why) { return term.usage(why, "pessoa consume"); };
+  auto o = typed.options;
+  for (auto& name : std::exchange(o.topics, {})) {
+    if (auto valid = check_topic_name(name); !valid) return refuse(valid.error().message);
+    if (std::find(o.topics.begin(), o.topics.end(), name) == o.topics.end()) o.topics.push_back(name);
+  }
+  if (typed.from_beginning && typed.has_offset)
+    return refuse("--from-beginning is -o start: give one of them");
+  if (o.latest && o.group) return refuse("--latest cannot be used with -g: it has to read all partitions");
+  bool wants_json = typed.output_json || typed.embed_json;
+  if (!o.format)
+    o.format = record_printer::parse(wants_json ? "json" : o.latest ? "%k\\t%v\\n" : "%v\\n").value();
+  if (wants_json && !o.format->json())
+    return refuse(std::string{typed.embed_json ? "--embed-json" : "--output json"}
+                  + " prints JSON: leave -f out");
+  if (o.null_text && o.format->json()) return refuse("-Z cannot be used with JSON, which prints null");
+  if (typed.embed_json) o.format->embed_json_values();
+  o.stop_at_end = o.stop_at_end || o.latest;
+  return o.group ? consume_in_group(term, o) : consume_alone(term, o);
+}
+
+} // namespace
+
+void add_partitions(command app, std::vector<int64_t>& target) {
+  app.add_each_taken(
+      "-p,--partition",
+      [&target](const std::string& text) -> result<void> {
+        PESSOA_TRY(auto index, parse_integer(text, 0, INT32_MAX, "a partition"));
+        target.push_back(index);
+        return {};
+      },
+      "Only this partition; may be repeated (all)");
+}
+
+void add_consume(command parent, invocation& inv) {
+  auto app = parent.add_subcommand("consume", "Print records of topics");
+  app.footer("Formats: %t topic, %p partition, %o offset, %k key, %v value, %h headers, %d timestamp in "
+             "milliseconds;\n"
+             "\\n \\t \\r \\0 \\\\ and %% stand for themselves. json prints one object per line.\n"
+             + std::string{offset_help}
+             + "A:B reads from A up to, not including, B; B is taken as it is at the start.\n"
+               "Example: pessoa consume orders -o @-1h -e -f '%o %k %v\\n'");
+  auto typed = std::make_shared<consume_arguments>();
+  auto& o = typed->options;
+  app.add_words("TOPIC,--topic", o.topics, "One or more topics").required();
+  app.add_parsed(
+      "-o,--offset", o.range, [](const std::string& t) { return parse_offset(t, wall_clock()); },
+      "Start offset, or range of offsets (start)");
+  app.add_flag("--from-beginning", typed->from_beginning, "The same as -o start");
+  add_partitions(app, o.partitions);
+  app.add_parsed(
+      "-n,--count,--max-messages", o.count,
+      [](const std::string& t) { return parse_integer(t, 1, INT64_MAX, "a number of records"); },
+      "Stop after this many records");
+  app.add_flag("-e,--end", o.stop_at_end, "Stop at the current end of the topic");
+  app.add_flag(
+      "--latest", o.latest,
+      "Read to the end, then print the newest record of each key that is not deleted ('%k\\t%v\\n')");
+  app.add_flag("--uncommitted", o.uncommitted, "Also print the records of open and aborted transactions");
+  app.add_text("-g,--group", o.group, "Join this consumer group, and resume from its committed offsets");
+  app.add_parsed(
+      "-f,--format", o.format, [](const std::string& t) { return record_printer::parse(t); },
+      "How to print a record, or json ('%v\\n')");
+  app.add_text("-Z,--null", o.null_text,
+               "Print this text for null keys and values, such as those of tombstones");
+  app.add_flag("--embed-json", typed->embed_json,
+               "Print JSON, with values that are JSON as they are, not as strings");
+  add_output(app, typed->output_json);
+  add_connection(app, o.connection);
+  app.callback([&inv, app, typed] {
+    typed->has_offset = app.given("--offset");
+    inv.run = [&term = inv.term, typed] { return run_consume(term, *typed); };
+  });
+}
+
+} // namespace pessoa::cli

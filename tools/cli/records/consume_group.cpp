@@ -1,0 +1,246 @@
+// pessoa consume TOPIC... -g GROUP: prints the records of the partitions that the group gives to this member.
+//
+// An offset is committed only when the reader of stdout has taken its record (tools/cli/records/output_queue.hpp).
+#include "tools/cli/records/assignment_wait.hpp"
+#include "tools/cli/records/consume.hpp"
+#include "tools/cli/records/output_queue.hpp"
+#include "tools/common/program/interrupt.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <atomic>
+#include <cerrno>
+#include <cstring>
+#include <map>
+#include <set>
+#include <utility>
+
+namespace pessoa::cli {
+
+namespace {
+
+class member_run {
+public:
+  member_run(console& term, const consume_options& o, const opened_topics& opened, const interrupts& signals)
+      : term_(term), o_(o), signals_(signals), cluster_(opened.cluster), consumer_(opened.reader),
+        topics_(opened.topics), printer_(term, o), output_(term.output()),
+        wait_(opened.cluster, *o.group, o.topics) {}
+  member_run(const member_run&) = delete;
+  member_run& operator=(const member_run&) = delete;
+  ~member_run() { cluster_.close(); } // ends a request of wait_
+
+  client::result<void> join() {
+    if (o_.stop_at_end) {
+      auto all = partitions_of(topics_);
+      PESSOA_TRY(auto logs, consumer_.offsets_of(all));
+      for (size_t i = 0; i < all.size(); ++i)
+        ends_[all[i]] = logs[i].end;
+    }
+    consumer_.begin_at([this](const client::topic_partition& at) -> client::result<int64_t> {
+      auto bounds = consumer_.offsets(at);
+      if (!bounds) return bounds.error();
+      return offset_of(consumer_, o_.range.from, at, {bounds->start, bounds->end});
+    });
+    auto release = [this](const std::vector<client::topic_partition>& partitions) {
+      revoked_ = true;
+      return output_.release(partitions);
+    };
+    consumer_.set_backlog({[this] { return output_.unprocessed(); }, release});
+    return consumer_.subscribe(o_.topics);
+  }
+
+  // Prints until it is done, is told to stop, or stdout is closed.
+  client::result<void> print_all() {
+    constexpr std::chrono::milliseconds output_timeout{100}; // then the group is served
+    if (!o_.stop_at_end && !o_.count && term_.error_is_terminal())
+      term_.say("reading " + cli::join(o_.topics, ", ") + " as a member of " + *o_.group
+                + "; Ctrl-C leaves it");
+    while (!stopped_ && !output_.closed()) {
+      bool written = output_.write(output_timeout);
+      bool done = written && (enough() || (o_.stop_at_end && is_at_end()));
+      if (done && output_.wait_until_read(output_timeout)) break;
+      if (done || !written) on_unread_output();
+      auto step = written && !done ? poll() : consumer_.keep_alive();
+      if (!step && step.error().code != ec::unknown_topic && step.error().code != ec::unknown_topic_id)
+        return step;
+      // The group may revoke the partitions of a deleted topic before a fetch has failed.
+      if (std::exchange(revoked_, false) || !step) PESSOA_CHECK(check_topics());
+    }
+    return {};
+  }
+
+  // The records that the reader has not taken go back to the group.
+  client::result<void> leave() {
+    for (auto& [at, offset] : output_.release(consumer_.assignment()))
+      PESSOA_CHECK(consumer_.seek(at, offset));
+    return consumer_.drain();
+  }
+
+  // From the watch's thread.
+  void stop() {
+    stopped_ = true;
+    consumer_.stop();
+  }
+
+  [[nodiscard]] int output_error() const { return output_.error() == EPIPE ? 0 : output_.error(); }
+
+private:
+  [[nodiscard]] bool enough() const { return o_.count && output_.records() >= *o_.count; }
+
+  client::result<void> poll() {
+    PESSOA_TRY(auto batch, consumer_.poll(std::chrono::seconds{1}));
+    idle_seconds_ = batch.empty() ? idle_seconds_ + 1 : 0;
+    enqueue(batch);
+    if (idle_seconds_ > 1) report_troubles(); // in the first second connections are made
+    if (idle_seconds_ > 0 && consumer_.assignment().empty())
+      report_wait();
+    else
+      unneeded_ = false;
+    return {};
+  }
+
+  void enqueue(const client::records& batch) {
+    std::set<client::topic_partition> rewound;
+    client::topic_partition at;
+    std::string text;
+    for (auto& record : batch) {
+      at.topic = record.topic;
+      at.partition = record.partition;
+      bool beyond = is_beyond(at, record.offset);
+      if (!beyond && !enough()) {
+        text.clear();
+        printer_.append(text, record);
+        output_.push(record, text);
+      } else if (rewound.insert(at).second) {
+        // Both fail only for a partition that is not assigned.
+        (void)consumer_.seek(at, record.offset);
+        if (beyond) (void)consumer_.pause({at});
+      }
+    }
+  }
+
+  // With -e: records written after the start are left to the other members.
+  [[nodiscard]] bool is_beyond(const client::topic_partition& at, int64_t offset) const {
+    if (!o_.stop_at_end) return false;
+    auto end = ends_.find(at);
+    return end == ends_.end() || offset >= end->second;
+  }
+
+  [[nodiscard]] bool is_at_end() {
+    if (!consumer_.in_group()) return false;
+    auto mine = consumer_.assignment();
+    if (mine.empty()) return unneeded_;
+    for (auto& at : mine) {
+      auto end = ends_.find(at);
+      auto position = consumer_.position(at);
+      if (end != ends_.end() && (!position || *position < end->second)) return false;
+    }
+    return true;
+  }
+
+  // A member that follows its topics goes on when a deleted one is created again.
+  client::result<void> check_topics() {
+    for (auto& topic : topics_) {
+      auto now = await_topic(topic.name);
+      if (!now && now.error().code == ec::unknown_topic) return now.error();
+      if (!now || now->id == topic.id) continue; // the consumer reports problems of the connection
+      if (o_.stop_at_end)
+        return client::error{ec::unknown_topic_id, "topic " + topic.name + " was deleted and recreated"};
+      term_.warn("topic " + topic.name + " was deleted and recreated: the new one is read from its start");
+      topic = std::move(*now);
+    }
+    return {};
+  }
+
+  client::result<client::topic_info> await_topic(const std::string& name) {
+    constexpr std::chrono::seconds timeout{5};
+    auto deadline = std::chrono::steady_clock::now() + timeout;
+    while (true) {
+      auto found = cluster_.topic(name);
+      if (found || found.error().code != ec::unknown_topic) return found;
+      if (o_.stop_at_end || std::chrono::steady_clock::now() >= deadline
+          || !signals_.wait_for(std::chrono::milliseconds{100}))
+        return client::error{ec::unknown_topic, "topic " + name + " was deleted"};
+    }
+  }
+
+  void report_troubles() {
+    auto troubles = consumer_.troubles();
+    if (troubles.empty() || troubles.back() == last_trouble_) return;
+    last_trouble_ = troubles.back();
+    term_.warn("waiting: " + last_trouble_);
+  }
+
+  void report_wait() {
+    constexpr int quiet_seconds = 3; // an ordinary rebalance is over by then
+    auto reason = wait_.check(consumer_.member_id());
+    if (!reason) return;
+    unneeded_ = !reason->rebalancing;
+    if (reason->text.empty() || reason->text == last_wait_
+        || (reason->rebalancing && idle_seconds_ < quiet_seconds))
+      return;
+    last_wait_ = reason->text;
+    term_.say(last_wait_);
+  }
+
+  // Called after each timeout of the wait for the reader.
+  void on_unread_output() {
+    constexpr int quiet_timeouts = 50;
+    if ((!o_.stop_at_end && !o_.count) || ++unread_timeouts_ != quiet_timeouts) return;
+    // A caller that reads the output only after this process has exited would wait for ever.
+    if (output_.is_ignored_by_caller()) return output_.stop_tracking_reads();
+    term_.say("waiting for the reader of the pipe: records are committed when it has taken them");
+  }
+
+  console& term_;
+  const consume_options& o_;
+  const interrupts& signals_;
+  client::cluster cluster_;
+  client::consumer consumer_;
+  std::vector<client::topic_info> topics_;
+  consume_printer printer_;
+  output_queue output_;
+  assignment_wait wait_;
+  std::map<client::topic_partition, int64_t> ends_; // with -e
+  int idle_seconds_ = 0, unread_timeouts_ = 0;
+  bool unneeded_ = false; // the group has assigned all partitions to other members
+  bool revoked_ = false;  // since the topics were checked
+  std::atomic<bool> stopped_{false};
+  std::string last_trouble_, last_wait_;
+};
+
+} // namespace
+
+int consume_in_group(console& term, const consume_options& o) {
+  if (o.group->empty()) return term.usage("-g names no group", "pessoa consume");
+  if (!o.partitions.empty())
+    return term.usage("-p cannot be used with -g: the group assigns the partitions", "pessoa consume");
+  if (o.range.to)
+    return term.usage("-o A:B cannot be used with -g: give only the start offset, and stop with -n or -e",
+                      "pessoa consume");
+  auto to = resolve(o.connection, term);
+  if (!to) return term.fail(to.error());
+  auto settings = settings_for(*to);
+  for (auto& [key, value] : std::map<std::string, std::string>{
+           {"group.id", *o.group}, {"auto.offset.reset", "earliest"}, {"max.poll.records", "10000"}})
+    if (auto set = settings.set(key, value); !set) return fail(term, set.error());
+  if (o.uncommitted) settings.set("isolation.level", "read_uncommitted").value();
+  auto opened = open_topics(settings, o.topics);
+  if (!opened) return fail(term, opened.error());
+
+  interrupts signals;
+  member_run run{term, o, *opened, signals};
+  if (auto joined = run.join(); !joined) return fail(term, joined.error());
+  auto ended = [&] {
+    end_watch watch{signals, term.output(), [&run] { run.stop(); }};
+    return run.print_all();
+  }();
+  auto left = run.leave();
+  if (!ended && !signals.raised()) return fail(term, ended.error());
+  if (!left) return fail(term, left.error());
+  if (run.output_error() == 0) return exit_ok;
+  term.say(term.paint(colour::red, "error:")
+           + " cannot write to standard output: " + std::strerror(run.output_error()));
+  return exit_failed;
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,465 @@
+// pessoa produce TOPIC: records from stdin or files. Exit status 0 means that every record was acknowledged.
+#include "schema/limits.hpp"
+#include "tools/cli/records/atomic_write.hpp"
+#include "tools/cli/records/delivery_log.hpp"
+#include "tools/cli/records/input_source.hpp"
+#include "tools/cli/topic/topic.hpp"
+#include "tools/common/program/interrupt.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <fmt/format.h>
+
+#include <csignal>
+
+namespace pessoa::cli {
+
+namespace {
+
+using steady = std::chrono::steady_clock;
+
+struct produce_options {
+  connection_options connection;
+  std::string topic;
+  std::optional<input_format> format;
+  std::optional<std::string> key;
+  std::vector<std::pair<std::string, std::string>> headers;
+  input_options input;
+  int64_t skip = 0;
+  std::optional<int64_t> partition;
+  std::string acks = "all";
+  std::string codec = "none";
+  bool create = false;
+  atomic_options atomic;
+  std::optional<double> rate;
+  std::optional<record_printer> report;
+  std::optional<std::chrono::milliseconds> delivery_timeout;
+  std::vector<std::string> files;
+  bool as_json = false;
+};
+
+// One run: reads, sends, and knows how far it came.
+class produce_run {
+public:
+  produce_run(console& term, const produce_options& o, client::producer producer, size_t partitions)
+      : term_(term), o_(o), producer_(std::move(producer)), partitions_(partitions),
+        log_(term, o.topic, o.report) {}
+
+  // Sends everything. The error: of the input; failures of records are in log().
+  result<void> send_all(const interrupts& signals) {
+    for (auto& file : o_.files) {
+      if (signals.raised() || log_.stopped()) return {};
+      if (file == "-") {
+        PESSOA_CHECK(send_from(term_.input(), "standard input", signals));
+        continue;
+      }
+      PESSOA_TRY(auto opened, open_file::open(file));
+      PESSOA_CHECK(send_from(opened.descriptor(), file, signals));
+    }
+    read_to_the_end_ = !signals.raised() && !log_.stopped();
+    return {};
+  }
+  delivery_log& log() { return log_; }
+  client::producer& producer() { return producer_; }
+  [[nodiscard]] uint64_t records() const { return records_; }
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  [[nodiscard]] bool read_to_the_end() const { return read_to_the_end_; }
+  [[nodiscard]] int64_t skipped() const { return skipped_; }
+  // Every record that the producer accepted was acknowledged, so the written records are the first of the input.
+  [[nodiscard]] bool wrote_prefix() const {
+    return log_.acknowledged() + (last_record_refused_ ? 1 : 0) == records_;
+  }
+
+private:
+  result<void> send_from(int descriptor, const std::string& name, const interrupts& signals) {
+    auto source = make_source(descriptor, name, {signals.descriptor(), log_.stop_descriptor()});
+    record_input input{*o_.format, *source, o_.input};
+    while (!signals.raised() && !log_.stopped()) {
+      auto next = input.next();
+      if (!warned_of_bytes_ && input.keeps_unusual_bytes()) warn_of_kept_bytes(name, input);
+      for (auto& warning : input.take_warnings())
+        term_.warn(name + ": " + warning);
+      if (!next && next.error().code == ec::timed_out) return {};
+      if (!next) return error{next.error().code, name + ": " + next.error().message};
+      if (!*next) return {};
+      if (skipped_ < o_.skip) {
+        ++skipped_;
+        continue;
+      }
+      if (o_.rate && !await_turn(signals)) return {};
+      check_timestamp_unit(name, input, (*next)->record.time);
+      if (auto sent = send(**next); !sent) {
+        auto e = sent.error();
+        e.message = fmt::format("{}: {}: {}", name, input.position(), e.message);
+        log_.refused(e);
+        last_record_refused_ = true;
+      }
+    }
+    return {};
+  }
+
+  // Timestamps are stored as they are given, so one in another unit gets a warning: once.
+  void check_timestamp_unit(const std::string& name, const record_input& input, timestamp time) {
+    // As seconds, the first range is 1973 to 5138; as milliseconds, the second begins in 5138.
+    bool like_seconds = time.value() >= 100'000'000 && time.value() < 100'000'000'000;
+    bool too_fine = time.value() >= 100'000'000'000'000;
+    if (!(like_seconds || too_fine) || std::exchange(warned_of_timestamp_, true)) return;
+    term_.warn(fmt::format("{}: {}: timestamp {} looks like {}, but is stored as milliseconds since 1970{}",
+                           name, input.position(), time.value(),
+                           like_seconds ? "seconds" : "microseconds or nanoseconds",
+                           like_seconds ? " (" + format_time(time) + "); multiply it by 1000" : ""));
+  }
+
+  // A text format keeps every byte, so people hear of those that they may not have meant: once, of the first such input.
+  void warn_of_kept_bytes(const std::string& name, const record_input& input) {
+    using line_end = record_input::line_end;
+    auto mark = input.kept_mark();
+    auto lines = input.kept_line_end();
+    warned_of_bytes_ = true;
+    if (mark == "UTF-8")
+      term_.warn(name + " begins with a byte-order mark, which is now part of its first record");
+    else if (!mark.empty())
+      term_.warn(
+          fmt::format("{0} begins as {1} does (PowerShell's > writes that), and its bytes are kept as they "
+                      "are: 'iconv -f {1} -t UTF-8' makes it text",
+                      name, mark));
+    else if (lines.everywhere)
+      term_.warn(fmt::format("{0} has no {1}, and is one record; its lines end in {2}: -f '%v{2}' makes a "
+                             "record of each",
+                             name, show_literal(input.told_end()), show(lines.is)));
+    else if (lines.is == line_end::windows)
+      term_.warn(fmt::format("{} has lines that end in \\r\\n, and their records keep the {}: end the format "
+                             "with \\r\\n (-f '%v\\r\\n') to leave it out",
+                             name, input.told_end() == "\r" ? "\\n" : "\\r"));
+    else
+      term_.warn(
+          name
+          + " has records with \\n inside: if those are lines that end without \\r, \"sed 's/\\r$//'\" "
+            "makes all lines alike, for -f '%v\\n'");
+  }
+
+  // Keeps the rate. False when a signal came instead.
+  bool await_turn(const interrupts& signals) {
+    if (records_ == 0) first_ = steady::now();
+    auto due = first_
+               + std::chrono::duration_cast<steady::duration>(
+                   std::chrono::duration<double>(static_cast<double>(records_) / *o_.rate));
+    return signals.wait_for(due - steady::now());
+  }
+
+  client::result<void> send(const input_record& from) {
+    client::record_ref out;
+    auto text = [](const std::optional<byte_view>& v) {
+      return v ? std::optional{as_text(*v)} : std::nullopt;
+    };
+    out.key = text(from.record.key);
+    if (!out.key && o_.key) out.key = *o_.key;
+    out.value = text(from.record.value);
+    headers_.clear();
+    for (auto& h : from.record.headers)
+      headers_.push_back({h.key, text(h.value)});
+    for (auto& h : o_.headers)
+      headers_.push_back({h.first, h.second});
+    out.headers = headers_;
+    if (from.record.time != no_timestamp) out.timestamp_ms = from.record.time.value();
+    if (o_.partition)
+      out.partition = static_cast<int32_t>(*o_.partition);
+    else if (from.partition)
+      out.partition = place(*from.partition);
+    ++records_;
+    bytes_ += (out.key ? out.key->size() : 0) + (out.value ? out.value->size() : 0);
+    return producer_.send(o_.topic, out, log_.expect(out));
+  }
+
+  // A copied record stays in its partition where the topic has that one; a partition that %p names must be there.
+  std::optional<int32_t> place(int32_t wanted) {
+    if (!o_.format->is(input_format::syntax::json) || static_cast<size_t>(wanted) < partitions_)
+      return wanted;
+    if (!std::exchange(told_of_partitions_, true))
+      term_.warn(fmt::format("{} has {} partitions: records for other partitions are placed by their key",
+                             o_.topic, partitions_));
+    return std::nullopt;
+  }
+
+  console& term_;
+  const produce_options& o_;
+  client::producer producer_;
+  size_t partitions_;
+  delivery_log log_;
+  std::vector<client::header_ref> headers_; // of the record at hand
+  uint64_t records_ = 0;
+  int64_t skipped_ = 0;
+  uint64_t bytes_ = 0;
+  steady::time_point first_;
+  bool told_of_partitions_ = false;
+  bool warned_of_bytes_ = false;
+  bool warned_of_timestamp_ = false;
+  bool last_record_refused_ = false;
+  bool read_to_the_end_ = false;
+};
+
+struct summary {
+  uint64_t records = 0;
+  uint64_t acknowledged = 0;
+  uint64_t bytes = 0;
+  double seconds = 0;
+  bool wrote_prefix = false;
+};
+
+// Tells how it went and returns the exit status.
+int conclude(console& term, const produce_options& o, const summary& s, const std::optional<client::error>& e,
+             int status) {
+  if (o.as_json) {
+    json out{
+        {"records", s.records}, {"acknowledged", s.acknowledged}, {"bytes", s.bytes}, {"seconds", s.seconds}};
+    out["error"] = e ? json(client::to_string(*e)) : json{};
+    term.line(print(out));
+    term.flush();
+  }
+  if (e) {
+    (void)fail(term, *e);
+    if (s.records > 0)
+      term.say(fmt::format("  {} of {} records read were acknowledged", format_count(s.acknowledged),
+                           format_count(s.records)));
+    auto done = static_cast<uint64_t>(o.skip) + s.acknowledged;
+    if (s.wrote_prefix && s.acknowledged == 0)
+      term.say("  no record was written");
+    else if (s.wrote_prefix)
+      term.say(fmt::format("  the input is written up to its record {0}; the same command with --skip {0} "
+                           "continues from there",
+                           done));
+  } else if (term.error_is_terminal()) {
+    term.say(fmt::format("{} records, {} in {:.2f} s", format_count(s.acknowledged),
+                         format_bytes(static_cast<double>(s.bytes)), s.seconds));
+  }
+  return status;
+}
+
+client::result<client::topic_info> find_topic(console& term, const produce_options& o,
+                                              const client::cluster& cluster,
+                                              const client::producer& producer) {
+  if (!o.create) return producer.topic(o.topic); // which the node may create for a writer
+  auto topic = cluster.topic(o.topic);
+  if (topic || topic.error().code != ec::unknown_topic) return topic;
+  auto created = create_topic(term, cluster, {o.topic, {}, {}, {}});
+  // Another client has created it in the meantime.
+  if (!created && created.error().code == ec::topic_exists) return cluster.topic(o.topic);
+  return created;
+}
+
+// The rest of --delivery-timeout. It bounds all of the command, so every step gets what the ones before it
+// have not used.
+class time_left {
+public:
+  explicit time_left(const produce_options& o) : given_(o.delivery_timeout) {}
+  [[nodiscard]] bool limited() const { return given_.has_value(); }
+  [[nodiscard]] std::chrono::milliseconds now() const {
+    auto used = std::chrono::duration_cast<std::chrono::milliseconds>(steady::now() - begun_);
+    return std::max(given_.value_or(std::chrono::seconds{120}) - (given_ ? used : used.zero()),
+                    std::chrono::milliseconds{1});
+  }
+
+private:
+  std::optional<std::chrono::milliseconds> given_;
+  steady::time_point begun_ = steady::now();
+};
+
+client::settings settings_within(client::settings settings, const produce_options& o, const time_left& left) {
+  auto patience = std::to_string(left.now().count());
+  settings.set("delivery.timeout.ms", patience).value();
+  settings.set("max.block.ms", patience).value();
+  if (left.limited()) {
+    settings.set("default.api.timeout.ms", patience).value();
+    // With a timeout, the command also waits for a cluster that is not up yet.
+    settings.set("bootstrap.wait.ms", patience).value();
+  }
+  settings.set("acks", o.acks).value();
+  o.atomic.apply(settings);
+  settings.set("compression.type", o.codec).value();
+  // The topic says how large a record may be, and a record of that size needs a place to wait in.
+  settings.set("max.request.size", std::to_string(message_bytes_max)).value();
+  settings.set("buffer.memory", std::to_string(message_bytes_max + (32u << 20))).value();
+  return settings;
+}
+
+client::result<client::cluster> connect_within(const target& to, const produce_options& o,
+                                               const time_left& left) {
+  auto begun = left.now();
+  auto cluster = client::cluster::connect(settings_within(settings_for(to), o, left));
+  // One that was long in coming would answer everything else too late.
+  if (cluster && left.limited() && left.now() < begun - begun / 10)
+    cluster = client::cluster::connect(settings_within(settings_for(to), o, left));
+  return cluster;
+}
+
+int produce(console& term, produce_options& o) {
+  if (o.files.empty()) o.files.emplace_back("-");
+  auto format = input_format::choose(o.format, o.input);
+  if (!format) return term.usage(format.error().message, "pessoa produce");
+  o.format = *format;
+  if (o.key && (o.format->is(input_format::syntax::json) || o.format->reads('k') || o.input.key_field))
+    return term.usage("-k gives every record one key, but the format reads keys from the input",
+                      "pessoa produce");
+  if (o.partition && o.format->reads('p'))
+    return term.usage("-p names one partition, but the format reads partitions from the input",
+                      "pessoa produce");
+  if (auto usable = o.atomic.complete(o.acks); !usable)
+    return term.usage(usable.error().message, "pessoa produce");
+  auto begun = steady::now();
+  time_left left{o};
+  summary s;
+  auto ended = [&](const client::error& e, int status) {
+    s.seconds = std::chrono::duration<double>(steady::now() - begun).count();
+    return conclude(term, o, s, e, status);
+  };
+
+  auto to = resolve(o.connection, term);
+  if (!to) return ended(to.error(), status_of(to.error().code));
+  auto cluster = connect_within(*to, o, left);
+  if (!cluster)
+    return ended(cluster.error(), o.delivery_timeout && cluster.error().code == ec::disconnected
+                                      ? static_cast<int>(exit_unhealthy)
+                                      : status_of(cluster.error().code));
+  announce(term, *cluster);
+  auto create = [&] {
+    return client::producer::create(*cluster, settings_within(cluster->settings(), o, left));
+  };
+  auto producer = create();
+  if (!producer) return ended(producer.error(), status_of(producer.error().code));
+  auto topic = find_topic(term, o, *cluster, *producer);
+  if (!topic) return ended(topic.error(), status_of(topic.error().code));
+  if (left.limited()) producer = create(); // its records have what is left now
+  if (!producer) return ended(producer.error(), status_of(producer.error().code));
+  if (term.input_is_terminal() && o.files.front() == "-" && term.error_is_terminal())
+    term.say("reading records from the terminal, one per line; Ctrl-D ends");
+
+  if (auto open = o.atomic.enabled ? producer->begin_transaction() : client::result<void>{}; !open)
+    return ended(open.error(), status_of(open.error().code));
+
+  interrupts signals;
+  produce_run run{term, o, *producer, topic->partitions.size()};
+  auto read = run.send_all(signals);
+  // Every record accepted is answered by its delivery timeout; the flush waits a little longer than that.
+  auto flushed =
+      producer->flush(o.delivery_timeout.value_or(std::chrono::seconds{120}) + std::chrono::seconds{5});
+  const bool complete = read && flushed && run.read_to_the_end() && !run.log().first_error();
+  const auto committed = o.atomic.enabled ? end_atomic_write(*producer, complete) : client::result<void>{};
+  producer->close(std::chrono::milliseconds{0});
+  s.seconds = std::chrono::duration<double>(steady::now() - begun).count();
+  run.log().finish();
+  s.records = run.records();
+  s.acknowledged = run.log().acknowledged();
+  s.bytes = run.bytes();
+  s.wrote_prefix = run.wrote_prefix();
+  if (!committed) {
+    s.acknowledged = 0;
+    s.wrote_prefix = !committed.error().in_doubt();
+  }
+
+  if (auto failed = run.log().first_error()) return conclude(term, o, s, failed, status_of(failed->code));
+  if (!flushed) return conclude(term, o, s, flushed.error(), status_of(flushed.error().code));
+  // An input that cannot be read, or is not what the format says, is a failure but no usage error.
+  if (!read) {
+    client::error why{read.error()};
+    if (why.code == ec::invalid_argument) why.hint = "correct the input there, or give its format with -f";
+    return conclude(term, o, s, why, exit_failed);
+  }
+  if (!committed)
+    return conclude(term, o, s, committed.error(),
+                    committed.error().in_doubt() ? exit_unhealthy : exit_failed);
+  if (signals.signal() == SIGTERM && !run.read_to_the_end())
+    return conclude(term, o, s,
+                    client::error{ec::shutting_down, "ended by SIGTERM before the input was read"},
+                    exit_failed);
+  if (run.read_to_the_end() && run.skipped() < o.skip)
+    term.warn(
+        fmt::format("--skip {} leaves nothing to write: the input has {} records", o.skip, run.skipped()));
+  return conclude(term, o, s, {}, exit_ok);
+}
+
+template <class... Words>
+auto one_of(Words... words) {
+  return [=](const std::string& text) -> result<std::string> {
+    if (((text == words) || ...)) return text;
+    std::string list;
+    ((list += (list.empty() ? "" : ", ") + std::string{words}), ...);
+    return error{ec::invalid_argument, "'" + text + "' is not one of " + list};
+  };
+}
+
+} // namespace
+
+void add_produce(command parent, invocation& inv) {
+  auto app = parent.add_subcommand("produce", "Write records from stdin or files to a topic");
+  app.footer(
+      "Formats read records back from text: %k key, %v value, %h headers (k=v,k=v), %p partition, %d "
+      "timestamp in\n"
+      "milliseconds; \\n \\t \\r \\0 \\\\ and %% stand for themselves, everything else is a "
+      "separator. A record ends at the\n"
+      "last separator.\n"
+      "json reads objects with key, value, headers and timestamp, as 'pessoa consume -f json' prints them.\n"
+      "jsonl stores each JSON object as a value. Both also read an array of objects.\n"
+      "csv stores each row of a table as a JSON object of strings, named by the header row. The delimiter "
+      "and\n"
+      "the header's line are detected.\n"
+      "Examples: pessoa produce orders -f '%k\\t%v\\n' < orders.tsv\n"
+      "          pessoa produce orders --key-field customer orders.jsonl\n"
+      "          pessoa produce orders -f csv --key-field customer orders.csv");
+  auto o = std::make_shared<produce_options>();
+  add_topic_name(app, o->topic);
+  app.add_words("FILE", o->files, "Files to read, - for stdin (stdin)");
+  app.add_parsed(
+      "-f,--format", o->format, [](const std::string& t) { return input_format::parse(t); },
+      "How records are written in the input, or json, jsonl or csv ('%v\\n')");
+  app.add_text("--key-field", o->input.key_field,
+               "The JSON field or CSV column that is the key; the whole object or row is the value");
+  app.add_parsed("--delimiter", o->input.delimiter, parse_delimiter,
+                 "The character between the cells of CSV, or tab (detected)");
+  app.add_parsed(
+      "--header-line", o->input.header_line,
+      [](const std::string& t) { return parse_integer(t, 1, INT64_MAX, "a line number"); },
+      "The line of the CSV header; lines above it are skipped (detected)");
+  app.add_parsed(
+      "--skip", o->skip,
+      [](const std::string& t) { return parse_integer(t, 0, INT64_MAX, "a number of records"); },
+      "Leave out this many records at the start, to continue after an error");
+  app.add_text("-k,--key", o->key, "The key of every record");
+  app.add_each_taken(
+      "-H,--header",
+      [o](const std::string& text) -> result<void> {
+        PESSOA_TRY(auto pair, parse_pair(text, "a header"));
+        o->headers.push_back(std::move(pair));
+        return {};
+      },
+      "KEY=VALUE for every record; may be repeated");
+  app.add_text("-Z,--null", o->input.null_text,
+               "Keys, values and CSV cells that are exactly this text are null");
+  app.add_parsed(
+      "-p,--partition", o->partition,
+      [](const std::string& t) { return parse_integer(t, 0, INT32_MAX, "a partition"); },
+      "Write to this partition only");
+  app.add_parsed("--acks", o->acks, one_of("all", "1", "0"),
+                 "all: synced on all in-sync replicas; 1: on the leader; 0: no acknowledgement");
+  app.add_parsed("-z,--compression", o->codec, one_of("none", "gzip", "snappy", "lz4", "zstd"),
+                 "none, gzip, snappy, lz4 or zstd (none)");
+  add_atomic_options(app, o->atomic);
+  app.add_flag("--create", o->create, "Create the topic if it does not exist");
+  app.add_parsed("--rate", o->rate, parse_rate, "At most this many records per second");
+  app.add_parsed(
+      "--report", o->report, [](const std::string& t) { return record_printer::parse(t); },
+      "Print a line per record when its acknowledgement arrives, such as '%t %p %o %k %v'");
+  app.add_parsed(
+      "--delivery-timeout", o->delivery_timeout,
+      [](const std::string& t) -> result<std::chrono::milliseconds> {
+        PESSOA_TRY(auto time, parse_duration(t));
+        if (time.count() < 1 || time > std::chrono::hours{7 * 24})
+          return error{ec::invalid_argument, "the delivery timeout must be between 1ms and 7d"};
+        return time;
+      },
+      "Exit with 3 unless all records are acknowledged within this time (120s for each record)");
+  add_output(app, o->as_json);
+  add_connection(app, o->connection);
+  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return produce(term, *o); }; });
+}
+
+} // namespace pessoa::cli

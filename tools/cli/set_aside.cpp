@@ -1,0 +1,73 @@
+// pessoa set-aside --data DIR [FILE]
+#include "node/set_aside_reader.hpp"
+#include "schema/base/joined.hpp"
+#include "tools/common/formats/record_json.hpp"
+#include "tools/common/program/command.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/table.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+struct set_aside_options {
+  std::string data;
+  std::optional<std::string> file;
+  bool as_json = false;
+};
+
+int list(console& term, const set_aside_options& o) {
+  auto entries = node::list_set_aside(o.data);
+  if (!entries) return term.fail(entries.error());
+  json all = json::array();
+  table text{{"file", "topic", ">partition", ">first", ">end", ">records", ">bytes", ">damaged"}};
+  for (auto& e : *entries) {
+    all.push_back({{"file", e.file},
+                   {"topic", e.topic},
+                   {"partition", e.partition.value()},
+                   {"firstOffset", e.first_offset.value()},
+                   {"endOffset", e.end_offset.value()},
+                   {"records", e.records},
+                   {"bytes", e.bytes},
+                   {"damagedBytes", e.damaged_bytes}});
+    text.row({e.file, e.topic, joined(e.partition), joined(e.first_offset), joined(e.end_offset),
+              joined(e.records), joined(e.bytes), joined(e.damaged_bytes)});
+  }
+  if (o.as_json)
+    term.line(print(all));
+  else if (entries->empty())
+    term.say("nothing is set aside in " + o.data);
+  else
+    term.write(text.text());
+  return exit_ok;
+}
+
+int print_records(console& term, const set_aside_options& o) {
+  std::string line;
+  auto read = node::read_set_aside(
+      o.data, *o.file, [&](const node::set_aside_summary& of, offset at, const record_view& record) {
+        line.clear();
+        append_json_record(line, {of.topic, of.partition, at, &record});
+        term.write(line);
+      });
+  term.flush();
+  if (!read) return term.fail(read.error());
+  if (read->damaged_bytes > 0)
+    term.say(joined(read->damaged_bytes, " bytes are damaged, and their records are left out"));
+  return exit_ok;
+}
+
+} // namespace
+
+void add_set_aside(command root, invocation& inv) {
+  auto app = root.add_subcommand("set-aside", "List or print records that a node has taken out of its logs");
+  auto o = std::make_shared<set_aside_options>();
+  app.add_text("--data", o->data, "The data directory of a node, running or not").required();
+  app.add_text("file", o->file, "Print its records as JSON lines, as 'pessoa produce -f json' reads them");
+  add_output(app, o->as_json);
+  app.callback([&inv, o] {
+    inv.run = [&term = inv.term, o] { return o->file ? print_records(term, *o) : list(term, *o); };
+  });
+}
+
+} // namespace pessoa::cli

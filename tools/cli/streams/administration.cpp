@@ -1,0 +1,82 @@
+// pessoa streams describe APP | reset APP --yes
+#include "pessoa/streams/run.hpp"
+#include "tools/cli/streams/commands.hpp"
+#include "tools/common/program/connection.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/program/values.hpp"
+#include "tools/common/reports/application_json.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+struct application_options {
+  connection_options connection;
+  std::string application;
+  bool yes = false;
+  bool as_json = false;
+};
+
+std::string application_as_text(const std::string& id, const streams::application_description& found) {
+  auto out = id + ": " + std::to_string(found.workers) + (found.workers == 1 ? " worker, " : " workers, ")
+             + found.state + "\n";
+  for (size_t i = 0; i < found.stages.size(); ++i) {
+    const auto& stage = found.stages[i];
+    table tasks{{">task", ">lag", "owner", "host"}};
+    for (const auto& task : stage.tasks)
+      tasks.row({std::to_string(task.partition), task.lag ? std::to_string(*task.lag) : "?",
+                 task.owner.empty() ? "-" : task.owner, task.owner.empty() ? "-" : task.host});
+    out += "\nstage " + std::to_string(i + 1) + ": " + join(stage.inputs, ", ") + " -> "
+           + (stage.outputs.empty() ? "nothing" : join(stage.outputs, ", ")) + "\n" + tasks.text();
+  }
+  table names{{"name", "definition"}};
+  for (const auto& [name, definition] : found.names)
+    names.row({name, definition});
+  return found.names.empty() ? out : out + "\n" + names.text();
+}
+
+int describe_application(console& term, const application_options& o) {
+  const auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  const auto found = streams::describe(*cluster, o.application);
+  if (!found) return fail(term, found.error());
+  term.write(o.as_json ? print(application_as_json(o.application, *found)) + "\n"
+                       : application_as_text(o.application, *found));
+  return exit_ok;
+}
+
+int reset_application(console& term, const application_options& o) {
+  if (!o.yes)
+    return term.usage("this deletes the application's state and offsets, and its next run writes all results "
+                      "again: confirm with --yes",
+                      "pessoa streams reset");
+  const auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  announce(term, *cluster);
+  const auto deleted = streams::reset(*cluster, o.application);
+  if (!deleted) return fail_at_runtime(term, deleted.error());
+  term.say("deleted the offsets of " + o.application + ", and " + join(*deleted, ", "));
+  return exit_ok;
+}
+
+} // namespace
+
+void add_streams_administration(command root, invocation& inv) {
+  auto o = std::make_shared<application_options>();
+  auto add = [&](const char* name, const char* about, int (*action)(console&, const application_options&)) {
+    auto sub = root.add_subcommand(name, about);
+    sub.add_text("APP", o->application, "The application id").required();
+    add_connection(sub, o->connection);
+    sub.callback([&inv, o, action] { inv.run = [&term = inv.term, o, action] { return action(term, *o); }; });
+    return sub;
+  };
+  add_output(
+      add("describe", "The stages of an application, with each task's owner and lag", describe_application),
+      o->as_json);
+  add("reset", "Delete the state and offsets of an application without workers; its output stays",
+      reset_application)
+      .add_flag("--yes", o->yes, "Do not ask");
+}
+
+} // namespace pessoa::cli

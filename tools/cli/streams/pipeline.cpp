@@ -1,0 +1,234 @@
+#include "tools/cli/streams/pipeline.hpp"
+
+#include "schema/topic_config.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/values.hpp"
+#include "tools/common/worker/record_query.hpp"
+
+#include <cmath>
+#include <set>
+
+namespace pessoa::cli {
+
+namespace {
+
+// A record after its expressions.
+struct evaluated {
+  bool kept = true;
+  int64_t time = 0;
+  std::optional<std::string> key;
+  std::optional<std::string> payload; // the value to write, or the encoded numbers to aggregate
+};
+
+} // namespace
+} // namespace pessoa::cli
+
+template <>
+struct pessoa::streams::codec<pessoa::cli::numbers> {
+  static std::string encode(const cli::numbers& value) { return value.encode(); }
+  static cli::numbers decode(std::string_view bytes) { return cli::numbers::decode(bytes); }
+};
+
+// A repartition topic has the payload alone.
+template <>
+struct pessoa::streams::codec<pessoa::cli::evaluated> {
+  static std::string encode(const cli::evaluated& record) {
+    return record.payload ? "=" + *record.payload : "";
+  }
+  static cli::evaluated decode(std::string_view bytes) {
+    return {.payload = bytes.empty() ? std::nullopt : std::optional<std::string>{bytes.substr(1)}};
+  }
+};
+
+namespace pessoa::cli {
+
+namespace {
+
+constexpr const char *repartition_name = "by-key", *totals_name = "totals";
+
+number number_of(const sql_value& value, const std::string& flag) {
+  if (const auto* text = std::get_if<sql_text>(&value))
+    throw std::runtime_error{flag + " gives the text " + pessoa::quoted(text->bytes)
+                             + " instead of a number"};
+  if (const auto* whole = std::get_if<int64_t>(&value)) return *whole;
+  const auto* real = std::get_if<double>(&value);
+  if (real != nullptr && !std::isfinite(*real)) throw std::runtime_error{flag + " gives an infinite number"};
+  return real != nullptr ? number{*real} : number{};
+}
+
+std::string json_of(const sql_value& value, const std::string& flag) {
+  const auto* text = std::get_if<sql_text>(&value);
+  if (text == nullptr) return number_as_json(number_of(value, flag));
+  try {
+    return text->is_json ? std::string{text->bytes} : json(text->bytes).dump();
+  } catch (const json::exception&) {
+    throw std::runtime_error{flag + " gives text that is not UTF-8"};
+  }
+}
+
+int64_t time_of(const sql_value& value) {
+  if (const auto* whole = std::get_if<int64_t>(&value)) return *whole;
+  if (const auto* real = std::get_if<double>(&value); real != nullptr && std::abs(*real) < 1e18)
+    return std::llround(*real);
+  const auto* text = std::get_if<sql_text>(&value);
+  if (const auto parsed = text != nullptr ? parse_rfc3339(text->bytes) : std::nullopt) return parsed->value();
+  throw std::runtime_error{"--time gives " + (text != nullptr ? pessoa::quoted(text->bytes) : "no time")
+                           + " instead of milliseconds since 1970 or an RFC 3339 time"};
+}
+
+class evaluator {
+public:
+  static client::result<evaluator> make(const pipeline_options& options) {
+    evaluator out{options};
+    if (options.time) out.columns_.push_back({"--time", *options.time});
+    if (options.time && options.where) {
+      PESSOA_TRY(out.time_alone_, record_query::prepare(out.columns_, std::nullopt));
+    }
+    if (options.key) out.columns_.push_back({"--key", *options.key});
+    if (options.value) out.columns_.push_back({"--value", *options.value});
+    for (const auto& [name, text] : options.select) {
+      out.columns_.push_back({"--select " + name, text});
+      out.member_prefixes_.push_back((out.member_prefixes_.empty() ? "{" : ",") + print(name) + ":");
+    }
+    for (const auto& column : options.aggregates)
+      out.columns_.push_back({"the aggregate " + column.name,
+                              column.of == aggregate_column::function::count ? "NULL" : column.expression});
+    const auto condition =
+        options.where ? std::optional{expression{"--where", *options.where}} : std::nullopt;
+    PESSOA_TRY(out.query_, record_query::prepare(out.columns_, condition));
+    return out;
+  }
+
+  evaluated operator()(const client::received& record) const {
+    if (!record.value && !options_.aggregates.empty())
+      return {}; // counted as a null, by key_by() or the aggregate
+    if (!query_->evaluate(record)) return {.kept = false, .time = time_of_dropped(record)};
+    size_t next = 0;
+    evaluated out{.time = options_.time ? time_of(query_->column(next++)) : record.timestamp_ms};
+    if (options_.key) out.key = bytes_of(query_->column(next++), "--key");
+    out.payload = payload_of(record, next);
+    return out;
+  }
+
+private:
+  explicit evaluator(pipeline_options options) : options_(std::move(options)) {}
+
+  [[nodiscard]] std::optional<std::string> payload_of(const client::received& record, size_t first) const {
+    if (options_.value) return bytes_of(query_->column(first), "--value");
+    if (first == columns_.size())
+      return record.value ? std::optional<std::string>{*record.value} : std::nullopt;
+    numbers to_aggregate;
+    std::string object;
+    for (auto i = first; i < columns_.size(); ++i)
+      if (options_.select.empty())
+        to_aggregate.values.push_back(number_of(query_->column(i), columns_[i].flag));
+      else
+        object += member_prefixes_[i - first] + json_of(query_->column(i), columns_[i].flag);
+    return options_.select.empty() ? to_aggregate.encode() : object + "}";
+  }
+
+  // A record that --where drops moves event time if it has one, and need not have one.
+  [[nodiscard]] int64_t time_of_dropped(const client::received& record) const {
+    if (!time_alone_) return std::max<int64_t>(0, record.timestamp_ms);
+    try {
+      return time_alone_->evaluate(record) ? std::max<int64_t>(0, time_of(time_alone_->column(0))) : 0;
+    } catch (const std::runtime_error&) {
+      return 0;
+    }
+  }
+
+  pipeline_options options_;
+  std::vector<expression> columns_;
+  std::vector<std::string> member_prefixes_;
+  std::shared_ptr<record_query> query_, time_alone_;
+};
+
+std::string describe_aggregates(const pipeline_options& options) {
+  constexpr const char* functions[] = {"count", "sum", "min", "max", "mean"};
+  std::vector<std::string> parts;
+  for (const auto& column : options.aggregates)
+    parts.push_back(column.name + "=" + functions[static_cast<size_t>(column.of)] + "(" + column.expression
+                    + ")");
+  return join(parts, ", ");
+}
+
+template <class K>
+void write_results(const streams::stream<K, evaluated>& input, const pipeline_options& options,
+                   const std::string& to) {
+  const auto records = input.map(&evaluated::payload);
+  if (options.aggregates.empty()) return records.write(to);
+  const totals columns{options.aggregates};
+  auto add = [columns](numbers& state, const std::string& payload) {
+    columns.add(state, numbers::decode(payload));
+  };
+  auto window_as_json = [columns](const streams::windowed<numbers>& result) {
+    return "{\"start\":" + std::to_string(result.start) + ",\"end\":" + std::to_string(result.end) + ","
+           + columns.members(result.value) + "}";
+  };
+  if (options.session) {
+    auto merge = [columns](numbers& state, const numbers& later) { columns.merge(state, later); };
+    const auto sessions = records.window(streams::session{*options.session, *options.grace});
+    sessions.aggregate(totals_name, columns.initial(), add, merge).final().map(window_as_json).write(to);
+  } else if (options.window) {
+    const auto windows = records
+                             .window(streams::hopping{
+                                 *options.window, options.advance.value_or(*options.window), *options.grace})
+                             .aggregate(totals_name, columns.initial(), add);
+    (options.emit == "updates" ? windows.updates() : windows.final()).map(window_as_json).write(to);
+  } else {
+    auto as_json = [columns](const numbers& state) { return "{" + columns.members(state) + "}"; };
+    records.aggregate(totals_name, columns.initial(), add).updates().map(as_json).write(to);
+  }
+}
+
+} // namespace
+
+std::optional<std::string> find_contradiction(const pipeline_options& o) {
+  const bool windowed = o.window || o.session;
+  if (o.value && !o.select.empty()) return "--value and --select both make the value: choose one";
+  if (!o.aggregates.empty() && (o.value || !o.select.empty()))
+    return "with an aggregate, the results are the value: leave out --value and --select";
+  if (o.window && o.session) return "choose --window or --session";
+  if (windowed && o.aggregates.empty())
+    return "a window needs an aggregate: --count, --sum, --min, --max or --mean";
+  if (windowed && !o.grace)
+    return "a window needs --grace: how long it waits for records that are out of order, such as 10s or 0s";
+  if (!windowed && o.grace) return "--grace needs --window or --session";
+  if (o.advance && !o.window) return "--advance needs --window";
+  if (o.emit && o.emit != "final" && o.emit != "updates") return "--emit is final or updates";
+  if (o.emit == "final" && !windowed)
+    return "--emit final needs --window or --session: without one, no result is final";
+  if (o.emit == "updates" && (o.session || o.aggregates.empty()))
+    return "--emit updates needs an aggregate, and no --session";
+  std::set<std::string> names;
+  if (windowed) names = {"start", "end"};
+  for (const auto& column : o.aggregates)
+    if (!names.insert(column.name).second)
+      return "the results have two members named " + pessoa::quoted(column.name);
+  for (const auto& [name, text] : o.select)
+    if (!names.insert(name).second) return "the results have two members named " + pessoa::quoted(name);
+  return std::nullopt;
+}
+
+client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to) {
+  PESSOA_TRY(const auto evaluate, evaluator::make(options));
+  streams::topology app{options.application};
+  auto read = [&](const std::string& topic) {
+    return app.read<std::optional<std::string>, evaluated>(topic,
+                                                           {.time = &evaluated::time, .decode = evaluate});
+  };
+  auto input = read(options.from.front());
+  for (size_t i = 1; i < options.from.size(); ++i)
+    input = input.merge(read(options.from[i]));
+  const auto kept = input.filter(&evaluated::kept);
+  if (!options.aggregates.empty()) app.tag(totals_name, describe_aggregates(options));
+  if (!options.key) {
+    write_results(kept, options, to);
+    return app;
+  }
+  app.tag(repartition_name, "key " + *options.key);
+  write_results(kept.key_by(repartition_name, &evaluated::key), options, to);
+  return app;
+}
+
+} // namespace pessoa::cli

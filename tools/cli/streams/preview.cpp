@@ -1,0 +1,110 @@
+#include "tools/cli/streams/preview.hpp"
+
+#include "pessoa/streams/test_driver.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <algorithm>
+
+namespace pessoa::cli {
+
+namespace {
+
+using namespace std::chrono;
+
+class previewer {
+public:
+  previewer(client::consumer reader, const preview_options& options, console& term)
+      : reader_(std::move(reader)), options_(options), term_(term) {}
+
+  // Returns the greatest number of partitions.
+  client::result<int32_t> assign(const client::cluster& cluster) {
+    std::vector<client::topic_partition> partitions;
+    int32_t most = 1;
+    for (const auto& name : options_.from) {
+      PESSOA_TRY(const auto topic, cluster.topic(name));
+      most = std::max(most, static_cast<int32_t>(topic.partitions.size()));
+      for (const auto& each : topic.partitions)
+        partitions.push_back({name, each.index});
+    }
+    PESSOA_CHECK(reader_.assign(partitions));
+    PESSOA_TRY(const auto ranges, reader_.offsets_of(partitions));
+    for (size_t i = 0; i < partitions.size(); ++i) {
+      PESSOA_CHECK(reader_.seek(partitions[i], ranges[i].start));
+      ends_[partitions[i]] = ranges[i].end;
+    }
+    return most;
+  }
+
+  client::result<void> run(streams::test_driver& driver, const interrupts& signals) {
+    for (auto advanced_to = steady_clock::now(); !signals.raised() && !term_.reader_gone();) {
+      PESSOA_TRY(const auto records, reader_.poll(milliseconds{100}));
+      for (const auto& record : records)
+        if (const std::string topic{record.topic};
+            !options_.ends || record.offset < ends_.at({topic, record.partition}))
+          driver.enqueue(topic, record.to_record(), record.offset);
+      // With a fixed end, results do not depend on how long the reading takes.
+      const auto passed =
+          options_.ends ? milliseconds{0} : duration_cast<milliseconds>(steady_clock::now() - advanced_to);
+      advanced_to += passed;
+      driver.advance(passed);
+      const bool done = options_.ends && at_end();
+      if (done) driver.finish();
+      print(driver);
+      if (done) break;
+    }
+    return {};
+  }
+
+  void print(streams::test_driver& driver) {
+    for (const auto& record : driver.records(options_.to))
+      term_.line((options_.prints_keys ? record.key.value_or("") + "\t" : "") + record.value.value_or(""));
+    term_.flush();
+  }
+
+private:
+  bool at_end() {
+    return std::ranges::all_of(ends_, [this](const auto& end) {
+      const auto position = reader_.position(end.first);
+      return position && *position >= end.second;
+    });
+  }
+
+  client::consumer reader_;
+  const preview_options& options_;
+  console& term_;
+  std::map<client::topic_partition, int64_t> ends_;
+};
+
+void report_skipped(const streams::metrics& counted, console& term) {
+  const std::pair<uint64_t, const char*> kinds[] = {
+      {counted.late_records, "late records: "},
+      {counted.null_records, "records skipped for a null key or value: "},
+      {counted.bad_records, "bad records skipped: "}};
+  for (const auto& [count, subject] : kinds)
+    if (count > 0) term.warn(subject + format_count(count));
+}
+
+} // namespace
+
+client::result<void> preview(const streams::topology& app, const client::cluster& cluster,
+                             const preview_options& options, console& term, const interrupts& signals) {
+  PESSOA_TRY(auto reader, client::consumer::create(cluster));
+  previewer input{std::move(reader), options, term};
+  PESSOA_TRY(const auto partitions, input.assign(cluster));
+  auto settings = options.settings;
+  if (settings.on_bad_record == streams::bad_record_policy::dead_letter)
+    settings.on_bad_record = streams::bad_record_policy::skip;
+  const auto wall = duration_cast<milliseconds>(system_clock::now().time_since_epoch());
+  std::optional<streams::test_driver> driver;
+  try {
+    driver.emplace(app, streams::driver_options{partitions, settings, wall.count()});
+    auto ended = input.run(*driver, signals);
+    report_skipped(driver->metrics(), term);
+    return ended;
+  } catch (const streams::stopped& e) {
+    if (driver) input.print(*driver);
+    return e.error;
+  }
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,25 @@
+// Runs a topology in memory over the real input, and prints its results. Nothing is written or committed.
+#pragma once
+
+#include "pessoa/client.hpp"
+#include "pessoa/streams/settings.hpp"
+#include "tools/common/program/interrupt.hpp"
+
+namespace pessoa::streams {
+class topology;
+}
+
+namespace pessoa::cli {
+
+struct preview_options {
+  std::vector<std::string> from;
+  std::string to; // the topic whose records are printed
+  streams::settings settings;
+  bool prints_keys = false;
+  bool ends = false; // at the present end of the input, after closing all windows
+};
+
+client::result<void> preview(const streams::topology& app, const client::cluster& cluster,
+                             const preview_options& options, console& term, const interrupts& signals);
+
+} // namespace pessoa::cli

@@ -1,0 +1,79 @@
+// pessoa topic: its commands, and the code that they share.
+#include "tools/cli/topic/topic.hpp"
+
+#include "schema/topic_config.hpp"
+#include "tools/common/formats/setting_units.hpp"
+
+namespace pessoa::cli {
+
+void add_topic_name(command app, std::string& target) {
+  app.add_parsed(
+         "TOPIC,--topic", target,
+         [](const std::string& text) -> result<std::string> {
+           PESSOA_CHECK(check_topic_name(text));
+           return text;
+         },
+         "The topic")
+      .required();
+}
+
+void add_topic_config(command app, std::map<std::string, std::string>& target, bool empty_resets) {
+  std::string about = "KEY=VALUE of the topic's settings; may be repeated";
+  if (empty_resets) about += "; an empty value restores the default";
+  app.add_each_taken(
+      "-c,--topic-config,--config",
+      [&target, empty_resets](const std::string& entry) -> result<void> {
+        auto equals = entry.find('=');
+        if (equals == std::string::npos || equals == 0)
+          return error{ec::invalid_argument, pessoa::quoted(entry) + " is not KEY=VALUE"};
+        auto key = entry.substr(0, equals);
+        PESSOA_TRY(auto value, setting_without_unit(key, entry.substr(equals + 1)));
+        // Checked here with the table that the node uses, so that a slip costs no round trip.
+        topic_config scratch;
+        bool reset = empty_resets && value.empty();
+        auto current = scratch.entries();
+        PESSOA_CHECK(scratch.set(key, reset && current.count(key) != 0 ? current[key] : value));
+        target[key] = value;
+        return {};
+      },
+      about);
+}
+
+std::string settings_footer() {
+  std::string out = "Settings:\n";
+  for (auto& key : topic_config_keys()) {
+    std::string name{key.name};
+    name.resize(std::max<size_t>(name.size() + 1, 34), ' ');
+    out += "  " + name + std::string{key.about} + " (" + std::string{key.type} + ")\n";
+  }
+  return out
+         + "Values in ms take the units ms, s, m, h and d; those in bytes take kB, MB, GB, TB, KiB, MiB, GiB "
+           "and TiB.\n"
+           "Example: -c retention.ms=7d -c segment.bytes=256MiB -c retention.bytes=unlimited";
+}
+
+void tell_of_late_syncs(console& term, const client::topic_info& topic) {
+  topic_config settings;
+  for (auto& [key, value] : topic.config)
+    (void)settings.set(key, value); // of a newer node: not ours to judge
+  if (!settings.syncs_later()) return;
+  term.say("acknowledged means in the memory of each in-sync replica, and on disk "
+           + std::to_string(settings.flush_ms)
+           + " ms later: a power failure may lose such records (flush.messages, flush.ms)");
+}
+
+void add_topic(command root, invocation& inv) {
+  auto app = root.add_subcommand("topic", "Create, list, describe, alter, move and delete topics");
+  app.require_subcommand();
+  add_topic_create(app, inv);
+  add_topic_list(app, inv);
+  add_topic_describe(app, inv);
+  add_topic_alter(app, inv);
+  add_topic_move(app, inv);
+  add_topic_elect(app, inv);
+  add_topic_delete(app, inv);
+  add_produce(app, inv);
+  add_consume(app, inv);
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,76 @@
+// pessoa topic describe NAME
+#include "schema/topic_config.hpp"
+#include "tools/cli/topic/topic.hpp"
+#include "tools/common/formats/setting_units.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/program/values.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+struct describe_options {
+  connection_options connection;
+  std::string name;
+  bool as_json = false;
+};
+
+void print_table(console& term, const client::topic_description& found) {
+  term.line("name      " + found.topic.name);
+  term.line("id        " + found.topic.id);
+  term.line("replicas  " + std::to_string(replicas_of(found.topic)) + " of "
+            + std::to_string(found.topic.wanted_replicas) + " wanted");
+  term.line("");
+  auto number = [](int64_t value) { return value < 0 ? std::string{"?"} : std::to_string(value); };
+  table partitions{
+      {">partition", ">leader", ">epoch", "replicas", "isr", ">start", ">high watermark", ">end"}};
+  for (auto& p : found.partitions)
+    partitions.row(
+        {std::to_string(p.partition.index),
+         p.partition.leader < 0 ? "none" : std::to_string(p.partition.leader), number(p.partition.epoch),
+         join(p.partition.replicas, ",") + (p.partition.pinned ? " pinned" : ""), join(p.partition.isr, ","),
+         number(p.log_start), number(p.high_watermark), number(p.log_end)});
+  term.write(partitions.text());
+  term.line("");
+  table config{{"setting", "value", ""}};
+  auto defaults = topic_config{}.entries();
+  for (auto& [key, value] : found.topic.config) {
+    auto usual = defaults.find(key); // a newer node has more settings
+    bool changed = usual != defaults.end() && usual->second != value;
+    config.row({key, setting_with_unit(key, value),
+                changed ? "* changed from " + setting_with_unit(key, usual->second) : ""});
+  }
+  term.write(config.text());
+}
+
+int describe(console& term, const describe_options& o) {
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  auto found = client::admin{*cluster}.describe_topic(o.name);
+  if (!found) return fail(term, found.error());
+  for (auto& p : found->partitions)
+    if (p.error) term.warn("partition " + std::to_string(p.partition.index) + ": " + p.error->message);
+  if (replicas_of(found->topic) == 2)
+    term.say("two replicas: while one of the two is down, acknowledged means one disk");
+  tell_of_late_syncs(term, found->topic);
+  if (o.as_json)
+    term.line(print(topic_as_json(*found)));
+  else
+    print_table(term, *found);
+  return exit_ok;
+}
+
+} // namespace
+
+void add_topic_describe(command topic, invocation& inv) {
+  auto app =
+      topic.add_subcommand("describe", "One topic: settings, partitions, where its records begin and end");
+  auto o = std::make_shared<describe_options>();
+  add_topic_name(app, o->name);
+  add_output(app, o->as_json);
+  add_connection(app, o->connection);
+  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return describe(term, *o); }; });
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,73 @@
+// pessoa topic elect NAME [-p N] [--unclean [--node N] --yes]
+#include "schema/base/joined.hpp"
+#include "tools/cli/operations.hpp"
+#include "tools/cli/topic/topic.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+struct elect_options {
+  connection_options connection;
+  std::string name;
+  std::optional<int32_t> partition, node;
+  bool unclean = false, yes = false;
+};
+
+int run_unclean_election(console& term, const elect_options& o) {
+  if (!o.partition) return term.usage("--unclean needs the partition: -p N", "pessoa topic elect");
+  auto status = run_operation(
+      term, o.connection,
+      [&](const client::admin& admin) {
+        return admin.elect_unclean({o.name, *o.partition}, {o.node, !o.yes});
+      },
+      o.yes ? "the partition has a leader; health reports a loss until 'pessoa cluster acknowledge'"
+            : "nothing was changed: confirm with --yes");
+  return status == exit_ok && !o.yes ? exit_usage : status;
+}
+
+int run_election(console& term, const elect_options& o) {
+  if (o.unclean) return run_unclean_election(term, o);
+  if (o.node)
+    return term.usage("--node needs --unclean; 'pessoa topic move' changes the preferred leader",
+                      "pessoa topic elect");
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  announce(term, *cluster);
+  const client::admin admin{*cluster};
+  auto found = admin.describe_topic(o.name);
+  if (!found) return fail(term, found.error());
+  std::vector<int32_t> wanted;
+  for (const auto& partition : found->topic.partitions)
+    if (partition.leader != partition.replicas.front()) wanted.push_back(partition.index);
+  if (o.partition) wanted = {*o.partition};
+  int status = exit_ok, elected = 0;
+  for (auto index : wanted) {
+    auto done = admin.elect_preferred({o.name, index});
+    if (done)
+      ++elected;
+    else if (done.error().code != ec::election_not_needed)
+      status = fail(term, done.error());
+  }
+  term.say(joined(elected, elected == 1 ? " partition has" : " partitions have",
+                  " returned to the preferred leader"));
+  return status;
+}
+
+} // namespace
+
+void add_topic_elect(command topic, invocation& inv) {
+  auto app = topic.add_subcommand("elect",
+                                  "Elect the preferred leaders, or with --unclean one that may lack records");
+  auto o = std::make_shared<elect_options>();
+  add_topic_name(app, o->name);
+  add_partition_index(app, o->partition, "Only this partition");
+  app.add_flag("--unclean", o->unclean,
+               "Elect the best living log of a partition without a leader; may lose records");
+  app.add_parsed("--node", o->node, parse_node_id, "With --unclean: elect this node instead");
+  app.add_flag("--yes", o->yes, "With --unclean: do it; without, the ends of the logs are only printed");
+  add_connection(app, o->connection);
+  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_election(term, *o); }; });
+}
+
+} // namespace pessoa::cli

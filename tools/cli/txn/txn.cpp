@@ -1,0 +1,111 @@
+// pessoa txn list | describe ID | abort ID --yes
+#include "pessoa/admin.hpp"
+#include "tools/common/formats/setting_units.hpp"
+#include "tools/common/program/connection.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/program/values.hpp"
+#include "tools/common/reports/state_json.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+struct txn_options {
+  connection_options connection;
+  std::string id;
+  bool only_open = false;
+  bool yes = false;
+  bool as_json = false;
+};
+
+std::string transaction_table_text(const std::vector<client::transaction_info>& transactions) {
+  table text{{"id", "state", "producer", "epoch", "timeout", "open since"}};
+  for (const auto& each : transactions)
+    text.row({each.id, each.state, std::to_string(each.producer_id), std::to_string(each.producer_epoch),
+              setting_with_unit("retention.ms", std::to_string(each.timeout.count())),
+              each.started_ms ? format_time(timestamp{*each.started_ms}) : "-"});
+  return text.text();
+}
+
+int list_txn(console& term, const txn_options& o, const client::admin& admin) {
+  auto all = admin.list_transactions();
+  if (!all) return fail(term, all.error());
+  if (o.only_open) std::erase_if(*all, [](const auto& each) { return !each.started_ms; });
+  if (o.as_json) {
+    json rows = json::array();
+    for (const auto& each : *all)
+      rows.push_back(transaction_as_json(each));
+    term.line(print(rows));
+  } else if (all->empty()) {
+    term.say(o.only_open ? "no transaction is open"
+                         : "there are no transactional ids; a producer with a transactional.id creates one");
+  } else {
+    term.write(transaction_table_text(*all));
+  }
+  return exit_ok;
+}
+
+int describe_txn(console& term, const txn_options& o, const client::admin& admin) {
+  const auto found = admin.describe_transaction(o.id);
+  if (!found) return fail(term, found.error());
+  auto out = transaction_as_json(*found);
+  out["partitions"] = json::array();
+  table partitions{{"topic", "partition"}};
+  for (const auto& at : found->partitions) {
+    out["partitions"].push_back({{"topic", at.topic}, {"partition", at.partition}});
+    partitions.row({at.topic, std::to_string(at.partition)});
+  }
+  if (o.as_json)
+    term.line(print(out));
+  else
+    term.write(transaction_table_text({*found})
+               + (found->partitions.empty() ? "" : "\n" + partitions.text()));
+  return exit_ok;
+}
+
+int abort_txn(console& term, const txn_options& o, const client::admin& admin) {
+  if (auto aborted = admin.abort_transaction(o.id); !aborted) return fail(term, aborted.error());
+  term.say("the transaction of " + pessoa::quoted(o.id) + " is aborted");
+  return exit_ok;
+}
+
+using txn_action = int (*)(console&, const txn_options&, const client::admin&);
+
+int run_txn(console& term, const txn_options& o, txn_action action) {
+  if (action == abort_txn && !o.yes)
+    return term.usage("this discards the records and offsets of the open transaction: confirm with --yes",
+                      "pessoa txn abort");
+  const auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  if (action == abort_txn) announce(term, *cluster);
+  return action(term, o, client::admin{*cluster});
+}
+
+} // namespace
+
+void add_txn(command root, invocation& inv) {
+  auto app = root.add_subcommand("txn", "Transactions: list, describe and abort them");
+  app.require_subcommand();
+  auto o = std::make_shared<txn_options>();
+  auto add = [&](const char* name, const char* about, txn_action action) {
+    auto sub = app.add_subcommand(name, about);
+    if (action != list_txn) sub.add_text("ID,--transactional-id", o->id, "The transactional id").required();
+    sub.callback(
+        [&inv, o, action] { inv.run = [&term = inv.term, o, action] { return run_txn(term, *o, action); }; });
+    return sub;
+  };
+  auto listing = add("list", "All transactional ids", list_txn);
+  listing.add_flag("--open", o->only_open, "Only those with an open transaction");
+  add_output(listing, o->as_json);
+  add_connection(listing, o->connection);
+  auto one = add("describe", "One transactional id, and the partitions of its transaction", describe_txn);
+  add_output(one, o->as_json);
+  add_connection(one, o->connection);
+  auto ending =
+      add("abort", "Abort an open transaction, so that readers need not wait for its timeout", abort_txn);
+  ending.add_flag("--yes", o->yes, "Do not ask");
+  add_connection(ending, o->connection);
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,68 @@
+# What the command, the console, `pessoa dev` and the connectors share.
+find_package(CLI11 REQUIRED)
+find_package(nlohmann_json REQUIRED)
+
+# The languages people type: formats, offsets, durations. Nothing here connects.
+pessoa_library(pessoa_cli_words
+  SOURCES
+    formats/csv_input.cpp
+    formats/csv_layout.cpp
+    formats/csv_parser.cpp
+    formats/csv_table.cpp
+    formats/embedded_json.cpp
+    formats/input_format.cpp
+    formats/json_frames.cpp
+    formats/json_input.cpp
+    formats/json_members.cpp
+    formats/offset_expression.cpp
+    formats/record_format.cpp
+    formats/record_input.cpp
+    formats/record_json.cpp
+    formats/setting_units.cpp
+    formats/text_encoding.cpp
+    program/local_time.cpp
+    program/suggestions.cpp
+    program/table.cpp
+    program/values.cpp
+  LINK pessoa_schema nlohmann_json::nlohmann_json fmt::fmt)
+
+pessoa_precompiled(pessoa_cli_headers PRIVATE_LINK nlohmann_json::nlohmann_json fmt::fmt
+  HEADERS ${PESSOA_COMMON_HEADERS} <nlohmann/json.hpp> <fmt/format.h>)
+# The console, the options and the connection: what every program of ours has.
+pessoa_library(pessoa_cli_base PRECOMPILED pessoa_cli_headers
+  SOURCES
+    program/client_settings_file.cpp
+    program/connection.cpp
+    program/console.cpp
+    program/files.cpp
+    program/interrupt.cpp
+    program/options.cpp
+    program/profile.cpp
+    program/program.cpp
+    program/status.cpp
+  LINK pessoa_cli_words pessoa_client
+  PRIVATE_LINK CLI11::CLI11)
+target_compile_definitions(pessoa_cli_base PUBLIC PESSOA_VERSION="${PROJECT_VERSION}")
+
+# What the commands and the HTTP API both report.
+pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
+  SOURCES
+    reports/event_order.cpp
+    reports/group_progress.cpp
+    reports/partition_choice.cpp
+    reports/rule_text.cpp
+    reports/seek_plan.cpp
+    reports/state_json.cpp
+  LINK pessoa_cli_base)
+# A library of its own, so that the command does not link streams.
+pessoa_library(pessoa_cli_stream_reports PRECOMPILED pessoa_cli_headers
+  SOURCES reports/application_json.cpp
+  LINK pessoa_cli_base pessoa_streams)
+
+# Expressions and a metrics page, for the workers of streams and connectors.
+pessoa_library(pessoa_cli_worker PRECOMPILED pessoa_cli_headers
+  SOURCES
+    worker/metrics_page.cpp
+    worker/record_query.cpp
+  LINK pessoa_cli_base pessoa_node_io
+  PRIVATE_LINK pessoa_sqlite)

@@ -1,0 +1,35 @@
+// The lag of a consumer group, in records and in seconds.
+#pragma once
+
+#include "pessoa/admin.hpp"
+#include "tools/common/program/json.hpp"
+
+#include <functional>
+
+namespace pessoa::cli {
+
+// How far a group is behind in one partition. Records that were removed do not count.
+struct partition_progress {
+  client::group_offset offset;
+  std::optional<int64_t> log_end;
+  int64_t log_start = 0;
+  std::optional<int64_t> lag_seconds; // the age of the first record that it has not read
+  bool nothing_readable = false;      // only markers and aborted records follow
+
+  [[nodiscard]] std::optional<int64_t> lag() const {
+    if (!log_end) return std::nullopt;
+    if (nothing_readable) return 0;
+    return std::max<int64_t>(0, *log_end - std::max(offset.committed, log_start));
+  }
+};
+
+using warning_sink = std::function<void(const std::string&)>;
+
+// A partition that does not answer gets a warning, and its lag is unknown.
+client::result<std::vector<partition_progress>> measure_progress(const client::cluster& cluster,
+                                                                 const client::group_description& group,
+                                                                 const warning_sink& warn);
+
+json group_as_json(const client::group_description& group, const std::vector<partition_progress>& offsets);
+
+} // namespace pessoa::cli

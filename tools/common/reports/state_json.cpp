@@ -1,0 +1,180 @@
+#include "tools/common/reports/state_json.hpp"
+
+#include "schema/access/scram.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+json text_or_null(const std::string& text) { return text.empty() || text == "off" ? json{} : json(text); }
+
+} // namespace
+
+json cluster_as_json(const client::cluster_info& info) {
+  json nodes = json::array();
+  for (const auto& n : info.nodes)
+    nodes.push_back({{"id", n.id},
+                     {"state", n.state},
+                     {"rpc", text_or_null(n.rpc)},
+                     {"kafka", text_or_null(n.kafka)},
+                     {"rack", text_or_null(n.rack)},
+                     {"voter", n.voter},
+                     {"leaders", n.leaders},
+                     {"replicas", n.replicas},
+                     {"marks", n.marks}});
+  return {{"clusterId", info.cluster_id},
+          {"controller", info.controller},
+          {"nodes", nodes},
+          {"stale", info.controller < 0}};
+}
+
+json health_as_json(const client::cluster_health& h) {
+  return {{"healthy", h.healthy},
+          {"reasons", h.reasons},
+          {"nodesDown", h.nodes_down},
+          {"leaderless", h.leaderless},
+          {"underReplicated", h.under_replicated},
+          {"belowWanted", h.below_wanted},
+          {"notes", h.notes}};
+}
+
+json actor_as_json(int32_t node, const client::actor_info& actor) {
+  json out{{"node", node}, {"role", actor.role}, {"depth", actor.depth}};
+  if (actor.partition) {
+    out["topic"] = actor.partition->topic;
+    out["partition"] = actor.partition->partition;
+  }
+  if (actor.epoch) out["epoch"] = *actor.epoch;
+  if (actor.other_node) out["otherNode"] = *actor.other_node;
+  if (actor.role == "member") {
+    out["group"] = actor.group;
+    out["count"] = actor.count;
+  }
+  return out;
+}
+
+json event_as_json(const client::node_event& e) {
+  auto or_null = [](int32_t number) { return number < 0 ? json{} : json(number); };
+  return {{"time", e.time_ms},
+          {"index", e.index},
+          {"recordedBy", e.recorded_by},
+          {"kind", e.kind},
+          {"node", e.node},
+          {"topic", e.topic.empty() ? json{} : json(e.topic)},
+          {"partition", or_null(e.partition)},
+          {"epoch", or_null(e.epoch)},
+          {"records", e.records},
+          {"text", e.text}};
+}
+
+json moves_as_json(const client::move_report& report) {
+  auto bytes = [](int64_t count) { return count < 0 ? json{} : json(count); };
+  auto text = [](const std::string& words) { return words.empty() ? json{} : json(words); };
+  json moves = json::array(), removals = json::array();
+  for (const auto& move : report.moves)
+    moves.push_back({{"topic", move.at.topic},
+                     {"partition", move.at.partition},
+                     {"replicas", move.replicas},
+                     {"target", move.target},
+                     {"reason", move.reason},
+                     {"waitsFor", text(move.waits_for)},
+                     {"bytesCopied", bytes(move.bytes_copied)},
+                     {"bytesLeft", bytes(move.bytes_left)}});
+  for (const auto& removal : report.removals)
+    removals.push_back(
+        {{"node", removal.node}, {"replicas", removal.replicas}, {"waitsFor", text(removal.waits_for)}});
+  return {
+      {"settled", report.settled()}, {"paused", report.paused}, {"bytesPerSecond", report.bytes_per_second},
+      {"total", report.total},       {"moves", moves},          {"removals", removals}};
+}
+
+size_t replicas_of(const client::topic_info& topic) {
+  size_t most = 0;
+  for (auto& partition : topic.partitions)
+    most = std::max(most, partition.replicas.size());
+  return most;
+}
+
+json topic_summary_as_json(const client::topic_info& topic) {
+  return {{"name", topic.name},
+          {"id", topic.id},
+          {"partitions", topic.partitions.size()},
+          {"replicas", replicas_of(topic)}};
+}
+
+json topic_as_json(const client::topic_description& found) {
+  json partitions = json::array();
+  for (auto& p : found.partitions)
+    partitions.push_back({{"index", p.partition.index},
+                          {"leader", p.partition.leader},
+                          {"epoch", p.partition.epoch},
+                          {"replicas", p.partition.replicas},
+                          {"isr", p.partition.isr},
+                          {"pinned", p.partition.pinned},
+                          {"logStart", p.log_start},
+                          {"highWatermark", p.high_watermark},
+                          {"logEnd", p.log_end}});
+  json config = json::object();
+  for (auto& entry : found.topic.config)
+    config[entry.first] = entry.second;
+  return {{"name", found.topic.name},
+          {"id", found.topic.id},
+          {"config", config},
+          {"wantedReplicas", found.topic.wanted_replicas},
+          {"partitions", partitions}};
+}
+
+json transaction_as_json(const client::transaction_info& transaction) {
+  return {{"id", transaction.id},
+          {"state", transaction.state},
+          {"producerId", transaction.producer_id},
+          {"producerEpoch", transaction.producer_epoch},
+          {"timeoutMs", transaction.timeout.count()},
+          {"started", transaction.started_ms ? json(*transaction.started_ms) : json{}}};
+}
+
+json rule_as_json(const access_rule& rule) {
+  return {{"principal", rule.principal},
+          {"permission", rule.deny ? "deny" : "allow"},
+          {"operation", name_of(rule.operation)},
+          {"resource", name_of(rule.kind)},
+          {"name", rule.name},
+          {"prefixed", rule.prefixed},
+          {"host", rule.host}};
+}
+
+json quota_as_json(const quota_change& quota) {
+  const auto typed = [](const std::optional<std::string>& name) {
+    return !name ? json() : json(name->empty() ? "*" : *name);
+  };
+  return {{"user", typed(quota.key.user)},
+          {"clientId", typed(quota.key.client_id)},
+          {"quota", name_of(quota.key.kind)},
+          {"rate", quota.rate}};
+}
+
+json user_as_json(const user_change& user) {
+  std::vector<std::string> mechanisms;
+  for (const auto digest : scram_digests)
+    if (user.verifiers.at(static_cast<size_t>(digest)).value_or(scram_verifier{}).iterations > 0)
+      mechanisms.emplace_back(scram_mechanism(digest));
+  return {{"name", user.name}, {"admin", user.admin == true}, {"mechanisms", mechanisms}};
+}
+
+json members_as_json(const client::group_description& group) {
+  json members = json::array();
+  for (auto& member : group.members) {
+    json parts = json::array();
+    for (auto& part : member.assignment)
+      parts.push_back({{"topic", part.topic}, {"partition", part.partition}});
+    members.push_back(
+        {{"id", member.id}, {"clientId", member.client_id}, {"host", member.host}, {"assignment", parts}});
+  }
+  return members;
+}
+
+json group_summary_as_json(const client::group_info& group) {
+  return {{"id", group.id}, {"state", group.state}, {"protocolType", group.protocol_type}};
+}
+
+} // namespace pessoa::cli

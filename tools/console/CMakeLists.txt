@@ -1,0 +1,42 @@
+# `pessoa console`, a program of its own beside the command.
+find_package(Boost 1.81 REQUIRED CONFIG)
+find_file(PESSOA_CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js REQUIRED)
+
+include(embed.cmake)
+file(GLOB pages CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/pages/*)
+pessoa_embed_files(embedded pessoa::cli::web ${pages} ${CMAKE_CURRENT_SOURCE_DIR}/openapi.json ${PESSOA_CHART_JS})
+pessoa_library(pessoa_console_pages SOURCES ${embedded})
+
+pessoa_library(pessoa_console_http
+  SOURCES
+    http/connection.cpp
+    http/guards.cpp
+    http/message.cpp
+    http/request_parser.cpp
+    http/workers.cpp
+  LINK pessoa_node_io pessoa_cli_words pessoa_client
+  PRIVATE_LINK Boost::headers)
+
+pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
+  SOURCES
+    api/access_routes.cpp
+    api/application_routes.cpp
+    api/arguments.cpp
+    api/cluster_routes.cpp
+    api/dev_commands.cpp
+    api/dev_routes.cpp
+    api/group_routes.cpp
+    api/produce_route.cpp
+    api/read_route.cpp
+    api/record_output.cpp
+    api/record_scan.cpp
+    api/router.cpp
+    api/sample_load.cpp
+    api/session_routes.cpp
+    api/sessions.cpp
+    api/topic_routes.cpp
+  LINK pessoa_console_http pessoa_console_pages pessoa_cli_reports pessoa_cli_stream_reports pessoa_connect_command)
+
+add_executable(pessoa-console main.cpp)
+target_link_libraries(pessoa-console PRIVATE -Wl,--as-needed pessoa_console_api)
+set_target_properties(pessoa-console PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

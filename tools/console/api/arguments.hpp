@@ -1,0 +1,43 @@
+// The query parameters and the JSON body of a request, checked. Every error is invalid_argument, and names the argument.
+#pragma once
+
+#include "schema/base/result.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/console/http/message.hpp"
+
+namespace pessoa::cli::web {
+
+using name_list = std::vector<std::string_view>;
+
+// `kind` is for the message, which names the nearest known name.
+result<void> check_name(const std::string& name, const name_list& known, std::string_view kind);
+
+std::optional<std::string> text_parameter(const request& from, const std::string& name);
+result<std::optional<int64_t>> integer_parameter(const request& from, const std::string& name, int64_t min,
+                                                 int64_t max);
+result<bool> flag_parameter(const request& from, const std::string& name);
+// The values of `partition`, which may be repeated.
+result<std::vector<int64_t>> partition_parameters(const request& from);
+
+class json_body {
+public:
+  // An object with no other fields than these.
+  static result<json_body> parse(const request& from, const name_list& fields);
+
+  [[nodiscard]] result<std::string> text(const std::string& name,
+                                         const std::optional<std::string>& fallback = {}) const;
+  [[nodiscard]] result<bool> flag(const std::string& name) const;
+  [[nodiscard]] result<std::optional<int32_t>> integer(const std::string& name, int32_t min,
+                                                       int32_t max) const;
+  [[nodiscard]] result<double> positive_number(const std::string& name) const;
+  // These three are empty if the field is missing.
+  [[nodiscard]] result<std::vector<std::string>> texts(const std::string& name) const;
+  [[nodiscard]] result<std::vector<int64_t>> partitions(const std::string& name) const;
+  [[nodiscard]] result<std::map<std::string, std::string>> text_map(const std::string& name) const;
+
+private:
+  [[nodiscard]] const json* find(const std::string& name) const;
+  json fields_;
+};
+
+} // namespace pessoa::cli::web

@@ -1,0 +1,86 @@
+// groups, groups/G and groups/G/offsets.
+#include "schema/topic_config.hpp"
+#include "tools/common/reports/group_progress.hpp"
+#include "tools/common/reports/seek_plan.hpp"
+#include "tools/common/reports/state_json.hpp"
+#include "tools/console/api/routes.hpp"
+
+namespace pessoa::cli::web {
+
+namespace {
+
+reply list_groups(const call& c) {
+  PESSOA_TRY(const auto groups, c.admin().list_groups());
+  auto list = json::array();
+  std::ranges::transform(groups, std::back_inserter(list), group_summary_as_json);
+  return json_response({{"groups", std::move(list)}});
+}
+
+reply describe_group(const call& c) {
+  PESSOA_TRY(const auto group, c.admin().describe_group(c.name()));
+  std::vector<std::string> warnings;
+  PESSOA_TRY(const auto offsets, measure_progress(c.caller->cluster, group, [&](const std::string& text) {
+               warnings.push_back(text);
+             }));
+  auto out = group_as_json(group, offsets);
+  out["warnings"] = warnings;
+  return json_response(out);
+}
+
+// The cluster refuses with invalid_argument while members are in the way.
+reply outcome_of_change(const client::result<void>& done, const json& body) {
+  if (done) return json_response(body);
+  if (done.error().code != ec::invalid_argument) return done.error();
+  return error_response(409, ec::invalid_argument, done.error().message,
+                        "stop the members of the group first");
+}
+
+reply delete_group(const call& c) {
+  return outcome_of_change(c.admin().delete_group(c.name()), {{"deleted", c.name()}});
+}
+
+reply delete_offsets(const call& c) {
+  const auto topic = text_parameter(c.http, "topic");
+  if (!topic) return {ec::invalid_argument, "the parameter topic is missing"};
+  PESSOA_CHECK(check_topic_name(*topic));
+  return outcome_of_change(c.admin().delete_group_offsets(c.name(), *topic), {{"deleted", *topic}});
+}
+
+reply reset_offsets(const call& c) {
+  PESSOA_TRY(const auto body, json_body::parse(c.http, {"to", "topics", "partitions", "dryRun"}));
+  seek_target target;
+  PESSOA_TRY(const auto to, body.text("to"));
+  PESSOA_TRY(target.to, parse_place_now(to));
+  PESSOA_TRY(target.topics, body.texts("topics"));
+  PESSOA_TRY(target.partitions, body.partitions("partitions"));
+  PESSOA_TRY(const bool dry_run, body.flag("dryRun"));
+  for (const auto& topic : target.topics)
+    PESSOA_CHECK(check_topic_name(topic));
+  auto group = c.admin().describe_group(c.name());
+  // A group may get its offsets before its first member.
+  if (!group && group.error().code == ec::not_found && !target.topics.empty())
+    group = client::group_description{};
+  if (!group) return group.error();
+  PESSOA_TRY(const auto plan, plan_seek(c.caller->cluster, *group, target));
+  if (plan.empty()) return {ec::invalid_argument, "the group has no committed offsets: name its topics"};
+  const json answer{
+      {"dryRun", dry_run}, {"members", group->members.size()}, {"offsets", seek_plan_as_json(plan)}};
+  if (dry_run) return json_response(answer);
+  std::map<client::topic_partition, int64_t> offsets;
+  for (const auto& [at, change] : plan)
+    offsets[at] = change.after;
+  return outcome_of_change(c.admin().seek_group(c.name(), offsets), answer);
+}
+
+} // namespace
+
+void add_group_routes(route_table& routes) {
+  routes.push_back({"GET", "groups", list_groups});
+  routes.push_back({"GET", "groups/{group}", describe_group});
+  routes.push_back({"DELETE", "groups/{group}", delete_group});
+  routes.push_back({"GET", "groups/{group}/offsets", describe_group});
+  routes.push_back({"PUT", "groups/{group}/offsets", reset_offsets});
+  routes.push_back({"DELETE", "groups/{group}/offsets", delete_offsets, {"topic"}});
+}
+
+} // namespace pessoa::cli::web

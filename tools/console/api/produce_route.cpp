@@ -1,0 +1,149 @@
+// POST topics/T/records. The whole body is checked before the first record is sent.
+#include "schema/base/joined.hpp"
+#include "tools/common/formats/record_input.hpp"
+#include "tools/console/api/routes.hpp"
+
+#include <latch>
+
+namespace pessoa::cli::web {
+
+namespace {
+
+// Bounds the answer, which has an entry for each.
+constexpr uint64_t posted_records_max = 100'000;
+
+class body_source final : public byte_source {
+public:
+  explicit body_source(std::string_view body) : rest_(body) {}
+  result<size_t> read(char* into, size_t size) override {
+    const auto count = rest_.copy(into, size);
+    rest_.remove_prefix(count);
+    return count;
+  }
+
+private:
+  std::string_view rest_;
+};
+
+using record_sink = std::function<void(const client::record_ref&)>;
+
+std::optional<std::string_view> text_of(const std::optional<byte_view>& bytes) {
+  return bytes ? std::optional{as_text(*bytes)} : std::nullopt;
+}
+
+result<void> for_each_json_record(const request& from, const record_sink& take) {
+  body_source source{from.body};
+  record_input input{input_format::parse("json").value(), source};
+  for (;;) {
+    PESSOA_TRY(const auto next, input.next());
+    if (!next) return {};
+    if (input.count() > posted_records_max)
+      return error{ec::message_too_large, "the body has more than 100,000 records: send several requests"};
+    std::vector<client::header_ref> headers;
+    for (const auto& header : next->record.headers)
+      headers.push_back({header.key, text_of(header.value)});
+    client::record_ref record;
+    record.key = text_of(next->record.key);
+    record.value = text_of(next->record.value);
+    record.headers = headers;
+    record.partition = next->partition;
+    if (next->record.time != no_timestamp) record.timestamp_ms = next->record.time.value();
+    take(record);
+  }
+}
+
+// The parameters `key` and `partition` apply to records that have none.
+result<void> for_each_posted_record(const request& from, const record_sink& take) {
+  const auto key = text_parameter(from, "key");
+  PESSOA_TRY(const auto partitions, partition_parameters(from));
+  if (partitions.size() > 1) return error{ec::invalid_argument, "the parameter partition is given twice"};
+  const auto take_with_defaults = [&](client::record_ref record) {
+    if (!record.key && key) record.key = *key;
+    if (!record.partition && !partitions.empty()) record.partition = static_cast<int32_t>(partitions.front());
+    take(record);
+  };
+  if (from.media_type() != "application/octet-stream") return for_each_json_record(from, take_with_defaults);
+  client::record_ref raw;
+  raw.value = from.body;
+  take_with_defaults(raw);
+  return {};
+}
+
+// The outcomes of one request's records, which arrive on the client's thread.
+class delivery_report {
+public:
+  explicit delivery_report(size_t count) : outcomes_(count), open_(static_cast<ptrdiff_t>(count)) {}
+
+  void set(size_t index, const client::result<client::delivery>& outcome) {
+    if (outcome) {
+      outcomes_[index].stored = *outcome;
+    } else {
+      outcomes_[index].failure = outcome.error().code;
+      std::call_once(failed_, [&] { first_error_ = outcome.error(); });
+    }
+    open_.count_down();
+  }
+
+  response wait() {
+    open_.wait();
+    response out;
+    auto fields = json::object();
+    if (first_error_) {
+      out = error_response(*first_error_);
+      fields = json::parse(out.body);
+    }
+    fields["acknowledged"] = std::ranges::count(outcomes_, ec::none, &record_outcome::failure);
+    // As text, because a tree of 100,000 objects takes ten times the memory.
+    out.body = print(fields);
+    out.body.back() = ',';
+    out.body += "\"records\":[";
+    for (const auto& [stored, failure] : outcomes_)
+      out.body += failure == ec::none
+                      ? joined("{\"partition\":", stored.partition, ",\"offset\":", stored.offset, "},")
+                      : joined("{\"error\":\"", describe(failure).name, "\"},");
+    out.body.back() = ']';
+    out.body += "}\n";
+    return out;
+  }
+
+private:
+  struct record_outcome {
+    client::delivery stored;
+    ec failure = ec::none;
+  };
+  std::vector<record_outcome> outcomes_;
+  std::latch open_;
+  std::once_flag failed_;
+  std::optional<client::error> first_error_;
+};
+
+reply produce_records(const call& c) {
+  size_t count = 0;
+  PESSOA_CHECK(for_each_posted_record(c.http, [&count](const auto&) { ++count; }));
+  if (count == 0)
+    return {ec::invalid_argument, R"(the body has no record, such as {"key":"42","value":"paid"})"};
+  PESSOA_CHECK(c.caller->cluster.topic(c.name())); // a slip in the URL must not create a topic
+  PESSOA_TRY(auto producer, c.caller->producer());
+  const auto report = std::make_shared<delivery_report>(count);
+  size_t next = 0;
+  bool stalled = false; // each further record would wait as long
+  PESSOA_CHECK(for_each_posted_record(c.http, [&](const client::record_ref& record) {
+    const auto index = next++;
+    const auto accepted =
+        stalled ? client::result<void>{ec::overloaded, "not sent, because an earlier record has timed out"}
+                : producer.send(c.name(), record,
+                                [report, index](const auto& outcome) { report->set(index, outcome); });
+    if (accepted) return;
+    report->set(index, accepted.error());
+    stalled = http_status_of(accepted.error().code) >= 500;
+  }));
+  return report->wait();
+}
+
+} // namespace
+
+void add_produce_route(route_table& routes) {
+  routes.push_back({"POST", "topics/{topic}/records", produce_records, {"key", "partition"}});
+}
+
+} // namespace pessoa::cli::web

@@ -1,0 +1,163 @@
+// GET topics/T/records: one page with a cursor, or a stream that follows or exports.
+#include "schema/base/joined.hpp"
+#include "tools/console/api/record_output.hpp"
+#include "tools/console/api/record_scan.hpp"
+#include "tools/console/api/routes.hpp"
+
+namespace pessoa::cli::web {
+
+namespace {
+
+using scan_clock = std::chrono::steady_clock;
+
+// A search returns its cursor after these, so that it holds no worker for long.
+constexpr std::chrono::seconds search_time_max{2};
+constexpr size_t search_bytes_max = 64U << 20U;
+// Both are exceeded by at most one record.
+constexpr size_t page_bytes_max = 1U << 20U, chunk_bytes_max = 64U << 10U;
+// Proxies close a silent stream.
+constexpr std::chrono::seconds heartbeat_interval{15};
+
+struct read_options {
+  record_filter filter;
+  std::optional<int64_t> limit;
+  std::optional<size_t> preview_bytes;
+  std::string format; // "page", "jsonl", "csv" or "events"
+};
+
+result<scan_request> parse_scan_request(const call& c) {
+  scan_request wanted{c.name()};
+  const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::system_clock::now().time_since_epoch());
+  auto offset = text_parameter(c.http, "offset").value_or("start");
+  std::ranges::replace(offset, ' ', '+'); // as "+5" arrives if it is not encoded
+  PESSOA_TRY(wanted.range, parse_offset(offset, timestamp{now.count()}));
+  PESSOA_TRY(wanted.partitions, partition_parameters(c.http));
+  PESSOA_TRY(wanted.follow, flag_parameter(c.http, "follow"));
+  wanted.cursor = text_parameter(c.http, "cursor");
+  if (const auto resumed = c.http.header("last-event-id"); !resumed.empty()) wanted.cursor = resumed;
+  return wanted;
+}
+
+result<read_options> parse_read_options(const request& from, bool follow) {
+  read_options options{
+      {text_parameter(from, "key"), text_parameter(from, "contains"), text_parameter(from, "header")}};
+  PESSOA_TRY(options.limit, integer_parameter(from, "limit", 1, INT64_MAX));
+  PESSOA_TRY(options.preview_bytes, integer_parameter(from, "preview", 1, body_bytes_max));
+  const bool wants_events = from.header("accept").find("text/event-stream") != std::string::npos;
+  options.format = text_parameter(from, "format")
+                       .value_or(!follow        ? "page"
+                                 : wants_events ? "events"
+                                                : "jsonl");
+  PESSOA_CHECK(check_name(options.format, {"page", "jsonl", "csv", "events"}, "format"));
+  if (follow && options.format == "page")
+    return error{ec::invalid_argument, "a page cannot follow: leave out format"};
+  return options;
+}
+
+size_t size_of(const client::received& record) {
+  size_t bytes = record.key.value_or("").size() + record.value.value_or("").size();
+  for (const auto& header : record.headers)
+    bytes += header.key.size() + header.value.value_or("").size();
+  return bytes;
+}
+
+reply read_page(record_scan& scan, const read_options& options, const request& from) {
+  const auto deadline = scan_clock::now() + search_time_max;
+  // In JSON a record can take six times its size. So a large one ends its page, and such pages take turns.
+  static std::mutex large_records;
+  std::unique_lock large_record_turn{large_records, std::defer_lock};
+  std::string body = "{\"records\":[";
+  int64_t found = 0, scanned = 0;
+  size_t scanned_bytes = 0;
+  while (!scan.is_done() && found < options.limit.value_or(100) && body.size() < page_bytes_max
+         && scanned_bytes < search_bytes_max) {
+    if (!scan.has_buffered() && (scan_clock::now() > deadline || *from.cancelled)) break;
+    PESSOA_TRY(const auto* record, scan.next());
+    if (record == nullptr) continue;
+    ++scanned;
+    scanned_bytes += size_of(*record);
+    if (!options.filter.matches(*record)) continue;
+    if (found++ > 0) body += ',';
+    if (size_of(*record) > page_bytes_max / 4 && !options.preview_bytes) large_record_turn.lock();
+    append_record_line(body, *record, options.preview_bytes);
+    if (large_record_turn) break;
+  }
+  const json progress{{"cursor", scan.cursor()},
+                      {"done", scan.is_done()},
+                      {"scannedRecords", scanned},
+                      {"scannedBytes", scanned_bytes},
+                      {"remaining", scan.remaining()}};
+  body += "]," + print(progress).substr(1) + '\n';
+  return response{200, std::move(body)};
+}
+
+// A large record is written at once, behind what `out` has. False: the caller has gone.
+bool append_streamed(std::string& out, const client::received& record, const read_options& options,
+                     const record_scan& scan, const body_writer& write) {
+  if (options.format == "events") out += "id: " + scan.cursor() + "\ndata: ";
+  if (options.format == "csv")
+    append_csv_row(out, record);
+  else if (options.preview_bytes || record.value.value_or("").size() <= chunk_bytes_max)
+    append_record_line(out, record, options.preview_bytes);
+  else if (!write(std::exchange(out, {})) || !write_record_line(record, write))
+    return false;
+  if (options.format == "events") out += '\n';
+  return true;
+}
+
+bool stream_records(record_scan& scan, const read_options& options, const body_writer& write) {
+  std::string chunk{options.format == "csv" ? csv_header : ""};
+  auto written_at = scan_clock::now();
+  for (int64_t found = 0; !scan.is_done() && found < options.limit.value_or(INT64_MAX);) {
+    const auto record = scan.next();
+    if (!record) {
+      const auto why = error_response(record.error()).body;
+      if (options.format != "csv")
+        chunk += options.format == "events" ? "event: failure\ndata: " + why + '\n' : why;
+      write(std::move(chunk));
+      return false;
+    }
+    if (*record != nullptr && options.filter.matches(**record)) {
+      if (!append_streamed(chunk, **record, options, scan, write)) return false;
+      ++found;
+    }
+    if (scan.has_buffered() && chunk.size() < chunk_bytes_max) continue;
+    if (chunk.empty() && options.format == "events" && scan_clock::now() - written_at > heartbeat_interval)
+      chunk = ":\n\n";
+    if (!chunk.empty()) written_at = scan_clock::now();
+    if (!write(std::exchange(chunk, {}))) return false;
+  }
+  return write(std::move(chunk));
+}
+
+reply read_records(const call& c) {
+  PESSOA_TRY(const auto wanted, parse_scan_request(c));
+  PESSOA_TRY(const auto options, parse_read_options(c.http, wanted.follow));
+  PESSOA_TRY(auto scan, record_scan::open(c.caller->cluster, wanted));
+  if (options.format == "page") return read_page(scan, options, c.http);
+  response out;
+  out.content_type = options.format == "csv"      ? "text/csv; charset=utf-8"
+                     : options.format == "events" ? "text/event-stream"
+                                                  : "application/x-ndjson";
+  // The name of a topic needs no escaping.
+  if (options.format != "events")
+    out.headers["Content-Disposition"] =
+        joined("attachment; filename=\"", c.name(), '.', options.format, '"');
+  out.stream = [scan = std::make_shared<record_scan>(std::move(scan)), options](const body_writer& write) {
+    return stream_records(*scan, options, write);
+  };
+  return out;
+}
+
+} // namespace
+
+void add_read_route(route_table& routes) {
+  routes.push_back({"GET",
+                    "topics/{topic}/records",
+                    read_records,
+                    {"offset", "partition", "cursor", "limit", "key", "contains", "header", "preview",
+                     "follow", "format"}});
+}
+
+} // namespace pessoa::cli::web

@@ -1,0 +1,108 @@
+#include "tools/console/api/record_output.hpp"
+
+#include "schema/base/joined.hpp"
+#include "tools/common/formats/record_json.hpp"
+#include "tools/common/program/values.hpp"
+
+namespace pessoa::cli::web {
+
+namespace {
+
+using optional_text = std::optional<std::string_view>;
+
+// Never within a character of UTF-8, which would make text look binary.
+std::string_view front_of(std::string_view text, size_t bytes_max) {
+  if (text.size() <= bytes_max) return text;
+  auto size = bytes_max;
+  while (size > 0 && bytes_max - size < 3 && (static_cast<unsigned char>(text[size]) & 0xc0U) == 0x80U)
+    --size;
+  return text.substr(0, size);
+}
+
+// Spreadsheets skip white space before a formula, and those of East Asia also take full-width signs.
+bool may_be_formula(std::string_view text) {
+  if (text.empty()) return false;
+  if (text.front() == '\t' || text.front() == '\r' || text.front() == '\n') return true;
+  while (!text.empty() && static_cast<unsigned char>(text.front()) <= ' ')
+    text.remove_prefix(1);
+  return std::ranges::any_of(std::array{"=", "+", "-", "@", "\uff1d", "\uff0b", "\uff0d", "\uff20"},
+                             [&](const char* sign) { return text.starts_with(sign); });
+}
+
+std::string readable(const optional_text& bytes) {
+  const auto text = bytes.value_or("");
+  return is_utf8(text) ? std::string{text} : "base64:" + base64(text);
+}
+
+void append_csv_cell(std::string& out, std::string_view text) {
+  out += may_be_formula(text) ? ",\"'" : ",\"";
+  for (size_t i = 0; i < text.size(); ++i) {
+    out.append(text[i] == '"' ? 2 : 1, text[i]);
+    // A spreadsheet that expects another delimiter ignores these quotes, and begins a cell or a row here.
+    if ((text[i] == ';' || text[i] == '\t' || text[i] == '\n' || text[i] == '\r')) {
+      const auto rest = text.substr(std::min(text.find_first_not_of("\" ", i + 1), text.size()));
+      if (!rest.empty() && static_cast<unsigned char>(rest.front()) > ' ' && may_be_formula(rest))
+        out += '\'';
+    }
+  }
+  out += '"';
+}
+
+} // namespace
+
+void append_record_line(std::string& out, const client::received& record,
+                        std::optional<size_t> preview_bytes) {
+  const auto bytes_max = preview_bytes.value_or(SIZE_MAX);
+  bool truncated = false;
+  const auto shown = [&](const optional_text& text) {
+    if (!text) return std::optional<byte_view>{};
+    truncated = truncated || text->size() > bytes_max;
+    return std::optional{as_bytes(front_of(*text, bytes_max))};
+  };
+  record_view view{timestamp{record.timestamp_ms}, shown(record.key), shown(record.value), {}};
+  size_t header_bytes = 0;
+  for (const auto& header : record.headers) {
+    header_bytes += 16 + header.key.size() + header.value.value_or("").size();
+    if (header_bytes > bytes_max) break;
+    view.headers.push_back({header.key, shown(header.value)});
+  }
+  append_json_record(out, {record.topic, partition_id{record.partition}, offset{record.offset}, &view});
+  if (!preview_bytes) return;
+  out.resize(out.size() - 2); // reopens the object
+  out += joined(",\"valueBytes\":", record.value.value_or("").size(), ",\"truncated\":", std::boolalpha,
+                truncated || header_bytes > bytes_max, "}\n");
+}
+
+bool write_record_line(const client::received& record, const body_writer& write) {
+  constexpr size_t slice_bytes = 48U << 10U; // a multiple of 3, so base64 needs no padding between slices
+  constexpr std::string_view before_value = ",\"value\":";
+  auto without_value = record;
+  without_value.value.reset();
+  std::string frame;
+  append_record_line(frame, without_value, std::nullopt);
+  const auto at =
+      frame.find(before_value) + before_value.size(); // within the key, the quotes would be escaped
+  const bool is_text = is_utf8(*record.value);
+  if (!write(frame.substr(0, at) + (is_text ? "\"" : "{\"base64\":\""))) return false;
+  for (auto rest = *record.value; !rest.empty();) {
+    const auto slice = is_text ? front_of(rest, slice_bytes) : rest.substr(0, slice_bytes);
+    rest.remove_prefix(slice.size());
+    std::string quoted;
+    if (is_text) append_json_string(quoted, slice);
+    if (!write(is_text ? quoted.substr(1, quoted.size() - 2) : base64(slice))) return false;
+  }
+  return write((is_text ? "\"" : "\"}") + frame.substr(at + std::string_view{"null"}.size()));
+}
+
+void append_csv_row(std::string& out, const client::received& record) {
+  out += joined(record.partition, ',', record.offset, ',', record.timestamp_ms);
+  append_csv_cell(out, readable(record.key));
+  append_csv_cell(out, readable(record.value));
+  std::vector<std::string> headers;
+  for (const auto& header : record.headers)
+    headers.push_back(readable(header.key) + '=' + readable(header.value));
+  append_csv_cell(out, join(headers, ","));
+  out += "\r\n";
+}
+
+} // namespace pessoa::cli::web

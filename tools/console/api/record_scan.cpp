@@ -1,0 +1,159 @@
+#include "tools/console/api/record_scan.hpp"
+
+#include "client/worker/remedy.hpp"
+#include "schema/base/joined.hpp"
+#include "tools/common/program/values.hpp"
+#include "tools/common/reports/partition_choice.hpp"
+#include "tools/console/http/message.hpp"
+
+#include <cstring>
+
+namespace pessoa::cli::web {
+
+namespace {
+
+// A caller that has gone is noticed between two waits.
+constexpr std::chrono::milliseconds scan_poll_wait{50};
+
+bool has_bytes(const std::optional<std::string_view>& text, const std::string& part) {
+  return text
+         && (part.empty()
+             || (!text->empty()
+                 && ::memmem(text->data(), text->size(), part.data(), part.size()) != nullptr));
+}
+
+} // namespace
+
+bool record_filter::matches(const client::received& record) const {
+  if (key && record.key != *key) return false;
+  if (contains && !has_bytes(record.value, *contains) && !has_bytes(record.key, *contains)) return false;
+  if (!header) return true;
+  const std::string_view wanted = *header;
+  const auto equals = wanted.find('=');
+  return std::ranges::any_of(record.headers, [&](const client::header_ref& each) {
+    return each.key == wanted.substr(0, equals)
+           && (equals == std::string::npos || each.value == wanted.substr(equals + 1));
+  });
+}
+
+client::result<record_scan> record_scan::open(const client::cluster& cluster, const scan_request& wanted) {
+  PESSOA_TRY(const auto topic, cluster.topic(wanted.topic));
+  PESSOA_TRY(auto reader, client::consumer::create(cluster));
+  record_scan scan{std::move(reader), topic};
+  PESSOA_CHECK(wanted.cursor ? scan.parse_cursor(*wanted.cursor, topic.partitions.size())
+                             : scan.locate_range(topic, wanted));
+  PESSOA_CHECK(scan.start(wanted.follow));
+  return scan;
+}
+
+client::result<void> record_scan::locate_range(const client::topic_info& topic, const scan_request& wanted) {
+  PESSOA_TRY(const auto all, select_partitions({topic}, wanted.partitions));
+  PESSOA_TRY(const auto logs, reader_.offsets_of(all));
+  for (size_t i = 0; i < all.size(); ++i) {
+    const log_bounds log{logs[i].start, logs[i].end};
+    auto& each = spans_[all[i].partition];
+    PESSOA_TRY(each.position, offset_of(reader_, wanted.range.from, all[i], log));
+    // Among several partitions, an offset may well lie outside of some.
+    if (all.size() == 1 && (each.position < log.start || each.position > log.end))
+      return {ec::offset_out_of_range,
+              joined(all[i], " holds ", log.start, " to ", log.end, ", not ", each.position)};
+    each.position = std::clamp(each.position, log.start, std::max(log.start, log.end));
+    if (!wanted.range.to) continue;
+    PESSOA_TRY(each.limit, offset_of(reader_, *wanted.range.to, all[i], log));
+  }
+  return {};
+}
+
+// The topic's id, then POSITION or POSITION_LIMIT for each partition, or nothing; joined with dots.
+std::string record_scan::cursor() const {
+  auto text = topic_id_;
+  int32_t written = 0;
+  for (const auto& [partition, each] : spans_) {
+    text.append(static_cast<size_t>(partition + 1 - std::exchange(written, partition + 1)), '.');
+    text += std::to_string(each.position) + (each.limit ? '_' + std::to_string(*each.limit) : "");
+  }
+  return text;
+}
+
+client::result<void> record_scan::parse_cursor(const std::string& text, size_t partition_count) {
+  const client::error malformed{ec::invalid_argument, "the cursor is not one that this route has returned"};
+  const auto parts = split_at(text, '.');
+  if (parts.size() < 2 || parts.front().size() != topic_id_.size()) return malformed;
+  if (parts.front() != topic_id_)
+    return client::with_remedy(ec::unknown_topic_id,
+                               "the cursor belongs to another topic, or to a deleted one of this name",
+                               "begin again without a cursor");
+  if (parts.size() - 1 > partition_count) return malformed;
+  for (size_t i = 1; i < parts.size(); ++i) {
+    if (parts[i].empty()) continue;
+    const auto numbers = split_at(parts[i], '_');
+    const auto position = parse_integer(numbers.front(), 0, INT64_MAX, ""),
+               limit = parse_integer(numbers.back(), 0, INT64_MAX, "");
+    if (!position || !limit || numbers.size() > 2) return malformed;
+    spans_[static_cast<int32_t>(i - 1)] = {*position,
+                                           numbers.size() == 2 ? std::optional{*limit} : std::nullopt};
+  }
+  return spans_.empty() ? malformed : client::result<void>{};
+}
+
+std::vector<client::topic_partition> record_scan::partitions() const {
+  std::vector<client::topic_partition> all;
+  for (const auto& [partition, each] : spans_)
+    all.push_back({topic_, partition});
+  return all;
+}
+
+client::result<void> record_scan::start(bool follow) {
+  auto all = partitions();
+  PESSOA_TRY(const auto logs, reader_.offsets_of(all));
+  for (size_t i = 0; i < all.size(); ++i) {
+    auto& each = spans_[all[i].partition];
+    each.position = std::max(each.position, logs[i].start); // retention may have passed a cursor
+    each.end = std::min(each.limit.value_or(INT64_MAX), follow ? INT64_MAX : logs[i].end);
+  }
+  std::erase_if(all,
+                [this](const auto& at) { return spans_[at.partition].position >= spans_[at.partition].end; });
+  open_count_ = all.size();
+  PESSOA_CHECK(reader_.assign(all));
+  for (const auto& at : all)
+    PESSOA_CHECK(reader_.seek(at, spans_[at.partition].position));
+  return {};
+}
+
+void record_scan::advance(int32_t partition, int64_t position) {
+  auto& each = spans_[partition];
+  if (each.position >= each.end || position <= each.position) return;
+  each.position = std::min(position, each.end);
+  if (each.position < each.end) return;
+  --open_count_;
+  (void)reader_.pause({{topic_, partition}}); // a failure only costs a fetch
+}
+
+client::result<const client::received*> record_scan::next() {
+  if (!has_buffered()) {
+    batch_ = {}; // frees the consumer's budget for the next fetch
+    index_ = 0;
+    PESSOA_TRY(batch_, reader_.poll(scan_poll_wait));
+    // The end may lie behind offsets without records: markers, or aborted and compacted records.
+    if (batch_.empty())
+      for (const auto& [partition, each] : spans_)
+        if (each.position < each.end && each.end != INT64_MAX)
+          if (const auto reached = reader_.position({topic_, partition})) advance(partition, *reached);
+  }
+  while (has_buffered()) {
+    const auto& record = batch_[index_++];
+    const bool is_within = record.offset < spans_[record.partition].end;
+    advance(record.partition, record.offset + 1);
+    if (is_within) return &record;
+  }
+  return nullptr;
+}
+
+int64_t record_scan::remaining() const {
+  int64_t sum = 0;
+  for (const auto& [partition, each] : spans_)
+    sum += std::max<int64_t>(0, each.end - each.position);
+  return sum;
+}
+
+} // namespace pessoa::cli::web

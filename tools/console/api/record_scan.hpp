@@ -1,0 +1,64 @@
+// Reads a range of a topic for one request. Its cursor holds all state, so any console can continue the scan.
+#pragma once
+
+#include "pessoa/consumer.hpp"
+#include "tools/common/formats/offset_expression.hpp"
+
+namespace pessoa::cli::web {
+
+// Compared as bytes; never a pattern or a script.
+struct record_filter {
+  std::optional<std::string> key;      // the whole key
+  std::optional<std::string> contains; // in the key or the value
+  std::optional<std::string> header;   // NAME, or NAME=VALUE
+
+  [[nodiscard]] bool matches(const client::received& record) const;
+};
+
+struct scan_request {
+  std::string topic;
+  reading_range range;
+  std::vector<int64_t> partitions;   // empty: all
+  std::optional<std::string> cursor; // replaces range and partitions
+  bool follow = false;               // go on beyond the present end
+};
+
+class record_scan {
+public:
+  // Errors: unknown_topic, unknown_partition, offset_out_of_range; of a cursor, invalid_argument and unknown_topic_id.
+  static client::result<record_scan> open(const client::cluster& cluster, const scan_request& wanted);
+
+  // The next record, valid until the next call. Null if none came within a short wait.
+  client::result<const client::received*> next();
+  [[nodiscard]] bool has_buffered() const { return index_ < batch_.size(); }
+  [[nodiscard]] bool is_done() const { return open_count_ == 0; }
+  // Offsets up to the end. Requires: the scan does not follow.
+  [[nodiscard]] int64_t remaining() const;
+  // Behind the last record that next() has returned.
+  [[nodiscard]] std::string cursor() const;
+
+private:
+  struct span {
+    int64_t position = 0;
+    std::optional<int64_t> limit; // the end of the caller's range
+    int64_t end = 0;              // of this scan
+  };
+  using spans = std::map<int32_t, span>;
+
+  record_scan(client::consumer reader, const client::topic_info& topic)
+      : reader_(std::move(reader)), topic_(topic.name), topic_id_(topic.id) {}
+  client::result<void> locate_range(const client::topic_info& topic, const scan_request& wanted);
+  client::result<void> parse_cursor(const std::string& text, size_t partition_count);
+  client::result<void> start(bool follow);
+  [[nodiscard]] std::vector<client::topic_partition> partitions() const;
+  void advance(int32_t partition, int64_t position);
+
+  client::consumer reader_;
+  std::string topic_, topic_id_;
+  spans spans_;
+  size_t open_count_ = 0;
+  client::records batch_;
+  size_t index_ = 0;
+};
+
+} // namespace pessoa::cli::web

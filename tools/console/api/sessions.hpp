@@ -1,0 +1,83 @@
+// The console's connections to the cluster.
+//
+// On an open cluster all callers share one. On a secured cluster each login has its own, with that user's password,
+// so the cluster decides about access. The credentials that the console was started with are never used.
+#pragma once
+
+#include "tools/common/program/connection.hpp"
+#include "tools/console/http/message.hpp"
+
+#include <mutex>
+
+namespace pessoa::cli::web {
+
+// A topic without its settings, which would take kilobytes for each.
+struct topic_row {
+  std::string name, id;
+  size_t partitions = 0, replicas = 0, leaderless = 0, under_replicated = 0;
+};
+using topic_rows = std::shared_ptr<const std::vector<topic_row>>;
+
+// Thread-safe.
+class session {
+public:
+  session(client::cluster connected, std::string name, bool may_alter)
+      : cluster(std::move(connected)), user(std::move(name)), may_alter_cluster(may_alter) {}
+
+  // In order of name. Reading 1,000 topics or more is slow, so such a list is reused for some seconds.
+  client::result<topic_rows> topics();
+  // The last such list, however old; else null. Never waits for the cluster.
+  topic_rows stale_topics();
+  void forget_topics();
+  client::result<client::producer> producer();
+
+  client::cluster cluster;
+  const std::string user;       // empty on an open cluster
+  const bool may_alter_cluster; // at the time of the login
+
+private:
+  std::mutex topics_mutex_, stale_topics_mutex_, producer_mutex_;
+  topic_rows topics_, stale_topics_;
+  std::chrono::steady_clock::time_point topics_expire_at_;
+  std::optional<client::producer> producer_;
+};
+
+class session_store {
+public:
+  static constexpr size_t sessions_max = 64;
+  static constexpr std::chrono::minutes idle_max{30};
+
+  // Does not connect: the cluster may be down. Error: invalid_config.
+  static result<std::unique_ptr<session_store>> make(const target& to);
+
+  [[nodiscard]] bool needs_login() const { return needs_login_; }
+  // The session of a cookie, or of Basic or Bearer credentials. Errors: denied, and those of connecting.
+  client::result<std::shared_ptr<session>> find(const request& from);
+  // Returns the token of a new session. Errors: denied, overloaded, and those of connecting.
+  client::result<std::string> log_in(const std::string& user, const std::string& password);
+  void log_out(const request& from);
+  // After a denial: whether the login itself is no longer valid.
+  bool drop_if_revoked(const std::shared_ptr<session>& denied);
+  // Ends every call that waits.
+  void close();
+
+  // It names the port, because a browser shares cookies among the ports of a host.
+  static std::string cookie_name(const request& from);
+
+private:
+  struct entry {
+    std::shared_ptr<session> of;
+    std::chrono::steady_clock::time_point used_at;
+  };
+  client::result<std::shared_ptr<session>> open(const std::string& key, const std::string& user,
+                                                const std::string& password);
+  std::shared_ptr<session> look_up(const std::string& key);
+  bool make_room(const std::string& user);
+
+  client::settings settings_; // without credentials
+  bool needs_login_ = false;
+  std::mutex mutex_;
+  std::map<std::string, entry> sessions_; // by a digest of the credentials
+};
+
+} // namespace pessoa::cli::web

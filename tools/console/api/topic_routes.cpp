@@ -1,0 +1,154 @@
+// topics, topics/T, and the deletion of records.
+#include "schema/base/joined.hpp"
+#include "schema/internal_topics.hpp"
+#include "schema/limits.hpp"
+#include "tools/common/formats/setting_units.hpp"
+#include "tools/common/reports/partition_choice.hpp"
+#include "tools/common/reports/seek_plan.hpp"
+#include "tools/common/reports/state_json.hpp"
+#include "tools/console/api/routes.hpp"
+
+namespace pessoa::cli::web {
+
+namespace {
+
+// After it, the remaining topics of a page go without sizes.
+constexpr std::chrono::seconds sizing_time_max{2};
+
+void add_sizes(json& row, const client::result<client::topic_description>& found) {
+  if (!found) return;
+  int64_t records = 0;
+  uint64_t bytes = 0;
+  for (const auto& partition : found->partitions) {
+    if (partition.error) return;
+    records += partition.high_watermark - partition.log_start;
+    bytes += partition.bytes;
+  }
+  row["records"] = records;
+  row["bytes"] = bytes;
+}
+
+reply list_topics(const call& c) {
+  PESSOA_TRY(const auto skip, integer_parameter(c.http, "skip", 0, INT32_MAX));
+  PESSOA_TRY(const auto limit, integer_parameter(c.http, "limit", 1, 10'000));
+  PESSOA_TRY(const bool internal, flag_parameter(c.http, "internal"));
+  PESSOA_TRY(const bool sizes, flag_parameter(c.http, "sizes"));
+  const auto search = lower_case(text_parameter(c.http, "search").value_or(""));
+  PESSOA_TRY(const bool stale, flag_parameter(c.http, "stale"));
+  auto all = stale ? c.caller->stale_topics() : nullptr;
+  if (!all) {
+    PESSOA_TRY(all, c.caller->topics());
+  }
+  const auto deadline = std::chrono::steady_clock::now() + sizing_time_max;
+  auto page = json::array();
+  int64_t total = 0;
+  for (const auto& topic : *all) {
+    if ((!internal && is_internal_topic(topic.name))
+        || lower_case(topic.name).find(search) == std::string::npos)
+      continue;
+    if (total++ < skip.value_or(0) || std::ssize(page) >= limit.value_or(1000)) continue;
+    page.push_back({{"name", topic.name},
+                    {"id", topic.id},
+                    {"partitions", topic.partitions},
+                    {"replicas", topic.replicas},
+                    {"leaderless", topic.leaderless},
+                    {"underReplicated", topic.under_replicated}});
+    if (sizes && topic.leaderless == 0 && std::chrono::steady_clock::now() < deadline && !*c.http.cancelled)
+      add_sizes(page.back(), c.admin().describe_topic(topic.name));
+  }
+  return json_response({{"total", total}, {"topics", std::move(page)}});
+}
+
+client::result<client::topic_change> parse_topic_change(const json_body& body, const std::string& name) {
+  client::topic_change change{name};
+  PESSOA_TRY(change.partitions, body.integer("partitions", 1, partitions_per_topic_max));
+  PESSOA_TRY(change.replicas, body.integer("replicas", 1, 64));
+  PESSOA_TRY(change.config, body.text_map("config"));
+  for (auto& [key, value] : change.config) {
+    PESSOA_TRY(value, setting_without_unit(key, value));
+  }
+  return change;
+}
+
+reply create_topic(const call& c) {
+  PESSOA_TRY(const auto body, json_body::parse(c.http, {"name", "partitions", "replicas", "config"}));
+  PESSOA_TRY(const auto name, body.text("name"));
+  PESSOA_CHECK(check_topic_name(name));
+  PESSOA_TRY(const auto wanted, parse_topic_change(body, name));
+  PESSOA_TRY(const auto created,
+             c.admin().create_topic({name, wanted.partitions, wanted.replicas, wanted.config}));
+  c.caller->forget_topics();
+  return json_response(topic_summary_as_json(created), 201);
+}
+
+reply describe_topic(const call& c) {
+  PESSOA_TRY(const auto found, c.admin().describe_topic(c.name()));
+  auto out = topic_as_json(found);
+  for (size_t i = 0; i < found.partitions.size(); ++i)
+    out["partitions"][i]["bytes"] = found.partitions[i].bytes;
+  auto settings = json::array();
+  for (const auto& key : topic_config_keys())
+    if (const auto value = found.topic.config.find(std::string{key.name}); value != found.topic.config.end())
+      settings.push_back({{"name", key.name},
+                          {"value", setting_with_unit(key.name, value->second)},
+                          {"isSet", found.chosen_config && found.chosen_config->contains(value->first)},
+                          {"about", key.about}});
+  out["settings"] = settings;
+  return json_response(out);
+}
+
+reply alter_topic(const call& c) {
+  PESSOA_TRY(const auto body, json_body::parse(c.http, {"partitions", "replicas", "config"}));
+  PESSOA_TRY(const auto change, parse_topic_change(body, c.name()));
+  if (!change.partitions && !change.replicas && change.config.empty())
+    return {ec::invalid_argument, "nothing to alter: give partitions, replicas or config"};
+  PESSOA_TRY(const auto altered, c.admin().alter_topic(change));
+  c.caller->forget_topics();
+  return json_response(topic_summary_as_json(altered));
+}
+
+reply delete_topic(const call& c) {
+  PESSOA_CHECK(c.admin().delete_topic(c.name()));
+  c.caller->forget_topics();
+  return json_response({{"deleted", c.name()}});
+}
+
+reply delete_records(const call& c) {
+  const auto text = text_parameter(c.http, "before");
+  if (!text)
+    return {ec::invalid_argument,
+            "the parameter before is missing: an offset, a time, or end for all records"};
+  PESSOA_TRY(const auto before, parse_place_now(*text));
+  PESSOA_TRY(const auto indexes, partition_parameters(c.http));
+  PESSOA_TRY(const auto topic, c.caller->cluster.topic(c.name()));
+  PESSOA_TRY(const auto partitions, select_partitions({topic}, indexes));
+  PESSOA_TRY(const auto reader, client::consumer::create(c.caller->cluster));
+  PESSOA_TRY(const auto logs, reader.offsets_of(partitions));
+  // All are checked first, so that a wrong offset deletes nothing.
+  std::vector<int64_t> starts;
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    PESSOA_TRY(starts.emplace_back(), offset_of(reader, before, partitions[i], {logs[i].start, logs[i].end}));
+    if (starts.back() > logs[i].end)
+      return {ec::offset_out_of_range,
+              joined(partitions[i], " ends at ", logs[i].end, ", before ", starts.back())};
+  }
+  auto list = json::array();
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    PESSOA_TRY(const auto start, c.admin().delete_records(partitions[i], starts[i]));
+    list.push_back({{"index", partitions[i].partition}, {"logStart", start}});
+  }
+  return json_response({{"partitions", list}});
+}
+
+} // namespace
+
+void add_topic_routes(route_table& routes) {
+  routes.push_back({"GET", "topics", list_topics, {"search", "skip", "limit", "internal", "sizes", "stale"}});
+  routes.push_back({"POST", "topics", create_topic});
+  routes.push_back({"GET", "topics/{topic}", describe_topic});
+  routes.push_back({"PATCH", "topics/{topic}", alter_topic});
+  routes.push_back({"DELETE", "topics/{topic}", delete_topic});
+  routes.push_back({"DELETE", "topics/{topic}/records", delete_records, {"before", "partition"}});
+}
+
+} // namespace pessoa::cli::web

@@ -1,0 +1,322 @@
+#include "tools/console/http/connection.hpp"
+
+#include "node/stream/byte_budget.hpp"
+#include "node/stream/linger.hpp"
+#include "tools/console/http/request_parser.hpp"
+
+#include <fmt/format.h>
+
+namespace pessoa::cli::web {
+
+namespace {
+
+using node::byte_budget;
+
+constexpr kj::Duration caller_timeout = 30 * kj::SECONDS; // for a head, a body, or one write
+constexpr kj::Duration queue_timeout = 120 * kj::SECONDS; // for room in the budget of bodies
+constexpr size_t body_budget_bytes = 16U << 20U, response_budget_bytes = 32U << 20U;
+// Smaller messages need no budget, so stalled callers cannot lock out the others.
+constexpr size_t unbudgeted_bytes_max = 64U << 10U;
+
+struct server_state {
+  request_handlers handlers;
+  workers& threads;
+  std::shared_ptr<byte_budget> bodies = byte_budget::make(body_budget_bytes);
+  std::shared_ptr<byte_budget> responses = byte_budget::make(response_budget_bytes);
+};
+
+// Bytes from a worker to its connection.
+struct output_piece {
+  enum class sequel : uint8_t { more, next_request, close };
+  std::string bytes;
+  sequel then = sequel::more;
+  byte_budget::ticket charge = {};
+  std::shared_ptr<std::promise<void>> written = {}; // broken if the connection ends first
+};
+
+// One request, shared by its connection and its worker.
+class exchange : public std::enable_shared_from_this<exchange> {
+public:
+  exchange(std::shared_ptr<server_state> server, io_loop& loop, request message, byte_budget::ticket charge)
+      : server_(std::move(server)), loop_(loop), request_(std::move(message)), charge_(std::move(charge)) {}
+
+  // Only on the loop. Empty once the connection has ended.
+  std::function<void(output_piece)> deliver;
+
+  void cancel() const { *request_.cancelled = true; }
+
+  // On a worker.
+  void handle() {
+    auto reply = call_handler();
+    std::string{}.swap(request_.body);
+    charge_.release();
+    if (!reply.stream) return send_whole(std::move(reply));
+    if (!server_->threads.start_stream([self = shared_from_this(), reply] { self->send_stream(reply); }))
+      send_whole(error_response(503, ec::overloaded, "32 callers follow or export records already",
+                                "close one of them, or try again later"));
+  }
+
+private:
+  using enum output_piece::sequel;
+
+  response call_handler() {
+    try {
+      return server_->handlers.handle(request_);
+    } catch (const std::exception& e) {
+      return error_response({ec::internal, e.what()});
+    }
+  }
+
+  void send_whole(response reply) {
+    output_piece piece{{}, request_.keep_alive ? next_request : close};
+    if (reply.body.size() > unbudgeted_bytes_max) {
+      // The outcome of a change is never withheld.
+      auto room = request_.method == "GET" ? server_->responses->try_acquire(reply.body.size())
+                                           : server_->responses->take(reply.body.size());
+      if (room)
+        piece.charge = std::move(*room);
+      else
+        reply = error_response(503, ec::overloaded, "too many large responses are unread", "try again later");
+    }
+    piece.bytes = std::move(reply.body.insert(0, response_head(reply, request_.keep_alive)));
+    post(std::move(piece));
+  }
+
+  void send_stream(const response& reply) {
+    const auto write_chunk = [this](std::string bytes) {
+      if (bytes.empty()) return !*request_.cancelled;
+      bytes.insert(0, fmt::format("{:x}\r\n", bytes.size()));
+      bytes += "\r\n";
+      return write_and_wait(std::move(bytes));
+    };
+    bool complete = false;
+    try {
+      complete = write_and_wait(response_head(reply, false)) && reply.stream(write_chunk);
+    } catch (const std::exception&) { // the status is sent already; the missing last chunk tells the caller
+    }
+    post({complete ? "0\r\n\r\n" : "", close});
+  }
+
+  bool write_and_wait(std::string bytes) {
+    auto written = std::make_shared<std::promise<void>>();
+    auto outcome = written->get_future();
+    auto charge = server_->responses->take(bytes.size());
+    post({std::move(bytes), more, std::move(charge), std::move(written)});
+    outcome.wait();
+    return !*request_.cancelled;
+  }
+
+  void post(output_piece piece) {
+    loop_.post([self = shared_from_this(), piece = std::make_shared<output_piece>(std::move(piece))] {
+      if (self->deliver) self->deliver(std::move(*piece));
+    });
+  }
+
+  const std::shared_ptr<server_state> server_;
+  io_loop& loop_;
+  request request_;
+  byte_budget::ticket charge_;
+};
+
+class http_connection final : public node::stream_connection {
+public:
+  http_connection(std::shared_ptr<server_state> server, node::stream_arrival arrival)
+      : server_(std::move(server)), arrival_(std::move(arrival)), stream_(*arrival_.accepted.stream) {}
+  ~http_connection() noexcept(false) override { end_exchange(); }
+
+  kj::Promise<void> run() override {
+    auto closing = kj::newPromiseAndFulfiller<void>();
+    closer_ = kj::mv(closing.fulfiller);
+    return next_request().exclusiveJoin(kj::mv(closing.promise));
+  }
+  void close(error) override { closer_->fulfill(); }
+  void check_deadlines() override {
+    if (deadline_ && arrival_.loop.timer().now() > *deadline_) closer_->fulfill();
+  }
+
+private:
+  void start_deadline() { deadline_ = arrival_.loop.timer().now() + caller_timeout; }
+
+  // False at the end of the stream.
+  kj::Promise<bool> receive() {
+    if (read_ahead_) return *std::exchange(read_ahead_, std::nullopt);
+    return stream_.tryRead(buffer_.data(), 1, buffer_.size()).then([this](size_t count) {
+      input_.append(buffer_.data(), count);
+      return count > 0;
+    });
+  }
+
+  kj::Promise<void> send(std::string bytes) {
+    start_deadline();
+    auto kept = kj::heap<std::string>(std::move(bytes));
+    auto sent = kept->empty() ? kj::Promise<void>{kj::READY_NOW} : stream_.write(kept->data(), kept->size());
+    return sent.attach(kj::mv(kept));
+  }
+
+  kj::Promise<void> next_request() {
+    end_exchange();
+    parser_.emplace();
+    start_deadline();
+    return read_head();
+  }
+
+  kj::Promise<void> read_head() {
+    if (auto refusal = parser_->parse(input_)) return answer(*refusal, false);
+    if (!parser_->has_head())
+      return receive().then([this](bool open) { return open ? read_head() : kj::READY_NOW; });
+    auto& head = parser_->parsed();
+    head.local_address = arrival_.accepted.local;
+    head.encrypted = arrival_.accepted.encrypted;
+    if (auto reply = server_->handlers.answer_head(head))
+      return answer(*reply, head.keep_alive && parser_->is_complete());
+    const auto bytes = head.body_bytes.value_or(body_bytes_max);
+    if (bytes <= unbudgeted_bytes_max) return invite_body();
+    return queue_for_body(bytes);
+  }
+
+  // The caller waits for the server here, so its own deadline does not run.
+  kj::Promise<void> queue_for_body(size_t bytes) {
+    deadline_.reset();
+    auto admitted = server_->bodies->acquire(arrival_.loop, bytes).then([this](byte_budget::ticket charge) {
+      body_charge_ = std::move(charge);
+      return true;
+    });
+    auto expired = arrival_.loop.timer().afterDelay(queue_timeout).then([] { return false; });
+    return admitted.exclusiveJoin(kj::mv(expired)).then([this](bool has_room) {
+      if (!has_room)
+        return answer(error_response(503, ec::overloaded, "too many large requests are being received",
+                                     "try again later, or send fewer at a time"),
+                      false);
+      start_deadline();
+      return invite_body();
+    });
+  }
+
+  kj::Promise<void> invite_body() {
+    if (parser_->is_complete() || lower_case(parser_->parsed().header("expect")) != "100-continue")
+      return read_body();
+    return send("HTTP/1.1 100 Continue\r\n\r\n").then([this] { return read_body(); });
+  }
+
+  kj::Promise<void> read_body() {
+    if (auto refusal = parser_->parse(input_)) return answer(*refusal, false);
+    if (!parser_->is_complete())
+      return receive().then([this](bool open) { return open ? read_body() : kj::READY_NOW; });
+    begin_exchange();
+    return forward_output();
+  }
+
+  void begin_exchange() {
+    exchange_ = std::make_shared<exchange>(server_, arrival_.loop, std::move(parser_->parsed()),
+                                           std::move(body_charge_));
+    exchange_->deliver = [this](output_piece piece) {
+      output_ = std::move(piece);
+      output_arrived_->fulfill();
+    };
+    // Reading on is the only way to notice that the caller has gone.
+    if (input_.empty())
+      read_ahead_ = receive()
+                        .catch_([](kj::Exception&&) { return false; })
+                        .then([this](bool open) {
+                          if (!open && exchange_) exchange_->cancel();
+                          return open;
+                        })
+                        .eagerlyEvaluate(nullptr);
+    server_->threads.submit([job = exchange_] { job->handle(); });
+  }
+
+  // A worker sends the next piece only when the former one is written.
+  kj::Promise<void> forward_output() {
+    deadline_.reset();
+    auto arrival = kj::newPromiseAndFulfiller<void>();
+    output_arrived_ = kj::mv(arrival.fulfiller);
+    return arrival.promise.then([this] { return send(std::move(output_.bytes)); }).then([this] {
+      const auto done = std::exchange(output_, {});
+      if (done.then == output_piece::sequel::close) return finish();
+      if (done.then == output_piece::sequel::next_request) return next_request();
+      if (!std::exchange(streaming_, true)) {
+        read_ahead_.reset();
+        read_ahead_ = discard_until_closed().eagerlyEvaluate(nullptr);
+      }
+      done.written->set_value();
+      return forward_output();
+    });
+  }
+
+  // No request follows a stream, so further bytes must not hide the caller's end.
+  kj::Promise<bool> discard_until_closed() {
+    return stream_.tryRead(buffer_.data(), 1, buffer_.size())
+        .catch_([](kj::Exception&&) { return size_t{0}; })
+        .then([this](size_t count) -> kj::Promise<bool> {
+          if (count > 0) return discard_until_closed();
+          exchange_->cancel();
+          return false;
+        });
+  }
+
+  kj::Promise<void> answer(const response& reply, bool keep_alive) {
+    const bool head_only = parser_->parsed().method == "HEAD";
+    return send(response_head(reply, keep_alive) + (head_only ? "" : reply.body)).then([this, keep_alive] {
+      return keep_alive ? next_request() : finish();
+    });
+  }
+
+  kj::Promise<void> finish() {
+    read_ahead_.reset();
+    stream_.shutdownWrite();
+    return node::linger(stream_, arrival_.loop.timer(), std::chrono::seconds{2});
+  }
+
+  void end_exchange() {
+    if (!exchange_) return;
+    exchange_->cancel();
+    exchange_->deliver = {};
+    exchange_.reset();
+  }
+
+  const std::shared_ptr<server_state> server_;
+  node::stream_arrival arrival_;
+  kj::AsyncIoStream& stream_;
+  std::array<char, 16U << 10U> buffer_{};
+  std::string input_;
+  std::optional<request_parser> parser_;
+  byte_budget::ticket body_charge_;
+  std::shared_ptr<exchange> exchange_;
+  output_piece output_;
+  bool streaming_ = false;
+  std::optional<kj::TimePoint> deadline_;
+  std::optional<kj::Promise<bool>> read_ahead_;
+  kj::Own<kj::PromiseFulfiller<void>> output_arrived_, closer_;
+};
+
+class http_protocol final : public node::stream_protocol {
+public:
+  explicit http_protocol(server_state server) : server_(std::make_shared<server_state>(std::move(server))) {}
+
+  kj::Own<node::stream_connection> connect(node::stream_arrival arrival) override {
+    return kj::heap<http_connection>(server_, std::move(arrival));
+  }
+
+  kj::Promise<void> turn_away(kj::Own<kj::AsyncIoStream> stream, io_loop& loop, const error& why) override {
+    const auto reply = why.code == ec::denied
+                           ? error_response(400, ec::wrong_protocol, "this port speaks TLS", "use https")
+                           : error_response(why);
+    auto text = kj::heap<std::string>(response_head(reply, false) + reply.body);
+    auto sent = stream->write(text->data(), text->size()).then([&to = *stream, &loop] {
+      to.shutdownWrite();
+      return node::linger(to, loop.timer(), std::chrono::seconds{1});
+    });
+    return sent.attach(kj::mv(stream), kj::mv(text));
+  }
+
+private:
+  const std::shared_ptr<server_state> server_;
+};
+
+} // namespace
+
+std::shared_ptr<node::stream_protocol> make_http_protocol(request_handlers handlers, workers& threads) {
+  return std::make_shared<http_protocol>(server_state{std::move(handlers), threads});
+}
+
+} // namespace pessoa::cli::web

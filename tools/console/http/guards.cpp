@@ -1,0 +1,73 @@
+#include "tools/console/http/guards.hpp"
+
+#include "schema/host_port.hpp"
+#include "schema/topic_config.hpp"
+
+namespace pessoa::cli::web {
+
+namespace {
+
+// Empty unless it is HOST or HOST:PORT.
+std::string host_in(const std::string& authority) {
+  auto parsed = parse_host_port(authority);
+  if (!parsed) parsed = parse_host_port(authority + ":80");
+  return parsed ? lower_case(parsed->host) : "";
+}
+
+// Any port will do: a tunnel changes it, and DNS rebinding needs a foreign name.
+bool is_own_host(const request& head, const std::optional<public_url>& published) {
+  const auto host = host_in(head.header("host"));
+  return !host.empty()
+         && (host == "localhost" || host == "127.0.0.1" || host == "::1"
+             || host == host_in(head.local_address) || (published && host == host_in(published->authority)));
+}
+
+bool is_own_origin(const request& head, const std::optional<public_url>& published) {
+  if (!head.headers.contains("origin")) // not a browser
+    return !head.headers.contains("sec-fetch-site") || head.header("sec-fetch-site") == "same-origin";
+  const auto origin = lower_case(head.header("origin"));
+  if (published && origin == (published->https ? "https://" : "http://") + published->authority) return true;
+  const auto host = lower_case(head.header("host"));
+  if (published && host == published->authority) return false; // the same name with the other scheme
+  return origin == (head.encrypted ? "https://" : "http://") + host;
+}
+
+} // namespace
+
+result<public_url> parse_public_url(const std::string& text) {
+  const auto url = lower_case(text);
+  const bool https = url.starts_with("https://");
+  auto authority = https ? url.substr(8) : url.starts_with("http://") ? url.substr(7) : "";
+  if (authority.ends_with('/')) authority.pop_back();
+  if (authority.ends_with(https ? ":443" : ":80")) authority.erase(authority.rfind(':'));
+  if (host_in(authority).empty())
+    return error{ec::invalid_argument,
+                 pessoa::quoted(text) + " is not a URL without a path, such as https://console.example.com"};
+  return public_url{https, authority};
+}
+
+bool is_loopback_address(std::string_view address) {
+  return address.starts_with("127.") || address.starts_with("[::1]");
+}
+
+std::optional<response> check_caller(const request& head, const std::optional<public_url>& published) {
+  if (!is_own_host(head, published))
+    return error_response(421, ec::denied,
+                          "this console is not served as " + pessoa::quoted(head.header("host")),
+                          "use localhost or its address, or start it with --public-url");
+  if (head.method == "GET" || head.method == "HEAD") return std::nullopt;
+  if (!is_own_origin(head, published))
+    return error_response(403, ec::denied,
+                          "a page of " + pessoa::quoted(head.header("origin")) + " may change nothing here",
+                          "open the console's own pages; behind a proxy, start it with --public-url");
+  // A browser sends these types to a foreign server only after a preflight, which gets no consent.
+  const auto type = head.media_type();
+  if (type == "application/json" || type == "application/x-ndjson" || type == "application/octet-stream"
+      || (type.empty() && head.body_bytes == 0U))
+    return std::nullopt;
+  return error_response(
+      415, ec::invalid_argument, "the body has the type " + pessoa::quoted(type),
+      "send application/json (curl --json), application/x-ndjson or application/octet-stream");
+}
+
+} // namespace pessoa::cli::web

@@ -1,0 +1,23 @@
+// Checks the head of a request, so that a foreign page or host name can neither read nor change anything.
+#pragma once
+
+#include "schema/base/result.hpp"
+#include "tools/console/http/message.hpp"
+
+namespace pessoa::cli::web {
+
+// Where browsers reach the console through a proxy or a name.
+struct public_url {
+  bool https = false;
+  std::string authority; // in lower case, without the scheme's default port
+};
+// Error: invalid_argument.
+result<public_url> parse_public_url(const std::string& text);
+
+// Of a socket: "127.0.0.1:18883".
+bool is_loopback_address(std::string_view address);
+
+// The refusal, if Host, Origin or the type of the body is not acceptable.
+std::optional<response> check_caller(const request& head, const std::optional<public_url>& published);
+
+} // namespace pessoa::cli::web

@@ -1,0 +1,136 @@
+#include "tools/console/http/message.hpp"
+
+#include "schema/base/joined.hpp"
+#include "tools/common/program/json.hpp"
+
+#include <charconv>
+
+namespace pessoa::cli::web {
+
+namespace {
+
+constexpr std::string_view safety_headers =
+    "Content-Security-Policy: default-src 'self'; object-src 'none'; base-uri 'none'; form-action 'self'; "
+    "frame-ancestors 'none'; require-trusted-types-for 'script'\r\n"
+    "X-Content-Type-Options: nosniff\r\n"
+    "Cross-Origin-Resource-Policy: same-origin\r\n"
+    "Referrer-Policy: same-origin\r\n"
+    "Cache-Control: no-store\r\n";
+
+std::string_view reason_phrase(int status) {
+  static const std::map<int, std::string_view> phrases{{200, "OK"},
+                                                       {201, "Created"},
+                                                       {400, "Bad Request"},
+                                                       {401, "Unauthorized"},
+                                                       {403, "Forbidden"},
+                                                       {404, "Not Found"},
+                                                       {405, "Method Not Allowed"},
+                                                       {408, "Request Timeout"},
+                                                       {409, "Conflict"},
+                                                       {413, "Content Too Large"},
+                                                       {415, "Unsupported Media Type"},
+                                                       {421, "Misdirected Request"},
+                                                       {431, "Request Header Fields Too Large"},
+                                                       {503, "Service Unavailable"},
+                                                       {504, "Gateway Timeout"}};
+  const auto found = phrases.find(status);
+  return found == phrases.end() ? "Error" : found->second;
+}
+
+} // namespace
+
+std::string request::header(const std::string& name) const {
+  const auto found = headers.find(name);
+  return found == headers.end() ? "" : found->second;
+}
+
+std::string request::media_type() const {
+  const auto type = header("content-type");
+  return lower_case(type.substr(0, type.find_first_of("; \t")));
+}
+
+std::string response_head(const response& of, bool keep_alive) {
+  auto out = joined("HTTP/1.1 ", of.status, ' ', reason_phrase(of.status),
+                    "\r\nContent-Type: ", of.content_type, "\r\n", safety_headers);
+  out += of.stream ? "Transfer-Encoding: chunked\r\n" : joined("Content-Length: ", of.body.size(), "\r\n");
+  if (!keep_alive) out += "Connection: close\r\n";
+  for (const auto& [name, value] : of.headers)
+    out += joined(name, ": ", value, "\r\n");
+  return out + "\r\n";
+}
+
+int http_status_of(ec code) {
+  switch (code) {
+  case ec::unknown_topic:
+  case ec::unknown_topic_id:
+  case ec::unknown_partition:
+  case ec::unknown_node:
+  case ec::not_found:
+    return 404;
+  case ec::denied:
+  case ec::topic_denied:
+  case ec::group_denied:
+  case ec::transactional_id_denied:
+    return 403;
+  case ec::topic_exists:
+  case ec::topic_restoring:
+    return 409;
+  case ec::message_too_large:
+    return 413;
+  case ec::offset_out_of_range:
+    return 400;
+  case ec::timed_out:
+  case ec::unknown_result:
+    return 504;
+  case ec::internal:
+    return 500;
+  default:
+    return describe(code).category == error_category::request ? 400 : 503;
+  }
+}
+
+response error_response(int status, ec code, std::string message, std::string hint) {
+  const json why{{"name", describe(code).name}, {"message", std::move(message)}, {"hint", std::move(hint)}};
+  return {status, print({{"error", why}}) + '\n'};
+}
+
+response error_response(const client::error& why) {
+  auto message = why.message;
+  if (!why.last_causes.empty()) message += "; last cause: " + why.last_causes.back();
+  return error_response(http_status_of(why.code), why.code, message,
+                        why.hint.empty() ? std::string{describe(why.code).hint} : why.hint);
+}
+
+std::string lower_case(std::string_view text) {
+  std::string out{text};
+  for (auto& c : out)
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  return out;
+}
+
+std::optional<std::string> percent_decoded(std::string_view text) {
+  std::string out;
+  for (size_t i = 0; i < text.size(); ++i) {
+    auto byte = static_cast<unsigned char>(text[i]);
+    if (byte == '%') {
+      const auto* digits = text.data() + i + 1;
+      if (text.size() - i < 3 || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2)
+        return std::nullopt;
+      i += 2;
+    }
+    out += static_cast<char>(byte);
+  }
+  return out;
+}
+
+std::vector<std::string> split_at(std::string_view text, char separator) {
+  std::vector<std::string> parts;
+  for (size_t begin = 0; begin <= text.size();) {
+    const auto end = std::min(text.find(separator, begin), text.size());
+    parts.emplace_back(text.substr(begin, end - begin));
+    begin = end + 1;
+  }
+  return parts;
+}
+
+} // namespace pessoa::cli::web

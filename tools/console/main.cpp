@@ -1,0 +1,120 @@
+// The program behind `pessoa console`. docs/console.md
+#include "schema/tls/tls_endpoint.hpp"
+#include "tools/common/program/interrupt.hpp"
+#include "tools/console/api/dev_commands.hpp"
+#include "tools/console/api/router.hpp"
+#include "tools/console/http/connection.hpp"
+
+#include <csignal>
+#include <malloc.h>
+#include <unistd.h>
+
+namespace pessoa::cli::web {
+
+namespace {
+
+constexpr size_t connections_max = 256;
+
+struct console_options {
+  connection_options connection;
+  host_port listen{"127.0.0.1", 18883};
+  console_settings settings;
+  std::string certificate_file, key_file;
+  bool insecure = false;
+};
+
+result<std::shared_ptr<transport_security>> make_tls(const console_options& o) {
+  if (o.certificate_file.empty() != o.key_file.empty())
+    return error{ec::invalid_argument, "--tls-cert and --tls-key go together: give both"};
+  if (o.certificate_file.empty()) return std::shared_ptr<transport_security>{};
+  tls::endpoint_settings settings{.accepts = true};
+  // An accepting endpoint needs a secret. This one is known to nobody.
+  PESSOA_TRY(settings.secret, cluster_secret::parse(cluster_secret::generate(), "a new secret"));
+  PESSOA_TRY(settings.certificate, tls::read_pem_file(o.certificate_file));
+  PESSOA_TRY(settings.key, tls::read_pem_file(o.key_file));
+  PESSOA_TRY(std::shared_ptr<transport_security> endpoint, tls::endpoint::make(std::move(settings)));
+  return endpoint;
+}
+
+// Empty if the console may be offered to other machines.
+std::string why_unsafe(const console_options& o, const session_store& sessions) {
+  if (!sessions.needs_login())
+    return "the cluster is open, so everyone who reaches the console could change it";
+  const bool encrypted = o.settings.published ? o.settings.published->https : !o.certificate_file.empty();
+  return encrypted ? "" : "passwords would cross the network without TLS";
+}
+
+result<int> serve(console& term, const console_options& o) {
+  PESSOA_TRY(const auto to, resolve(o.connection, term));
+  PESSOA_TRY(const auto sessions, session_store::make(to));
+  PESSOA_TRY(const auto tls, make_tls(o));
+  const auto system_network = make_system_network();
+  PESSOA_TRY(const auto socket, system_network->listen(o.listen.host, o.listen.port));
+  const bool is_local = is_loopback_address(socket->address()) && !o.settings.published;
+  if (const auto danger = is_local ? "" : why_unsafe(o, *sessions); !danger.empty()) {
+    if (!o.insecure)
+      return term.refuse(exit_usage, "the console is not served beyond loopback: " + danger,
+                         "use a secured cluster, with --tls-cert and --tls-key or an https --public-url; or "
+                         "accept the risk with --insecure");
+    term.warn(danger);
+  }
+
+  const interrupts signals;
+  const router routes{o.settings, *sessions, is_local ? dev_commands::find(o.connection, term) : nullptr};
+  const auto loop = system_network->make_loop("pessoa-console");
+  workers threads;
+  const auto protocol =
+      make_http_protocol({[&routes](const request& head) { return routes.answer_head(head); },
+                          [&routes](const request& whole) { return routes.handle(whole); }},
+                         threads);
+  const auto listener = node::stream_listener::start(
+      socket, {loop}, protocol, {.connections = {connections_max, connections_max}, .security = {tls}});
+  // So that the first page need not wait for the list of a large cluster.
+  threads.submit([&sessions] {
+    if (const auto shared = sessions->find({})) (void)(*shared)->topics();
+  });
+  term.say("showing the cluster at " + to.bootstrap
+           + (sessions->needs_login() ? "; log in as one of its users" : ""));
+  term.line("ready url=" + std::string{tls ? "https://" : "http://"} + listener->address());
+  term.flush();
+  while (signals.wait_for(std::chrono::hours{1})) {
+  }
+  listener->stop();
+  sessions->close();
+  return exit_ok;
+}
+
+void add_options(command app, invocation& inv) {
+  auto o = std::make_shared<console_options>();
+  app.add_parsed("--listen", o->listen, parse_host_port, "HOST:PORT to serve on (127.0.0.1:18883)");
+  app.add_flag("--read-only", o->settings.read_only, "Refuse every change");
+  app.add_parsed("--public-url", o->settings.published, parse_public_url,
+                 "The URL that browsers use, behind a proxy or a host name");
+  app.add_text("--tls-cert", o->certificate_file, "Serve https with this certificate chain, in PEM");
+  app.add_text("--tls-key", o->key_file, "Its private key");
+  app.add_flag("--insecure", o->insecure, "Serve beyond loopback without login or without TLS");
+  add_connection(app, o->connection);
+  app.footer("On a secured cluster everyone logs in as one of its users. The secret or the client settings "
+             "only supply the "
+             "certificate authority.\nExample: curl localhost:18883/api/v1/topics/orders/records --json "
+             "'{\"key\":\"42\",\"value\":\"paid\"}'");
+  inv.run = [&term = inv.term, o] {
+    const auto status = serve(term, *o);
+    return status ? *status : term.fail(status.error());
+  };
+}
+
+} // namespace
+
+} // namespace pessoa::cli::web
+
+int main(int argc, char** argv) {
+  using namespace pessoa::cli;
+  std::signal(SIGPIPE, SIG_IGN);
+  // Otherwise each of the many threads keeps the largest buffers that it has ever used.
+  ::mallopt(M_ARENA_MAX, 1);
+  ::mallopt(M_MMAP_THRESHOLD, 2 << 20);
+  console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, process_environment()};
+  return run_program("pessoa console", "Serve the web console and the HTTP API", web::add_options,
+                     {argv + 1, argv + argc}, term);
+}

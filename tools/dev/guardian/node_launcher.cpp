@@ -1,0 +1,99 @@
+#include "tools/dev/guardian/node_launcher.hpp"
+
+#include "tools/common/program/files.hpp"
+
+#include <cerrno>
+#include <csignal>
+#include <fcntl.h>
+#include <filesystem>
+#include <sys/mman.h>
+#include <sys/wait.h>
+
+namespace pessoa::cli {
+
+namespace {
+
+result<std::shared_ptr<node_controls>> create_controls(const std::string& path) {
+  PESSOA_CHECK(make_directories(std::filesystem::path{path}.parent_path().string()));
+  ::unlink(path.c_str()); // an earlier guardian's, with its faults
+  const owned_descriptor file{::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
+  if (!file) return file_error("cannot create", path, errno);
+  if (const int number = write_all(file.get(), std::string(sizeof(node_controls), '\0')); number != 0)
+    return file_error("cannot write", path, number);
+  void* mapped = ::mmap(nullptr, sizeof(node_controls), PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
+  if (mapped == MAP_FAILED) return file_error("cannot map", path, errno);
+  return std::shared_ptr<node_controls>{static_cast<node_controls*>(mapped),
+                                        [](node_controls* at) { ::munmap(at, sizeof *at); }};
+}
+
+void append_to_list(std::string& list, const std::string& item) { list += (list.empty() ? "" : ":") + item; }
+
+} // namespace
+
+result<std::string> find_faults_library() {
+  const std::string name = "libpessoa_faults.so";
+  const auto beside = std::filesystem::path{own_path()}.parent_path();
+  const auto installed = beside.parent_path() / "lib/pessoa" / name;
+  for (const auto& path : {beside / name, installed})
+    if (::access(path.c_str(), R_OK) == 0) return path.string();
+  return error{ec::not_found, "--faults needs " + name + ", which comes with pessoa; it is neither in "
+                                  + beside.string() + " nor in " + installed.parent_path().string()};
+}
+
+result<environment> node_launcher::prepare_faults(const dev_cluster& cluster, dev_node& node) {
+  PESSOA_TRY(const std::filesystem::path library, find_faults_library());
+  const auto path = cluster.folder_of(node) + "/faults";
+  if (!controls_.contains(node.place())) {
+    PESSOA_TRY(auto created, create_controls(path));
+    created->source_address = source_address_of(node.place());
+    controls_[node.place()] = created;
+  }
+  PESSOA_CHECK(proxy_.open(node.place(), node.at, cluster.secret_file.empty()));
+  auto variables = process_environment();
+  variables[node_controls_variable] = path;
+  // LD_PRELOAD is split at spaces, and LD_LIBRARY_PATH is not.
+  const bool has_space = library.string().find(' ') != std::string::npos;
+  append_to_list(variables["LD_PRELOAD"], has_space ? library.filename() : library);
+  if (has_space) append_to_list(variables["LD_LIBRARY_PATH"], library.parent_path());
+  // A node that is built with AddressSanitizer would refuse any library in front of that.
+  append_to_list(variables["ASAN_OPTIONS"], "verify_asan_link_order=0");
+  return variables;
+}
+
+result<launched_node> node_launcher::launch(const dev_cluster& cluster, dev_node node) {
+  reap();
+  auto variables = process_environment();
+  if (cluster.with_faults) {
+    PESSOA_TRY(variables, prepare_faults(cluster, node));
+  }
+  auto launched = launch_node(cluster, node, variables);
+  if (!launched) {
+    proxy_.close(node.place());
+    return launched;
+  }
+  node.runs = launched->runs;
+  running_[node.runs.pid] = node;
+  return launched;
+}
+
+void node_launcher::reap() {
+  std::erase_if(running_, [&](const auto& entry) {
+    if (::waitpid(entry.first, nullptr, WNOHANG) == 0) return false;
+    proxy_.close(entry.second.place());
+    return true;
+  });
+}
+
+void node_launcher::kill_all() {
+  for (auto& [pid, node] : running_)
+    send_signal(node.runs, SIGKILL);
+  for (auto& [pid, node] : running_)
+    (void)await_end(node.runs, std::chrono::seconds{30});
+}
+
+node_controls* node_launcher::controls_of(int place) const {
+  const auto found = controls_.find(place);
+  return found == controls_.end() ? nullptr : found->second.get();
+}
+
+} // namespace pessoa::cli
