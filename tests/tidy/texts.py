@@ -93,7 +93,7 @@ def _check_ticked(tree: Tree, report: Report, file: File, line: int, word: str) 
 _NAMED_TEST = re.compile(r"^[a-z_]\w*(?:[ .][a-z_]\w*)?: (.+)$")
 _NAMED_CODE = re.compile(r"^(\w+(?:::\w+)+)(?:\(.*\))?$")
 FOREIGN = {"std", "caf", "kj", "capnp", "leveldb"}
-PROMISES = "docs/guarantees.md"  # the document whose sentences are test cases
+PROMISES = "docs/internals/guarantee-tests.md"  # the document whose sentences are test cases
 
 
 def names(tree: Tree, report: Report) -> None:

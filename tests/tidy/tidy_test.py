@@ -27,7 +27,8 @@ CLEAN = {
                  "`build/release/x` and `a/b` are no paths of ours.\n",
     "docs/plan.md": "## The `plan`\n\n[up](../README.md) [web](https://example.org/home/x) `schema/`\n"
                     "```\n[not a link](gone.md) `docs/gone.md`\n```\n",
-    "docs/guarantees.md": "`a: b, c`, `a: in two pieces`, `m: by a macro`, `system.k: test_it`; `p::known_(x)`, `std::gone`\n",
+    "docs/internals/guarantee-tests.md": "`a: b, c`, `a: in two pieces`, `m: by a macro`, `system.k: test_it`; "
+                                         "`p::known_(x)`, `std::gone`\n",
     "scripts/build": "#!/bin/sh\n",
     "docs/internals/known-failures.md": "| S1 | x |\n",
     "schema/asks.hpp": "// What does it cost? The part that waits.\n",
@@ -153,9 +154,9 @@ PLANTS = {
     "names": [
         ("docs/b.md", "\n`p::gone` decides\n", "docs/b.md:2"),
         ("docs/b.md", "`gone::f(int)`\n", "docs/b.md:1"),
-        ("docs/guarantees.md", "\n`a: b, d`\n", "docs/guarantees.md:2"),
-        ("docs/guarantees.md", "`system.kill: test_gone`\n", "docs/guarantees.md:1"),
-        ("tests/t.cpp", '// TEST_CASE("a: b, c")\n', "docs/guarantees.md:1"),
+        ("docs/internals/guarantee-tests.md", "\n`a: b, d`\n", "docs/internals/guarantee-tests.md:2"),
+        ("docs/internals/guarantee-tests.md", "`system.kill: test_gone`\n", "docs/internals/guarantee-tests.md:1"),
+        ("tests/t.cpp", '// TEST_CASE("a: b, c")\n', "docs/internals/guarantee-tests.md:1"),
     ],
     "citations": [
         ("schema/b.hpp", "// see docs/gone.md\n", "schema/b.hpp:1"),
