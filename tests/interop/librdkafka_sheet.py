@@ -1,4 +1,4 @@
-"""The score sheet of librdkafka's tests: docs/internals/interop/librdkafka.md, made of librdkafka.txt and of the outcomes of a run.
+"""The score sheet of librdkafka's tests: librdkafka_results.md, made of librdkafka.txt and of the outcomes of a run.
 
 librdkafka_sheet.py RESULTS, where RESULTS are the lines of JSON that librdkafka_test.py wrote.
 """
@@ -9,23 +9,20 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROWS = os.path.join(HERE, "librdkafka.txt")
-SHEET = os.path.join(HERE, "..", "..", "docs", "internals", "interop", "librdkafka.md")
+SHEET = os.path.join(HERE, "librdkafka_results.md")
 
-# One test number: its name, Apache Kafka's outcome, "in" or "out" of scope, and the reason or a remark.
+# One test number: its name, Apache Kafka's outcome, "in" or "out" of the default run, and the reason or a remark.
 Row = collections.namedtuple("Row", "number name apache scope reason")
 
-HEAD = """# librdkafka's own tests, against Pessoa
+HEAD = """# The results of librdkafka's tests
 
-librdkafka {version} brings {tests} tests in its package for Node.js; {local} need no broker. The table has the others, and how
-each ended on Apache Kafka {apache} and on Pessoa: run in a process of its own, not in quick mode, with topics created on first
-use. `scripts/interop librdkafka` fetches, builds and runs those in scope (`--tests N` any of them). This page is generated
-from the results by `tests/interop/librdkafka_sheet.py`; the reasons stand in `tests/interop/librdkafka.txt`.
+`librdkafka_sheet.py` generates this page from `librdkafka.txt` and the results of a run.
+[The summary](../../docs/internals/interop/librdkafka.md) says how the tests run, and what the results mean.
 
-A test is in scope if it needs no more than ApiVersions, Metadata, Produce, Fetch, ListOffsets, CreateTopics, DeleteTopics,
-DescribeConfigs, classic consumer groups, and InitProducerId without transactions. The requests that each test sends were
-recorded with Apache Kafka.
+librdkafka {version} brings {tests} tests, of which {local} need no broker. The table has the others, one row for each test
+number, and how each ended on Apache Kafka {apache} and on Pessoa. For a test that was not run, the last column says what it needs.
 
-**{passed} of {scope} in scope pass.** Out of scope: {out}.
+**{passed} of the {scope} tests of the default run pass.** Not run: {out}.
 
 | Test | Apache Kafka | Pessoa | Reason, remark |
 |---|---|---|---|
@@ -54,9 +51,8 @@ def main(results):
     text = HEAD.format(version="2.15.1", tests=198, local=75, apache="4.0.1", scope=len(inside), out=len(rows) - len(inside),
                        passed=sum(outcomes.get(row.number) == "passed" for row in inside))
     for row in rows.values():
-        ours = outcomes.get(row.number, "not run") if row.scope == "in" else "excluded"
+        ours = outcomes.get(row.number, "not run") if row.scope == "in" else "not run"
         text += f"| {row.name} | {row.apache} | {ours} | {row.reason} |\n"
-    os.makedirs(os.path.dirname(SHEET), exist_ok=True)
     with open(SHEET, "w", encoding="utf-8") as file:
         file.write(text)
 
