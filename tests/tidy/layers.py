@@ -1,10 +1,12 @@
 """Who may include whom: the table of docs/internals/architecture.md as a check, with the edge counts for people."""
 from __future__ import annotations
 
+import os
 from collections import Counter
 from collections.abc import Iterator
+from graphlib import CycleError, TopologicalSorter
 
-from tree import PUBLIC_INCLUDES, File, Include, Report, Tree
+from tree import PUBLIC_INCLUDES, File, Include, Report, Tree, folder_of
 
 # Each folder may include itself and these. Folders that are not listed may include everything, but no listed one may include them.
 SEES: dict[str, set[str]] = {
@@ -17,8 +19,11 @@ SEES: dict[str, set[str]] = {
     "node": {"schema", "protocol", "persistence", "actors", "api", "kafka"},
     "client": {"schema"},
     "streams": {"schema", "persistence", "client"},
-    "cli": {"schema", "client", "streams", "kafka", "node"},
-    "connect": {"schema", "client", "cli"},
+    "tools/common": {"schema", "client", "streams", "node"},
+    "connect": {"schema", "client", "tools/common"},
+    "tools/console": {"schema", "client", "streams", "node", "tools/common", "connect"},
+    "tools/dev": {"schema", "client", "kafka", "node", "tools/common"},
+    "tools/cli": {"schema", "client", "streams", "node", "tools/common", "tools/dev"},
     "testkit": {"schema", "actors", "node", "client", "streams", "simulations"},
     "examples": {"client", "streams", "connect", "testkit", "schema"},
     "python": {"client"},
@@ -26,8 +31,6 @@ SEES: dict[str, set[str]] = {
 # Parts of a folder that see less than the whole of it.
 SEES_LESS = {"kafka/codec/": {"kafka", "schema"}, "node/rpc/": {"schema", "protocol", "api"},
              "streams/core/": {"schema", "client"}, "connect/runtime/": {"schema", "client"}}
-# Parts that see more: the console is a program of its own, which reports on connectors too.
-SEES_MORE = {"tools/console/": "connect"}
 # The front and the protocols above it. They reach actors only through api/front.hpp.
 WITHOUT_CAF = ("api/", "kafka/", "node/kafka/", "node/rpc/")
 SEES_ALL = {"simulations", "tests", "bench"}
@@ -50,7 +53,7 @@ NOT_DIRECTLY = {
     "kafka": {"capnp", "leveldb"},
     "client": {"caf", "leveldb"},
     "streams": {"caf", "leveldb"},
-    "cli": {"caf", "leveldb"},
+    **{f"tools/{tool}": {"caf", "leveldb"} for tool in ("common", "console", "dev", "cli")},
     "connect": {"caf", "leveldb"},
 }
 
@@ -112,11 +115,9 @@ def layers(tree: Tree, report: Report) -> None:
         if include.quoted and path not in (root + include.name for root in ("", *PUBLIC_INCLUDES)) \
                 and not path.endswith(".capnp.h"):
             report(file.path, include.line, f'write "{path}": includes start at the root of the tree')
-        target = path.split("/")[0]
+        target = folder_of(path)
         count[(file.folder, target)] += 1
         if file.folder == target or file.folder in SEES_ALL:
-            continue
-        if any(file.path.startswith(part) and target == seen for part, seen in SEES_MORE.items()):
             continue
         if file.folder not in SEES:
             report(file.path, include.line, f"{file.folder or 'the root'} has no row in the layer table")
@@ -129,7 +130,27 @@ def layers(tree: Tree, report: Report) -> None:
                     report(file.path, include.line, f"back edge {part} -> {target} (it sees {', '.join(sorted(seen))})")
     for (source, target), number in sorted(count.items()):
         if source != target:
-            print(f"  {source:>12} -> {target:<12} {number:5}")
+            print(f"  {source:>13} -> {target:<13} {number:5}")
+
+
+def cycles(tree: Tree, report: Report) -> None:
+    """No folder includes itself through others, whatever the table allows. The parts of tools/common count as folders."""
+    def part_of(path: str) -> str:
+        return os.path.dirname(path) if path.startswith("tools/common/") else folder_of(path)
+
+    first_include: dict[tuple[str, str], tuple[str, int]] = {}
+    for file, include, path in edges(tree):
+        if path is not None and part_of(path) != part_of(file.path):
+            first_include.setdefault((part_of(file.path), part_of(path)), (file.path, include.line))
+    order: TopologicalSorter[str] = TopologicalSorter()
+    for source, target in first_include:
+        order.add(target, source)
+    try:
+        order.prepare()
+    except CycleError as error:
+        cycle = error.args[1]
+        for edge in zip(cycle, cycle[1:]):
+            report(*first_include[edge], "these folders include each other: " + " -> ".join(cycle))
 
 
 def libraries(tree: Tree, report: Report) -> None:

@@ -25,6 +25,7 @@ from tree import Rule, Tree  # noqa: E402
 
 RULES: dict[str, Rule] = {
     "layers": layers.layers,
+    "cycles": layers.cycles,
     "libraries": layers.libraries,
     **{name: seams.seam(name) for name in seams.PATTERNS},
     "waits": seams.waits,

@@ -58,6 +58,9 @@ CLEAN = {
     "client/include/pessoa/client.hpp": '#include "schema/a.hpp"\n',
     "client/core/c.cpp": '#include "pessoa/client.hpp"\n',
     "tools/cli/main.cpp": '#include "node/n.hpp"\n#include <pessoa/client.hpp>\n',
+    "tools/common/program/p.hpp": "",
+    "tools/common/formats/f.hpp": '#include "tools/common/program/p.hpp"\n',
+    "tools/dev/d.hpp": '#include "tools/common/formats/f.hpp"\n',
     "node/n.hpp": "",
     "tests/t.cpp": '#include "actors/r.hpp"\nTEST_CASE("a: b, c", "[x]") { f(";"); }\n'
                    'TEST_CASE("a: in two "\n  "pieces") {}\nM_TEST("by a macro") {}\n',
@@ -78,8 +81,10 @@ PLANTS = {
         ("client/core/b.hpp", '#include "node/n.hpp"\n', "client/core/b.hpp:1"),
         ("client/core/b.hpp", '#include "protocol/p.hpp"\n', "client/core/b.hpp:1"),
         ("node/b.hpp", '#include "pessoa/client.hpp"\n', "node/b.hpp:1"),
-        ("node/b.hpp", '#include "cli/x.hpp"\n', "node/b.hpp:1"),
-        ("cli/b.hpp", '#include "actors/r.hpp"\n', "cli/b.hpp:1"),
+        ("node/b.hpp", '#include "tools/common/program/p.hpp"\n', "node/b.hpp:1"),
+        ("tools/cli/b.hpp", '#include "actors/r.hpp"\n', "tools/cli/b.hpp:1"),
+        ("tools/common/b.hpp", '#include "tools/dev/d.hpp"\n', "tools/common/b.hpp:1"),
+        ("connect/b.hpp", '#include "tools/dev/d.hpp"\n', "connect/b.hpp:1"),
         ("node/b.hpp", '#include "tests/t.hpp"\n', "node/b.hpp:1"),
         ("schema/b.hpp", '#include "../node/n.hpp"\n', "schema/b.hpp:1"),
         ("schema/b.hpp", '#include "a.hpp"\n', "schema/b.hpp:1"),
@@ -92,6 +97,10 @@ PLANTS = {
         ("kafka/codec/b.hpp", '#include "actors/r.hpp"\n', "kafka/codec/b.hpp:1"),
         ("kafka/b.hpp", '#include "kafka/messages/undefined.hpp"\n', "kafka/b.hpp:1"),
         ("attic/b.hpp", '#include "schema/a.hpp"\n', "attic/b.hpp:1"),
+    ],
+    "cycles": [
+        ("tools/common/program/b.hpp", '#include "tools/common/formats/f.hpp"\n', "tools/common/program/b.hpp:1"),
+        ("schema/b.hpp", '\n#include "protocol/p.hpp"\n', "schema/b.hpp:2"),
     ],
     "libraries": [
         ("schema/a.hpp", "#include <capnp/message.h>\n", "schema/a.hpp:1"),

@@ -30,6 +30,12 @@ def _spaces(match: re.Match[str]) -> str:
     return re.sub(r"[^\n]", " ", match.group())
 
 
+def folder_of(path: str) -> str:
+    """The layer of a file: its top-level folder, or its folder in tools/."""
+    parts = path.split("/")[:-1]
+    return "/".join(parts[:2 if parts[:1] == ["tools"] else 1])
+
+
 class Include:
     def __init__(self, line: int, name: str, quoted: bool) -> None:
         self.line, self.name, self.quoted = line, name, quoted
@@ -52,7 +58,7 @@ class File:
 
     @property
     def folder(self) -> str:
-        return self.path.split("/")[0] if "/" in self.path else ""
+        return folder_of(self.path)
 
     @functools.cached_property
     def text(self) -> str:
