@@ -93,7 +93,7 @@ struct partition_verification {
   std::vector<std::string> problems; // empty: all replicas are intact and equal
 };
 
-// One of the events that a node keeps; docs/cli.md lists the kinds.
+// One of the events that a node keeps; docs/reference/command.md lists the kinds.
 struct node_event {
   int32_t recorded_by = -1;
   int64_t time_ms = 0; // since 1970, by the clock of that node
