@@ -6,7 +6,10 @@ pessoa_library(pessoa_schema
     access/scram.cpp
     base/assert.cpp
     base/crypto.cpp
+    base/prometheus_text.cpp
     base/signature.cpp
+    base/text.cpp
+    base/units.cpp
     batch/batch_filter.cpp
     batch/compression.cpp
     batch/compression_gzip.cpp
@@ -34,6 +37,7 @@ pessoa_library(pessoa_schema
     batch/stored_batches.cpp
     seams/process_posix.cpp
     seams/seams_posix.cpp
+    setting_units.cpp
     topic_config.cpp
     topic_text.cpp
   LINK Threads::Threads

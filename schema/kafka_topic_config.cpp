@@ -1,6 +1,7 @@
 #include "schema/kafka_topic_config.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "schema/limits.hpp"
 
 #include <algorithm>
@@ -49,11 +50,7 @@ std::optional<int64_t> whole_number(std::string_view text) {
 
 // Kafka reads booleans in any case.
 std::string normalized(config_type type, std::string_view value) {
-  std::string out{value};
-  if (type == config_type::boolean)
-    for (char& c : out)
-      c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return out;
+  return type == config_type::boolean ? lower_case(value) : std::string{value};
 }
 
 result<setting_kind> check_ignored(const ignored_config_key& key, std::string_view given) {

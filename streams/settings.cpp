@@ -1,6 +1,8 @@
 #include "pessoa/streams/settings.hpp"
 
+#include "schema/base/prometheus_text.hpp"
 #include "schema/base/result.hpp"
+#include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
 #include "streams/core/failure.hpp"
 #include "streams/settings_check.hpp"
@@ -11,14 +13,17 @@ namespace pessoa::streams {
 
 namespace {
 
+enum class range_unit : uint8_t { none, milliseconds, bytes };
+
 struct setting_range {
   std::string_view key;
   int64_t least, most;
+  range_unit unit = range_unit::none;
 };
 constexpr int64_t day_ms = 86'400'000;
-constexpr setting_range commit_interval_range{"commit.interval.ms", 0, day_ms},
-    memory_range{"memory.bytes", 1 << 20, 1LL << 40},
-    close_when_idle_range{"close.when.idle.ms", 1, 366 * day_ms},
+constexpr setting_range commit_interval_range{"commit.interval.ms", 0, day_ms, range_unit::milliseconds},
+    memory_range{"memory.bytes", 1 << 20, 1LL << 40, range_unit::bytes},
+    close_when_idle_range{"close.when.idle.ms", 1, 366 * day_ms, range_unit::milliseconds},
     replicas_range{"replication.factor", 1, 32767};
 
 error out_of_range(const setting_range& range, std::string_view value) {
@@ -33,8 +38,18 @@ result<void> check_range(const setting_range& range, int64_t value) {
 
 result<int64_t> parse_in_range(const setting_range& range, std::string_view text) {
   int64_t value = 0;
-  const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (failed != std::errc{} || end != text.data() + text.size()) return out_of_range(range, text);
+  if (range.unit != range_unit::none && has_unit(text)) {
+    const auto scaled = range.unit == range_unit::bytes ? parse_size(text) : parse_milliseconds(text);
+    if (!scaled) {
+      auto why = out_of_range(range, text);
+      why.message += ", which is " + scaled.error().message;
+      return why;
+    }
+    value = *scaled;
+  } else {
+    const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), value);
+    if (failed != std::errc{} || end != text.data() + text.size()) return out_of_range(range, text);
+  }
   PESSOA_CHECK(check_range(range, value));
   return value;
 }
@@ -101,14 +116,13 @@ std::string to_prometheus(const metrics& values, std::string_view application) {
       {"running_tasks", values.running_tasks, "Tasks that have restored their state."},
       {"lag", values.lag, "Input offsets of the running tasks that are not processed yet."},
   };
-  std::string label;
-  for (const char c : application)
-    label += c == '\n' ? "\\n" : c == '"' || c == '\\' ? std::string{'\\', c} : std::string{c};
+  const auto label = format_metric_label("application", application);
   std::string out;
-  for (const auto& [name, value, help] : all)
-    out += joined("# HELP pessoa_streams_", name, ' ', help, "\n# TYPE pessoa_streams_", name,
-                  name.ends_with("_total") ? " counter" : " gauge", "\npessoa_streams_", name,
-                  "{application=\"", label, "\"} ", std::to_string(value), '\n');
+  for (const auto& [suffix, value, help] : all) {
+    const auto name = "pessoa_streams_" + std::string{suffix};
+    append_metric_header(out, name, help, conventional_metric_type(name));
+    append_metric_sample(out, name, label, std::to_string(value));
+  }
   return out;
 }
 

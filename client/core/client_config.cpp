@@ -1,5 +1,6 @@
 #include "client/core/client_config.hpp"
 
+#include "schema/base/units.hpp"
 #include "schema/batch/compression.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
@@ -324,6 +325,23 @@ error unknown_key(std::string_view key) {
   return e;
 }
 
+result<std::string> check_number(const row& r, std::string_view value) {
+  auto refusal =
+      bad_value(r, value, "a number from " + std::to_string(r.low) + " to " + std::to_string(r.high));
+  int64_t number = 0;
+  if (r.type != kind::count && has_unit(value)) {
+    const auto scaled = r.type == kind::ms ? parse_milliseconds(value) : parse_size(value);
+    refusal.hint = quoted(value) + " is " + (scaled ? std::to_string(*scaled) : scaled.error().message);
+    if (!scaled) return refusal;
+    number = *scaled;
+  } else {
+    const auto read = std::from_chars(value.data(), value.data() + value.size(), number);
+    if (read.ec != std::errc{} || read.ptr != value.data() + value.size()) return refusal;
+  }
+  if (number < r.low || number > r.high) return refusal;
+  return std::to_string(number);
+}
+
 result<std::string> check(const row& r, std::string_view value) {
   switch (r.type) {
   case kind::text:
@@ -346,14 +364,8 @@ result<std::string> check(const row& r, std::string_view value) {
     return bad_value(r, value, std::string{r.info.type});
   case kind::ms:
   case kind::bytes:
-  case kind::count: {
-    int64_t number = 0;
-    auto read = std::from_chars(value.data(), value.data() + value.size(), number);
-    if (read.ec != std::errc{} || read.ptr != value.data() + value.size() || number < r.low
-        || number > r.high)
-      return bad_value(r, value, "a number from " + std::to_string(r.low) + " to " + std::to_string(r.high));
-    return std::to_string(number);
-  }
+  case kind::count:
+    return check_number(r, value);
   }
   return std::string{value};
 }

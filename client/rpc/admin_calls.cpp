@@ -1,6 +1,7 @@
 #include "client/rpc/admin_calls.hpp"
 
 #include "client/rpc/wire_words.hpp"
+#include "schema/setting_units.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -20,6 +21,14 @@ kj::Promise<result<T>> ask_admin(engine& core, std::string what, engine::repeat 
                        if (at.admin_refused()) return result<T>{*at.admin_refused()};
                        return ask(core, at.admin());
                      });
+}
+
+// Nodes take only Kafka's plain numbers.
+result<void> remove_units(std::map<std::string, std::string>& config) {
+  for (auto& [key, value] : config) {
+    PESSOA_TRY(value, setting_without_unit(key, value));
+  }
+  return {};
 }
 
 // Later calls see this change.
@@ -71,7 +80,9 @@ kj::Promise<result<actor_page>> list_actors(engine& core, int32_t node, const to
       });
 }
 
-kj::Promise<result<topic_info>> create_topic(engine& core, const new_topic& topic) {
+kj::Promise<result<topic_info>> create_topic(engine& core, const new_topic& given) {
+  auto topic = given;
+  if (const auto plain = remove_units(topic.config); !plain) return result<topic_info>{plain.error()};
   if (topic.replicas && (*topic.replicas < 1 || *topic.replicas > std::numeric_limits<int16_t>::max()))
     return result<topic_info>{ec::invalid_replication_factor, std::to_string(*topic.replicas) + " replicas"};
   return ask_admin<topic_info>(
@@ -159,7 +170,9 @@ kj::Promise<result<event_page>> read_events(engine& core, int32_t node, event_po
       });
 }
 
-kj::Promise<result<topic_info>> alter_topic(engine& core, const topic_change& change) {
+kj::Promise<result<topic_info>> alter_topic(engine& core, const topic_change& given) {
+  auto change = given;
+  if (const auto plain = remove_units(change.config); !plain) return result<topic_info>{plain.error()};
   if (change.replicas && (*change.replicas < 1 || *change.replicas > std::numeric_limits<int16_t>::max()))
     return result<topic_info>{ec::invalid_replication_factor, std::to_string(*change.replicas) + " replicas"};
   return ask_admin<topic_info>(

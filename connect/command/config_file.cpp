@@ -5,8 +5,8 @@
 #include "connect/command/expressions.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/formats/record_json.hpp"
 #include "tools/common/formats/text_encoding.hpp"
 #include "tools/common/program/files.hpp"
 #include "tools/common/program/values.hpp"
@@ -61,8 +61,7 @@ result<std::string> read_text(const std::string& path) {
     text.resize(size);
     break;
   }
-  if (!cli::is_utf8(text))
-    return blocked(path + " is not UTF-8: " + cli::name_encoding(text), "save it as UTF-8");
+  if (!is_utf8(text)) return blocked(path + " is not UTF-8: " + cli::name_encoding(text), "save it as UTF-8");
   return text;
 }
 
@@ -202,7 +201,9 @@ result<void> add_connectors(const std::string& path, const std::string& section,
 result<void> add_worker_setting(const std::string& path, const std::string& key, const toml::node& node,
                                 config_file& out) {
   const auto text = node.value<std::string>();
-  if (const auto amount = cli::parse_amount(text.value_or(""), key);
+  const auto* plain = node.as_integer();
+  if (const auto amount =
+          cli::parse_amount(plain != nullptr ? std::to_string(plain->get()) : text.value_or(""), key);
       key == "memory" && amount && *amount >= memory_bytes_min) {
     out.memory_bytes = *amount;
   } else if (key == "bootstrap" && text) {

@@ -1,5 +1,6 @@
 #include "node/settings/settings_values.hpp"
 
+#include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
 
 #include <charconv>
@@ -29,46 +30,20 @@ result<uint64_t> parse_count(std::string_view text, uint64_t min, uint64_t max) 
 }
 
 result<uint64_t> parse_bytes(std::string_view text, uint64_t min, uint64_t max) {
-  struct unit {
-    std::string_view name;
-    int shift;
-  };
-  static constexpr unit units[] = {{"KiB", 10}, {"MiB", 20}, {"GiB", 30}, {"TiB", 40}};
-  int shift = 0;
-  for (auto& u : units) {
-    if (text.ends_with(u.name)) {
-      shift = u.shift;
-      text.remove_suffix(u.name.size());
-      break;
-    }
-  }
-  auto count = parse_count(text, 0, UINT64_MAX);
-  if (!count) return bad("not a number of bytes such as 1048576, 64KiB, 256MiB or 1GiB");
-  if (*count > (UINT64_MAX >> shift)) return bad("too large");
-  uint64_t value = *count << shift;
+  PESSOA_TRY(const auto bytes, parse_size(text));
+  const auto value = static_cast<uint64_t>(bytes);
   if (value < min || value > max) return bad("out of its range");
   return value;
 }
 
 result<duration> parse_duration(std::string_view text, duration min, duration max) {
-  struct unit {
-    std::string_view name;
-    std::chrono::milliseconds span;
-  };
-  using namespace std::chrono_literals;
-  static constexpr unit units[] = {{"ms", 1ms}, {"s", 1s}, {"m", 1min}, {"h", 1h}, {"d", 24h}};
-  for (auto& u : units) {
-    if (!text.ends_with(u.name)) continue;
-    auto count = parse_count(text.substr(0, text.size() - u.name.size()), 0, 1ull << 32);
-    if (!count) continue;
-    // Ten years and more do not fit into nanoseconds for long.
-    if (*count > static_cast<uint64_t>(std::chrono::milliseconds{24h * 3660} / u.span))
-      return bad("too long");
-    duration value = u.span * static_cast<int64_t>(*count);
-    if (value < min || value > max) return bad("out of its range");
-    return value;
-  }
-  return bad("not a duration such as 250ms, 10s, 5m, 2h or 7d");
+  PESSOA_TRY(const auto count, parse_milliseconds(text));
+  const std::chrono::milliseconds span{count};
+  // Ten years and more do not fit into nanoseconds for long.
+  if (span > std::chrono::days{3660}) return bad("too long");
+  const duration value = span;
+  if (value < min || value > max) return bad("out of its range");
+  return value;
 }
 
 result<std::string> parse_host(std::string_view text) {

@@ -2,6 +2,7 @@
 
 #include "node/settings/settings_values.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
 
 #include <algorithm>
@@ -104,23 +105,7 @@ std::string unknown_name(std::string_view what, std::string_view name,
 // -- times ---
 
 result<world_time> parse_span(std::string_view key, std::string_view text) {
-  constexpr std::pair<std::string_view, world_time> units[] = {
-      {"ms", millisecond}, {"s", second}, {"m", 60 * second}, {"h", 3600 * second}};
-  constexpr size_t decimals_max = 3;
-  for (auto [name, unit] : units) {
-    if (!text.ends_with(name)) continue;
-    auto number = text.substr(0, text.size() - name.size());
-    auto point = number.find('.');
-    std::string decimals{point == std::string_view::npos ? "0" : number.substr(point + 1)};
-    if (decimals.empty() || decimals.size() > decimals_max) break;
-    decimals.resize(decimals_max, '0');
-    auto whole = node::parse_count(number.substr(0, point), 0, static_cast<uint64_t>(span_max / unit));
-    auto thousandths = node::parse_count(decimals, 0, 999);
-    if (!whole || !thousandths) break;
-    auto span =
-        static_cast<world_time>(*whole) * unit + static_cast<world_time>(*thousandths) * (unit / 1000);
-    if (span <= span_max && span % millisecond == 0) return span;
-  }
+  if (const auto ms = parse_milliseconds(text); ms && *ms <= span_max / millisecond) return *ms * millisecond;
   return invalid(joined(key,
                         " is a time with a unit, from 0s to 1h, such as \"250ms\", \"1.5s\" or \"2m\"; not ",
                         pessoa::quoted(text)));

@@ -1,10 +1,9 @@
+#include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/formats/setting_units.hpp"
 
 #include <catch2/catch.hpp>
 
 using namespace pessoa;
-using namespace pessoa::cli;
 
 TEST_CASE("setting units: durations and sizes become Kafka's numbers", "[cli][units]") {
   CHECK(setting_without_unit("retention.ms", "7d").value() == "604800000");

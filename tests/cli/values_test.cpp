@@ -9,16 +9,19 @@ using std::chrono::milliseconds;
 TEST_CASE("values: durations say their unit", "[cli][values]") {
   CHECK(parse_duration("250ms").value() == milliseconds{250});
   CHECK(parse_duration("1.5s").value() == milliseconds{1500});
+  CHECK(parse_duration("1 s").value() == milliseconds{1000});
+  CHECK(parse_duration("1.5ms").value() == milliseconds{2});
   CHECK(parse_duration("2m").value() == milliseconds{120'000});
   CHECK(parse_duration("0s").value() == milliseconds{0});
   CHECK(parse_duration("7d").value() == milliseconds{7ll * 86'400'000});
-  for (auto text : {"", "10", "s", "-1s", "1sec", "1 s", "nan", "inf", "1e3s", "99999d", "1s2"})
+  for (auto text : {"", "10", "s", "-1s", "1sec", "nan", "inf", "1e3s", "99999d", "1s2"})
     CHECK_FALSE(parse_duration(text).ok());
 }
 
 TEST_CASE("values: amounts and rates", "[cli][values]") {
   CHECK(parse_amount("1500", "a count").value() == 1500);
   CHECK(parse_amount("1.5k", "a count").value() == 1500);
+  CHECK(parse_amount("1MB", "a size").value() == 1'000'000);
   CHECK(parse_amount("4GiB", "a size").value() == 4ull << 30);
   for (auto text : {"", "-1", "1.5", "k", "1kb", "1e30", "99999999999G"})
     CHECK_FALSE(parse_amount(text, "a count").ok());

@@ -81,7 +81,9 @@ TEST_CASE("settings: a duration has a unit and a range", "[node][settings]") {
   };
   CHECK(with("250ms")->settings.upkeep_interval == std::chrono::milliseconds{250});
   CHECK(with("5m")->settings.upkeep_interval == std::chrono::minutes{5});
-  for (auto bad : {"5", "s", "-5s", "1.5s", "5 s", "9ms", "2d", "99999999999999999999s", "4294967295d"})
+  CHECK(with("1.5s")->settings.upkeep_interval == std::chrono::milliseconds{1500});
+  CHECK(with("5 s")->settings.upkeep_interval == std::chrono::seconds{5});
+  for (auto bad : {"5", "s", "-5s", "9ms", "2d", "99999999999999999999s", "4294967295d"})
     CHECK(with(bad).error().code == ec::invalid_argument);
 }
 
@@ -144,6 +146,7 @@ TEST_CASE("settings: a value that is none is an error with source, value and wha
   CHECK_THAT(flag_refusal("join", "a:0"), Contains("port 0"));
   CHECK_THAT(flag_refusal("new", "maybe"), Contains("on nor off"));
   CHECK_THAT(flag_refusal("memory-budget", "1MiB"), Contains("32MiB to 1TiB"));
+  CHECK_THAT(flag_refusal("memory-budget", "1MB"), Contains("out of its range"));
   CHECK_THAT(flag_refusal("memory-budget", "17179869184GiB"), Contains("too large"));
   CHECK_THAT(flag_refusal("io-threads", "0"), Contains("between 1 and 64"));
   CHECK_THAT(flag_refusal("io-threads", "4x"), Contains("whole number"));
@@ -224,4 +227,21 @@ TEST_CASE("settings: a written file says what was given, and explains the rest",
   all.peer_port_may_differ = true;
   all.peer_address_chosen = false;
   CHECK(all == load_settings({{{"data", "d"}}, {}, {}}).value().settings);
+}
+
+TEST_CASE("settings: no variable that Kubernetes sets for a service stops a node", "[node][settings]") {
+  const std::string service =
+      GENERATE("PESSOA", "PESSOA_LISTEN", "PESSOA_KAFKA", "PESSOA_PEER_LISTEN", "PESSOA_DATA");
+  const auto loaded = load_settings({{{"data", "d"}},
+                                     {{service + "_SERVICE_HOST", "192.0.2.1"},
+                                      {service + "_SERVICE_PORT", "80"},
+                                      {service + "_SERVICE_PORT_HTTP", "80"},
+                                      {service + "_PORT", "tcp://192.0.2.1:80"},
+                                      {service + "_PORT_80_TCP", "tcp://192.0.2.1:80"},
+                                      {service + "_PORT_80_TCP_PROTO", "tcp"},
+                                      {service + "_PORT_80_TCP_PORT", "80"},
+                                      {service + "_PORT_80_TCP_ADDR", "192.0.2.1"}},
+                                     {}});
+  REQUIRE(loaded.ok());
+  CHECK(loaded->origin.at("listen") == "default");
 }

@@ -26,6 +26,15 @@ def test_a_topic_is_created_changed_and_deleted(cluster, name):
         admin.describe_topic(name)
 
 
+def test_topic_settings_take_units(cluster, name):
+    admin = cluster.admin()
+    assert admin.create_topic(name, 1, config={"retention.ms": "7d", "segment.ms": "2d"}).config["segment.ms"] == "172800000"
+    changed = admin.alter_topic(name, config={"retention.bytes": "1.5GiB"})
+    assert (changed.config["retention.ms"], changed.config["retention.bytes"]) == ("604800000", "1610612736")
+    with pytest.raises(pessoa.Error, match="retention.ms='1y' is not a duration such as"):
+        admin.alter_topic(name, config={"retention.ms": "1y"})
+
+
 def test_deleted_records_move_the_start(cluster, ten):
     assert cluster.admin().delete_records((ten, 0), before=4) == 4
     partition, = cluster.admin().describe_topic(ten).partitions

@@ -16,7 +16,9 @@ pessoa_test(schema
     record_page_test.cpp
     seams_test.cpp
     snapshot_containers_test.cpp
+    text_test.cpp
     topic_config_test.cpp
+    units_test.cpp
     varint_test.cpp
   LINK pessoa_schema PkgConfig::lz4 PkgConfig::zlib PkgConfig::zstd)
 target_compile_definitions(test_schema PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

@@ -46,6 +46,11 @@ class Quotas(SecuredWorld):
             batches = re.findall(r"^pessoa_batches_in_total (\S+)$", page.read().decode(), re.M)
         self.assertGreater(float(batches[0]), len(RECORDS) / 40_000)
 
+    def test_a_quota_and_the_memory_budget_take_the_sizes_that_topics_take(self):
+        self.start(self.path("data"), "--memory-budget", "512MB")
+        self.ok("quota", "set", "--client-id", "*", "--produce", "1MB")
+        self.assertIn(b"1.0 MB/s", self.ok("quota", "list").out)
+
     def test_client_ids_of_an_open_cluster_have_quotas_that_outlive_a_restart(self):
         node = self.start()
         self.ok("quota", "set", "--client-id", "*", "--mutations", "0.1")

@@ -177,6 +177,10 @@ TEST_CASE("streams: settings are checked by name", "[streams]") {
   given.set("close.when.idle.ms", "250").value();
   CHECK(given.on_bad_record == bad_record_policy::dead_letter);
   CHECK(given.close_when_idle == 250ms);
+  given.set("commit.interval.ms", "2s").value();
+  given.set("memory.bytes", "16MB").value();
+  CHECK(given.commit_interval == 2000ms);
+  CHECK(given.memory_bytes == 16'000'000);
   CHECK_THAT(given.set("memory.bytes", "1").error().hint, Contains("from 1048576"));
   CHECK_THAT(given.set("commit.interval", "1").error().hint, Contains("commit.interval.ms"));
 }

@@ -18,7 +18,6 @@ pessoa_library(pessoa_cli_words
     formats/record_format.cpp
     formats/record_input.cpp
     formats/record_json.cpp
-    formats/setting_units.cpp
     formats/text_encoding.cpp
     program/local_time.cpp
     program/suggestions.cpp

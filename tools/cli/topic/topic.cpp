@@ -1,8 +1,8 @@
 // pessoa topic: its commands, and the code that they share.
 #include "tools/cli/topic/topic.hpp"
 
+#include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/formats/setting_units.hpp"
 
 namespace pessoa::cli {
 

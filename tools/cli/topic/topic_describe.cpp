@@ -1,7 +1,7 @@
 // pessoa topic describe NAME
+#include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/topic/topic.hpp"
-#include "tools/common/formats/setting_units.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/program/values.hpp"

@@ -1,6 +1,7 @@
 // pessoa txn list | describe ID | abort ID --yes
 #include "pessoa/admin.hpp"
-#include "tools/common/formats/setting_units.hpp"
+#include "schema/setting_units.hpp"
+#include "schema/topic_config.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"

@@ -1,11 +1,11 @@
 #include "tools/common/program/values.hpp"
 
+#include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
 
 #include <fmt/format.h>
 
 #include <charconv>
-#include <cmath>
 #include <limits>
 
 namespace pessoa::cli {
@@ -16,17 +16,9 @@ error bad(std::string_view text, std::string_view expected) {
   return {ec::invalid_argument, pessoa::quoted(text) + " is not " + std::string{expected}};
 }
 
-// Digits and an optional fraction, then a unit; nullopt when there is no number at the front.
-struct quantity {
-  double number;
-  std::string_view unit;
-};
-std::optional<quantity> split_quantity(std::string_view text) {
-  if (text.empty() || text.front() < '0' || text.front() > '9') return std::nullopt;
-  double number = 0;
-  auto parsed = std::from_chars(text.data(), text.data() + text.size(), number, std::chars_format::fixed);
-  if (parsed.ec != std::errc{}) return std::nullopt;
-  return quantity{number, text.substr(static_cast<size_t>(parsed.ptr - text.data()))};
+// `why` is an error of schema/base/units.hpp.
+error bad(std::string_view text, const error& why) {
+  return {why.code, pessoa::quoted(text) + " is " + why.message};
 }
 
 // Reads exactly `count` digits at the front of `text` and takes them away.
@@ -105,68 +97,24 @@ result<int64_t> parse_integer(std::string_view text, int64_t min, int64_t max, s
 }
 
 result<std::chrono::milliseconds> parse_duration(std::string_view text) {
-  auto parts = split_quantity(text);
-  double unit_ms = 0;
-  if (parts) {
-    if (parts->unit == "ms")
-      unit_ms = 1;
-    else if (parts->unit == "s")
-      unit_ms = 1000;
-    else if (parts->unit == "m")
-      unit_ms = 60e3;
-    else if (parts->unit == "h")
-      unit_ms = 3600e3;
-    else if (parts->unit == "d")
-      unit_ms = 86400e3;
-  }
-  constexpr double ten_years_ms = 10.0 * 366 * 86400e3;
-  if (unit_ms == 0 || parts->number * unit_ms > ten_years_ms)
-    return bad(text, "a duration such as 250ms, 10s, 5m, 2h or 7d");
-  return std::chrono::milliseconds{std::llround(parts->number * unit_ms)};
+  const auto count = parse_milliseconds(text, rounding::nearest);
+  if (!count) return bad(text, count.error());
+  const std::chrono::milliseconds span{*count};
+  if (span > std::chrono::days{3660}) return bad(text, "a duration of at most 3660d");
+  return span;
 }
 
 result<uint64_t> parse_amount(std::string_view text, std::string_view what) {
-  auto parts = split_quantity(text);
-  double scale = 0;
-  if (parts) {
-    auto unit = parts->unit;
-    if (unit.empty())
-      scale = 1;
-    else if (unit == "k" || unit == "K")
-      scale = 1e3;
-    else if (unit == "M")
-      scale = 1e6;
-    else if (unit == "G")
-      scale = 1e9;
-    else if (unit == "KiB")
-      scale = 1024;
-    else if (unit == "MiB")
-      scale = 1024.0 * 1024;
-    else if (unit == "GiB")
-      scale = 1024.0 * 1024 * 1024;
-  }
-  double value = scale == 0 ? 0 : parts->number * scale;
-  if (scale == 0 || value > 9e18 || value != std::floor(value))
-    return bad(text, std::string{what} + " such as 500, 10k, 2M or 64KiB");
-  return static_cast<uint64_t>(value);
+  const auto amount = parse_size(text, std::string{what} + " such as 500, 10k, 2M or 64KiB");
+  if (!amount) return bad(text, amount.error());
+  return static_cast<uint64_t>(*amount);
 }
 
 result<double> parse_rate(std::string_view text) {
-  auto number = text;
-  if (number.ends_with("/s")) number.remove_suffix(2);
-  auto parts = split_quantity(number);
-  double scale = 0;
-  if (parts) {
-    if (parts->unit.empty())
-      scale = 1;
-    else if (parts->unit == "k")
-      scale = 1e3;
-    else if (parts->unit == "M")
-      scale = 1e6;
-  }
-  if (scale == 0 || parts->number * scale <= 0 || parts->number * scale > 1e9)
+  const auto rate = parse_per_second(text);
+  if (!rate || *rate <= 0 || *rate > 1e9)
     return bad(text, "a rate of records per second above 0, such as 1000/s or 10k");
-  return parts->number * scale;
+  return *rate;
 }
 
 result<timestamp> parse_time(std::string_view text, timestamp now) {

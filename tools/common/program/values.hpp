@@ -19,7 +19,7 @@ namespace pessoa::cli {
 result<int64_t> parse_integer(std::string_view text, int64_t min, int64_t max, std::string_view what);
 // 250ms, 10s, 5m, 2h, 7d; a bare number is refused: seconds and milliseconds are too easily confused.
 result<std::chrono::milliseconds> parse_duration(std::string_view text);
-// 100, 64k, 1M, 10KiB, 4GiB: k, M, G are decimal; KiB, MiB, GiB binary.
+// A size or a count: 100, 64k, 1MB, 1.5GiB (schema/base/units.hpp).
 result<uint64_t> parse_amount(std::string_view text, std::string_view what);
 // Records per second: 1000, 10k, 2.5/s, 1000/s. Above 0.
 result<double> parse_rate(std::string_view text);

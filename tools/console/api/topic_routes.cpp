@@ -1,8 +1,9 @@
 // topics, topics/T, and the deletion of records.
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
-#include "tools/common/formats/setting_units.hpp"
+#include "schema/setting_units.hpp"
 #include "tools/common/reports/partition_choice.hpp"
 #include "tools/common/reports/seek_plan.hpp"
 #include "tools/common/reports/state_json.hpp"
