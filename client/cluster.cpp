@@ -90,10 +90,6 @@ result<cluster> connect_with(runtime& in, network& net, std::unique_ptr<network>
 
 } // namespace
 
-result<cluster> connect_on(network& net, const settings& settings) {
-  return connect_with(system_runtime(), net, nullptr, settings);
-}
-
 result<cluster> cluster::connect(const client::settings& settings) {
   auto& in = current_runtime();
   PESSOA_CHECK(in.begin_call());

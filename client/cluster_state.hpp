@@ -72,7 +72,4 @@ private:
   std::atomic<bool> closed_{false};
 };
 
-// connect() on a network of the caller's, which must outlive the cluster. For tests.
-result<cluster> connect_on(network& net, const settings& settings);
-
 } // namespace pessoa::client

@@ -186,7 +186,6 @@ void fetch_plan::seek(const topic_partition& at, place_to_find place) {
 std::optional<int64_t> fetch_plan::position(const topic_partition& at) const {
   return parts_.at(at).position;
 }
-place_to_find fetch_plan::looked_for(const topic_partition& at) const { return parts_.at(at).place; }
 uint64_t fetch_plan::generation(const topic_partition& at) const { return parts_.at(at).generation; }
 
 // -- questions ---

@@ -86,7 +86,6 @@ public:
   [[nodiscard]] std::optional<int64_t> position(const topic_partition& at) const;
   // Of a leader that wrote what was read last, or something behind it; -1: unknown.
   [[nodiscard]] int32_t epoch(const topic_partition& at) const { return parts_.at(at).fetch_epoch; }
-  [[nodiscard]] place_to_find looked_for(const topic_partition& at) const;
   [[nodiscard]] uint64_t generation(const topic_partition& at) const;
 
   // -- questions ---

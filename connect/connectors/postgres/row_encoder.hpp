@@ -15,7 +15,6 @@ public:
   bool add_key(std::string_view name);
 
   [[nodiscard]] size_t columns() const { return columns_.size(); }
-  [[nodiscard]] const std::vector<size_t>& key_columns() const { return key_; }
   [[nodiscard]] const std::string& column_name(size_t index) const { return columns_[index].name; }
   // Both require a cell for each column. Cells without a text are null.
   [[nodiscard]] std::string key(const pgoutput::row& cells) const;
