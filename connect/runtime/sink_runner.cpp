@@ -261,9 +261,14 @@ routine<void> sink_runner::set_aside(session& at, size_t first, size_t last) {
        ++bad) {
     auto& entry = gathered.entries[bad->first];
     if (std::exchange(entry.is, buffer::fate::set_aside) == buffer::fate::bad
-        && context_.of().on_bad_record == bad_record_policy::dead_letter)
-      letters.push_back(
-          context::dead_letter(entry.record->to_record(), describe(entry.record->offset), bad->second));
+        && context_.of().on_bad_record == bad_record_policy::dead_letter) {
+      auto letter = entry.record->to_record();
+      // The same headers as a stream application's dead letters have, so that one reader serves both.
+      letter.headers.push_back({"pessoa.topic", at_.topic});
+      letter.headers.push_back({"pessoa.partition", std::to_string(at_.partition)});
+      letter.headers.push_back({"pessoa.offset", std::to_string(entry.record->offset)});
+      letters.push_back(context::dead_letter(std::move(letter), describe(entry.record->offset), bad->second));
+    }
   }
   PESSOA_AWAIT_CHECK(context_.writer.write(dead_letter_topic_of(context_.of().name), std::move(letters)));
   co_return result<void>{};

@@ -68,6 +68,9 @@ class Http(ConnectWorld):
         self.assertGreaterEqual(self.requests[2].time - self.requests[1].time, 1)
         self.assertEqual([(each["value"], each["headers"]["pessoa.reason"]) for each in self.records("connect.hook.dead")],
                          [("c", "HTTP 422: no good")])
+        headers = self.records("connect.hook.dead")[0]["headers"]
+        self.assertEqual([headers[f"pessoa.{name}"] for name in ("topic", "partition", "offset", "origin")],
+                         ["events", "0", "2", "topic events, partition 0, offset 2"])
 
     def test_stopped_partition_does_not_resend_and_the_other_goes_on(self):
         self.serve(lambda request: (400 if request.body == b"bad" else 200, ""))
