@@ -12,6 +12,7 @@ pessoa_library(pessoa_streams PLANTED
     core/keyed_operators.cpp
     core/plan.cpp
     core/process_operator.cpp
+    core/remedies.cpp
     core/stateless_operators.cpp
     core/store.cpp
     core/task.cpp

@@ -3,6 +3,7 @@
 
 #include "client/cluster_state.hpp"
 #include "pessoa/streams/topology.hpp"
+#include "streams/core/remedies.hpp"
 #include "streams/settings_check.hpp"
 #include "streams/simulated_host.hpp"
 #include "streams/worker/worker.hpp"
@@ -22,7 +23,7 @@ result<std::string> default_state_dir() {
       return joined(value, below, "/pessoa/streams");
   return with_remedy(ec::invalid_config,
                      "there is no place for local state: neither XDG_STATE_HOME nor HOME is set",
-                     "set state.dir");
+                     remedy_text(remedy_code::set_state_dir));
 }
 
 result<worker_options> complete_options(const topology& app, const client::cluster& cluster,

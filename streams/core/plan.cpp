@@ -2,6 +2,7 @@
 
 #include "schema/base/result.hpp"
 #include "schema/topic_config.hpp"
+#include "streams/core/remedies.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -241,7 +242,7 @@ result<std::vector<int32_t>> count_tasks(const plan& of, const std::map<std::str
         return refuse_topology(joined("topics ", first->topic, " and ", input.topic,
                                       " are processed together, but have ", partitions.at(first->topic),
                                       " and ", partitions.at(input.topic), " partitions"),
-                               "put key_by() with a new name behind one of them");
+                               remedy_text(remedy_code::repartition_one_input));
     }
     counts.push_back(first == nullptr ? 0 : partitions.at(first->topic));
   }

@@ -1,5 +1,7 @@
 #include "streams/core/task_context.hpp"
 
+#include "streams/core/remedies.hpp"
+
 #include <algorithm>
 
 namespace pessoa::streams {
@@ -36,7 +38,7 @@ void task_context::reject(ec code, std::string reason, const std::string& remedy
   reason = printable(std::move(reason));
   if (options.on_bad_record == bad_record_policy::stop || original == nullptr)
     throw task_failure{with_remedy(code, describe(present) + ": " + reason,
-                                   remedy + ", or set on.bad.record to skip or dead-letter")};
+                                   remedy + ", or " + remedy_text(remedy_code::tolerate_bad_records))};
   // Several operators may refuse one record.
   if (counts.bad.count > 0 && counts.bad.last.input == present.input
       && counts.bad.last.offset == present.offset)

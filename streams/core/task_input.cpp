@@ -1,5 +1,7 @@
 #include "streams/core/task_input.hpp"
 
+#include "streams/core/remedies.hpp"
+
 namespace pessoa::streams {
 
 namespace {
@@ -66,7 +68,7 @@ bool task_input::decode_record(const client::received& record, timestamp wall) {
     decoded = node_.decode(record);
   } catch (const std::exception& e) {
     context_.reject(ec::invalid_record, std::string{"it cannot be decoded: "} + e.what(),
-                    "make the application accept it");
+                    remedy_text(remedy_code::accept_record));
     return false;
   }
   // A repartitioned record was judged upstream, by another machine's clock.

@@ -1,6 +1,7 @@
 #include "streams/worker/local_state.hpp"
 
 #include "schema/topic_config.hpp"
+#include "streams/core/remedies.hpp"
 
 #include <algorithm>
 
@@ -11,12 +12,14 @@ namespace {
 constexpr int slots_max = 1000;
 // Only in the table, never in the changelog: the time at which it was current, and the changelog's topic id.
 constexpr std::string_view source_key = "#source";
-constexpr std::string_view disk_remedy =
-    "free space there or choose another state.dir, and start the worker again; the cluster has all state";
+
+std::string disk_remedy() {
+  return "free space there or " + remedy_text(remedy_code::change_state_dir)
+         + ", and start the worker again; the cluster has all state";
+}
 
 error directory_error(const pessoa::error& cause) {
-  return with_remedy(cause.code, "the state directory cannot be used: " + cause.message,
-                     std::string{disk_remedy});
+  return with_remedy(cause.code, "the state directory cannot be used: " + cause.message, disk_remedy());
 }
 
 } // namespace
@@ -78,7 +81,7 @@ error local_state::disk_error(const pessoa::error& cause) const {
                      joined("the local state of topic ", changelog_.topic, ", partition ",
                             changelog_.partition, ", offset ", table_ ? std::max<int64_t>(position(), 0) : 0,
                             " has failed: ", cause.message),
-                     std::string{disk_remedy});
+                     disk_remedy());
 }
 
 result<std::optional<std::string>> local_state::open(timestamp now) {

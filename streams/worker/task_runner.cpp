@@ -159,9 +159,7 @@ routine<void> task_runner::commit(session& at) {
   PESSOA_AWAIT(const auto ends, at.writer.commit(*batch, offsets, describe));
   if (!ends) {
     auto why = ends.error();
-    if (is_permanent(why)
-        && !why.message.starts_with("topic " + stage_.inputs[at.core->context().present.input].topic
-                                    + ", partition"))
+    if (is_permanent(why) && !at.writer.error_names_record())
       why.message =
           "the results up to " + describe(at.core->context().present) + " were refused: " + why.message;
     co_return why;

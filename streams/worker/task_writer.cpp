@@ -33,7 +33,8 @@ result<size_t> task_writer::append(const commit_batch& batch, size_t from,
     if (taken && *taken) continue;
     if (taken) break;
     const auto& why = taken.error();
-    return is_permanent(why) ? refused_result(why, describe(to.cause), *to.topic) : why;
+    error_names_record_ = is_permanent(why);
+    return error_names_record_ ? refused_result(why, describe(to.cause), *to.topic) : why;
   }
   return from;
 }

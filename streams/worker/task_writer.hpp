@@ -20,6 +20,8 @@ public:
   // record. The batch outlives the routine.
   routine<std::vector<int64_t>> commit(const commit_batch& batch, client::transaction_offsets offsets,
                                        std::function<std::string(origin)> describe);
+  // Whether the error of commit() names the input record whose result was refused.
+  [[nodiscard]] bool error_names_record() const { return error_names_record_; }
 
 private:
   using changelog_ends = std::vector<std::atomic<int64_t>>;
@@ -30,6 +32,7 @@ private:
 
   cluster_access& cluster_;
   client::transaction_writer writer_;
+  bool error_names_record_ = false;
 };
 
 } // namespace pessoa::streams

@@ -1,6 +1,7 @@
 #include "streams/worker/topology_record.hpp"
 
 #include "schema/topic_config.hpp"
+#include "streams/core/remedies.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -93,13 +94,11 @@ result<void> topology_record::check_successor(const topology_record& next, const
       differences += joined("\n  ", name, " was: ", recorded.describe(), "\n  ", name, " is:  ", now);
   }
   if (differences.empty()) return {};
-  return with_remedy(
-      ec::invalid_config,
-      "the topology does not fit the state that " + topology_topic(of.application())
-          + " records:" + differences,
-      "undo the change; or give a changed operator a new name and forget() the old one; or start over with: "
-      "pessoa streams reset "
-          + of.application() + " --yes");
+  return with_remedy(ec::invalid_config,
+                     "the topology does not fit the state that " + topology_topic(of.application())
+                         + " records:" + differences,
+                     remedy_text(remedy_code::undo_topology_change)
+                         + "; or start over with: pessoa streams reset " + of.application() + " --yes");
 }
 
 } // namespace pessoa::streams

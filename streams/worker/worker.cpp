@@ -1,5 +1,7 @@
 #include "streams/worker/worker.hpp"
 
+#include "streams/core/remedies.hpp"
+
 #include <algorithm>
 
 namespace pessoa::streams {
@@ -153,8 +155,8 @@ result<void> worker::take_up(const std::vector<client::group_position>& partitio
         return with_remedy(ec::invalid_config,
                            joined("topic ", topic, " has got the new partition ", partition,
                                   ", so its keys no longer meet their state"),
-                           "start over with: pessoa streams reset " + context_.of->application()
-                               + " --yes; with key_by() right behind read(), an input may grow");
+                           "start over with: pessoa streams reset " + context_.of->application() + " --yes; "
+                               + remedy_text(remedy_code::repartition_growing_input));
       count = std::max(count, partition + 1);
       if (holds({i, partition})) tasks_.try_emplace({i, partition}, context_, i, partition);
     }

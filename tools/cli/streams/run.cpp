@@ -1,6 +1,7 @@
 // pessoa streams run APP --from TOPIC [--to TOPIC] ...
 #include "pessoa/streams/run.hpp"
 
+#include "streams/core/remedies.hpp"
 #include "tools/cli/streams/commands.hpp"
 #include "tools/cli/streams/pipeline.hpp"
 #include "tools/cli/streams/preview.hpp"
@@ -25,20 +26,25 @@ struct run_options {
 };
 
 // The library's remedies speak of its own settings and calls.
-client::error in_terms_of_flags(client::error e, const std::string& application) {
-  if (e.hint.find("forget()") != e.hint.npos)
-    e.hint = "use the former flags, or another application id; or start over with: pessoa streams reset "
-             + application + " --yes";
-  const std::pair<std::string_view, std::string_view> terms[] = {
-      {"set on.bad.record to", "give --on-bad-record"},
-      {"make the application accept it", "change the expressions"},
-      {"another state.dir", "another --state-dir"},
-      {"set state.dir", "give --state-dir"},
-      {"with key_by() right behind read()", "with --key"},
-      {"put key_by() with a new name behind one of them", "run an application for each"}};
-  for (const auto& [term, flag] : terms)
-    if (const auto at = e.hint.find(term); at != e.hint.npos) e.hint.replace(at, term.size(), flag);
-  return e;
+std::string in_terms_of_flags(streams::remedy_code code) {
+  using streams::remedy_code;
+  switch (code) {
+  case remedy_code::accept_record:
+    return "change the expressions";
+  case remedy_code::tolerate_bad_records:
+    return "give --on-bad-record skip or dead-letter";
+  case remedy_code::set_state_dir:
+    return "give --state-dir";
+  case remedy_code::change_state_dir:
+    return "choose another --state-dir";
+  case remedy_code::repartition_one_input:
+    return "run an application for each";
+  case remedy_code::repartition_growing_input:
+    return "with --key, an input may grow";
+  case remedy_code::undo_topology_change:
+    return "use the former flags, or another application id";
+  }
+  return {};
 }
 
 client::result<void> work(const streams::topology& app, const client::cluster& cluster, const run_options& o,
@@ -88,12 +94,13 @@ int run_application(console& term, const run_options& o) {
     return term.usage(set.error().message, "pessoa streams run");
   const auto cluster = client::cluster::connect(client_settings);
   if (!cluster) return fail(term, cluster.error());
+  streams::set_remedy_wording(in_terms_of_flags);
   const interrupts signals;
   const bool has_keys = o.pipeline.key || !o.pipeline.aggregates.empty();
   const auto ended =
       o.to ? work(*app, *cluster, o, term, signals)
            : preview(*app, *cluster, {o.pipeline.from, to, o.settings, has_keys, o.ends}, term, signals);
-  return ended ? exit_ok : fail_at_runtime(term, in_terms_of_flags(ended.error(), o.pipeline.application));
+  return ended ? exit_ok : fail_at_runtime(term, ended.error());
 }
 
 void add_pipeline_flags(command app, pipeline_options& o) {
