@@ -1,6 +1,6 @@
 #include "connect/command/prometheus.hpp"
 
-#include "schema/base/joined.hpp"
+#include "schema/base/prometheus_text.hpp"
 
 #include <algorithm>
 
@@ -15,10 +15,8 @@ std::string to_prometheus(const std::map<std::string, metrics>& by_connector) {
           name, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
       name.insert(0, "pessoa_connect_");
       auto& lines = series[name];
-      if (lines.empty())
-        lines = joined("# HELP ", name, ' ', help, "\n# TYPE ", name,
-                       name.ends_with("_total") ? " counter\n" : " gauge\n");
-      lines += joined(name, "{connector=\"", entry.first, "\"} ", std::to_string(value), '\n');
+      if (lines.empty()) append_metric_header(lines, name, help, conventional_metric_type(name));
+      append_metric_sample(lines, name, format_metric_label("connector", entry.first), std::to_string(value));
     };
     add("records_written_total", values.records.written, "Records stored in a topic or at the destination.");
     add("records_filtered_total", values.records.filtered, "Records that did not satisfy `where`.");

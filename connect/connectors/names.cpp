@@ -39,10 +39,4 @@ std::string read_topic_pattern(settings& given, const std::vector<std::string>& 
   return pattern;
 }
 
-std::string lower_case(std::string text) {
-  std::ranges::transform(text, text.begin(),
-                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return text;
-}
-
 } // namespace pessoa::connect

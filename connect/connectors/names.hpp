@@ -11,6 +11,4 @@ std::string fill_name(std::string_view pattern, const std::map<std::string, std:
 // The setting `topic`, in which these names may stand in braces.
 std::string read_topic_pattern(settings& given, const std::vector<std::string>& placeholders = {});
 
-std::string lower_case(std::string text);
-
 } // namespace pessoa::connect

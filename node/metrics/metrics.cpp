@@ -1,8 +1,7 @@
 #include "node/metrics/metrics.hpp"
 
 #include "schema/base/assert.hpp"
-
-#include <kj/encoding.h>
+#include "schema/base/prometheus_text.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -21,45 +20,12 @@ bool is_name(const std::string& text, bool colon) {
   });
 }
 
-void append_escaped(std::string& out, const std::string& text, bool quotes) {
-  for (char c : text) {
-    if (c == '\\')
-      out += "\\\\";
-    else if (c == '\n')
-      out += "\\n";
-    else if (c == '"' && quotes)
-      out += "\\\"";
-    else
-      out += c;
-  }
-}
-
-// Prometheus refuses the whole page if a label is not UTF-8. Such a value has each byte above ASCII as U+FFFD and two hex
-// digits; so has a value that contains U+FFFD, which keeps different values different.
-std::string as_utf8_label(const std::string& value) {
-  constexpr std::string_view replacement = "\xef\xbf\xbd";
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  const bool is_utf8 = !kj::encodeUtf32(kj::arrayPtr(value.data(), value.size())).hadErrors;
-  if (is_utf8 && value.find(replacement) == std::string::npos) return value;
-  std::string out;
-  for (const char c : value) {
-    const auto byte = static_cast<uint8_t>(c);
-    if (byte < 0x80)
-      out += c;
-    else
-      out.append(replacement).append({digits[byte >> 4], digits[byte & 0xf]});
-  }
-  return out;
-}
-
 std::string label_text(const metric_labels& labels) {
   std::string out;
   for (auto& [name, value] : labels) {
     PESSOA_ASSERT(is_name(name, false) && name != "le" && name.rfind("__", 0) != 0, name);
     if (!out.empty()) out += ',';
-    out += name + "=\"";
-    append_escaped(out, as_utf8_label(value), true);
-    out += '"';
+    out += format_metric_label(name, value);
   }
   return out;
 }
@@ -72,23 +38,16 @@ std::string number(double value) {
   return {text, end};
 }
 
-void append_line(std::string& out, const std::string& name, const std::string& labels,
-                 const std::string& value) {
-  out += name;
-  if (!labels.empty()) out += '{' + labels + '}';
-  out += ' ' + value + '\n';
-}
-
 void append_histogram(std::string& out, const std::string& name, const std::string& labels,
                       const metric_histogram& seen) {
   auto with_bound = [&](const std::string& bound) {
-    return labels + (labels.empty() ? "le=\"" : ",le=\"") + bound + '"';
+    return labels + (labels.empty() ? "" : ",") + format_metric_label("le", bound);
   };
   for (auto& [bound, count] : seen.cumulative)
-    append_line(out, name + "_bucket", with_bound(number(bound)), std::to_string(count));
-  append_line(out, name + "_bucket", with_bound("+Inf"), std::to_string(seen.count));
-  append_line(out, name + "_sum", labels, number(seen.sum));
-  append_line(out, name + "_count", labels, std::to_string(seen.count));
+    append_metric_sample(out, name + "_bucket", with_bound(number(bound)), std::to_string(count));
+  append_metric_sample(out, name + "_bucket", with_bound("+Inf"), std::to_string(seen.count));
+  append_metric_sample(out, name + "_sum", labels, number(seen.sum));
+  append_metric_sample(out, name + "_count", labels, std::to_string(seen.count));
 }
 
 } // namespace
@@ -149,12 +108,10 @@ std::string metrics_registry::exposition() const {
       f = table_->families.erase(f);
       continue;
     }
-    out += "# HELP " + name + ' ';
-    append_escaped(out, fam.help, false);
-    out += "\n# TYPE " + name + ' ' + fam.type + '\n';
+    append_metric_header(out, name, fam.help, fam.type);
     for (auto& [labels, s] : fam.by_labels) {
       if (s.read)
-        append_line(out, name, labels, number(s.read()));
+        append_metric_sample(out, name, labels, number(s.read()));
       else
         append_histogram(out, name, labels, s.read_histogram());
     }

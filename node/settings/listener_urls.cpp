@@ -1,6 +1,7 @@
 #include "node/settings/listener_urls.hpp"
 
 #include "node/settings/settings_values.hpp"
+#include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 
 #include <algorithm>
@@ -10,23 +11,6 @@ namespace pessoa::node {
 namespace {
 
 constexpr size_t listeners_max = 16, listener_name_bytes_max = 32;
-
-std::vector<std::string_view> split_at(std::string_view text, char separator) {
-  std::vector<std::string_view> out;
-  for (size_t at = 0; at <= text.size();) {
-    const auto end = std::min(text.find(separator, at), text.size());
-    out.push_back(text.substr(at, end - at));
-    at = end + 1;
-  }
-  return out;
-}
-
-std::string lower_case(std::string_view text) {
-  std::string out{text};
-  for (auto& c : out)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return out;
-}
 
 result<std::string> parse_listener_name(std::string_view text) {
   auto name = lower_case(text);
@@ -78,7 +62,7 @@ result<named_listener> parse_listener_url(std::string_view url) {
   const auto query = rest.find('?');
   PESSOA_TRY(out.listen, parse_host_port(rest.substr(0, query)));
   if (query == std::string_view::npos) return out;
-  for (auto option : split_at(rest.substr(query + 1), '&'))
+  for (const auto& option : split_at(rest.substr(query + 1), '&'))
     PESSOA_CHECK(apply_listener_option(out, option));
   return out;
 }
@@ -88,7 +72,7 @@ result<named_listener> parse_listener_url(std::string_view url) {
 result<std::vector<named_listener>> parse_listener_urls(std::string_view text) {
   std::vector<named_listener> out;
   if (text.empty()) return out;
-  for (auto url : split_at(text, ',')) {
+  for (const auto& url : split_at(text, ',')) {
     PESSOA_TRY(auto listener, parse_listener_url(url));
     if (std::ranges::count(out, listener.name, &named_listener::name) > 0)
       return error{ec::invalid_argument, "two listeners are called " + quoted(listener.name)};

@@ -3,6 +3,7 @@
 #include "connect/connectors/http/http_client.hpp"
 #include "connect/connectors/names.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/formats/json_members.hpp"
 #include "tools/common/formats/record_json.hpp"
@@ -25,7 +26,7 @@ bool is_index_name(const std::string& name) {
 result<void> append_action(std::string& body, const std::string& index, const client::received& record) {
   const auto id =
       record.key ? std::string{*record.key} : joined(record.topic, '-', record.partition, '-', record.offset);
-  if (id.empty() || id.size() > id_bytes_max || !cli::is_utf8(id))
+  if (id.empty() || id.size() > id_bytes_max || !is_utf8(id))
     return {ec::invalid_record,
             joined("its key cannot be an id, which has 1 to ", id_bytes_max, " bytes of UTF-8")};
   if (!record.value && !record.key) return {ec::invalid_record, "it has neither a key nor a value"};

@@ -1,12 +1,11 @@
 #include "connect/connectors/http/http_client.hpp"
 
-#include "connect/connectors/names.hpp"
+#include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
-#include "tools/common/formats/record_json.hpp"
+#include "schema/base/text.hpp"
 #include "tools/common/program/values.hpp"
 
 #include <curl/curl.h>
-#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -39,7 +38,7 @@ size_t take_header(char* data, size_t /*size*/, size_t count, void* target) {
   const auto colon = line.find(':');
   if (colon == line.npos) return count;
   const auto first = line.find_first_not_of(" \t", colon + 1), last = line.find_last_not_of(" \t\r\n");
-  static_cast<http_response*>(target)->headers[lower_case(std::string{line.substr(0, colon)})] =
+  static_cast<http_response*>(target)->headers[lower_case(line.substr(0, colon))] =
       first <= last ? line.substr(first, last + 1 - first) : "";
   return count;
 }
@@ -58,19 +57,6 @@ std::chrono::seconds http_response::retry_after() const {
   const auto number = cli::parse_integer(text, 0, INT64_MAX, "seconds");
   const int64_t seconds = number ? *number : curl_getdate(text.c_str(), nullptr) - std::time(nullptr);
   return std::chrono::seconds{std::clamp<int64_t>(seconds, 0, 3600)};
-}
-
-std::string percent_encode(std::string_view text, std::string_view kept) {
-  std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (std::isalnum(byte) != 0 || std::string_view{"-._~"}.find(c) != std::string_view::npos
-        || kept.find(c) != kept.npos)
-      out += c;
-    else
-      out += fmt::format("%{:02X}", byte);
-  }
-  return out;
 }
 
 result<void> check_url(const std::string& url) {
@@ -172,7 +158,7 @@ result<http_response> http_client::send(const http_request& request) {
     curl_easy_setopt(curl, CURLOPT_PASSWORD, request.password.c_str());
     if (!request.aws_signature.empty())
       curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, request.aws_signature.c_str());
-    if (request.aws_signature.empty()) revealed_.insert(cli::base64(request.user + ':' + request.password));
+    if (request.aws_signature.empty()) revealed_.insert(to_base64(request.user + ':' + request.password));
   }
   http_response answer;
   curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_body);

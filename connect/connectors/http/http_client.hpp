@@ -29,8 +29,6 @@ struct http_response {
   [[nodiscard]] std::chrono::seconds retry_after() const;
 };
 
-// All but unreserved characters, and these.
-std::string percent_encode(std::string_view text, std::string_view kept = {});
 // Error: a sentence that goes on after the setting's name.
 result<void> check_url(const std::string& url);
 // The setting `url`, without a query or a slash at its end.

@@ -4,6 +4,7 @@
 #include "connect/connectors/lines.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "schema/base/text.hpp"
 
 namespace pessoa::connect {
 

@@ -4,6 +4,7 @@
 #include "connect/connectors/built_in.hpp"
 #include "connect/connectors/names.hpp"
 #include "connect/connectors/postgres/change_decoder.hpp"
+#include "schema/base/text.hpp"
 #include "tools/common/program/values.hpp"
 
 #include <algorithm>

@@ -1,6 +1,7 @@
 #include "connect/connectors/postgres/target_table.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/formats/json_members.hpp"
 #include "tools/common/formats/record_json.hpp"
@@ -53,7 +54,7 @@ result<std::string> target_table::key_object(const client::received& tombstone) 
   if (!has_key()) return bad_row("it is a tombstone, and " + name_ + " has no primary key");
   if (!tombstone.key) return bad_row("it has neither a key nor a value");
   if (const auto object = cli::validate_json_object(*tombstone.key)) return std::string{*object};
-  if (key_.size() > 1 || !cli::is_utf8(*tombstone.key))
+  if (key_.size() > 1 || !is_utf8(*tombstone.key))
     return bad_row("its key is no JSON object with the primary key's columns");
   std::string out = "{";
   cli::append_json_string(out, columns_[key_.front()].name);

@@ -3,28 +3,21 @@
 #include "connect/connectors/chain_sink.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 
 #include <pugixml.hpp>
 
-#include <charconv>
+#include <algorithm>
 
 namespace pessoa::connect {
 
 namespace {
 
 // As listings encode keys: a plus is a space.
-std::string url_decode(std::string_view text) {
-  std::string out;
-  for (size_t i = 0; i < text.size(); ++i) {
-    unsigned char byte = 0;
-    const auto* digits = text.data() + i + 1;
-    const bool is_escape = text[i] == '%' && i + 2 < text.size()
-                           && std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
-    out += is_escape ? static_cast<char>(byte) : text[i] == '+' ? ' ' : text[i];
-    i += is_escape ? 2 : 0;
-  }
-  return out;
+std::string decode_listed_key(std::string key) {
+  std::ranges::replace(key, '+', ' ');
+  return percent_decode(key, bad_escape::keep).value_or("");
 }
 
 std::string read_plain_name(settings& given, const std::string& key, const std::string& fallback) {
@@ -108,7 +101,7 @@ result<std::vector<s3_object>> s3_client::list_page(const std::string& prefix, s
   std::vector<s3_object> objects;
   for (const auto& entry : listing.children("Contents")) {
     const std::string key = entry.child_value("Key");
-    objects.push_back({is_encoded ? url_decode(key) : key, entry.child_value("ETag"),
+    objects.push_back({is_encoded ? decode_listed_key(key) : key, entry.child_value("ETag"),
                        entry.child("Size").text().as_llong()});
     if (!objects.back().key.starts_with(prefix))
       return unavailable("the listing of " + name_of(prefix) + " has a key from elsewhere");

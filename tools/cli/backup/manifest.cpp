@@ -3,6 +3,7 @@
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/murmur2.hpp"
+#include "schema/base/text.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/program/json.hpp"
@@ -10,7 +11,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 namespace pessoa::cli {
 
@@ -19,35 +19,18 @@ namespace {
 constexpr int manifest_format = 1;
 
 // Group ids and offset metadata may be any bytes, and JSON holds only UTF-8.
-std::string percent_encoded(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<uint8_t>(c);
-    if (byte < 0x20 || byte > 0x7e || c == '%')
-      out += fmt::format("%{:02X}", byte);
-    else
-      out += c;
-  }
-  return out;
+std::string to_manifest_text(std::string_view bytes) {
+  return percent_encode(bytes, R"( !"#$&'()*+,/:;<=>?@[\]^`{|})"); // all printable ASCII but '%'
 }
 
-std::string percent_decoded(const std::string& text) {
-  std::string out;
-  for (size_t i = 0; i < text.size(); ++i) {
-    uint8_t byte = 0;
-    const char* digits = text.data() + i + 1;
-    const bool escaped = text[i] == '%' && i + 2 < text.size()
-                         && std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
-    out += escaped ? static_cast<char>(byte) : text[i];
-    if (escaped) i += 2;
-  }
-  return out;
+std::string from_manifest_text(std::string_view text) {
+  return percent_decode(text, bad_escape::keep).value_or("");
 }
 
 json topic_to_json(const saved_topic& topic) {
   auto config = json::object(), partitions = json::array(), groups = json::array();
   for (const auto& [key, value] : topic.config)
-    config[key] = percent_encoded(value);
+    config[key] = to_manifest_text(value);
   for (const auto& p : topic.partitions)
     partitions.push_back({{"generation", p.generation},
                           {"start", p.start},
@@ -59,8 +42,8 @@ json topic_to_json(const saved_topic& topic) {
     for (const auto& o : offsets)
       list.push_back({{"partition", o.partition},
                       {"committed", o.committed},
-                      {"metadata", percent_encoded(o.metadata)}});
-    groups.push_back({{"id", percent_encoded(id)}, {"offsets", std::move(list)}});
+                      {"metadata", to_manifest_text(o.metadata)}});
+    groups.push_back({{"id", to_manifest_text(id)}, {"offsets", std::move(list)}});
   }
   return {{"name", topic.name},
           {"id", topic.id},
@@ -79,16 +62,16 @@ saved_topic topic_from_json(const json& in) {
   in.at("savedAtMs").get_to(out.saved_at_ms);
   in.at("replicas").get_to(out.replicas);
   for (const auto& [key, value] : in.at("config").items())
-    out.config[key] = percent_decoded(value.get<std::string>());
+    out.config[key] = from_manifest_text(value.get<std::string>());
   for (const auto& p : in.at("partitions"))
     out.partitions.push_back({p.at("generation").get<uint32_t>(), p.at("start").get<int64_t>(),
                               p.at("end").get<int64_t>(), p.at("bytes").get<uint64_t>(),
                               p.at("crc32c").get<uint32_t>()});
   for (const auto& group : in.at("groups")) {
-    auto& offsets = out.groups[percent_decoded(group.at("id").get<std::string>())];
+    auto& offsets = out.groups[from_manifest_text(group.at("id").get<std::string>())];
     for (const auto& o : group.at("offsets"))
       offsets.push_back({o.at("partition").get<int32_t>(), o.at("committed").get<int64_t>(),
-                         percent_decoded(o.at("metadata").get<std::string>())});
+                         from_manifest_text(o.at("metadata").get<std::string>())});
   }
   return out;
 }

@@ -1,5 +1,6 @@
 #include "tools/common/formats/json_input.hpp"
 
+#include "schema/base/crypto.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/formats/json_members.hpp"
 #include "tools/common/formats/record_json.hpp"
@@ -34,7 +35,7 @@ result<std::optional<std::string>> decode_bytes(std::string_view value, std::str
         !members.empty() && members.back().text.starts_with('"')
         && std::all_of(members.begin(), members.end(), [](auto& m) { return m.name == "base64"; });
     if (is_binary) {
-      auto data = from_base64(json_text(members.back().text));
+      auto data = parse_base64(json_text(members.back().text));
       if (!data) return invalid_json(std::string{field} + " holds invalid base64");
       return data;
     }

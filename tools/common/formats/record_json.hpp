@@ -4,6 +4,7 @@
 // A null is null; bytes that are not UTF-8 are {"base64":"..."}. The output can be read back byte for byte.
 #pragma once
 
+#include "schema/base/text.hpp"
 #include "tools/common/formats/record_format.hpp"
 
 #include <optional>
@@ -12,16 +13,11 @@
 
 namespace pessoa::cli {
 
-// Strict: no surrogates, no overlong forms, nothing above U+10FFFF.
-bool is_utf8(std::string_view text);
 // With the quotation marks. Requires: is_utf8(text).
 void append_json_string(std::string& out, std::string_view text);
 // null, a string, or {"base64":...}.
 void append_json_bytes(std::string& out, const std::optional<byte_view>& data);
 // With the newline.
 void append_json_record(std::string& out, const placed_record& placed, bool embed_json = false);
-
-std::string base64(std::string_view data);
-std::optional<std::string> from_base64(std::string_view text);
 
 } // namespace pessoa::cli

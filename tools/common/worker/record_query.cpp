@@ -1,6 +1,7 @@
 #include "tools/common/worker/record_query.hpp"
 
 #include "schema/base/result.hpp"
+#include "schema/base/text.hpp"
 #include "schema/limits.hpp"
 #include "tools/common/program/json.hpp"
 
@@ -112,9 +113,7 @@ record_query::prepare(const std::vector<expression>& columns, const std::optiona
                      "value->>'shop' = 'Porto'";
       return refusal;
     }
-    auto lower = each.text;
-    std::ranges::transform(lower, lower.begin(),
-                           [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+    const auto lower = lower_case(each.text);
     query->extracts_text_ =
         query->extracts_text_ || lower.find("->>") != lower.npos || lower.find("json_extract") != lower.npos;
   }

@@ -1,5 +1,6 @@
 // cluster, health, moves, actors, events and throughput.
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "schema/internal_topics.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/event_order.hpp"

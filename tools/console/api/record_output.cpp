@@ -1,8 +1,11 @@
 #include "tools/console/api/record_output.hpp"
 
+#include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
 #include "tools/common/formats/record_json.hpp"
 #include "tools/common/program/values.hpp"
+
+#include <algorithm>
 
 namespace pessoa::cli::web {
 
@@ -31,7 +34,7 @@ bool may_be_formula(std::string_view text) {
 
 std::string readable(const optional_text& bytes) {
   const auto text = bytes.value_or("");
-  return is_utf8(text) ? std::string{text} : "base64:" + base64(text);
+  return is_utf8(text) ? std::string{text} : "base64:" + to_base64(text);
 }
 
 void append_csv_cell(std::string& out, std::string_view text) {
@@ -89,7 +92,7 @@ bool write_record_line(const client::received& record, const body_writer& write)
     rest.remove_prefix(slice.size());
     std::string quoted;
     if (is_text) append_json_string(quoted, slice);
-    if (!write(is_text ? quoted.substr(1, quoted.size() - 2) : base64(slice))) return false;
+    if (!write(is_text ? quoted.substr(1, quoted.size() - 2) : to_base64(slice))) return false;
   }
   return write((is_text ? "\"" : "\"}") + frame.substr(at + std::string_view{"null"}.size()));
 }

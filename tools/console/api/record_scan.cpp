@@ -2,10 +2,12 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/partition_choice.hpp"
 #include "tools/console/http/message.hpp"
 
+#include <algorithm>
 #include <cstring>
 
 namespace pessoa::cli::web {

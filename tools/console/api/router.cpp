@@ -1,5 +1,6 @@
 #include "tools/console/api/router.hpp"
 
+#include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/console/embedded_file.hpp"
@@ -20,7 +21,7 @@ std::optional<std::vector<std::string>> match_path(const route& candidate, const
   std::vector<std::string> names;
   for (size_t i = 0; i < given.size(); ++i) {
     if (wanted[i].starts_with('{') && !given[i].empty())
-      names.push_back(percent_decoded(given[i]).value_or(""));
+      names.push_back(percent_decode(given[i]).value_or(""));
     else if (wanted[i] != given[i])
       return std::nullopt;
   }

@@ -3,6 +3,7 @@
 #include "client/access_control.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/crypto.hpp"
+#include "schema/base/text.hpp"
 #include "schema/tls/certificates.hpp"
 #include "schema/tls/tls_endpoint.hpp"
 #include "tools/common/reports/state_json.hpp"

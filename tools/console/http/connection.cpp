@@ -2,6 +2,7 @@
 
 #include "node/stream/byte_budget.hpp"
 #include "node/stream/linger.hpp"
+#include "schema/base/text.hpp"
 #include "tools/console/http/request_parser.hpp"
 
 #include <fmt/format.h>

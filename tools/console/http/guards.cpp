@@ -1,5 +1,6 @@
 #include "tools/console/http/guards.hpp"
 
+#include "schema/base/text.hpp"
 #include "schema/host_port.hpp"
 #include "schema/topic_config.hpp"
 

@@ -1,9 +1,8 @@
 #include "tools/console/http/message.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "tools/common/program/json.hpp"
-
-#include <charconv>
 
 namespace pessoa::cli::web {
 
@@ -99,38 +98,6 @@ response error_response(const client::error& why) {
   if (!why.last_causes.empty()) message += "; last cause: " + why.last_causes.back();
   return error_response(http_status_of(why.code), why.code, message,
                         why.hint.empty() ? std::string{describe(why.code).hint} : why.hint);
-}
-
-std::string lower_case(std::string_view text) {
-  std::string out{text};
-  for (auto& c : out)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return out;
-}
-
-std::optional<std::string> percent_decoded(std::string_view text) {
-  std::string out;
-  for (size_t i = 0; i < text.size(); ++i) {
-    auto byte = static_cast<unsigned char>(text[i]);
-    if (byte == '%') {
-      const auto* digits = text.data() + i + 1;
-      if (text.size() - i < 3 || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2)
-        return std::nullopt;
-      i += 2;
-    }
-    out += static_cast<char>(byte);
-  }
-  return out;
-}
-
-std::vector<std::string> split_at(std::string_view text, char separator) {
-  std::vector<std::string> parts;
-  for (size_t begin = 0; begin <= text.size();) {
-    const auto end = std::min(text.find(separator, begin), text.size());
-    parts.emplace_back(text.substr(begin, end - begin));
-    begin = end + 1;
-  }
-  return parts;
 }
 
 } // namespace pessoa::cli::web

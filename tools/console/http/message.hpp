@@ -51,10 +51,4 @@ int http_status_of(ec code);
 response error_response(const client::error& why);
 response error_response(int status, ec code, std::string message, std::string hint);
 
-std::string lower_case(std::string_view text);
-// None if an escape is not %XX.
-std::optional<std::string> percent_decoded(std::string_view text);
-// Keeps empty parts.
-std::vector<std::string> split_at(std::string_view text, char separator);
-
 } // namespace pessoa::cli::web

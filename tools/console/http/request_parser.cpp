@@ -1,5 +1,7 @@
 #include "tools/console/http/request_parser.hpp"
 
+#include "schema/base/text.hpp"
+
 #include <algorithm>
 #include <boost/beast/http/basic_parser.hpp>
 
@@ -23,8 +25,8 @@ bool parse_query(std::string text, request& into) {
   for (const auto& pair : split_at(text, '&')) {
     if (pair.empty()) continue;
     const auto equals = std::min(pair.find('='), pair.size());
-    const auto name = percent_decoded(pair.substr(0, equals));
-    const auto value = percent_decoded(pair.substr(std::min(equals + 1, pair.size())));
+    const auto name = percent_decode(pair.substr(0, equals));
+    const auto value = percent_decode(pair.substr(std::min(equals + 1, pair.size())));
     if (!name || !value) return false;
     into.query.emplace(*name, *value);
   }
@@ -47,7 +49,7 @@ private:
     const auto mark = std::min(target.find('?'), target.size());
     message.path = target.substr(0, mark);
     is_version_1_1_ = version == 11;
-    if (!message.path.starts_with('/') || !percent_decoded(message.path)
+    if (!message.path.starts_with('/') || !percent_decode(message.path)
         || !parse_query(target.substr(std::min(mark + 1, target.size())), message))
       refusal = malformed_request("the URL is not a path with percent-encoded parameters, at most 256");
   }
