@@ -1,4 +1,4 @@
-// The progress of event time through a task, and between tasks by marks (S10, S11 in docs/streams.md).
+// The progress of event time through a task, and between tasks by marks (S10, S11 in docs/reference/stream-semantics.md).
 #pragma once
 
 #include "streams/core/store.hpp"

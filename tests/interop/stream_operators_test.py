@@ -1,7 +1,7 @@
 """Our test driver beside Kafka's TopologyTestDriver: 200 seeded inputs for each operator, compared after every record.
 
 A case is {"operator", "size", "advance", "grace", "records": [[topic, key, value, time], ...]}; its result has, for each record,
-the list of [key, value, time] that it caused. docs/streams.md names the departures that the inputs avoid.
+the list of [key, value, time] that it caused. docs/reference/stream-semantics.md names the departures that the inputs avoid.
 """
 import json
 import os

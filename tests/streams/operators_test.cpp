@@ -1,4 +1,4 @@
-// S1 to S9, with the examples of docs/streams.md.
+// S1 to S9, with the examples of docs/reference/stream-semantics.md.
 #include "tests/streams/streams_fixture.hpp"
 
 namespace pessoa::streams::test {

@@ -11,7 +11,7 @@
 //
 // Streams are handles; using one twice branches it. Names identify stored state, so they must stay the same from one
 // version of a program to the next. Functions may be called again for the same record after a failure: only their effects
-// on topics and state happen once. docs/streams.md has the semantics, S1 to S11.
+// on topics and state happen once. docs/reference/stream-semantics.md has the semantics, S1 to S11.
 #pragma once
 
 #include "pessoa/streams/erasure.hpp"
