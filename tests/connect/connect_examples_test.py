@@ -7,7 +7,7 @@ from pathlib import Path
 from connect_world import ConnectWorld
 from world import PATIENCE
 
-FILES = Path(__file__).resolve().parents[2] / "examples" / "connect"
+FILES = Path(os.environ.get("PESSOA_EXAMPLE_SOURCES", Path(__file__).resolve().parents[2] / "examples"), "connect")
 
 
 class Examples(ConnectWorld):

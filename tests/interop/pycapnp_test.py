@@ -16,6 +16,7 @@ sys.path.insert(0, LIBRARY)
 
 import capnp  # noqa: E402
 
+EXAMPLE = os.path.join(os.environ.get("PESSOA_EXAMPLE_SOURCES", os.path.join(ROOT, "examples")), "python", "echo.py")
 SCHEMA = os.environ["PESSOA_SCHEMA"]
 schema = capnp.load(SCHEMA)
 CONNECTIONS: list[object] = []  # of the running test: pycapnp closes one when its client object is freed
@@ -62,7 +63,7 @@ class Rpc(World):
 
     def start_example(self, node, topic, group):
         with open(self.path("printed"), "wb") as out:
-            example = subprocess.Popen([sys.executable, os.path.join(ROOT, "examples", "python", "echo.py"), node.rpc, topic, group],
+            example = subprocess.Popen([sys.executable, EXAMPLE, node.rpc, topic, group],
                                        stdin=subprocess.PIPE, stdout=out, bufsize=0,
                                        env={**self.env, "PYTHONPATH": LIBRARY, "PESSOA_SCHEMA": SCHEMA})
         self.addCleanup(example.wait)

@@ -1,4 +1,5 @@
 """The programs of the manual, while a leader is killed."""
+import os
 import re
 import signal
 import subprocess
@@ -12,6 +13,7 @@ import pessoa
 from world import PATIENCE
 
 ROOT = Path(__file__).resolve().parents[2]
+PROGRAMS = Path(os.environ.get("PESSOA_EXAMPLE_SOURCES", ROOT / "examples"), "python")
 
 
 @pytest.fixture
@@ -31,7 +33,7 @@ def example(world):
     started = []
 
     def start(name):
-        process = subprocess.Popen([sys.executable, "-u", ROOT / "examples/python" / name], env=world.env, text=True,
+        process = subprocess.Popen([sys.executable, "-u", PROGRAMS / name], env=world.env, text=True,
                                    stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                                    preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
         started.append((process, threading.Timer(2 * PATIENCE, process.kill)))

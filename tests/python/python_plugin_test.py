@@ -10,7 +10,7 @@ import pytest
 
 from world import BINARY, PATIENCE
 
-EXAMPLE = Path(__file__).resolve().parents[2] / "examples/python/checkout_test.py"
+EXAMPLE = Path(os.environ.get("PESSOA_EXAMPLE_SOURCES", Path(__file__).resolve().parents[2] / "examples"), "python/checkout_test.py")
 
 
 @pytest.fixture

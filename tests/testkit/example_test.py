@@ -1,6 +1,8 @@
 """examples/testkit as a user has it: copied out of the tree, and built against the installed package alone.
 
-example_test.py BUILD COMPILER FLAGS
+example_test.py BUILD COMPILER FLAGS [TEST...]
+
+PESSOA_BUILT_TESTKIT_EXAMPLE names a folder in which it is built already, for the tests that only run it.
 """
 import glob
 import os
@@ -35,6 +37,9 @@ def text_of(*path):
 class Example(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        if built := os.environ.get("PESSOA_BUILT_TESTKIT_EXAMPLE"):
+            cls.programs = built
+            return
         work = cls.enterClassContext(tempfile.TemporaryDirectory())
         cls.prefix, project, cls.programs = (os.path.join(work, name) for name in ("usr", "billing", "build"))
         shutil.copytree(os.path.join(TREE, "examples", "testkit"), project)
@@ -81,4 +86,4 @@ class Example(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0]], verbosity=2)
+    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2)
