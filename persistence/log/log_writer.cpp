@@ -278,8 +278,9 @@ result<void> log_writer::roll() {
 // rebuilds the file.
 result<void> log_writer::save_transactions(const segment_entry& sealed) {
   if (log_.current_state().transactions_from >= sealed.facts.end) return {};
-  const auto table = log_.producers.transactions();
+  auto table = log_.producers.transactions();
   if (recovering_ || table.aborted_from() > sealed.base()) return log_.transactions.remove(sealed.base());
+  table.forget_aborted_below(sealed.base()); // recovery may have begun this segment without a roll
   return log_.transactions.save(sealed, table);
 }
 

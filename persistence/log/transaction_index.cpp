@@ -71,7 +71,11 @@ transaction_index::table_ptr transaction_index::find(const segment_entry& entry,
   const auto data = read_whole_file(directory_.env(), path_of(entry.base()), transaction_file_bytes_max);
   if (!data) return nullptr;
   auto table = decode_segment_table(*data, entry.facts);
-  return table ? remember(entry, std::move(*table)) : nullptr;
+  if (!table) return nullptr;
+  // Files of earlier releases may repeat ranges of the segments before. librdkafka takes a range that is listed
+  // twice for two, and drops committed batches.
+  table->forget_aborted_below(entry.base());
+  return remember(entry, std::move(*table));
 }
 
 result<transaction_table> transaction_index::fold(transaction_table table, const segment_entry& entry,

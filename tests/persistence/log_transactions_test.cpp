@@ -1,3 +1,4 @@
+#include "persistence/log/transaction_index.hpp"
 #include "schema/batch/marker.hpp"
 #include "tests/support/log_fixture.hpp"
 
@@ -27,6 +28,10 @@ struct transactional_log : log_fixture {
       ranges.push_back({header.producer, first.mapped(), header.base_offset});
   }
   void write_some(int count) {
+    write_unsynced(count);
+    log->sync().value();
+  }
+  void write_unsynced(int count) {
     for (; count > 0; --count) {
       const producer_id producer{static_cast<int64_t>(random.below(3))};
       auto marker = make_marker_batch({producer, producer_epoch{0}, ++number, random.below(2) == 0},
@@ -39,7 +44,6 @@ struct transactional_log : log_fixture {
       log->write({{written.back(), timestamp{1000}}}).value();
       note(written.back());
     }
-    log->sync().value();
   }
   void check() {
     std::optional<offset> oldest;
@@ -95,6 +99,54 @@ TEST_CASE_METHOD(transactional_log, "log: a missing or damaged transaction index
       persistence::replace_file(disk.env(), directory + "/" + name, std::vector<uint8_t>(40, 7)).value();
   }
   REQUIRE(spoiled > 5);
+  open();
+  check();
+}
+
+TEST_CASE_METHOD(transactional_log, "log: an aborted range is listed once after a kill with unsynced records",
+                 "[persistence][log]") {
+  for (int round = 0; round < 12; ++round) {
+    write_some(20);
+    write_unsynced(1);
+    crash(sim::crash_kind::kill);
+    open();
+    write_some(20);
+    check();
+  }
+  CHECK(ranges.size() > 10);
+}
+
+TEST_CASE_METHOD(transactional_log, "log: a transaction index that repeats earlier ranges lists each once",
+                 "[persistence][log]") {
+  using namespace persistence;
+  write_some(150);
+  crash();
+  // Rewrites each file with all ranges since the start of the log.
+  transaction_table table;
+  auto next = written.begin();
+  size_t rewritten = 0;
+  for (const auto& name : disk.names_in(directory)) {
+    if (!name.ends_with(".txn")) continue;
+    const auto path = directory + "/" + name;
+    const auto before = read_whole_file(disk.env(), path, 1U << 20).value();
+    auto in = file_reader::open(before, file_kind::transactions).value();
+    file_writer out{file_kind::transactions};
+    out.put<uint64_t>(in.get<uint64_t>());
+    const offset end{in.get<int64_t>()};
+    out.put<int64_t>(end.value());
+    out.put<int64_t>(in.get<int64_t>());
+    for (; next != written.end() && parse_batch_header(*next).value().base_offset < end; ++next) {
+      const auto header = parse_batch_header(*next).value();
+      if (const auto marker = read_marker(*next))
+        table.add_marker(*marker, header.base_offset, timestamp{1000});
+      else if (header.transactional())
+        table.add_batch(header.producer, header.pepoch, header.base_offset, timestamp{1000});
+    }
+    out.put_rest(table.encode());
+    replace_file(disk.env(), path, std::move(out).finish()).value();
+    ++rewritten;
+  }
+  REQUIRE(rewritten > 5);
   open();
   check();
 }
