@@ -67,7 +67,7 @@ result<void> check_predecessor(const producer_table& table, const batch_header& 
 }
 
 void refused_sequences::note(const batch_header& header, ec why, instant now, size_t producers_max) {
-  if (!header.idempotent()) return;
+  if (!header.idempotent() || header.control()) return; // a marker has no sequence
   mark fresh{header.pepoch, header.base_sequence, why, now};
   auto at = first_.find(header.producer);
   if (at == first_.end()) {

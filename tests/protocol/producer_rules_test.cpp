@@ -1,5 +1,6 @@
 // Admission of idempotent batches: KIP-98.
 #include "protocol/partition/producer_rules.hpp"
+#include "schema/batch/marker.hpp"
 #include "tests/protocol/partition_fixture.hpp"
 
 using namespace pessoa;
@@ -164,4 +165,14 @@ TEST_CASE("producer rules: the memory of refusals is bounded and short", "[proto
   refused.note(batch_of(9, 0, 20).header, ec::disk_full, late + 9 * second, 10); // a stale one gives way
   CHECK(refused.check(batch_of(9, 0, 20).header, late + 9 * second).ok());
   CHECK_FALSE(refused.check(batch_of(9, 0, 21).header, late + 9 * second).ok());
+}
+
+TEST_CASE("producer rules: a refused marker holds back no batch of its producer", "[protocol][producer]") {
+  refused_sequences refused;
+  const instant now{};
+  const auto marker =
+      make_marker_batch({producer_id{7}, producer_epoch{0}, 1, true}, leader_epoch{0}, timestamp{1000});
+  refused.note(parse_batch_header(marker).value(), ec::disk_full, now, 10);
+  REQUIRE(refused.size() == 0);
+  CHECK(refused.check(batch_of(7, 0, 5).header, now).ok());
 }
