@@ -156,6 +156,29 @@ void add_losses(const actors::routing_snapshot& routes, std::vector<std::string>
   lost.end();
 }
 
+// Nodes that had this node's peer address before it: it takes over their replicas and their vote.
+std::vector<node_id> predecessors_of(node_id self, const actors::routing_snapshot& routes) {
+  std::vector<node_id> out;
+  const auto own = routes.nodes.find(self);
+  if (own == routes.nodes.end() || own->second.registration.peer.empty()) return out;
+  for (const auto& [id, node] : routes.nodes)
+    if (id < self && node.registration.peer == own->second.registration.peer) out.push_back(id);
+  return out;
+}
+
+// Whether the partition lacks an in-sync replica until this node has copied it. A move that only balances does
+// not count: the old replica stays in sync until the new one is.
+bool awaits_copy(const actors::partition_route& partition, node_id self,
+                 const std::vector<node_id>& predecessors) {
+  if (protocol::contains(partition.replicas, self)) return false;
+  const auto& planned = partition.move ? partition.move->target : partition.replicas;
+  // The controller plans the move a moment after this node has registered.
+  if (std::ranges::find_first_of(planned, predecessors) != planned.end()) return true;
+  if (!partition.move) return false;
+  const bool receives = protocol::contains(planned, self) || protocol::contains(partition.move->adding, self);
+  return receives && partition.isr.size() < std::max(planned.size(), partition.replicas.size());
+}
+
 } // namespace
 
 const char* state_of(const actors::node_route& node) {
@@ -256,12 +279,18 @@ health_verdict judge_health(const node_view& view) {
 std::vector<std::string> why_not_in_sync(const node_view& view) {
   std::vector<std::string> reasons;
   partition_reasons behind{reasons, "replicas that are not in sync"};
+  const auto predecessors = predecessors_of(view.self, *view.routes);
   for (auto& [id, topic] : view.routes->topics)
     for (size_t i = 0; i < topic->partitions.size(); ++i)
       if (auto& partition = topic->partitions[i];
           protocol::contains(partition.replicas, view.self) && !protocol::contains(partition.isr, view.self))
         behind.add(*topic, i, "the replica on this node is not in sync");
+      else if (awaits_copy(partition, view.self, predecessors))
+        behind.add(*topic, i, "the replica on this node is still being copied");
   behind.end();
+  for (const auto node : predecessors)
+    if (protocol::contains(view.routes->voters, node))
+      reasons.push_back("the vote of " + names_of({node}) + ", which this node replaces, has not moved yet");
   return reasons;
 }
 

@@ -152,3 +152,46 @@ TEST_CASE_METHOD(health_fixture, "health: a node that only this one cannot reach
   CHECK(told.nodes_down.empty());
   CHECK(why_not_ready(view).empty());
 }
+
+TEST_CASE_METHOD(health_fixture, "health: a node that replaces another is in sync once it has taken over",
+                 "[api]") {
+  view.self = node_id{4};
+  routes.nodes[node_id{4}].linked = true;
+  routes.nodes[node_id{4}].registration.peer = routes.nodes[node_id{1}].registration.peer = "a:18881";
+  routes.voters = {node_id{2}, node_id{3}, node_id{4}};
+  lose(1);
+  auto partition = led_by(2);
+  partition.replicas = {node_id{1}, node_id{2}, node_id{3}};
+  const std::vector target{node_id{4}, node_id{2}, node_id{3}};
+  reasons expected{"log[0]: the replica on this node is still being copied"};
+  SECTION("before the move is planned") {}
+  SECTION("while the move waits for its turn") {
+    partition.move =
+        std::make_shared<actors::partition_move>(actors::partition_move{target, move_reason::repair});
+  }
+  SECTION("while it copies") {
+    partition.move = std::make_shared<actors::partition_move>(
+        actors::partition_move{target, move_reason::repair, {node_id{4}}, {node_id{1}}});
+  }
+  SECTION("until it has the vote") {
+    partition.replicas = partition.isr = target;
+    routes.voters = {node_id{1}, node_id{2}, node_id{3}};
+    expected = {"the vote of node 1, which this node replaces, has not moved yet"};
+  }
+  SECTION("afterwards") {
+    partition.replicas = partition.isr = target;
+    expected.clear();
+  }
+  add_topic("log", partition);
+  verdict();
+  CHECK(why_not_in_sync(view) == expected);
+}
+
+TEST_CASE_METHOD(health_fixture, "health: a copy for balance leaves its node in sync", "[api]") {
+  auto partition = led_by(2);
+  partition.move = std::make_shared<actors::partition_move>(
+      actors::partition_move{{node_id{2}, node_id{1}}, move_reason::balance, {node_id{1}}, {node_id{3}}});
+  add_topic("log", partition);
+  verdict();
+  CHECK(why_not_in_sync(view).empty());
+}

@@ -18,7 +18,7 @@ set(stale_disks one_stale one_stale_snapshot one_stale_under_load two_stale thre
   metadata_removed deleted_keys copy_beside_original late_node_sets_aside late_node_refuses stale_and_absent_voter)
 set(damage leader_bit_flip leader_cut_short stopped_leader_cut_short follower_scrub follower_verify last_copy
   metadata_bit_flip sole_metadata_bit_flip)
-set(scaling grow_and_shrink interrupted_moves rolling_restart unclean_election bad_requests)
+set(scaling grow_and_shrink interrupted_moves rolling_restart replaced_volumes unclean_election bad_requests)
 set(backup other_sizes interrupted repeated kafka_details bad_backups)
 foreach(kind stale_disks damage scaling backup)
   foreach(scenario ${${kind}})

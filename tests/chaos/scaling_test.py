@@ -2,13 +2,16 @@
 """Real nodes join, are drained and are removed, and partitions move, while clients write and read. One scenario per run."""
 from __future__ import annotations
 
+import functools
 import json
 import os
+import shutil
 import signal
 import struct
 import subprocess
 import sys
 import time
+import urllib.error
 import urllib.request
 from typing import Any
 
@@ -168,6 +171,27 @@ def rolling_restart(run: Run) -> None:
     run.check_witness(witness)
 
 
+def replaced_volumes(run: Run) -> None:
+    """Each node in turn loses its directory, as soon as the readiness probe of the one before allows."""
+    def is_in_sync(node: Node) -> bool:
+        try:
+            with urllib.request.urlopen(f"http://{node.address(2)}/readyz?in-sync", timeout=PATIENCE):
+                return True
+        except urllib.error.HTTPError:
+            return False
+
+    run.must("cluster", "moves", "--rate", "1MiB")
+    run.produce(TOPIC, [(number % 2, None, f"{number} " + "x" * 100) for number in range(20_000)])
+    for node in run.nodes:
+        run.cluster.stop([node])
+        shutil.rmtree(node.data)
+        node.id, node.join = 0, run.cluster.others(node)[0].address(1)
+        node.start()
+        run.wait(functools.partial(is_in_sync, node), f"node {node.id} is in sync")
+        run.say(f"node {node.id} is in sync")
+    run.check_served()
+
+
 def unclean_election(run: Run) -> None:
     """The only node with the newest records is dead and is removed: the operator must accept the loss."""
     run.create("pair", 1, 2)
@@ -216,7 +240,7 @@ def bad_requests(run: Run) -> None:
 
 
 SCENARIOS = [Scenario(grow_and_shrink, nodes=1), Scenario(interrupted_moves, nodes=4), Scenario(rolling_restart),
-             Scenario(unclean_election), Scenario(bad_requests)]
+             Scenario(replaced_volumes), Scenario(unclean_election), Scenario(bad_requests)]
 
 if __name__ == "__main__":
     sys.exit(main(SCENARIOS))
