@@ -2,6 +2,7 @@
 
 #include "persistence/data_directory.hpp"
 #include "persistence/log/set_aside.hpp"
+#include "schema/batch/marker.hpp"
 
 namespace pessoa::node {
 
@@ -16,23 +17,73 @@ result<void> load(persistence::storage_env& disk, const std::string& data, set_a
   return store.load();
 }
 
+enum class transaction_outcome : uint8_t { committed, aborted, undecided };
+
+// The transactions of an entry, as far as its own markers decide them.
+class transaction_outcomes {
+public:
+  // In the order of offsets.
+  void add(const batch_header& header, byte_view batch) {
+    // A damaged batch may have been the marker of any open transaction.
+    if (std::exchange(next_, header.next_offset()) != header.base_offset) open_.clear();
+    if (const auto marker = read_marker(batch)) {
+      if (const auto first = open_.extract(marker->producer))
+        decided_[{marker->producer, header.base_offset}] = {first.mapped(), marker->commit};
+    } else if (header.transactional()) {
+      open_.emplace(header.producer, header.base_offset);
+    }
+  }
+
+  [[nodiscard]] transaction_outcome of(const batch_header& header) const {
+    if (!header.transactional()) return transaction_outcome::committed;
+    const auto found = decided_.lower_bound({header.producer, header.base_offset});
+    if (found == decided_.end() || found->first.first != header.producer
+        || found->second.first > header.base_offset)
+      return transaction_outcome::undecided;
+    return found->second.commit ? transaction_outcome::committed : transaction_outcome::aborted;
+  }
+
+private:
+  struct decision {
+    offset first;
+    bool commit = false;
+  };
+
+  offset next_ = no_offset;
+  std::map<producer_id, offset> open_;                         // the first offset of each
+  std::map<std::pair<producer_id, offset>, decision> decided_; // by producer and marker
+};
+
 result<set_aside_summary> read_entry(const set_aside_store& store, const set_aside_store::entry& entry,
                                      const set_aside_visitor& visit) {
   set_aside_summary out{entry.name, store.topic_of(entry), entry.key.index};
   uint64_t unreadable = 0;
-  auto read_batch = [&](byte_view batch) -> result<void> {
+  transaction_outcomes outcomes;
+  PESSOA_CHECK(
+      store.read(entry, [&](const batch_header& header, byte_view batch) { outcomes.add(header, batch); }));
+  auto read_batch = [&](const batch_header& header, byte_view batch) -> result<void> {
+    const auto outcome = outcomes.of(header);
+    if (outcome == transaction_outcome::aborted) {
+      out.aborted_records += static_cast<uint64_t>(header.record_count);
+      return {};
+    }
     PESSOA_TRY(auto reader, batch_reader::open(batch));
     for (;;) {
       PESSOA_TRY(auto next, reader.next());
       if (!next) return {};
       if (out.records++ == 0) out.first_offset = next->at;
       out.end_offset = next->at + 1;
+      if (outcome == transaction_outcome::undecided) {
+        ++out.undecided_records;
+        next->record.headers.push_back({"pessoa.transaction", as_bytes(std::string_view{"undecided"})});
+      }
       if (visit) visit(out, next->at, next->record);
     }
   };
   PESSOA_TRY(auto damaged, store.read(entry, [&](const batch_header& header, byte_view batch) {
     out.bytes += batch.size();
-    if (header.record_count > 0 && !header.control() && !read_batch(batch)) unreadable += batch.size();
+    if (header.record_count > 0 && !header.control() && !read_batch(header, batch))
+      unreadable += batch.size();
   }));
   out.damaged_bytes = damaged + unreadable;
   return out;

@@ -14,6 +14,9 @@ struct set_aside_summary {
   partition_id partition;
   offset first_offset = no_offset, end_offset = no_offset; // no_offset without a record
   uint64_t records = 0, bytes = 0, damaged_bytes = 0;
+  uint64_t aborted_records = 0; // left out, also of `records`
+  // Of transactions whose marker is not in the file. They get the header pessoa.transaction=undecided.
+  uint64_t undecided_records = 0;
 };
 
 using set_aside_visitor =

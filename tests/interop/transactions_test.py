@@ -4,6 +4,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -62,6 +63,23 @@ class Transactions(World):
         with self.assertRaises(KafkaException) as raised:
             call(PATIENCE)
         self.assertEqual(raised.exception.args[0].code(), KafkaError._FENCED)
+
+    def test_set_aside_leaves_out_aborted_records_and_marks_undecided_ones(self) -> None:
+        producer = self.producer()
+        self.begin(producer, "committed").commit_transaction(PATIENCE)
+        self.begin(producer, "aborted").abort_transaction(PATIENCE)
+        self.begin(producer, "committed again").commit_transaction(PATIENCE)
+        self.begin(producer, "open")
+        folder = self.ok("topic", "describe", "t", "--output", "json").json()["id"] + "-0"
+        for node in self.nodes:
+            node.end()
+        shutil.copytree(self.path("1", "topics", folder), self.path("1", "set-aside", folder + ".1"))
+        printed = self.ok("set-aside", "--data", self.path("1"), self.path("1", "set-aside", folder + ".1"))
+        self.assertEqual([(record["value"], record["headers"]) for record in map(json.loads, printed.out.splitlines())],
+                         [("committed", []), ("committed again", []), ("open", [{"key": "pessoa.transaction", "value": "undecided"}])])
+        self.assertIn(b"aborted transactions are left out: 1", printed.err)
+        listed, = self.ok("set-aside", "--data", self.path("1"), "--output", "json").json()
+        self.assertEqual((listed["records"], listed["abortedRecords"], listed["undecidedRecords"]), (3, 1, 1))
 
     def test_only_committed_records_are_read_verified_and_backed_up(self) -> None:
         producer = self.producer()

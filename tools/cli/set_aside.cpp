@@ -29,7 +29,9 @@ int list(console& term, const set_aside_options& o) {
                    {"endOffset", e.end_offset.value()},
                    {"records", e.records},
                    {"bytes", e.bytes},
-                   {"damagedBytes", e.damaged_bytes}});
+                   {"damagedBytes", e.damaged_bytes},
+                   {"abortedRecords", e.aborted_records},
+                   {"undecidedRecords", e.undecided_records}});
     text.row({e.file, e.topic, joined(e.partition), joined(e.first_offset), joined(e.end_offset),
               joined(e.records), joined(e.bytes), joined(e.damaged_bytes)});
   }
@@ -54,6 +56,12 @@ int print_records(console& term, const set_aside_options& o) {
   if (!read) return term.fail(read.error());
   if (read->damaged_bytes > 0)
     term.say(joined(read->damaged_bytes, " bytes are damaged, and their records are left out"));
+  if (read->aborted_records > 0)
+    term.say(joined("records of aborted transactions are left out: ", read->aborted_records));
+  if (read->undecided_records > 0)
+    term.say(
+        joined("records of transactions whose outcome is not in this file: ", read->undecided_records,
+               "; they have the header pessoa.transaction=undecided, so check them before you produce them"));
   return exit_ok;
 }
 
