@@ -75,7 +75,7 @@ metric_handles page_cache_metrics(metrics_registry& registry, const persistence:
       registry.gauge("pessoa_storage_page_cache_bytes",
                      "Bytes of segments that count against `--page-cache`.", {}, value(&usage::cached_bytes)),
       registry.counter("pessoa_storage_page_cache_missed_bytes_total",
-                       "Bytes read from behind the cached end of their log.", {},
+                       "Bytes read from the part of a log that is older than its cached end.", {},
                        value(&usage::cold_read_bytes)),
   };
 }

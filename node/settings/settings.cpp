@@ -278,7 +278,7 @@ const std::vector<row>& rows() {
         "1", "1TiB"},
        set_bytes<&s::page_cache_bytes, 0, 1ull << 40>},
       {{"cold-read-share", "count", "1 to 100", "100",
-        "Percent of the time in which consumers behind the page cache may read while the node writes.", "1",
+        "Percent of the time in which consumers that read from disk may do so while the node writes.", "1",
         "100"},
        set_count<&s::cold_read_percent, 1, 100>},
       {{"index-interval", "bytes", "512 to 1GiB", "64KiB", "Bytes of a log between two entries of its index.",
@@ -337,6 +337,16 @@ bool belongs_to_others(std::string_view name) {
   return false;
 }
 
+// Kubernetes gives each pod such variables for every service of its namespace: a service `pessoa-listen` makes
+// PESSOA_LISTEN_PORT=tcp://..., PESSOA_LISTEN_PORT_80_TCP_ADDR and PESSOA_LISTEN_SERVICE_HOST, among others.
+bool is_service_link(std::string_view name, std::string_view value) {
+  const auto has = [](std::string_view text, std::string_view part) {
+    return text.find(part) != std::string_view::npos;
+  };
+  return name.ends_with("_SERVICE_HOST") || name.ends_with("_SERVICE_PORT") || has(name, "_PORT_")
+         || (name.ends_with("_PORT") && has(value, "://"));
+}
+
 result<void> apply(loaded_settings& loaded, const row& r, std::string_view value, const std::string& source) {
   if (auto done = r.apply(loaded.settings, value); !done) {
     std::string range = r.info.range.empty() ? std::string{} : " " + std::string{r.info.range};
@@ -363,7 +373,7 @@ result<void> apply_environment(loaded_settings& loaded,
       continue;
     }
     // Short names resemble something by chance; only a likely slip of the fingers stops the node.
-    auto guess = key.size() >= 5 ? near(key) : std::string{};
+    auto guess = key.size() >= 5 && !is_service_link(name, variable.second) ? near(key) : std::string{};
     if (!guess.empty())
       return error{ec::invalid_argument, "environment: unknown setting " + pessoa::quoted(name)
                                              + "; did you mean " + environment_name(guess) + "?"};
