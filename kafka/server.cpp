@@ -16,7 +16,7 @@ kj::Promise<answer> decode_and_handle(exchange x, const request_head& head) {
   return Handler::handle(std::move(x), std::move(*asked));
 }
 
-// How an API is guarded; no row compiles without it. docs/security.md has the rights.
+// How an API is guarded; no row compiles without it. docs/reference/access-rights.md has the rights.
 enum class guard : uint8_t {
   before_login,
   login_only,

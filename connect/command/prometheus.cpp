@@ -28,7 +28,7 @@ std::string to_prometheus(const std::map<std::string, metrics>& by_connector) {
     add("retrying_tasks", values.retrying_tasks,
         "Tasks whose last attempt failed for a reason that may pass.");
     for (const auto& [name, value] : values.gauges)
-      add(name, value, "Summed over this worker's tasks; see docs/connect.md.");
+      add(name, value, "Summed over this worker's tasks; see docs/reference/connectors.md.");
   }
   std::string out;
   for (const auto& [name, lines] : series)

@@ -1,4 +1,4 @@
-// The audit log: a JSON line for each event, written by a thread of its own. docs/security.md has the fields.
+// The audit log: a JSON line for each event, written by a thread of its own. docs/reference/access-rights.md has the fields.
 //
 // Equal events within 10 s are one line at once, and one more with the number of repeats. Changes are never merged. When the disk
 // cannot keep up, events are dropped, and a line says how many.
