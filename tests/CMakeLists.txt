@@ -24,6 +24,14 @@ foreach(headers pessoa_test_headers pessoa_actor_test_headers)
   endif()
 endforeach()
 
+# scripts/test gives ctest three slots for each core. A test that mostly waits takes one; one that keeps a core busy takes these.
+set(busy_slots 2)
+
+# pessoa_long_tests(TEST...): only `scripts/test --all` runs them. Call it after their other labels are set.
+function(pessoa_long_tests)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS long)
+endfunction()
+
 # pessoa_test(FOLDER [CAF] SOURCES... LINK libs...): builds test_FOLDER. CAF: its files see actors. main() is Debian's.
 function(pessoa_test name)
   cmake_parse_arguments(arg "CAF" "" "SOURCES;LINK" ${ARGN})
@@ -39,7 +47,7 @@ function(pessoa_test name)
   else()
     pessoa_precompile(test_${name} pessoa_test_headers)
   endif()
-  catch_discover_tests(test_${name} EXTRA_ARGS --warn NoTests PROPERTIES TIMEOUT 300)
+  catch_discover_tests(test_${name} EXTRA_ARGS --warn NoTests PROPERTIES TIMEOUT 300 PROCESSORS ${busy_slots})
 endfunction()
 
 # Keeps sources out of the unity batches: their names or macros clash with others in a way that unity_batches.py does not see.
@@ -47,9 +55,8 @@ function(pessoa_compile_alone)
   set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
-foreach(folder schema protocol persistence actors api kafka node client streams cli connect simulations testkit scripts tidy system security dev console python chaos interop packages)
+foreach(folder schema protocol persistence actors api kafka node client streams cli connect simulations testkit scripts tidy system security dev console python chaos interop released packages fuzz bench)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()
 endforeach()
-include(fuzz/ctest.cmake)

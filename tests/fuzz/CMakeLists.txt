@@ -3,16 +3,40 @@
 # Our own libraries are instrumented too (cmake/toolchain.cmake): a target that enters through a library of Debian's
 # is blind in it, so aim at our code.
 
+if(NOT PESSOA_FUZZ)
+  add_library(pessoa_fuzz_replay STATIC replay_main.cpp)
+  target_compile_options(pessoa_fuzz_replay PRIVATE ${test_flags})
+
+  # Each target has a bug to find, which still fits the code. Finding it takes a build: plants.py without --check.
+  find_package(Python3 REQUIRED COMPONENTS Interpreter)
+  add_test(NAME "fuzz: every target has a bug to find" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/plants.py --check)
+  set_tests_properties("fuzz: every target has a bug to find" PROPERTIES TIMEOUT 60 LABELS fuzz)
+endif()
+
 # pessoa_fuzz(NAME [SOURCES NAME_fuzz.cpp...] [LINK libs...]): builds NAME_fuzz. Seeds lie in corpus/NAME.
+# The other presets build NAME_replay, which runs the corpus without libFuzzer, and have the tests of both.
 function(pessoa_fuzz name)
   cmake_parse_arguments(arg "" "" "SOURCES;LINK" ${ARGN})
   if(NOT arg_SOURCES)
     set(arg_SOURCES ${name}_fuzz.cpp)
   endif()
-  add_executable(${name}_fuzz ${arg_SOURCES})
-  target_include_directories(${name}_fuzz PRIVATE ${CMAKE_SOURCE_DIR})
-  target_link_libraries(${name}_fuzz PRIVATE ${arg_LINK})
-  target_link_options(${name}_fuzz PRIVATE -fsanitize=fuzzer)
+  if(PESSOA_FUZZ)
+    add_executable(${name}_fuzz ${arg_SOURCES})
+    target_include_directories(${name}_fuzz PRIVATE ${CMAKE_SOURCE_DIR})
+    target_link_libraries(${name}_fuzz PRIVATE ${arg_LINK})
+    target_link_options(${name}_fuzz PRIVATE -fsanitize=fuzzer)
+    return()
+  endif()
+  add_executable(${name}_replay ${arg_SOURCES})
+  target_include_directories(${name}_replay PRIVATE ${CMAKE_SOURCE_DIR})
+  target_link_libraries(${name}_replay PRIVATE pessoa_fuzz_replay ${arg_LINK})
+  target_compile_options(${name}_replay PRIVATE ${test_flags})
+  target_compile_definitions(${name}_replay PRIVATE PESSOA_FUZZ_REPLAY)
+  pessoa_precompile(${name}_replay pessoa_test_headers)
+  add_test(NAME "corpus: ${name}" COMMAND ${name}_replay ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
+  set_tests_properties("corpus: ${name}" PROPERTIES TIMEOUT 120)
+  add_test(NAME "fuzz: ${name}" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run_short.sh ${name})
+  set_tests_properties("fuzz: ${name}" PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77 LABELS "fuzz;long" PROCESSORS ${busy_slots})
 endfunction()
 
 pessoa_fuzz(uuid SOURCES uuid_fuzz.cpp LINK pessoa_schema)

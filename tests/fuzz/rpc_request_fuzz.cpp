@@ -8,7 +8,9 @@
 #include "schema/batch/record_batch.hpp"
 #include "schema/limits.hpp"
 
-#include <sanitizer/allocator_interface.h>
+#ifndef PESSOA_FUZZ_REPLAY
+#  include <sanitizer/allocator_interface.h>
+#endif
 
 #include <atomic>
 #include <cstring>
@@ -20,8 +22,10 @@ namespace {
 
 std::atomic<size_t> taken{0}; // since the last reset; what was given back is not subtracted
 
+#ifndef PESSOA_FUZZ_REPLAY // only the sanitizer counts allocations
 void note_taken(const volatile void*, size_t size) { taken += size; }
 void note_given(const volatile void*) {}
+#endif
 
 template <class T>
 T checked(result<T> outcome, const char*& refused) {
@@ -148,8 +152,10 @@ std::string read_bytes(uint8_t kind, kj::ArrayPtr<const kj::ArrayPtr<const capnp
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+#ifndef PESSOA_FUZZ_REPLAY
   static int hooked = __sanitizer_install_malloc_and_free_hooks(note_taken, note_given);
   PESSOA_ASSERT(hooked != 0);
+#endif
   if (size < 2) return 0;
   auto kind = static_cast<uint8_t>(data[0] < 240 ? data[0] % 10 : 10 + data[0] % 2);
   size_t count = 1 + data[1] % 4;

@@ -7,7 +7,7 @@ usage() {
 usage: tests/fuzz/run_short.sh NAME
 Runs build/fuzz/tests/fuzz/NAME_fuzz on tests/fuzz/corpus/NAME with a fixed seed, at most PESSOA_FUZZ_SECONDS (5) and
 PESSOA_FUZZ_RUNS (200000). Fails on a crash, a leak, a hang, and if the corpus reaches no more of our code than an
-empty input does: then the target is blind. Exit 77 (skipped) if the fuzz preset is not built; scripts/test and CI
+empty input does: then the target is blind. Exit 77 (skipped) if the fuzz preset is not built; scripts/test --all and CI
 set PESSOA_FUZZ_REQUIRED or CI, which makes that a failure.
 T
 }

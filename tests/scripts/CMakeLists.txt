@@ -1,7 +1,10 @@
 # The scripts' own tests: with stand-ins for apt and for the product, so they need neither.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-foreach(group Every Setup Demo)
+foreach(group Every Build Setup Demo)
   string(TOLOWER ${group} name)
   add_test(NAME "scripts: ${name}" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py ${group})
   set_tests_properties("scripts: ${name}" PROPERTIES TIMEOUT 120 LABELS scripts)
 endforeach()
+add_test(NAME "scripts: a red run ends with its reasons"
+  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/failure_summary_test.py)
+set_tests_properties("scripts: a red run ends with its reasons" PROPERTIES TIMEOUT 120 LABELS scripts)

@@ -18,7 +18,7 @@ find_program(PESSOA_PYTHON python3 REQUIRED)
 add_test(NAME simulations.seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/seeds_test.py)
 set_tests_properties(simulations.seeds PROPERTIES
   ENVIRONMENT "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>;PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SANITIZE=${PESSOA_SANITIZE};PYTHONDONTWRITEBYTECODE=1"
-  TIMEOUT 1800 PROCESSORS 2)
+  TIMEOUT 1800 PROCESSORS 4 COST 300)
 if(PESSOA_SANITIZE) # the kept seeds alone take a quarter of an hour
   set_tests_properties(simulations.seeds PROPERTIES TIMEOUT 3600)
 endif()

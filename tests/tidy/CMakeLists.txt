@@ -17,7 +17,7 @@ set_tests_properties("tidy: every rule finds its planted violation" PROPERTIES T
 # clang-tidy. It takes minutes in a fresh build tree, so it starts first, on one core.
 add_test(NAME "tidy: clang-tidy"
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.py --build ${CMAKE_BINARY_DIR} --jobs 1)
-set_tests_properties("tidy: clang-tidy" PROPERTIES TIMEOUT 1200 COST 200 LABELS tidy)
+set_tests_properties("tidy: clang-tidy" PROPERTIES TIMEOUT 1200 COST 200 PROCESSORS ${busy_slots} LABELS tidy)
 add_test(NAME "tidy: clang-tidy reports new files only" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
 set_tests_properties("tidy: clang-tidy reports new files only" PROPERTIES TIMEOUT 120 LABELS tidy)
 

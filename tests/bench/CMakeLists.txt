@@ -1,0 +1,14 @@
+# Smoke runs: each benchmark that has no target for a time runs to its end on a small amount of data.
+if(PESSOA_SANITIZE) # the benchmarks are not built
+  return()
+endif()
+function(bench_smoke_test name)
+  add_test(NAME "bench: ${name}" COMMAND ${name} ${ARGN})
+  set_tests_properties("bench: ${name}" PROPERTIES TIMEOUT 300 LABELS "bench;long" PROCESSORS ${busy_slots})
+endfunction()
+
+bench_smoke_test(log_throughput ${CMAKE_CURRENT_BINARY_DIR} 16)
+bench_smoke_test(commit_crossover ${CMAKE_CURRENT_BINARY_DIR} 1)
+bench_smoke_test(pump_ratio --rounds 1 --gib 0.05)
+bench_smoke_test(round_trip --rounds 1 --records 100)
+bench_smoke_test(kafka_fetch --rounds 1 --gib 0.05)
