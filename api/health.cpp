@@ -286,7 +286,11 @@ std::vector<std::string> why_not_in_sync(const node_view& view) {
           protocol::contains(partition.replicas, view.self) && !protocol::contains(partition.isr, view.self))
         behind.add(*topic, i, "the replica on this node is not in sync");
       else if (awaits_copy(partition, view.self, predecessors))
-        behind.add(*topic, i, "the replica on this node is still being copied");
+        behind.add(*topic, i,
+                   partition.leader != node_id{-1}
+                       ? "the replica on this node is still being copied"
+                       : "no leader that this node could copy from: start a node that has a replica, or "
+                         "accept the loss with 'pessoa topic elect --unclean'");
   behind.end();
   for (const auto node : predecessors)
     if (protocol::contains(view.routes->voters, node))

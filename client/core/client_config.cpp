@@ -331,7 +331,9 @@ result<std::string> check_number(const row& r, std::string_view value) {
   int64_t number = 0;
   if (r.type != kind::count && has_unit(value)) {
     const auto scaled = r.type == kind::ms ? parse_milliseconds(value) : parse_size(value);
-    refusal.hint = quoted(value) + " is " + (scaled ? std::to_string(*scaled) : scaled.error().message);
+    // In the message, because tools that read a file of settings pass on no hint.
+    refusal.message +=
+        "; " + quoted(value) + " is " + (scaled ? std::to_string(*scaled) : scaled.error().message);
     if (!scaled) return refusal;
     number = *scaled;
   } else {

@@ -203,9 +203,11 @@ result<void> add_worker_setting(const std::string& path, const std::string& key,
   const auto text = node.value<std::string>();
   const auto* plain = node.as_integer();
   if (const auto amount =
-          cli::parse_amount(plain != nullptr ? std::to_string(plain->get()) : text.value_or(""), key);
+          cli::parse_amount(plain != nullptr ? std::to_string(plain->get()) : text.value_or(""), "a size");
       key == "memory" && amount && *amount >= memory_bytes_min) {
     out.memory_bytes = *amount;
+  } else if (key == "memory" && text && !amount) {
+    return mistake_at(path, node.source(), "memory: " + amount.error().message, R"(write memory = "64MiB")");
   } else if (key == "bootstrap" && text) {
     out.bootstrap = text;
   } else if (key == "client" && node.is_table()) {

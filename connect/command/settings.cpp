@@ -136,7 +136,8 @@ size_t settings::bytes(const std::string& key, size_t fallback, size_t min, size
   const auto* plain = std::get_if<int64_t>(&entries_.at(key).value);
   const auto amount = cli::parse_amount(plain != nullptr ? std::to_string(*plain) : text(key), "bytes");
   if (amount && *amount >= min && *amount <= max) return *amount;
-  refuse(key, joined("must be a size such as \"16MiB\", between ", min, " and ", max, " bytes"));
+  refuse(key, joined("must be a size such as \"16MiB\", between ", min, " and ", max, " bytes",
+                     amount ? "" : "; " + amount.error().message));
   return fallback;
 }
 

@@ -263,7 +263,7 @@ routine<void> sink_runner::set_aside(session& at, size_t first, size_t last) {
     if (std::exchange(entry.is, buffer::fate::set_aside) == buffer::fate::bad
         && context_.of().on_bad_record == bad_record_policy::dead_letter) {
       auto letter = entry.record->to_record();
-      // The same headers as a stream application's dead letters have, so that one reader serves both.
+      // A stream application's dead letters name their origin with these headers, so one reader serves both.
       letter.headers.push_back({"pessoa.topic", at_.topic});
       letter.headers.push_back({"pessoa.partition", std::to_string(at_.partition)});
       letter.headers.push_back({"pessoa.offset", std::to_string(entry.record->offset)});

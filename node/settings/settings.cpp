@@ -3,6 +3,7 @@
 #include "kafka/codec/advertised.hpp"
 #include "node/settings/listener_urls.hpp"
 #include "node/settings/settings_values.hpp"
+#include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
 
 #include <filesystem>
@@ -47,6 +48,10 @@ template <auto Member, uint64_t Min, uint64_t Max>
 result<void> set_bytes(node_settings& s, std::string_view text) {
   PESSOA_TRY(s.*Member, parse_bytes(text, Min, Max));
   return {};
+}
+template <auto Member, uint64_t Min, uint64_t Max>
+result<void> set_byte_rate(node_settings& s, std::string_view text) {
+  return set_bytes<Member, Min, Max>(s, without_per_second(text));
 }
 template <auto Member, uint32_t Min, uint32_t Max>
 result<void> set_count(node_settings& s, std::string_view text) {
@@ -261,7 +266,7 @@ const std::vector<row>& rows() {
        set_duration<&s::scrub_interval, second_ms, 365 * day_ms>},
       {{"scrub-rate", "bytes", "64KiB to 1TiB", "32MiB",
         "Bytes a second that the background scrub reads at most.", "64KiB", "1TiB"},
-       set_bytes<&s::scrub_bytes_per_second, 64ull << 10, 1ull << 40>},
+       set_byte_rate<&s::scrub_bytes_per_second, 64ull << 10, 1ull << 40>},
       {{"journal-from-logs", "count", "1 to 1000000", "1",
         "When at least this many logs have new records, one journal is synced instead of each log.", "1",
         "1000000"},

@@ -177,7 +177,8 @@ def connect(bootstrap: str | Sequence[str] | None = None, *, settings: t.Setting
             secret_file: FilePath | None = None) -> Cluster:
     """Connects to `bootstrap` (HOST:PORT,...), else to PESSOA_BOOTSTRAP, else to the file's address, else to 127.0.0.1:18880.
 
-    `settings` are those of docs/reference/client-settings.md, and the defaults of all producers and consumers. To log in, give the file that
+    `settings` are those of docs/reference/client-settings.md, and the defaults of all producers and consumers.
+    To log in, give the file that
     `pessoa user create` printed, or the cluster's secret; without them the environment's login applies.
     """
     return Cluster(run(aio.Connecting(for_connection(bootstrap, settings, settings_file, secret_file), BlockingWaiter()).__aenter__()))

@@ -1,4 +1,7 @@
-"""A real cluster for tests, with faults on command. docs/reference/fault-injection.md lists them; pessoa.pytest_plugin makes it a fixture."""
+"""A real cluster for tests, with faults on command. docs/reference/fault-injection.md lists them.
+
+pessoa.pytest_plugin makes it a fixture.
+"""
 from __future__ import annotations
 
 import contextlib

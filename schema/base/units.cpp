@@ -117,9 +117,13 @@ result<int64_t> parse_milliseconds(std::string_view text, rounding fractions) {
   return {ec::invalid_argument, "not a duration such as 250ms, 10s, 5m, 2h or 7d"};
 }
 
-result<double> parse_per_second(std::string_view text) {
+std::string_view without_per_second(std::string_view text) {
   if (text.ends_with("/s")) text.remove_suffix(2);
-  if (const auto parts = split_number_and_unit(text)) {
+  return text;
+}
+
+result<double> parse_per_second(std::string_view text) {
+  if (const auto parts = split_number_and_unit(without_per_second(text))) {
     const auto factor = factor_of(parts->unit, count_units);
     const auto digits = parts->number;
     double number = 0;

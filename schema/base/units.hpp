@@ -27,6 +27,9 @@ enum class rounding : uint8_t { reject, nearest };
 // confused.
 result<int64_t> parse_milliseconds(std::string_view text, rounding fractions = rounding::reject);
 
+// The amount in a rate such as 64MiB/s or 10k/s. The /s is optional.
+std::string_view without_per_second(std::string_view text);
+
 // Events per second, which may be a fraction: 1000, 2.5/s, 10k. The units are k, K, M and G, powers of 1000.
 result<double> parse_per_second(std::string_view text);
 

@@ -173,6 +173,12 @@ TEST_CASE_METHOD(health_fixture, "health: a node that replaces another is in syn
     partition.move = std::make_shared<actors::partition_move>(
         actors::partition_move{target, move_reason::repair, {node_id{4}}, {node_id{1}}});
   }
+  SECTION("without a leader") {
+    partition.leader = node_id{-1};
+    expected = {
+        "log[0]: no leader that this node could copy from: start a node that has a replica, or accept "
+        "the loss with 'pessoa topic elect --unclean'"};
+  }
   SECTION("until it has the vote") {
     partition.replicas = partition.isr = target;
     routes.voters = {node_id{1}, node_id{2}, node_id{3}};

@@ -1,6 +1,7 @@
 """What the scenarios with changed disks share: copies of directories, a reader of segment files, and the checks at the end.
 
-The reader follows docs/internals/formats/segment.md and record-batch.md. It uses no code of the product, so it also checks `cluster verify`.
+The reader follows docs/internals/formats/segment.md and record-batch.md.
+It uses no code of the product, so it also checks `cluster verify`.
 """
 from __future__ import annotations
 

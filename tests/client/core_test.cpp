@@ -58,8 +58,8 @@ TEST_CASE("settings: a value outside its range is refused with the range", "[cli
 TEST_CASE("settings: a duration or a size may have a unit, and a count may not", "[client][settings]") {
   CHECK(check_setting("request.timeout.ms", "1.5s").value() == "1500");
   CHECK(check_setting("buffer.memory", "64MB").value() == "64000000");
-  CHECK(check_setting("request.timeout.ms", "8d").error().hint == "'8d' is 691200000");
-  CHECK(check_setting("buffer.memory", "64m").error().hint.find("MB or MiB") != std::string::npos);
+  CHECK(check_setting("request.timeout.ms", "8d").error().message.ends_with("'8d' is 691200000"));
+  CHECK(check_setting("buffer.memory", "64m").error().message.find("MB or MiB") != std::string::npos);
   CHECK_FALSE(check_setting("max.poll.records", "1k").ok());
 }
 

@@ -81,7 +81,7 @@ class Login(ConsoleWorld, SecuredWorld):
             browser.dialog_closes()
             browser.see(name, "td")
         browser.click("Set quota")
-        browser.fill(user=MARKUP, clientId="*", rate="2048\n")
+        browser.fill(user=MARKUP, clientId="*", rate="2KiB\n")
         browser.dialog_closes()
         browser.see("producer_byte_rate", "td")
         self.assertEqual(self.ok("quota", "list", "--output", "json").json(),

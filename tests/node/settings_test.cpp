@@ -245,3 +245,10 @@ TEST_CASE("settings: no variable that Kubernetes sets for a service stops a node
   REQUIRE(loaded.ok());
   CHECK(loaded->origin.at("listen") == "default");
 }
+
+TEST_CASE("settings: a rate may end in /s, and a size may not", "[node][settings]") {
+  const auto loaded = load_settings({{{"data", "d"}, {"scrub-rate", "32MB/s"}}, {}, {}});
+  REQUIRE(loaded.ok());
+  CHECK(loaded->settings.scrub_bytes_per_second == 32'000'000);
+  CHECK_THAT(flag_refusal("memory-budget", "512MB/s"), Contains("not a size"));
+}

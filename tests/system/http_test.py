@@ -9,7 +9,7 @@ import urllib.request
 from world import PATIENCE, World
 
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "reference", "metrics.md")
-ALERTS = os.path.join(os.path.dirname(MANUAL), "..", "packaging", "prometheus", "alerts.yml")
+ALERTS = os.path.join(os.path.dirname(MANUAL), "..", "..", "packaging", "prometheus", "alerts.yml")
 
 
 def table(exposition):

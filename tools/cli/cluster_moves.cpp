@@ -1,5 +1,6 @@
 // pessoa cluster moves [-w] [--pause|--resume] [--rate 64MiB]
 #include "schema/base/joined.hpp"
+#include "schema/base/units.hpp"
 #include "tools/cli/operations.hpp"
 #include "tools/common/program/interrupt.hpp"
 #include "tools/common/program/json.hpp"
@@ -105,7 +106,8 @@ void add_cluster_moves(command parent, invocation& inv) {
   app.add_flag("--pause", o->pause, "Begin no more moves for balance; repairs and removals go on");
   app.add_flag("--resume", o->resume, "Balance again");
   app.add_parsed(
-      "--rate", o->rate, [](const std::string& text) { return parse_amount(text, "bytes a second"); },
+      "--rate", o->rate,
+      [](const std::string& text) { return parse_amount(without_per_second(text), "bytes a second"); },
       "Bytes a second that moves may copy to each node, and from it (64MiB)");
   add_output(app, o->as_json);
   add_connection(app, o->connection);

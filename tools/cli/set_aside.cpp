@@ -20,7 +20,8 @@ int list(console& term, const set_aside_options& o) {
   auto entries = node::list_set_aside(o.data);
   if (!entries) return term.fail(entries.error());
   json all = json::array();
-  table text{{"file", "topic", ">partition", ">first", ">end", ">records", ">bytes", ">damaged"}};
+  table text{{"file", "topic", ">partition", ">first", ">end", ">records", ">bytes", ">damaged", ">aborted",
+              ">undecided"}};
   for (auto& e : *entries) {
     all.push_back({{"file", e.file},
                    {"topic", e.topic},
@@ -33,7 +34,8 @@ int list(console& term, const set_aside_options& o) {
                    {"abortedRecords", e.aborted_records},
                    {"undecidedRecords", e.undecided_records}});
     text.row({e.file, e.topic, joined(e.partition), joined(e.first_offset), joined(e.end_offset),
-              joined(e.records), joined(e.bytes), joined(e.damaged_bytes)});
+              joined(e.records), joined(e.bytes), joined(e.damaged_bytes), joined(e.aborted_records),
+              joined(e.undecided_records)});
   }
   if (o.as_json)
     term.line(print(all));

@@ -1,5 +1,6 @@
 // pessoa quota set | remove | list
 #include "client/access_control.hpp"
+#include "schema/base/units.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/program/values.hpp"
@@ -29,8 +30,7 @@ struct quota_options {
 constexpr std::array quota_flags{"--produce", "--consume", "--mutations"};
 
 result<double> parse_byte_rate(const std::string& text) {
-  PESSOA_TRY(const auto bytes, parse_amount(text.ends_with("/s") ? text.substr(0, text.size() - 2) : text,
-                                            "bytes for each second"));
+  PESSOA_TRY(const auto bytes, parse_amount(without_per_second(text), "bytes for each second"));
   if (bytes == 0) return error{ec::invalid_argument, "a quota is above 0; 'pessoa quota remove' removes one"};
   return static_cast<double>(bytes);
 }

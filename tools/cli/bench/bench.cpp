@@ -48,10 +48,11 @@ void add_bench_options(command app, bench_options& o, bool writes) {
   app.add_parsed(
       "--records", o.records,
       [](const std::string& t) -> result<int64_t> {
-        PESSOA_TRY(auto n, parse_amount(t, "a number of records"));
-        if (n < 1 || n > bench_records_unbounded)
-          return error{ec::invalid_argument, pessoa::quoted(t) + " is not a number of records above 0"};
-        return static_cast<int64_t>(n);
+        const auto n = parse_amount(t, "a number of records"); // its errors speak of bytes
+        if (!n || *n < 1 || *n > bench_records_unbounded)
+          return error{ec::invalid_argument,
+                       pessoa::quoted(t) + " is not a number of records above 0, such as 500, 10k or 2M"};
+        return static_cast<int64_t>(*n);
       },
       "Number of records, such as 100k or 4M (100000)");
   app.add_parsed(

@@ -164,7 +164,7 @@ void add_worker_flags(command app, run_options& o) {
     return std::to_string(span.count());
   };
   const to_text as_bytes = [](const std::string& text) -> result<std::string> {
-    PESSOA_TRY(const auto amount, parse_amount(text, "--memory"));
+    PESSOA_TRY(const auto amount, parse_amount(text, "a size for --memory"));
     return std::to_string(amount);
   };
   add_setting("--close-when-idle", "close.when.idle.ms", as_ms,

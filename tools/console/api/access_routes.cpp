@@ -1,6 +1,7 @@
 // users, acls and quotas. The cluster decides whether the caller may see or change them.
 #include "client/access_control.hpp"
 #include "schema/access/scram.hpp"
+#include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/reports/rule_text.hpp"
 #include "tools/common/reports/state_json.hpp"
@@ -107,7 +108,14 @@ result<quota_change> parse_quota(const request& from, bool needs_rate) {
     PESSOA_TRY(const auto typed, body.text(field, ""));
     if (!typed.empty()) *into = typed == "*" ? "" : typed;
   }
-  if (needs_rate) {
+  if (!needs_rate) return out;
+  if (const auto typed = body.text("rate"); typed && *kind != quota_kind::mutations) {
+    const auto bytes = parse_size(without_per_second(*typed));
+    if (!bytes)
+      return error{ec::invalid_argument, "rate " + pessoa::quoted(*typed) + " is " + bytes.error().message};
+    if (*bytes == 0) return error{ec::invalid_argument, "rate must be above 0"};
+    out.rate = static_cast<double>(*bytes);
+  } else {
     PESSOA_TRY(out.rate, body.positive_number("rate"));
   }
   return out;

@@ -15,9 +15,9 @@ const setQuota = done => formDialog({
   fields: [
     h('div.row', field('User', input('user'), '* for each user'), field('Client id', input('clientId'), '* for each client id')),
     h('div.row', field('Quota', select('quota', Object.keys(FLAGS))),
-      field('Rate', input('rate', {type: 'number', step: 'any', min: 0, required: true}), 'Bytes or partitions in a second, on each node'))],
+      field('Rate', input('rate', {required: true}), 'Bytes, such as 1MB, or partitions in a second, on each node'))],
   command: values => quotaCommand('set', values, values.rate || 'RATE'),
-  submit: values => send('POST', 'quotas', {...values, rate: Number(values.rate)}).then(done),
+  submit: values => send('POST', 'quotas', {...values, rate: Number(values.rate) || values.rate}).then(done),
 });
 
 const removeQuota = (quota, done) => formDialog({
