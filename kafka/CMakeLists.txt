@@ -39,6 +39,7 @@ target_include_directories(pessoa_kafka_codec PUBLIC $<BUILD_INTERFACE:${CMAKE_B
 
 # Random messages, for tests and fuzzing only.
 pessoa_library(pessoa_kafka_draw SOURCES ${draw_sources} LINK pessoa_kafka_codec)
+target_compile_options(pessoa_kafka_draw PRIVATE -Og) # as tests are: it runs for seconds, and is much code
 add_dependencies(pessoa_kafka_draw pessoa_kafka_codec)
 
 # The handlers, which answer requests over the front.

@@ -43,3 +43,10 @@ set_tests_properties("chaos: bank" PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_TRANSFER=$<TARGET_FILE:transfer>" TIMEOUT 1200 LABELS chaos)
 add_test(NAME "chaos: streams" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/stream_faults_test.py)
 set_tests_properties("chaos: streams" PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 1200 LABELS chaos)
+
+# Variants of faults that the short tier has in another form, and the longest operations.
+pessoa_long_tests(
+  "chaos: partial cut_link_all_needed" "chaos: partial cut_from_followers" "chaos: partial cut_from_distant_controller"
+  "chaos: partial isolated_controller" "chaos: partial one_way_controller"
+  "chaos: stale_disks one_stale_snapshot" "chaos: stale_disks stale_and_absent_voter" "chaos: damage stopped_leader_cut_short"
+  "chaos: scaling grow_and_shrink" "chaos: backup other_sizes")

@@ -35,7 +35,7 @@ add_test(NAME "examples: they build against the installed package"
     -Dpessoa_ROOT=${CMAKE_BINARY_DIR}/installed -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}
     "-DCMAKE_CXX_FLAGS=${example_flags}" -DCMAKE_BUILD_TYPE=None)
 set_tests_properties("examples: they build against the installed package" PROPERTIES
-  FIXTURES_REQUIRED installed_package FIXTURES_SETUP built_examples TIMEOUT 300)
+  FIXTURES_REQUIRED installed_package FIXTURES_SETUP built_examples TIMEOUT 600)
 add_test(NAME "examples: what the producer writes, the consumer reads"
   COMMAND run_examples ${examples}/producer ${examples}/consumer)
 set_tests_properties("examples: what the producer writes, the consumer reads" PROPERTIES

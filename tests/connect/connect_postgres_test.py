@@ -6,6 +6,7 @@ from pathlib import Path
 
 from connect_servers import Postgres
 from connect_world import ConnectWorld
+from tier import long_test
 
 TYPES = """id bigint PRIMARY KEY, f float8, b boolean, n numeric, t text, j jsonb, at timestamptz, raw bytea, list int[], d positive,
            twice bigint GENERATED ALWAYS AS (id % 7) STORED"""
@@ -174,6 +175,7 @@ class OnPostgres(ConnectWorld):
                               "CREATE TABLE elsewhere AS SELECT generate_series(1, 10000); SELECT pg_current_wal_flush_lsn()")[0]
         self.until(lambda: self.slot(f"confirmed_flush_lsn >= '{end}'") == ["t"], "the slot moves on")
 
+    @long_test
     def test_kills_in_a_snapshot_and_in_a_large_transaction(self):
         rows = 150_000
         self.sql(f"INSERT INTO t SELECT generate_series(1, {rows}), 0")

@@ -7,6 +7,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from console_world import Answer, ConsoleWorld
+from tier import long_test
 
 POST = b"POST /api/v1/topics/orders/records HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/octet-stream\r\n"
 CHUNKED = POST + b"Transfer-Encoding: chunked\r\n\r\n"
@@ -108,6 +109,7 @@ class Guards(ConsoleWorld):
                 self.assertEqual(rest.read().count(b"HTTP/1.1 200 OK"), 2)
         self.assertEqual(self.stored(), b"one\ntwo\nthree\n")
 
+    @long_test
     def test_a_large_body_that_queues_behind_a_stalled_one_outlasts_the_timeout_for_callers(self):
         def head(length):
             return POST + b"Expect: 100-continue\r\nContent-Length: %d\r\n\r\n" % length

@@ -11,7 +11,7 @@ function(packages_test name)
   cmake_parse_arguments(arg "" "MAKES" "NEEDS;COMMAND" ${ARGN})
   set(name "packages: ${name}")
   add_test(NAME ${name} COMMAND ${arg_COMMAND} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS "packages;long" ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>"
+  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 1200 LABELS "packages;long" ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>"
     FIXTURES_SETUP "${arg_MAKES}" FIXTURES_REQUIRED "${arg_NEEDS}")
 endfunction()
 

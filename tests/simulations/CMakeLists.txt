@@ -15,10 +15,13 @@ pessoa_test(simulations
 pessoa_compile_alone(disk_leveldb_test.cpp)
 
 find_program(PESSOA_PYTHON python3 REQUIRED)
+set(environment "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>" "PESSOA_BIN=$<TARGET_FILE:pessoa>" "PESSOA_SANITIZE=${PESSOA_SANITIZE}"
+  "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system" PYTHONDONTWRITEBYTECODE=1)
+add_test(NAME simulations.few_seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/seeds_test.py)
+set_tests_properties(simulations.few_seeds PROPERTIES
+  ENVIRONMENT "${environment};PESSOA_SHORT_TIER=1;PESSOA_FRESH_SEEDS=10" TIMEOUT 1800 PROCESSORS ${busy_slots} COST 100)
 add_test(NAME simulations.seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/seeds_test.py)
-set_tests_properties(simulations.seeds PROPERTIES
-  ENVIRONMENT "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>;PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SANITIZE=${PESSOA_SANITIZE};PYTHONDONTWRITEBYTECODE=1"
-  TIMEOUT 1800 PROCESSORS 4 COST 300)
+set_tests_properties(simulations.seeds PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 1800 RUN_SERIAL ON)
 if(PESSOA_SANITIZE) # the kept seeds alone take a quarter of an hour
   set_tests_properties(simulations.seeds PROPERTIES TIMEOUT 3600)
 endif()
@@ -30,3 +33,4 @@ set_tests_properties(simulations.story PROPERTIES
 add_test(NAME simulations.sites COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/sites_test.py)
 set_tests_properties(simulations.sites PROPERTIES
   ENVIRONMENT "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>;PYTHONDONTWRITEBYTECODE=1" TIMEOUT 120)
+pessoa_long_tests(simulations.seeds simulations.story)

@@ -7,6 +7,8 @@ import sys
 import time
 import unittest
 
+from tier import long_test
+
 SIM = os.environ["PESSOA_SIM"]
 PRODUCT = os.environ["PESSOA_BIN"]
 FRESH = int(os.environ.get("PESSOA_FRESH_SEEDS", "100"))
@@ -69,6 +71,7 @@ class Seeds(unittest.TestCase):
             self.assertEqual(lines(sim("--seed", str(seed)))[0]["trace"], trace, f"seed {seed}")
         self.assertEqual(len(set(batch.values())), 4)
 
+    @long_test
     def test_kept_seeds_hold(self):
         with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "kept_seeds.txt")) as file:
             kept = [line.split()[:2] for line in file if line.strip() and not line.startswith("#")]
@@ -79,6 +82,7 @@ class Seeds(unittest.TestCase):
             with self.subTest(scenario=scenario, seed=seed):
                 self.assertEqual(run.returncode, 0, run.stderr[-3000:])
 
+    @long_test
     @searches_plants
     def test_planted_bugs_are_found_and_replayed(self):
         def where(plant):
@@ -108,6 +112,7 @@ class Seeds(unittest.TestCase):
         self.assertEqual(run.returncode, 1, run.stderr)
         self.assertIn("| scan_behind_truncation | not in 1 | | | two_owners |", run.stdout)
 
+    @long_test
     @searches_plants
     def test_a_rule_of_the_cluster_is_missed_in_its_scenario(self):
         for plant in CLUSTER_PLANTS:

@@ -25,3 +25,4 @@ endif()
 add_test(NAME "testkit: the example, against the installed package"
   COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/example_test.py ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER} "${example_flags}")
 set_tests_properties("testkit: what a test's process prints" "testkit: the example, against the installed package" PROPERTIES TIMEOUT 600)
+pessoa_long_tests("testkit: the example, against the installed package")

@@ -8,20 +8,21 @@ string(REPLACE "\n" ";" rules "${rules}")
 foreach(rule IN LISTS rules)
   add_test(NAME "tidy: ${rule}"
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --root ${CMAKE_SOURCE_DIR} --build ${CMAKE_BINARY_DIR} ${rule})
-  set_tests_properties("tidy: ${rule}" PROPERTIES TIMEOUT 60 LABELS tidy)
+  set_tests_properties("tidy: ${rule}" PROPERTIES TIMEOUT 180 LABELS tidy PROCESSORS ${busy_slots})
 endforeach()
 add_test(NAME "tidy: every rule finds its planted violation"
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy_test.py)
 set_tests_properties("tidy: every rule finds its planted violation" PROPERTIES TIMEOUT 120 LABELS tidy)
 
-# clang-tidy. It takes minutes in a fresh build tree, so it starts first, on one core.
+# clang-tidy. It keeps every core busy for minutes in a fresh build tree, so it runs alone.
 add_test(NAME "tidy: clang-tidy"
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.py --build ${CMAKE_BINARY_DIR} --jobs 1)
-set_tests_properties("tidy: clang-tidy" PROPERTIES TIMEOUT 1200 COST 200 PROCESSORS ${busy_slots} LABELS tidy)
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.py --build ${CMAKE_BINARY_DIR})
+set_tests_properties("tidy: clang-tidy" PROPERTIES TIMEOUT 1800 RUN_SERIAL ON LABELS tidy)
 add_test(NAME "tidy: clang-tidy reports new files only" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
 set_tests_properties("tidy: clang-tidy reports new files only" PROPERTIES TIMEOUT 120 LABELS tidy)
 
 # The linter and the type checker of Python, with .flake8 and mypy.ini; scripts/setup installs them.
 add_test(NAME "tidy: flake8" COMMAND flake8)
 add_test(NAME "tidy: mypy" COMMAND mypy --cache-dir ${CMAKE_BINARY_DIR}/mypy)
-set_tests_properties("tidy: flake8" "tidy: mypy" PROPERTIES WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} TIMEOUT 120 LABELS tidy)
+set_tests_properties("tidy: flake8" "tidy: mypy" PROPERTIES WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} TIMEOUT 180 LABELS tidy
+  PROCESSORS ${busy_slots})

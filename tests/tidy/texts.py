@@ -28,6 +28,8 @@ MADE_LATER = ("tests/fuzz/corpus/",)  # grows; a text may name a corpus that is 
 
 def hosts(tree: Tree, report: Report) -> None:
     for file in tree.texts:
+        if not any(host in file.text for host in HOSTS):  # much quicker than the pattern
+            continue
         for match in _HOST.finditer(file.text):
             report(file.path, line_of(file.text, match.start()),
                    f"{match.group()}: the machine's own configuration says where packages come from")
