@@ -1,10 +1,12 @@
-"""usage: failure_summary.py RESULTS.xml
+"""usage: failure_summary.py RESULTS.xml CTEST.log
 
-Prints each failed test of ctest's JUnit file with the few lines of its output that give the reason.
+Prints each failed test of ctest's JUnit file with the few lines of its output that give the reason. Only ctest's own
+log tells a timeout or a signal from an ordinary failure.
 """
 import re
 import shlex
 import sys
+from pathlib import Path
 from xml.etree import ElementTree
 
 LINES_MAX = 8  # for one test
@@ -46,13 +48,13 @@ def reason_of(output: str) -> list[str]:
     return lines[-LINES_MAX:]
 
 
-def summary(results: ElementTree.Element) -> list[str]:
+def summary(results: ElementTree.Element, log: str) -> list[str]:
+    verdicts = dict(re.findall(r"^\t *\d+ - (.*) \(([^()]+)\)$", log, re.M))
     out = []
     failed = [case for case in results.iter("testcase") if case.get("status") == "fail" or is_not_started(case)]
     for case in failed[:TESTS_MAX]:
         name = case.get("name", "")
-        verdict = next((part.get("message") for part in case if part.get("message")), "Failed")
-        out.append(f"test: FAILED: {name} ({verdict}, after {float(case.get('time', 0)):.0f} s)")
+        out.append(f"test: FAILED: {name} ({verdicts.get(name, 'Failed')}, after {float(case.get('time', 0)):.0f} s)")
         out += ["    " + line[:COLUMNS_MAX] for line in reason_of(case.findtext("system-out", ""))]
         pattern = "^" + re.sub(r"[][()^$.*+?|\\]", r"\\\g<0>", name) + "$"
         out.append(f"    again: ctest --test-dir build/release --output-on-failure -R {shlex.quote(pattern)}")
@@ -68,6 +70,6 @@ def is_not_started(case: ElementTree.Element) -> bool:
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2:
+    if len(sys.argv) != 3:
         sys.exit(__doc__)
-    print("\n".join(summary(ElementTree.parse(sys.argv[1]).getroot())))
+    print("\n".join(summary(ElementTree.parse(sys.argv[1]).getroot(), Path(sys.argv[2]).read_text(errors="replace"))))

@@ -5,6 +5,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+SUMMARY = Path(__file__).resolve().with_name("failure_summary.py")
 NOISE = "print('a line of a log\\n' * 500)\n"
 TESTS = {
     "unit (a.b)": NOISE + "import unittest\nclass T(unittest.TestCase):\n    def test_sum(self):\n        self.assertEqual(1 + 1, 3)\n"
@@ -27,13 +28,13 @@ class Summary(unittest.TestCase):
                 lines.append(f'add_test("{name}" "{sys.executable}" "{number}.py")')
             lines += ["set_tests_properties(hang PROPERTIES TIMEOUT 3)", "set_tests_properties(skipped PROPERTIES SKIP_RETURN_CODE 77)"]
             Path(folder, "CTestTestfile.cmake").write_text("\n".join(lines))
-            subprocess.run(["ctest", "--output-junit", "results.xml"], cwd=folder, capture_output=True, timeout=60)
-            printed = subprocess.run([sys.executable, "-B", Path(__file__).with_name("failure_summary.py"), Path(folder, "results.xml")],
-                                     capture_output=True, text=True, timeout=60, check=True).stdout
+            subprocess.run(["ctest", "--output-junit", "results.xml", "-O", "ctest.log"], cwd=folder, capture_output=True, timeout=60)
+            printed = subprocess.run([sys.executable, "-B", SUMMARY, "results.xml", "ctest.log"],
+                                     cwd=folder, capture_output=True, text=True, timeout=60, check=True).stdout
             reasons = {part.split(" (")[0]: part for part in printed.split("test: FAILED: ")[1:]}
             self.assertEqual(set(reasons), {"missing", "unit", "catch", "scenario", "crash", "hang"})
             for name, reason in [("unit", "AssertionError: 2 != 3"), ("catch", "1 == 2"), ("scenario", "3 records are lost"),
-                                 ("crash", "OSError: no such port"), ("hang", "waiting for a leader")]:
+                                 ("crash", "OSError: no such port"), ("hang", "waiting for a leader"), ("hang", "(Timeout, ")]:
                 self.assertIn(reason, reasons[name])
                 self.assertLessEqual(len(reasons[name].splitlines()), 10)
             again = reasons["unit"].split("again: ")[1].replace("build/release", folder)
