@@ -101,4 +101,4 @@ add_test(NAME "install: every public header compiles alone, against the package 
     "-DCMAKE_CXX_FLAGS=${CMAKE_CXX_FLAGS}" "-DSANITIZE=${PESSOA_SANITIZE}" -DCMAKE_BUILD_TYPE=None
     --test-command use_package)
 set_tests_properties("install: every public header compiles alone, against the package only" PROPERTIES
-  FIXTURES_REQUIRED installed_package TIMEOUT 300 LABELS install)
+  FIXTURES_REQUIRED installed_package TIMEOUT 300 LABELS "install;long")

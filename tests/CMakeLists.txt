@@ -27,6 +27,9 @@ endforeach()
 # scripts/test gives ctest three slots for each core. A test that mostly waits takes one; one that keeps a core busy takes these.
 set(busy_slots 2)
 
+# The COST of tests that take up to a minute. They start first, also in a new build tree, so that none is left running alone.
+set(starts_early 60)
+
 # pessoa_long_tests(TEST...): only `scripts/test --all` runs them. Call it after their other labels are set.
 function(pessoa_long_tests)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS long)

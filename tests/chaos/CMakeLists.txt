@@ -49,4 +49,6 @@ pessoa_long_tests(
   "chaos: partial cut_link_all_needed" "chaos: partial cut_from_followers" "chaos: partial cut_from_distant_controller"
   "chaos: partial isolated_controller" "chaos: partial one_way_controller"
   "chaos: stale_disks one_stale_snapshot" "chaos: stale_disks stale_and_absent_voter" "chaos: damage stopped_leader_cut_short"
-  "chaos: scaling grow_and_shrink" "chaos: backup other_sizes")
+  "chaos: partial cut_from_controller" "chaos: stale_disks late_node_refuses" "chaos: stale_disks three_stale" "chaos: roll"
+  "chaos: stale_disks offsets_removed" "chaos: fenced_disk" "chaos: scaling grow_and_shrink"
+  "chaos: backup other_sizes")

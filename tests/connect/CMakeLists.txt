@@ -10,7 +10,7 @@ set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>" "PESSOA_EXAMPLES=${CMAKE_BINA
   "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/chaos")
 foreach(part examples faults files http postgres)
   add_test(NAME connect.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/connect_${part}_test.py)
-  set_tests_properties(connect.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 600)
+  set_tests_properties(connect.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 600 COST ${starts_early})
 endforeach()
 set_tests_properties(connect.examples PROPERTIES FIXTURES_REQUIRED built_examples)
 set_tests_properties(connect.faults PROPERTIES LABELS chaos)

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from connect_servers import DIRECT
 from connect_world import ConnectWorld, toml_text
+from tier import long_test
 
 
 class Files(ConnectWorld):
@@ -32,6 +33,7 @@ class Files(ConnectWorld):
     def archived(self):
         return [line for path in sorted(Path(self.path("archive")).rglob("*.jsonl")) for line in path.read_text().splitlines()]
 
+    @long_test
     def test_growing_file_arrives_once_through_kills_and_rotations(self):
         config = self.config(self.source())
         count = 0

@@ -3,7 +3,7 @@ foreach(file kcat kafka_python confluent groups native_groups changes pycapnp tr
   # The clients are packages of Debian's own Python, which is not always the first python3 on the path.
   add_test(NAME interop.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(interop.${file} PROPERTIES
-    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" LABELS interop TIMEOUT ${end_to_end_timeout})
+    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" LABELS interop COST ${starts_early} TIMEOUT ${end_to_end_timeout})
 endforeach()
 set_property(TEST interop.pycapnp APPEND PROPERTY ENVIRONMENT "PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp")
 add_executable(native_member native_member.cpp)
@@ -17,3 +17,4 @@ set_tests_properties(interop.native_groups PROPERTIES
 add_executable(native_transactions native_transactions.cpp)
 target_link_libraries(native_transactions PRIVATE pessoa_client)
 set_property(TEST interop.transactions APPEND PROPERTY ENVIRONMENT "PESSOA_NATIVE_TRANSACTIONS=$<TARGET_FILE:native_transactions>")
+pessoa_long_tests(interop.kcat) # interop.confluent has the same library, librdkafka

@@ -19,7 +19,7 @@ set(environment "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>" "PESSOA_BIN=$<TARGET_FILE
   "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system" PYTHONDONTWRITEBYTECODE=1)
 add_test(NAME simulations.few_seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/seeds_test.py)
 set_tests_properties(simulations.few_seeds PROPERTIES
-  ENVIRONMENT "${environment};PESSOA_SHORT_TIER=1;PESSOA_FRESH_SEEDS=10" TIMEOUT 1800 PROCESSORS ${busy_slots} COST 100)
+  ENVIRONMENT "${environment};PESSOA_SHORT_TIER=1;PESSOA_FRESH_SEEDS=8" TIMEOUT 1800 PROCESSORS ${busy_slots} COST ${starts_early})
 add_test(NAME simulations.seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/seeds_test.py)
 set_tests_properties(simulations.seeds PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 1800 RUN_SERIAL ON)
 if(PESSOA_SANITIZE) # the kept seeds alone take a quarter of an hour
