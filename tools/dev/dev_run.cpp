@@ -153,9 +153,26 @@ result<void> create_topics(const dev_cluster& cluster, const dev_scenario& plan)
   return await_health(cluster);
 }
 
+// Free ports below the kernel's own range. While a node is killed, any program that binds port 0 could get a port
+// from that range, and the node could not return.
+node_addresses restartable_ports(std::set<uint16_t>& chosen) {
+  constexpr int lowest = 20'000; // above the default ports of `pessoa dev up`
+  const int end = outgoing_ports_begin();
+  if (end <= lowest) return random_ports();
+  std::random_device random;
+  const auto next = [&] {
+    const auto wanted = static_cast<uint16_t>(std::uniform_int_distribution{lowest, end - 1}(random));
+    const auto port = choose_port(wanted, chosen, random());
+    chosen.insert(port);
+    return "127.0.0.1:" + std::to_string(port);
+  };
+  return {next(), next(), next(), next()};
+}
+
 result<void> start_cluster(const environment& env, dev_cluster& cluster, const dev_scenario& plan) {
+  std::set<uint16_t> ports;
   for (int id = 1; id <= plan.nodes; ++id) {
-    cluster.nodes.push_back({id, {}, random_ports()});
+    cluster.nodes.push_back({id, {}, restartable_ports(ports)});
     PESSOA_CHECK(start_nodes(cluster, {&cluster.nodes.back()}));
   }
   PESSOA_CHECK(save_dev_cluster(store_of(env, cluster), cluster));
