@@ -15,13 +15,14 @@ constexpr int attempts_max = 3;
 // The verification of one partition. Lives as long as its promise.
 class comparison {
 public:
-  comparison(front& node, other_nodes& others, partition_key key, std::vector<node_id> replicas)
-      : node_(node), others_(others), key_(key), replicas_(std::move(replicas)) {}
+  comparison(front& node, other_nodes& others, partition_key key, std::vector<node_id> replicas,
+             bool compacts)
+      : node_(node), others_(others), key_(key), replicas_(std::move(replicas)), compacts_(compacts) {}
 
   // First the range that all replicas have, then their digests of it.
   kj::Promise<void> run(int attempt = 1) {
     return ask_all(offset{0}, no_offset).then([this, attempt](replica_reports bounds) {
-      offset from{0}, end{INT64_MAX};
+      offset from = comparable_from_, end{INT64_MAX};
       for (auto& one : bounds) {
         if (!one) continue;
         from = std::max(from, one->start);
@@ -60,6 +61,7 @@ private:
       ++outcome_.replicas;
       outcome_.bytes += reports[i]->bytes;
       moved = moved || reports[i]->start > from;
+      if (!compacts_) comparable_from_ = std::max(comparable_from_, reports[i]->start);
       if (reports[i]->digest == 0) continue;
       auto& nodes = nodes_by_digest[reports[i]->digest];
       nodes += joined(nodes.empty() ? "" : ",", replicas_[i]);
@@ -69,7 +71,8 @@ private:
     for (auto& [digest, nodes] : nodes_by_digest)
       groups += (groups.empty() ? "" : " against ") + nodes;
     outcome_.problems.push_back(
-        moved ? "the replicas cannot be compared while old records are being removed: try again"
+        moved ? "the replicas cannot be compared while old records are being removed: try again when all are "
+                "in sync"
               : joined("the replicas differ between offsets ", from, " and ", end - 1, ": nodes ", groups));
     return false;
   }
@@ -78,6 +81,9 @@ private:
   other_nodes& others_;
   const partition_key key_;
   const std::vector<node_id> replicas_;
+  const bool compacts_;
+  // A replica learns only by reading how far an earlier compaction has changed its batches, so the next attempt begins there.
+  offset comparable_from_{0};
   partition_verification outcome_;
 };
 
@@ -93,7 +99,8 @@ verify_partition(front& node, other_nodes& others, const std::string& topic, par
   if (route == nullptr)
     return outcome{ec::unknown_partition,
                    joined("topic ", pessoa::quoted(topic), " has no partition ", partition)};
-  auto compared = kj::heap<comparison>(node, others, partition_key{(*found)->id, partition}, route->replicas);
+  auto compared = kj::heap<comparison>(node, others, partition_key{(*found)->id, partition}, route->replicas,
+                                       (*found)->config.compacts());
   auto done = compared->run().then([&compared = *compared] { return outcome{compared.outcome()}; });
   return done.attach(kj::mv(compared));
 }

@@ -2,7 +2,10 @@
 
 #include "schema/base/crc32c.hpp"
 #include "schema/base/murmur2.hpp"
+#include "schema/batch/batch_filter.hpp"
 #include "schema/seams/random.hpp"
+
+#include <algorithm>
 
 namespace pessoa::actors {
 
@@ -32,7 +35,29 @@ void log_verification::step(const persistence::partition_log& log) {
   if (!verified) failure_ = verified.error();
 }
 
+offset log_verification::comparable_from(const persistence::partition_log& log) const {
+  const auto changed_end = std::max(log.compacted_end(), rewritten_end_);
+  if (!by_key_) return changed_end;
+  // Records beyond the range may have replaced values within it.
+  return end_ != no_offset && changed_end > end_ ? changed_end : log.log_start();
+}
+
+void log_verification::note_rewriting(const batch_header& header) {
+  if (header.control() || header.transactional()) {
+    // The earlier batches of a transactional producer had the bit when they were written.
+    if (const auto plain = plain_ends_.extract(header.producer))
+      rewritten_end_ = std::max(rewritten_end_, plain.mapped());
+  } else if (header.idempotent()) {
+    plain_ends_[header.producer] = header.next_offset();
+    if (plain_ends_.size() > producers_max) plain_ends_.erase(plain_ends_.begin());
+  }
+  const bool lacks_records = header.record_count <= header.last_offset_delta;
+  if (lacks_records || delete_horizon(header))
+    rewritten_end_ = std::max(rewritten_end_, header.next_offset());
+}
+
 void log_verification::add_batch(const batch_header& header, byte_view batch) {
+  if (from_ < end_) note_rewriting(header);
   if (header.next_offset() <= from_ || header.base_offset >= end_) return;
   if (by_key_ && (header.control() || aborted_->contains(header)))
     return; // each replica compacts them at its own time

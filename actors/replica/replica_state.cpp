@@ -122,7 +122,7 @@ void replica_state::save_marks(bool with_high_watermark) {
 
 void replica_state::lead(const role_command& role) {
   leader_options options{env_,    replica_actor{self},      lend_log(),      roles_->epoch(),
-                         config_, {role.state, role.lives}, high_watermark_, roles_->roles_begun() > 1};
+                         config_, {role.state, role.lives, role.full}, high_watermark_, roles_->roles_begun() > 1};
   auto partition = self->spawn<caf::monitored>(leader, std::move(options));
   life_ = leading{partition};
   self->send(broker_,
@@ -314,7 +314,7 @@ void replica_state::verified(const verify_command& command, const persistence::p
   auto& progress = *command.progress;
   auto& why = progress.failure();
   if (!why) {
-    auto start = config_.compacts() ? log.log_start() : log.compacted_end();
+    auto start = progress.comparable_from(log);
     return command.reply->answer(
         verified_log{start, log.marks().high_watermark(), progress.bytes_read(), progress.digest()});
   }

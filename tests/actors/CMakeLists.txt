@@ -7,6 +7,7 @@ pessoa_test(actors CAF
     direct_delivery_test.cpp
     events_test.cpp
     group_coordinator_test.cpp
+    log_verification_test.cpp
     metadata_snapshots_test.cpp
     peer_supervision_test.cpp
     replica_test.cpp

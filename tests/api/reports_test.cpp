@@ -14,6 +14,8 @@ namespace {
 struct reports_fixture : api_fixture, api::other_nodes {
   bool leader_answers = true;
   std::vector<node_id> asked;
+  // Of the replica on node 3.
+  offset rewritten_end{0}, differences_end{7};
 
   reports_fixture() {
     script->add_node(2, "");
@@ -48,10 +50,12 @@ struct reports_fixture : api_fixture, api::other_nodes {
                                                                       const api::replica_queries&) override {
     return partition_statuses(other, {});
   }
-  kj::Promise<result<actors::verified_log>> verify_replica(node_id other, const partition_key&, offset,
-                                                           offset) override {
-    return result<actors::verified_log>{
-        actors::verified_log{offset{0}, offset{7}, 100, other == node_id{3} ? 9U : 5U}};
+  kj::Promise<result<actors::verified_log>> verify_replica(node_id other, const partition_key&, offset from,
+                                                           offset end) override {
+    actors::verified_log report{offset{0}, offset{7}, 100, 5};
+    if (other == node_id{3} && end != no_offset) report.start = rewritten_end;
+    if (other == node_id{3} && from < differences_end) report.digest = 9;
+    return result<actors::verified_log>{report};
   }
 };
 
@@ -82,6 +86,19 @@ TEST_CASE_METHOD(reports_fixture, "reports: verification names the replicas that
   REQUIRE(report.problems.size() == 1);
   CHECK_THAT(report.problems[0], Catch::Contains("nodes 1,2 against 3"));
   CHECK(get(api::verify_partition(node, *this, "t", partition_id{2})).error().code == ec::unknown_partition);
+}
+
+TEST_CASE_METHOD(reports_fixture, "reports: verification compares what follows an earlier compaction",
+                 "[api]") {
+  script->replica = {offset{0}, offset{7}, 100, 5};
+  rewritten_end = offset{4};
+  const auto problems = [&] {
+    return get(api::verify_partition(node, *this, "t", partition_id{0})).value().problems;
+  };
+  CHECK(problems()
+        == std::vector<std::string>{"the replicas differ between offsets 4 and 6: nodes 1,2 against 3"});
+  differences_end = rewritten_end;
+  CHECK(problems().empty());
 }
 
 TEST_CASE_METHOD(reports_fixture, "reports: the leader is asked once for the logs that this node lacks",
