@@ -1,6 +1,7 @@
 #include "api/health.hpp"
 
 #include "protocol/metadata/metadata_image.hpp"
+#include "protocol/metadata/pending_copies.hpp"
 
 #include <algorithm>
 
@@ -156,27 +157,24 @@ void add_losses(const actors::routing_snapshot& routes, std::vector<std::string>
   lost.end();
 }
 
-// Nodes that had this node's peer address before it: it takes over their replicas and their vote.
-std::vector<node_id> predecessors_of(node_id self, const actors::routing_snapshot& routes) {
-  std::vector<node_id> out;
-  const auto own = routes.nodes.find(self);
-  if (own == routes.nodes.end() || own->second.registration.peer.empty()) return out;
-  for (const auto& [id, node] : routes.nodes)
-    if (id < self && node.registration.peer == own->second.registration.peer) out.push_back(id);
-  return out;
+protocol::replica_lists lists_of(const actors::partition_route& partition) {
+  if (!partition.move) return {partition.replicas, partition.isr, {}, {}};
+  return {partition.replicas, partition.isr, partition.move->target, partition.move->adding};
 }
 
-// Whether the partition lacks an in-sync replica until this node has copied it. A move that only balances does
-// not count: the old replica stays in sync until the new one is.
-bool awaits_copy(const actors::partition_route& partition, node_id self,
-                 const std::vector<node_id>& predecessors) {
-  if (protocol::contains(partition.replicas, self)) return false;
-  const auto& planned = partition.move ? partition.move->target : partition.replicas;
-  // The controller plans the move a moment after this node has registered.
-  if (std::ranges::find_first_of(planned, predecessors) != planned.end()) return true;
-  if (!partition.move) return false;
-  const bool receives = protocol::contains(planned, self) || protocol::contains(partition.move->adding, self);
-  return receives && partition.isr.size() < std::max(planned.size(), partition.replicas.size());
+// Partitions without a leader have a reason of their own.
+void add_copies(const actors::routing_snapshot& routes, std::vector<std::string>& reasons) {
+  const auto running = protocol::predecessors_of_running(routes.nodes);
+  partition_reasons copied{reasons, "partitions with replicas that are still being copied"};
+  for (const auto& [id, topic] : routes.topics) {
+    for (size_t i = 0; i < topic->partitions.size(); ++i) {
+      const auto& partition = topic->partitions[i];
+      if (partition.leader == node_id{-1}) continue;
+      if (const auto copying = protocol::copying_nodes(lists_of(partition), running); !copying.empty())
+        copied.add(*topic, i, protocol::describe_copies(copying));
+    }
+  }
+  copied.end();
 }
 
 } // namespace
@@ -270,6 +268,7 @@ health_verdict judge_health(const node_view& view) {
   verdict.leaderless = leaderless.count();
   failed.end();
   verdict.reasons.insert(verdict.reasons.end(), verdict.failed_copies.begin(), verdict.failed_copies.end());
+  add_copies(*routes, verdict.reasons);
   if (verdict.under_replicated > 0)
     verdict.reasons.push_back(std::to_string(verdict.under_replicated) + " under-replicated partitions");
   add_refusal_to_write(view, verdict.reasons);
@@ -279,13 +278,13 @@ health_verdict judge_health(const node_view& view) {
 std::vector<std::string> why_not_in_sync(const node_view& view) {
   std::vector<std::string> reasons;
   partition_reasons behind{reasons, "replicas that are not in sync"};
-  const auto predecessors = predecessors_of(view.self, *view.routes);
+  const auto predecessors = protocol::predecessors_of(view.self, view.routes->nodes);
   for (auto& [id, topic] : view.routes->topics)
     for (size_t i = 0; i < topic->partitions.size(); ++i)
       if (auto& partition = topic->partitions[i];
           protocol::contains(partition.replicas, view.self) && !protocol::contains(partition.isr, view.self))
         behind.add(*topic, i, "the replica on this node is not in sync");
-      else if (awaits_copy(partition, view.self, predecessors))
+      else if (protocol::awaits_copy(lists_of(partition), view.self, predecessors))
         behind.add(*topic, i,
                    partition.leader != node_id{-1}
                        ? "the replica on this node is still being copied"

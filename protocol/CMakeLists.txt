@@ -39,6 +39,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/move_planner.cpp
     metadata/move_rules.cpp
     metadata/node_timers.cpp
+    metadata/pending_copies.cpp
     metadata/operator_decision.cpp
     metadata/replica_balance.cpp
     metadata/feature_rules.cpp
@@ -50,6 +51,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/security_rules.cpp
     metadata/partition_draft.cpp
     metadata/placement.cpp
+    metadata/reconnect_waits.cpp
     metadata/recovery_rules.cpp
     metadata/restore_rules.cpp
     metadata/term_history.cpp

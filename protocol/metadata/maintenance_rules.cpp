@@ -1,6 +1,7 @@
 #include "protocol/metadata/maintenance_rules.hpp"
 
 #include "protocol/metadata/feature_rules.hpp"
+#include "protocol/metadata/pending_copies.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
@@ -17,7 +18,7 @@ constexpr int64_t keep_ms_max = int64_t{365} * 24 * 3600 * 1000;
 class partition_sentences {
 public:
   void add(const topic_state& topic, size_t index, const std::string& text) {
-    if (++count_ <= named_max) named_.push_back(partition_name(topic, index) + " " + text);
+    if (++count_ <= named_max) named_.push_back(partition_name(topic, index) + text);
   }
   void append_to(std::vector<std::string>& out) const {
     out.insert(out.end(), named_.begin(), named_.end());
@@ -105,23 +106,34 @@ result<operator_decision> check_stop(const std::vector<node_id>& nodes, const me
     if (node.marks.drained && !contains(nodes, id)) drained.push_back(id);
     if (node.marks.drained || node.fenced) stopped.push_back(id);
   }
+  // A replaced node stays in the in-sync sets until it is fenced, but its records are gone.
+  const auto running = predecessors_of_running(image.nodes());
+  for (const auto& [id, predecessors] : running)
+    stopped.insert(stopped.end(), predecessors.begin(), predecessors.end());
   operator_decision out;
   check_voters(nodes, stopped, quorum, out.obstacles);
-  partition_sentences too_few, single;
+  partition_sentences too_few, copied, single;
   for (const auto& [name, id] : image.topic_names()) {
     const auto& topic = *image.find(id);
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const auto& partition = topic.partitions[i];
+      // Without a leader nothing is copied, so waiting would not help.
+      if (const auto copying =
+              copying_nodes({partition.replicas, partition.isr, partition.target, partition.adding}, running);
+          !copying.empty() && partition.leader != node_id{-1}
+          && (has_any(copying, nodes) || has_any(partition.isr, nodes)))
+        copied.add(topic, i, ": " + describe_copies(copying));
       if (!has_any(partition.replicas, nodes)) continue;
       auto left =
           std::ranges::count_if(partition.isr, [&](node_id node) { return !contains(stopped, node); });
       if (partition.replicas.size() == 1)
-        single.add(topic, i, "has a single replica, and is offline while its node is down");
+        single.add(topic, i, " has a single replica, and is offline while its node is down");
       else if (left < partition.min_in_sync)
-        too_few.add(topic, i, joined("would have ", left, " in sync, and needs ", partition.min_in_sync));
+        too_few.add(topic, i, joined(" would have ", left, " in sync, and needs ", partition.min_in_sync));
     }
   }
   too_few.append_to(out.obstacles);
+  copied.append_to(out.obstacles);
   single.append_to(out.notes);
   if (!out.obstacles.empty() && !drained.empty())
     out.obstacles.push_back("drained, and counted as stopped: " + node_names(drained));
@@ -171,7 +183,7 @@ result<operator_decision> remove_nodes(const remove_nodes_request& request, cons
           partition.leader == node_id{-1} && has_any(partition.replicas, request.nodes))
         leaderless.add(
             topic, i,
-            joined("has no leader, so the removal waits: start ",
+            joined(" has no leader, so the removal waits: start ",
                    node_names(partition.eligible.empty() ? partition.replicas : partition.eligible),
                    ", or run 'pessoa topic elect ", name, " -p ", i, " --unclean'"));
   }
@@ -180,8 +192,7 @@ result<operator_decision> remove_nodes(const remove_nodes_request& request, cons
 }
 
 bool replaces(const node_state& newer, const node_state& older) {
-  return newer.registration.node > older.registration.node && !older.registration.peer.empty()
-         && newer.registration.peer == older.registration.peer;
+  return replaces(newer.registration, older.registration);
 }
 
 metadata_records mark_lost(const metadata_image& image, const std::set<node_id>& overdue) {

@@ -9,7 +9,8 @@
 
 namespace pessoa::protocol {
 
-// The obstacles to stopping these nodes. Drained nodes count as stopped. Partitions with a single replica are notes.
+// The obstacles to stopping these nodes. Drained and replaced nodes count as stopped. A partition that waits for a copy
+// needs its in-sync replicas and the node that copies. Partitions with a single replica are notes.
 // Errors of these three: unknown_node, invalid_argument, unsupported_version.
 result<operator_decision> check_stop(const std::vector<node_id>& nodes, const metadata_image& image,
                                      const quorum_state& quorum);

@@ -18,6 +18,7 @@ struct health_fixture {
     routes.index = metadata_index{7};
     for (int32_t id : {1, 2, 3}) {
       routes.nodes[node_id{id}].linked = true;
+      routes.nodes[node_id{id}].registration.node = node_id{id};
       routes.voters.push_back(node_id{id});
     }
   }
@@ -157,6 +158,7 @@ TEST_CASE_METHOD(health_fixture, "health: a node that replaces another is in syn
                  "[api]") {
   view.self = node_id{4};
   routes.nodes[node_id{4}].linked = true;
+  routes.nodes[node_id{4}].registration.node = node_id{4};
   routes.nodes[node_id{4}].registration.peer = routes.nodes[node_id{1}].registration.peer = "a:18881";
   routes.voters = {node_id{2}, node_id{3}, node_id{4}};
   lose(1);
@@ -189,7 +191,9 @@ TEST_CASE_METHOD(health_fixture, "health: a node that replaces another is in syn
     expected.clear();
   }
   add_topic("log", partition);
-  verdict();
+  const bool copies = expected == reasons{"log[0]: the replica on this node is still being copied"};
+  const auto told = verdict().reasons;
+  CHECK(std::ranges::count(told, "log[0]: the replica on node 4 is still being copied") == (copies ? 1 : 0));
   CHECK(why_not_in_sync(view) == expected);
 }
 
@@ -198,6 +202,14 @@ TEST_CASE_METHOD(health_fixture, "health: a copy for balance leaves its node in 
   partition.move = std::make_shared<actors::partition_move>(
       actors::partition_move{{node_id{2}, node_id{1}}, move_reason::balance, {node_id{1}}, {node_id{3}}});
   add_topic("log", partition);
-  verdict();
+  CHECK(verdict().reasons.empty());
   CHECK(why_not_in_sync(view).empty());
+}
+
+TEST_CASE_METHOD(health_fixture, "health: a missing replica counts until it has been copied", "[api]") {
+  auto partition = led_by(2);
+  partition.move = std::make_shared<actors::partition_move>(
+      actors::partition_move{{node_id{2}, node_id{3}, node_id{1}}, move_reason::repair, {node_id{1}}, {}});
+  add_topic("log", partition);
+  CHECK(verdict().reasons == reasons{"log[0]: the replica on node 1 is still being copied"});
 }

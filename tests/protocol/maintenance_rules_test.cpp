@@ -137,6 +137,40 @@ TEST_CASE("maintenance: a new node at the address of a dead one takes its replic
   CHECK(better_voters(as_voters({1, 2, 3}), candidates) == std::optional{as_voters({1, 3, 5})});
 }
 
+TEST_CASE("maintenance: the nodes of a partition cannot stop while a replacement copies it",
+          "[protocol][moves]") {
+  moves_fixture f{6};
+  f.place({1, 4, 5});
+  const auto obstacles = [&](int32_t node) {
+    return f.operate(check_stop_request{nodes_of({node})}).outcome.obstacles;
+  };
+  SECTION("before the old node is fenced") { f.join(7, "", node_record(4).peer); }
+  SECTION("while the move runs") {
+    f.kill(4);
+    f.join(7, "", node_record(4).peer);
+    for (int round = 0; round < 10 && f.log().adding.empty(); ++round)
+      f.tick();
+    REQUIRE(f.log().adding == nodes_of({7}));
+  }
+  const std::string copied = "log[0]: the replica on node 7 is still being copied";
+  CHECK(obstacles(7) == sentences{copied});
+  CHECK(obstacles(5) == sentences{"log[0] would have 1 in sync, and needs 2", copied});
+  CHECK(obstacles(6).empty());
+}
+
+TEST_CASE("maintenance: a move is an obstacle to stopping only while it adds a missing replica",
+          "[protocol][moves]") {
+  moves_fixture f{3};
+  f.place({1});
+  const auto obstacles = [&] { return f.operate(check_stop_request{nodes_of({1})}).outcome.obstacles; };
+  f.move_to({2});
+  CHECK(obstacles().empty());
+  f.move_to({1, 2});
+  CHECK(obstacles() == sentences{"log[0]: the replica on node 2 is still being copied"});
+  f.settle();
+  CHECK(obstacles().empty());
+}
+
 TEST_CASE("maintenance: voters shrink from five to three to one as nodes are removed", "[protocol][moves]") {
   moves_fixture f{7};
   f.operate(remove_nodes_request{nodes_of({5, 7})});
