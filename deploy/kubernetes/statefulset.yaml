@@ -8,7 +8,9 @@ spec:
   replicas: 3
   # No node is ready before the first three run.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # A RollingUpdate ignores the disruption budget, and with Parallel it deletes a pod while one with a lower number is down.
+  # A preStop hook could only delay that until the grace period ends. To update the pods, evict them: docs/operating.md.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app.kubernetes.io/name: pessoa}
   template:
@@ -48,6 +50,8 @@ spec:
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: DOMAIN, value: pessoa.$(POD_NAMESPACE).svc}
             - {name: PESSOA_ADVERTISE, value: $(POD_NAME).$(DOMAIN)}
+            # Clients bootstrap from the service, and on a secured cluster they verify the name that they dial.
+            - {name: PESSOA_TLS_NAMES, value: "pessoa,pessoa.$(POD_NAMESPACE),$(DOMAIN),$(DOMAIN).cluster.local"}
             # To secure a new cluster: kubectl create secret generic pessoa --from-file=secret=<(pessoa security secret)
             - {name: PESSOA_SECRET, valueFrom: {secretKeyRef: {name: pessoa, key: secret, optional: true}}}
             # Below the root of the volume, which may have files of its own.
@@ -67,7 +71,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # A rolling update takes the next node only when the replicas of this one are in sync.
+          # The disruption budget allows the next eviction only when the replicas of this node are in sync.
           readinessProbe:
             httpGet: {path: "/readyz?in-sync", port: http}
             periodSeconds: 2

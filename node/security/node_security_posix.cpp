@@ -21,7 +21,7 @@ namespace {
 constexpr std::chrono::seconds reload_interval{5};
 constexpr size_t waiting_hashes_max = 64;
 
-// Its own names and addresses, and those that it advertises.
+// Its own names and addresses, those that it advertises, and those of tls-names.
 std::vector<std::string> certificate_hosts(const node_settings& settings) {
   std::set<std::string> hosts{"localhost",
                               settings.host,
@@ -29,6 +29,7 @@ std::vector<std::string> certificate_hosts(const node_settings& settings) {
                               settings.advertise.host,
                               settings.kafka_advertise.host,
                               settings.http_advertise.host};
+  hosts.insert(settings.tls_names.begin(), settings.tls_names.end());
   for (const auto& listen : {settings.kafka_listen, settings.http_listen})
     if (listen) hosts.insert(listen->host);
   for (const auto& listener : settings.kafka_listeners)

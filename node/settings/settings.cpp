@@ -102,6 +102,12 @@ result<void> set_join(node_settings& s, std::string_view text) {
   if (s.join.size() > addresses_max) return error{ec::invalid_argument, "more than 1000 addresses"};
   return {};
 }
+result<void> set_tls_names(node_settings& s, std::string_view text) {
+  constexpr size_t names_max = 100; // clients limit the size of a handshake
+  PESSOA_TRY(s.tls_names, parse_hosts(text));
+  if (s.tls_names.size() > names_max) return error{ec::invalid_argument, "more than 100 names"};
+  return {};
+}
 result<void> set_log_level(node_settings& s, std::string_view text) {
   for (auto level : {"error", "warning", "info", "debug"}) {
     if (text == level) {
@@ -157,6 +163,9 @@ const std::vector<row>& rows() {
         "The cluster's secret, which turns on TLS, login and access rules. A founding node writes it if it "
         "is missing."},
        set_text<&s::secret_file>},
+      {{"tls-names", "host list", "", "",
+        "Further names and addresses in the certificate that a secured node issues itself."},
+       set_tls_names},
       {{"tls-cert", "path", "", "",
         "A certificate chain in PEM that clients are shown instead of the node's own."},
        set_text<&s::tls_certificate>},

@@ -70,6 +70,7 @@ struct node_settings {
   std::string secret_file;
   std::string secret; // PESSOA_SECRET, which is no setting: it is never printed
   std::string tls_certificate, tls_key, tls_client_authorities; // paths
+  std::vector<std::string> tls_names; // further hosts in the certificate that the node issues itself
   std::string oauth_keys, oauth_issuer, oauth_audience;
   std::string audit_log; // empty: in the data directory; or "off"
   bool metrics_open = false;

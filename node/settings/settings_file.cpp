@@ -45,7 +45,7 @@ std::string as_toml(const setting_info& info, std::string_view text) {
       return std::to_string(*count); // 007 is no number of TOML
   if (info.type == "switch")
     if (auto on = parse_switch(text)) return *on ? "true" : "false";
-  if (info.type != "host:port list") return in_quotes(text);
+  if (info.type != "host:port list" && info.type != "host list") return in_quotes(text);
   std::string out = "[";
   for (size_t at = 0; at <= text.size();) {
     auto end = std::min(text.find(',', at), text.size());

@@ -56,6 +56,18 @@ result<std::string> parse_host(std::string_view text) {
   return std::string{text};
 }
 
+result<std::vector<std::string>> parse_hosts(std::string_view text) {
+  std::vector<std::string> out;
+  if (text.empty()) return out;
+  while (true) {
+    const auto comma = text.find(',');
+    PESSOA_TRY(auto one, parse_host(text.substr(0, comma)));
+    out.push_back(std::move(one));
+    if (comma == std::string_view::npos) return out;
+    text.remove_prefix(comma + 1);
+  }
+}
+
 namespace {
 // An address to connect to.
 result<host_port> parse_reachable(std::string_view text) {

@@ -67,6 +67,11 @@ class StatefulSet:
         # This test starts and names all pods at once, which Kubernetes does only with these two.
         expect(self.spec["podManagementPolicy"] == "Parallel" and self.service["spec"]["publishNotReadyAddresses"], "pods would wait")
         expect(budget["maxUnavailable"] == 1, "more than one pod may be evicted")
+        expect(self.spec["updateStrategy"] == {"type": "OnDelete"}, "an update would delete pods regardless of the budget")
+        service = self.service["metadata"]["name"]
+        dialled = {service, f"{service}.{NAMESPACE}", f"{service}.{NAMESPACE}.svc", f"{service}.{NAMESPACE}.svc.cluster.local"}
+        [names] = [word.split("=", 1)[1] for word in self.command(0) if word.startswith("PESSOA_TLS_NAMES=")]
+        expect(dialled <= set(names.split(",")), "the certificates would lack a name of the service")
         expect(self.container["volumeMounts"][0]["name"] == self.spec["volumeClaimTemplates"][0]["metadata"]["name"], "no volume")
 
     def host(self, ordinal):

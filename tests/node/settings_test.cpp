@@ -75,6 +75,14 @@ TEST_CASE("settings: every number has the ends between which simulated nodes dra
   }
 }
 
+TEST_CASE("settings: further names for the certificate are hosts, and need no secret", "[node][settings]") {
+  auto with = [](const char* text) { return load_settings({{{"data", "d"}, {"tls-names", text}}, {}, {}}); };
+  CHECK(with("a.svc,[::1]").value().settings.tls_names == std::vector<std::string>{"a.svc", "::1"});
+  CHECK(with("").value().settings.tls_names.empty());
+  for (const auto* wrong : {"a:9092", "a,", "a b"})
+    CHECK_FALSE(with(wrong).ok());
+}
+
 TEST_CASE("settings: a duration has a unit and a range", "[node][settings]") {
   auto with = [](const char* text) {
     return load_settings({{{"data", "d"}, {"upkeep-interval", text}}, {}, {}});

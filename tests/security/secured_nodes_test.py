@@ -85,6 +85,22 @@ class SecuredNodes(SecuredWorld):
         self.fails(5, "TLS", "topic", "list", "--secret-file", self.save("old", old))
         self.node()
 
+    def test_a_restart_adds_further_names_to_the_certificate(self):
+        def connect(node, name):
+            with socket.create_connection(address(node.kafka), PATIENCE) as plain:
+                trust.wrap_socket(plain, server_hostname=name).close()
+
+        before = self.node()
+        trust = self.tls()
+        self.assertRaises(ssl.SSLCertVerificationError, connect, before, "pessoa.streams.svc")
+        before.process.terminate()
+        before.process.wait(PATIENCE)
+        after = Node(self, self.path("0"), "--peer-listen", "127.0.0.1:0", "--secret-file", self.path("secret"),
+                     "--tls-names", "pessoa.streams.svc,192.0.2.7", new=False)
+        for name in ("pessoa.streams.svc", "192.0.2.7", "localhost"):
+            connect(after, name)
+        self.assertRaises(ssl.SSLCertVerificationError, connect, after, "other.streams.svc")
+
     def test_certificates_are_replaced_under_load(self):
         authority, _ = self.certificate("ca", "/CN=test authority")
         served = self.certificate("node", "/CN=first", "subjectAltName=IP:127.0.0.1", issuer="ca")
