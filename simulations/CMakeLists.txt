@@ -48,12 +48,14 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/cut_check.cpp
     check/durability.cpp
     check/expectations.cpp
+    check/full_disk_check.cpp
     check/group_checks.cpp
     check/table_checks.cpp
     check/loss_check.cpp
     check/node_checks.cpp
     check/progress.cpp
     check/quorum_checks.cpp
+    check/replica_damage.cpp
     check/resources.cpp
     check/restore_checks.cpp
     check/snapshot_check.cpp
@@ -62,10 +64,13 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     run/faults.cpp
     run/faults_of_disks.cpp
     run/faults_of_processes.cpp
+    run/features.cpp
     run/forming_run.cpp
     run/knobs.cpp
+    run/mixed.cpp
     run/operator_actions.cpp
     run/restores.cpp
+    run/restores_of_replicas.cpp
     run/run.cpp
     storage/storage_checkers.cpp
     storage/storage_run.cpp
@@ -81,12 +86,14 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/history.cpp
     workload/hostile.cpp
     workload/hostile_bytes.cpp
+    workload/kafka_abort_filter.cpp
     workload/kafka_cluster.cpp
     workload/kafka_link.cpp
     workload/kafka_queue.cpp
     workload/kafka_reader.cpp
     workload/kafka_fetch_session.cpp
     workload/kafka_session.cpp
+    workload/kafka_style.cpp
     workload/kafka_transactions.cpp
     workload/kafka_writer.cpp
     workload/memory_connectors.cpp
@@ -135,6 +142,7 @@ pessoa_library(pessoa_sim_command
     command/batch.cpp
     command/find_plants.cpp
     command/lists.cpp
+    command/pairs.cpp
     command/probes.cpp
     command/report.cpp
     command/shrink.cpp

@@ -95,6 +95,9 @@ void foreign_clients::add_short_writers(int32_t count) {
 }
 
 void foreign_clients::start_writer(program& in, kafka_writer_options options) {
+  options.queue.style = draw_kafka_style(world_.seed(), in.name());
+  if (options.queue.idempotent && options.queue.style == kafka_style::java)
+    options.queue.in_flight_max = 5; // its default
   auto& made = *writers_.emplace_back(std::make_unique<kafka_writer>(in, history_, std::move(options)));
   in.loop().enter([&made] { made.start(); });
 }

@@ -38,21 +38,31 @@ client::error unknown(const std::string& why) { return {ec::unknown_result, why}
 
 // -- sending ---
 
+// `which` is the first batch that is not in flight.
+bool kafka_queue::must_wait(const batch_ptr& which, size_t session) const {
+  if (is_java()) {
+    if (is_first(which)) return false;
+    // A node recognises only the last few batches of a producer, so the oldest open one must stay among them.
+    return which->sequence >= 0 || next_ordinal_ - batches_.front()->ordinal >= options_.in_flight_max;
+  }
+  if (settling_) return true;
+  const bool waits_for_former_leader =
+      options_.idempotent && (!proven_ || options_.style == kafka_style::librdkafka);
+  return waits_for_former_leader && std::ranges::any_of(batches_, [session](const auto& batch) {
+           return batch->in_flight && batch->session != session;
+         });
+}
+
 kafka_queue::batch_ptr kafka_queue::next(const batch_identity& as, size_t session, const std::string& host,
                                          world_time now) {
   if (settling_ && in_flight_ == 0) settling_ = false;
-  if (hole_ || settling_ || now < not_before_ || in_flight_ >= options_.in_flight_max) return nullptr;
-  // A node that knows nothing of the id takes any number. Like librdkafka, wait for the previous leader's answers.
-  const auto is_elsewhere = [session](const auto& batch) {
-    return batch->in_flight && batch->session != session;
-  };
-  if (options_.idempotent && !proven_ && std::any_of(batches_.begin(), batches_.end(), is_elsewhere))
-    return nullptr;
+  if (hole_ || now < not_before_ || in_flight_ >= options_.in_flight_max) return nullptr;
   auto found = std::find_if(batches_.begin(), batches_.end(), [](auto& b) { return !b->in_flight; });
-  if (found == batches_.end()) return nullptr;
+  if (found == batches_.end() || must_wait(*found, session)) return nullptr;
   auto& out = **found;
   if (options_.idempotent && out.sequence < 0) {
     out.sequence = next_sequence_;
+    out.ordinal = next_ordinal_++;
     next_sequence_ += static_cast<int32_t>(out.names.size());
     auto header = parse_batch_header(out.data);
     PESSOA_ASSERT(header.ok());
@@ -85,6 +95,7 @@ void kafka_queue::answered(const batch_ptr& which, const kafka::produce_response
       return give_up(which, unknown("error " + std::to_string(told.error_code)));
     return again(now + pause);
   case reaction::again:
+    check_not_overtaken(which);
     mark_those_behind(which);
     if (!options_.idempotent && !options_.repeats)
       return give_up(which, {ec::overloaded, "error " + std::to_string(told.error_code)});
@@ -92,6 +103,7 @@ void kafka_queue::answered(const batch_ptr& which, const kafka::produce_response
   case reaction::out_of_order:
     return out_of_order(which, now + pause);
   case reaction::refused:
+    check_not_overtaken(which);
     return give_up(which, {ec::invalid_timestamp, told.error_message.value_or("")});
   case reaction::never:
     break;
@@ -132,6 +144,7 @@ void kafka_queue::stored(const batch_ptr& which, int64_t base) {
   if (options_.idempotent && !history_.is_loose(at_.topic) && !history_.is_damaged(at_))
     for (auto& before : batches_) {
       if (before == which) break;
+      before->overtaken = true;
       if (!before->in_doubt && !before->in_flight)
         world_.fail("sequences_hold",
                     name_of(which) + " is stored, and " + name_of(before) + " before it was not");
@@ -139,6 +152,11 @@ void kafka_queue::stored(const batch_ptr& which, int64_t base) {
   proven_ = true;
   stored_on_ = which->session;
   std::erase(batches_, which);
+}
+
+void kafka_queue::check_not_overtaken(const batch_ptr& refused) {
+  if (refused->overtaken && !refused->in_doubt && !history_.is_loose(at_.topic) && !history_.is_damaged(at_))
+    world_.fail("sequences_hold", name_of(refused) + " was not stored, and a batch behind it is");
 }
 
 // The node misses an earlier batch. It may be right: one that was refused, given up, or is to be sent again.
@@ -155,7 +173,8 @@ void kafka_queue::out_of_order(const batch_ptr& which, world_time when) {
                        name_of(which) + ", number " + std::to_string(which->sequence)
                            + ", is told that a batch before it is missing, and all are stored");
   // librdkafka would begin a new producer epoch, and double the batches in doubt on all its partitions.
-  if (which->behind_refusal)
+  // Java retries, and causes such gaps itself: it sends new batches while a refusal is on its way.
+  if (which->behind_refusal && !is_java())
     return world_.fail("refusals_make_no_gap",
                        name_of(which) + " is out of order only because the node refused a batch before it");
   again(when);

@@ -2,10 +2,10 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/batch/marker.hpp"
+#include "simulations/workload/kafka_abort_filter.hpp"
 
 #include <algorithm>
 #include <array>
-#include <set>
 
 namespace pessoa::sim {
 
@@ -14,7 +14,7 @@ namespace {
 using kafka::api_key;
 
 constexpr std::array<int16_t, 14> retriable_numbers{3, 5, 6, 7, 14, 15, 16, 19, 20, 56, 74, 75, 88, 100};
-constexpr int16_t invalid_txn_state = 48, concurrent_transactions = 51;
+constexpr int16_t invalid_txn_state = 48, concurrent_transactions = 51, unknown_producer_id = 59;
 
 template <class Response>
 int16_t error_number_in(const Response& answer) {
@@ -35,13 +35,23 @@ kafka_session_options with_transaction_versions(kafka_session_options session, b
   return session;
 }
 
+void append_read_records(const batch_header& header, byte_view batch, int64_t from,
+                         std::vector<read_record>& to) {
+  if (header.record_count == 0) return;
+  auto reader = batch_reader::open(batch).value();
+  while (const auto entry = reader.next().value())
+    if (entry->at.value() >= from)
+      to.push_back({entry->at.value(), std::string{as_text(entry->record.value.value_or(byte_view{}))}});
+}
+
 } // namespace
 
 kafka_transactions::kafka_transactions(program& in, const history& past, transaction_history& transactions,
                                        kafka_session_options session,
                                        const transaction_writer_options& writer, bool version_2)
     : program_(in), history_(transactions), options_(writer), version_2_(version_2),
-      backoff_mean_(session.backoff_mean),
+      like_librdkafka_(!version_2 && draw_kafka_style(in.of().seed(), in.name()) == kafka_style::librdkafka),
+      decisions_(kafka_style_stream(in.of().seed(), in.name())), backoff_mean_(session.backoff_mean),
       cluster_(in, past, with_transaction_versions(std::move(session), version_2)) {
   cluster_.begin();
 }
@@ -71,14 +81,15 @@ kafka_session* kafka_transactions::session_of(const addressee& to) {
 
 template <class Request>
 void kafka_transactions::ask(const addressee& to, const Request& request, answer_taker<Request> take,
-                             bool repeated) {
-  auto again = [this, to, request, take](bool was_sent) {
+                             const std::function<bool()>& gives_up, bool repeated) {
+  auto again = [this, to, request, take, gives_up](bool was_sent) {
     if (const auto* kind = std::get_if<coordinator>(&to))
       find_coordinator(*kind);
     else
       cluster_.refresh();
+    if (was_sent && gives_up && gives_up()) return;
     program_.after(around(program_.of().random().workload, backoff_mean_),
-                   [=, this] { ask(to, request, take, was_sent); });
+                   [=, this] { ask(to, request, take, gives_up, was_sent); });
   };
   auto* session = session_of(to);
   if (session == nullptr) return again(repeated);
@@ -172,11 +183,35 @@ void kafka_transactions::produce(planned_transaction& plan, size_t index, const 
   auto& partition = topic.partitions.emplace_back();
   partition.index = record.at.partition;
   partition.records = kafka::payload{bytes::take(builder.finish(identity_))};
-  ask(record.at, request, [this, &plan, index, next](int16_t code, const auto& answer, bool /*repeated*/) {
-    if (code != 0) return init(true, next);
-    history_.stored(plan, index, answer.topics.at(0).partitions.at(0).base_offset);
-    add_partition(plan, index + 1, next);
-  });
+  ask(
+      record.at, request,
+      [this, &plan, index, next](int16_t code, const auto& answer, bool /*repeated*/) {
+        if (code == unknown_producer_id && like_librdkafka_) return abort_and_bump_epoch(next);
+        if (code != 0) return init(true, next);
+        history_.stored(plan, index, answer.topics.at(0).partitions.at(0).base_offset);
+        add_partition(plan, index + 1, next);
+      },
+      [this, &plan, at = record.at, next] { return abort_instead_of_retry(plan, at, next); });
+}
+
+// The purged batch may be stored, or may still arrive.
+bool kafka_transactions::abort_instead_of_retry(planned_transaction& plan, const place& at,
+                                                const next_step& next) {
+  using ending = planned_transaction::ending;
+  if (!like_librdkafka_ || plan.ends == ending::abandon) return false;
+  if (plan.ends == ending::commit && !chance(decisions_, 40)) return false;
+  --sequences_.at(at);
+  plan.ends = ending::abort;
+  finish(plan, next);
+  return true;
+}
+
+// librdkafka ends the transaction in the old epoch, and only then asks for the next one.
+void kafka_transactions::abort_and_bump_epoch(const next_step& next) {
+  auto request = request_with_identity<kafka::end_txn_request>();
+  request.committed = false;
+  ask(coordinator::transaction, request,
+      [this, next](int16_t /*code*/, const auto& /*answer*/, bool /*repeated*/) { init(true, next); });
 }
 
 void kafka_transactions::add_group(planned_transaction& plan, const next_step& next) {
@@ -226,7 +261,7 @@ void kafka_transactions::finish(planned_transaction& plan, const next_step& next
 kafka_committed_reader::kafka_committed_reader(program& in, const history& past,
                                                transaction_history& transactions,
                                                kafka_session_options session, int32_t partitions)
-    : program_(in), history_(transactions), cluster_(in, past, std::move(session)) {
+    : program_(in), past_(past), history_(transactions), cluster_(in, past, std::move(session)) {
   cluster_.begin();
   for (int32_t i = 0; i < partitions; ++i) {
     fetch({kept_topic, i}, 0);
@@ -262,12 +297,13 @@ void kafka_committed_reader::fetch(const place& at, int64_t from) {
 
 int64_t kafka_committed_reader::take(const place& at, int64_t from,
                                      const kafka::fetch_response::topic::partition& answer) {
-  std::multimap<int64_t, producer_id> upcoming;
+  listed_aborts listed;
   if (answer.aborted_transactions)
     for (const auto& range : *answer.aborted_transactions)
-      upcoming.emplace(range.first_offset, range.producer_id);
-  std::set<producer_id> aborted;
-  std::vector<read_record> records;
+      listed.emplace(range.first_offset, range.producer_id);
+  java_abort_filter java{listed};
+  librdkafka_abort_filter librdkafka{listed};
+  std::vector<read_record> by_java, by_librdkafka;
   auto end = from;
   const auto data = answer.records ? answer.records->view() : byte_view{};
   for (byte_view rest = data; !rest.empty();) {
@@ -275,20 +311,20 @@ int64_t kafka_committed_reader::take(const place& at, int64_t from,
     const auto batch = rest.first(header.size());
     rest = rest.subspan(batch.size());
     end = std::max(end, header.next_offset().value());
-    for (; !upcoming.empty() && upcoming.begin()->first <= header.last_offset().value();
-         upcoming.erase(upcoming.begin()))
-      aborted.insert(upcoming.begin()->second);
-    if (const auto marker = read_marker(batch); marker && !marker->commit) aborted.erase(header.producer);
-    if (header.control() || header.record_count == 0
-        || (header.transactional() && aborted.contains(header.producer)))
-      continue;
-    auto reader = batch_reader::open(batch).value();
-    while (const auto entry = reader.next().value())
-      if (entry->at.value() >= from)
-        records.push_back(
-            {entry->at.value(), std::string{as_text(entry->record.value.value_or(byte_view{}))}});
+    const auto marker = read_marker(batch);
+    const bool is_abort_marker = marker && !marker->commit;
+    if (java.delivers(header, is_abort_marker)) append_read_records(header, batch, from, by_java);
+    if (librdkafka.delivers(header, is_abort_marker)) append_read_records(header, batch, from, by_librdkafka);
   }
-  history_.read(at, from, end, records);
+  history_.read(at, from, end, by_java);
+  history_.read(at, from, end, by_librdkafka);
+  // The history cannot tell a hidden record from one that compaction or retention has removed.
+  if (!std::ranges::equal(by_java, by_librdkafka, {}, &read_record::offset, &read_record::offset)
+      && !past_.any_damaged())
+    program_.of().fail(transaction_history::atomicity,
+                       joined("a fetch of ", at.topic, "[", at.partition, "] at offset ", from,
+                              " gives Java ", by_java.size(), " committed records, and librdkafka ",
+                              by_librdkafka.size()));
   return end;
 }
 

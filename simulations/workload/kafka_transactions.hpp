@@ -1,7 +1,11 @@
 // Transactions and committed reads as Kafka's clients do them, in the old protocol or in version 2 (KIP-890).
+//
+// In librdkafka's style, which has only the old protocol, a producer may abort while a batch waits for its retry. It then
+// purges the batch, keeps its epoch, and gives the same sequence to its next batch for that partition.
 #pragma once
 
 #include "simulations/workload/kafka_cluster.hpp"
+#include "simulations/workload/kafka_style.hpp"
 #include "simulations/workload/transaction_writer.hpp"
 
 namespace pessoa::sim {
@@ -22,9 +26,10 @@ private:
   template <class Request>
   using answer_taker = std::function<void(int16_t code, const kafka_answer_of<Request>&, bool repeated)>;
 
-  // Repeats the request until its error is final.
+  // Repeats the request until its error is final, or until `gives_up`, which is asked before each retry, returns true.
   template <class Request>
-  void ask(const addressee& to, const Request& request, answer_taker<Request> take, bool repeated = false);
+  void ask(const addressee& to, const Request& request, answer_taker<Request> take,
+           const std::function<bool()>& gives_up = {}, bool repeated = false);
   kafka_session* session_of(const addressee& to);
   void find_coordinator(coordinator kind);
   template <class Request>
@@ -34,6 +39,8 @@ private:
   void set_identity(int64_t producer, int16_t epoch);
   void add_partition(planned_transaction& plan, size_t index, const next_step& next);
   void produce(planned_transaction& plan, size_t index, const next_step& next);
+  bool abort_instead_of_retry(planned_transaction& plan, const place& at, const next_step& next);
+  void abort_and_bump_epoch(const next_step& next);
   void add_group(planned_transaction& plan, const next_step& next);
   void send_offset(planned_transaction& plan, const next_step& next);
   void finish(planned_transaction& plan, const next_step& next);
@@ -42,6 +49,8 @@ private:
   transaction_history& history_;
   const transaction_writer_options options_;
   const bool version_2_;
+  const bool like_librdkafka_;
+  seeded_random decisions_;
   const world_time backoff_mean_;
   kafka_cluster cluster_;
   std::map<coordinator, host_port> coordinators_;
@@ -49,7 +58,7 @@ private:
   std::map<place, int32_t> sequences_;
 };
 
-// Leaves out aborted records as Kafka's consumers do: from the first offset of a range up to the producer's next abort marker.
+// Reads each fetch response twice, as Java's consumer does and as librdkafka does. The history judges both results.
 class kafka_committed_reader {
 public:
   // Inside the loop.
@@ -61,6 +70,7 @@ private:
   int64_t take(const place& at, int64_t from, const kafka::fetch_response::topic::partition& answer);
 
   program& program_;
+  const history& past_;
   transaction_history& history_;
   kafka_cluster cluster_;
 };

@@ -1,6 +1,7 @@
 #include "simulations/workload/kafka_writer.hpp"
 
 #include <algorithm>
+#include <limits>
 
 namespace pessoa::sim {
 
@@ -161,8 +162,21 @@ kafka_writer::entry_for(const place& at, const kafka::produce_response& got) con
 
 // -- the producer's id: before the first batch, and again after a hole, when nothing is under way ---
 
+// After a hole, librdkafka and Java keep their id and raise its epoch without asking a node (KIP-360).
+bool kafka_writer::bumps_epoch() const {
+  return options_.queue.style != kafka_style::generic && !options_.short_lived
+         && identity_.producer != no_producer && identity_.epoch.value() < std::numeric_limits<int16_t>::max()
+         && !asking_identity_;
+}
+
 void kafka_writer::want_identity() {
   bool busy = std::any_of(queues_.begin(), queues_.end(), [](auto& q) { return q.second.in_flight() > 0; });
+  if (!busy && bumps_epoch()) {
+    identity_.epoch = producer_epoch{static_cast<int16_t>(identity_.epoch.value() + 1)};
+    for (auto& [at, queue] : queues_)
+      queue.begin_again();
+    return program_.after(0, [this] { pump(); });
+  }
   auto* node = cluster_.any();
   if (busy || node == nullptr || std::exchange(asking_identity_, true)) return;
   auto asking = node->ask(kafka::init_producer_id_request{});

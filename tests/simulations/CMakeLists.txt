@@ -5,7 +5,9 @@ pessoa_test(simulations
     foreign_clients_test.cpp
     group_history_test.cpp
     kafka_queue_test.cpp
+    kafka_style_test.cpp
     loss_check_test.cpp
+    mixed_test.cpp
     scenario_test.cpp
     seams_test.cpp
     survival_test.cpp
