@@ -27,6 +27,43 @@ bool has_repetition(std::vector<node_id> nodes) {
   return std::adjacent_find(nodes.begin(), nodes.end()) != nodes.end();
 }
 
+// FNV-1a, 64 bit. Every field has a fixed width or its length before it, so that no two states read the same.
+class fnv {
+public:
+  void add(int64_t x) {
+    auto bits = static_cast<uint64_t>(x);
+    for (int i = 0; i < 8; ++i)
+      byte(static_cast<uint8_t>(bits >> (8 * i)));
+  }
+  void add(std::string_view text) {
+    add(static_cast<int64_t>(text.size()));
+    for (char c : text)
+      byte(static_cast<uint8_t>(c));
+  }
+  template <class Tag>
+  void add(const uuid_of<Tag>& id) {
+    for (auto b : id.raw())
+      byte(b);
+  }
+  void add(const std::vector<node_id>& nodes) {
+    add(static_cast<int64_t>(nodes.size()));
+    for (auto node : nodes)
+      add(node.value());
+  }
+  [[nodiscard]] uint64_t value() const { return hash_; }
+
+private:
+  void byte(uint8_t b) { hash_ = (hash_ ^ b) * 0x100000001b3ull; }
+  uint64_t hash_ = 0xcbf29ce484222325ull;
+};
+
+// It is stored in snapshots. Two names with one hash do no harm: a topic then begins at a higher epoch than it has to.
+uint64_t hash_of_name(std::string_view name) {
+  fnv out;
+  out.add(name);
+  return out.value();
+}
+
 } // namespace
 
 bool contains(const std::vector<node_id>& nodes, node_id node) {
@@ -356,20 +393,29 @@ result<void> metadata_image::take(const topic_deleted& r, metadata_index) {
   if (found == topics_.end()) return wrong("topic ", r.topic, " is deleted and does not exist");
   names_.erase(found->second.name);
   count(found->second.partitions, false);
+  const auto newest = std::ranges::max_element(found->second.partitions, {}, &partition_state::epoch);
+  remember_deleted({r.topic, hash_of_name(found->second.name), newest->epoch});
   topics_.erase(found);
-  remember_deleted(r.topic);
   std::erase_if(losses_, [&](auto& loss) { return loss.key.topic == r.topic; });
   return {};
 }
 
-void metadata_image::remember_deleted(const topic_id& id) {
+void metadata_image::remember_deleted(const topic_deleted& deleted) {
   constexpr size_t deleted_max = 10'000;
-  deleted_.push_back(id);
+  deleted_.push_back(deleted);
   if (deleted_.size() > deleted_max) deleted_.pop_front();
 }
 
 bool metadata_image::was_deleted(const topic_id& id) const {
-  return std::find(deleted_.begin(), deleted_.end(), id) != deleted_.end();
+  return std::ranges::find(deleted_, id, &topic_deleted::topic) != deleted_.end();
+}
+
+leader_epoch metadata_image::last_epoch_of_deleted(std::string_view name) const {
+  const auto hash = hash_of_name(name);
+  auto last = no_epoch;
+  for (const auto& deleted : deleted_)
+    if (deleted.name_hash == hash) last = std::max(last, deleted.last_epoch);
+  return last;
 }
 
 result<void> metadata_image::take(const topic_config_changed& r, metadata_index) {
@@ -436,40 +482,6 @@ result<void> metadata_image::take(const partition_changed& r, metadata_index) {
 }
 
 // -- digest ---
-
-namespace {
-
-// FNV-1a, 64 bit. Every field has a fixed width or its length before it, so that no two states read the same.
-class fnv {
-public:
-  void add(int64_t x) {
-    auto bits = static_cast<uint64_t>(x);
-    for (int i = 0; i < 8; ++i)
-      byte(static_cast<uint8_t>(bits >> (8 * i)));
-  }
-  void add(std::string_view text) {
-    add(static_cast<int64_t>(text.size()));
-    for (char c : text)
-      byte(static_cast<uint8_t>(c));
-  }
-  template <class Tag>
-  void add(const uuid_of<Tag>& id) {
-    for (auto b : id.raw())
-      byte(b);
-  }
-  void add(const std::vector<node_id>& nodes) {
-    add(static_cast<int64_t>(nodes.size()));
-    for (auto node : nodes)
-      add(node.value());
-  }
-  [[nodiscard]] uint64_t value() const { return hash_; }
-
-private:
-  void byte(uint8_t b) { hash_ = (hash_ ^ b) * 0x100000001b3ull; }
-  uint64_t hash_ = 0xcbf29ce484222325ull;
-};
-
-} // namespace
 
 uint64_t metadata_image::digest() const {
   fnv out;
@@ -542,8 +554,8 @@ uint64_t metadata_image::digest() const {
     }
   }
   out.add(static_cast<int64_t>(deleted_.size()));
-  for (auto& id : deleted_)
-    out.add(id);
+  for (const auto& deleted : deleted_)
+    out.add(deleted.topic);
   if (!recovery_.removed.empty()) { // other images keep the digest of earlier releases
     out.add(recovery_.removed);
     out.add(recovery_.acknowledged ? 1 : 0);

@@ -120,6 +120,9 @@ public:
   [[nodiscard]] node_id next_node_id() const { return next_node_id_; }
   // Whether a record has deleted it. Of very many deleted topics, the earliest are forgotten.
   [[nodiscard]] bool was_deleted(const topic_id& id) const;
+  // The highest leader epoch of the deleted topics of this name, or no_epoch. Snapshots of earlier releases lack it, so nodes
+  // may differ in it: only the controller's decisions may use it, and digest() leaves it out.
+  [[nodiscard]] leader_epoch last_epoch_of_deleted(std::string_view name) const;
   // The committed voters on the metadata log; empty before the first voters_changed: then the only node
   // votes.
   [[nodiscard]] const voters_changed& voters() const { return voters_; }
@@ -178,7 +181,7 @@ private:
   result<void> take(const access_changed& r, metadata_index index);
   result<node_state*> present_life(node_id node, incarnation life);
   void count(const std::vector<partition_state>& partitions, bool come);
-  void remember_deleted(const topic_id& id);
+  void remember_deleted(const topic_deleted& deleted);
   result<void> restore(const metadata_record& record); // of a summary
   result<partition_state*> partition_of(const partition_changed& r);
   result<void> replace(partition_state& now, partition_state next);
@@ -210,7 +213,7 @@ private:
   std::map<node_id, node_load> loads_;
   std::map<topic_id, topic_state> topics_;
   std::map<std::string, topic_id, std::less<>> names_;
-  std::deque<topic_id> deleted_; // the newest is the last
+  std::deque<topic_deleted> deleted_; // the newest is the last
 };
 
 } // namespace pessoa::protocol

@@ -3,7 +3,7 @@
 //
 //   node_registered, then node_fenced or node_unfenced   a node, and the incarnation that it has
 //   topic_created, then partition_changed                a topic, and its partitions that are not as on its first day
-//   topic_deleted                                        a topic that is gone
+//   topic_deleted                                        a topic that is gone, and its last leader epoch
 //   node_removed                                         a node that is gone
 //   term_began                                           a term of the history, and where it began
 #include "protocol/metadata/metadata_image.hpp"
@@ -50,8 +50,7 @@ metadata_records metadata_image::summary() const {
     out.emplace_back(std::move(change));
   if (next_producer_id_ > producer_id{0})
     out.emplace_back(producer_ids_allocated{nodes_.begin()->first, next_producer_id_});
-  for (auto& id : deleted_)
-    out.emplace_back(topic_deleted{id});
+  out.insert(out.end(), deleted_.begin(), deleted_.end());
   for (auto& [id, topic] : topics_)
     add_topic(topic, out);
   out.insert(out.end(), losses_.begin(), losses_.end());
@@ -79,7 +78,7 @@ result<void> metadata_image::restore(const metadata_record& record) {
   if (auto* r = std::get_if<node_fenced>(&record)) give_life(r->node, r->life);
   if (auto* r = std::get_if<node_unfenced>(&record)) give_life(r->node, r->life);
   if (auto* r = std::get_if<topic_deleted>(&record)) {
-    remember_deleted(r->topic);
+    remember_deleted(*r);
     return {};
   }
   if (auto* r = std::get_if<node_removed>(&record)) {

@@ -97,7 +97,7 @@ bool partition_draft::elect_best(node_id candidate, leader_epoch reported) {
   if (!living_(candidate) || !next_.isr.empty() || !contains(next_.replicas, candidate)) return false;
   set_in_sync({candidate});
   elect(candidate);
-  next_.epoch = std::max(next_.epoch, reported + 1);
+  raise_epoch_above(reported);
   return true;
 }
 
@@ -109,11 +109,13 @@ void partition_draft::elect_unclean(node_id candidate, leader_epoch reported) {
   next_.eligible = next_.suspect = next_.stale = {};
   next_.leader = candidate;
   raise_epoch();
-  next_.epoch = std::max(next_.epoch, reported + 1);
+  raise_epoch_above(reported);
 }
 
-bool partition_draft::elect_any() {
+bool partition_draft::elect_any(const std::vector<node_id>& avoided) {
   for (auto candidate : next_.replicas)
+    if (!living_.is_drained(candidate) && !contains(avoided, candidate) && elect(candidate)) return true;
+  for (auto candidate : avoided)
     if (!living_.is_drained(candidate) && elect(candidate)) return true;
   for (auto candidate : next_.replicas)
     if (elect(candidate)) return true;
@@ -127,6 +129,10 @@ bool partition_draft::elect_any() {
 void partition_draft::raise_epoch() {
   PESSOA_ASSERT(next_.epoch.value() < std::numeric_limits<int32_t>::max(), topic_, index_);
   if (next_.epoch == committed_.epoch) ++next_.epoch; // one record, one new epoch
+}
+
+void partition_draft::raise_epoch_above(leader_epoch other) {
+  next_.epoch = std::max(next_.epoch, other + 1);
 }
 
 void partition_draft::set_min_in_sync(int16_t count) {

@@ -54,10 +54,13 @@ public:
   // no replica takes the place of the first. Requires: the partition has no leader, and the node lives.
   void elect_unclean(node_id candidate, leader_epoch reported);
   // Elects the first replica that may lead, on a drained node only if there is no other; without one the partition has no
-  // leader, in a new epoch. Returns whether there is one.
-  bool elect_any();
+  // leader, in a new epoch. Returns whether there is one. The `avoided` nodes come after the others that are not drained, in
+  // the order given.
+  bool elect_any(const std::vector<node_id>& avoided = {});
   // A new epoch under the same leader, so that the leader forgets everything about the replicas.
   void raise_epoch();
+  // The epoch becomes higher than `other`, unless it is already.
+  void raise_epoch_above(leader_epoch other);
   void set_min_in_sync(int16_t count);
   // Replicas come and go at once: the end of a move, or of a raise of the factor.
   void swap(std::vector<node_id> isr, int16_t min_in_sync);

@@ -73,14 +73,18 @@ result<const topic_state*> existing(std::string_view name, const metadata_image&
 }
 
 // A partition begins with all its replicas in sync; those on nodes that are down leave the set in the same proposal.
-void leave_out_fenced(const topic_state& topic, size_t first, bool pinned, const metadata_image& image,
-                      metadata_records& out) {
+// Its epoch begins above those of deleted topics of the same name, because librdkafka ignores a leader with a lower epoch than
+// it has seen under that name, also when the topic's id has changed.
+void adjust_new_partitions(const topic_state& topic, size_t first, bool pinned, const metadata_image& image,
+                           metadata_records& out) {
   living_nodes living{image};
+  const auto last_epoch = image.last_epoch_of_deleted(topic.name);
   for (size_t i = first; i < topic.partitions.size(); ++i) {
     partition_draft draft{topic, i, living};
     for (auto replica : topic.partitions[i].replicas)
       if (!living(replica)) draft.remove_from_in_sync(replica);
     if (!living(topic.partitions[i].leader)) draft.elect_any();
+    draft.raise_epoch_above(last_epoch);
     draft.set_pinned(pinned);
     if (draft.changed()) out.push_back(draft.record());
   }
@@ -138,6 +142,7 @@ result<metadata_records> create_topic(const create_topic_request& request, const
   PESSOA_CHECK(check_settings_readable(config, {}, image));
 
   topic_state topic;
+  topic.name = request.name;
   do {
     topic.id = topic_id{draw_uuid(random)};
   } while (image.find(topic.id));
@@ -151,7 +156,7 @@ result<metadata_records> create_topic(const create_topic_request& request, const
   append_first_states(topic, placed);
   metadata_records out{
       topic_created{topic.id, request.name, topic.wanted_replicas, std::move(config), std::move(placed)}};
-  leave_out_fenced(topic, 0, !chosen.empty(), image, out);
+  adjust_new_partitions(topic, 0, !chosen.empty(), image, out);
   return out;
 }
 
@@ -208,10 +213,10 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
       auto replicas = std::min(static_cast<size_t>(wanted_replicas), staying_nodes(image));
       PESSOA_TRY(auto placed,
                  assign(request.assignment, image, replicas, want - have, have, topic->partitions));
-      topic_state larger{topic->id, {}, topic->wanted_replicas, {}, settings, topic->partitions};
+      topic_state larger{topic->id, topic->name, topic->wanted_replicas, {}, settings, topic->partitions};
       append_first_states(larger, placed);
       out.push_back(partitions_added{topic->id, std::move(placed)});
-      leave_out_fenced(larger, have, !request.assignment.empty(), image, out);
+      adjust_new_partitions(larger, have, !request.assignment.empty(), image, out);
     }
   }
   return out;

@@ -71,6 +71,8 @@ struct topic_restored {
 
 struct topic_deleted {
   topic_id topic;
+  uint64_t name_hash = 0;             // only in snapshots; 0 in those of earlier releases
+  leader_epoch last_epoch = no_epoch; // only in snapshots: the highest of the topic's partitions
   friend bool operator==(const topic_deleted&, const topic_deleted&) = default;
 };
 

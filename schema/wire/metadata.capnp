@@ -63,7 +63,11 @@ struct TopicCreated {
   restoreSource @5 :UInt64;
   restoring @6 :Bool;
 }
-struct TopicDeleted { topic @0 :Client.Uuid; }
+struct TopicDeleted {
+  topic @0 :Client.Uuid;
+  nameHash @1 :UInt64;       # only in snapshots
+  lastEpoch @2 :Int32 = -1;  # only in snapshots
+}
 struct TopicConfigChanged { topic @0 :Client.Uuid; config @1 :List(Client.Setting); }
 struct PartitionsAdded { topic @0 :Client.Uuid; added @1 :List(Assignment); }
 struct PartitionChanged {

@@ -96,7 +96,12 @@ struct writer {
   }
   void operator()(const access_changed& r) { write_access_change(r, out.initAccessChanged()); }
   void operator()(const topic_restored& r) { write(r.topic, out.initTopicRestored()); }
-  void operator()(const topic_deleted& r) { write(r.topic, out.initTopicDeleted().initTopic()); }
+  void operator()(const topic_deleted& r) {
+    auto b = out.initTopicDeleted();
+    write(r.topic, b.initTopic());
+    b.setNameHash(r.name_hash);
+    b.setLastEpoch(r.last_epoch.value());
+  }
   void operator()(const topic_config_changed& r) {
     auto b = out.initTopicConfigChanged();
     write(r.topic, b.initTopic());
@@ -324,8 +329,11 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   }
   case MetadataRecord::TOPIC_RESTORED:
     return metadata_record{topic_restored{read<topic_id>(in.getTopicRestored())}};
-  case MetadataRecord::TOPIC_DELETED:
-    return metadata_record{topic_deleted{read<topic_id>(in.getTopicDeleted().getTopic())}};
+  case MetadataRecord::TOPIC_DELETED: {
+    const auto r = in.getTopicDeleted();
+    return metadata_record{
+        topic_deleted{read<topic_id>(r.getTopic()), r.getNameHash(), leader_epoch{r.getLastEpoch()}}};
+  }
   case MetadataRecord::TOPIC_CONFIG_CHANGED:
     return read_topic_config(in.getTopicConfigChanged());
   case MetadataRecord::PARTITIONS_ADDED:

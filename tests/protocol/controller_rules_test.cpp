@@ -199,6 +199,43 @@ RULES_TEST("deletion is an explicit record") { // failures C9
   CHECK(code_of(delete_topic("log", image)) == ec::unknown_topic);
 }
 
+RULES_TEST("a topic that is created again begins above the leader epochs of the deleted one") {
+  form(3);
+  create("log", 3);
+  must(register_node(node_record(2), image));
+  auto last = no_epoch;
+  for (const auto& partition : image.find("log")->partitions)
+    last = std::max(last, partition.epoch);
+  REQUIRE(last > leader_epoch{0});
+  must(delete_topic("log", image));
+  if (GENERATE(false, true)) image = metadata_image::restored(image.summary(), image.last()).value();
+
+  CHECK(create("other").partitions[0].epoch == leader_epoch{0});
+  create("log", 1);
+  must(alter_topic({"log", 3, {}}, image));
+  REQUIRE(image.find("log")->partitions.size() == 3);
+  for (const auto& partition : image.find("log")->partitions) {
+    CHECK(partition.epoch == last + 1);
+    CHECK(partition.leader == partition.replicas.front());
+    CHECK(partition.isr == partition.replicas);
+  }
+  must(delete_topic("log", image));
+  CHECK(create("log").partitions[0].epoch == last + 2);
+}
+
+RULES_TEST("a snapshot of an earlier release lacks the epochs of deleted topics, and has the same digest") {
+  form();
+  const auto id = create("log").id;
+  must(delete_topic("log", image));
+  auto summary = image.summary();
+  for (auto& record : summary)
+    if (std::holds_alternative<topic_deleted>(record)) record = topic_deleted{id};
+  const auto restored = metadata_image::restored(summary, image.last()).value();
+  CHECK(image.last_epoch_of_deleted("log") == leader_epoch{0});
+  CHECK(restored.last_epoch_of_deleted("log") == no_epoch);
+  CHECK(restored.digest() == image.digest());
+}
+
 RULES_TEST("a registration raises the epoch of every partition that the node led, and of no other") {
   form(3);
   create("a", 6);

@@ -33,7 +33,7 @@ std::vector<metadata_record> one_of_each() {
                     {{"retention.ms", "-1"}},
                     {{{node_id{1}, node_id{2}}}, {{node_id{2}}}},
                     {99, true}},
-      topic_deleted{topic},
+      topic_deleted{topic, 0xfedcba9876543210, leader_epoch{7}},
       topic_config_changed{topic, {{"segment.bytes", "1048576"}, {"retention.ms", "1"}}},
       partitions_added{topic, {{{node_id{3}}}}},
       partition_changed{topic,
