@@ -182,8 +182,11 @@ controller_state::records controller_state::own_work() {
   look_after_ = false;
   candidates_.look(image_, now(), leases_->linked());
   timers_.look(image_, now());
+  auto flapping = timers_.flapping(now());
+  for (const auto node : reconnect_waits_.waiting(now()))
+    flapping.insert(node);
   if (auto out = protocol::look_after(image_, leases_->alive(image_), *env_->random, candidates_,
-                                      lost_nodes(), timers_.flapping(now()));
+                                      lost_nodes(), flapping);
       !out.empty()) {
     look_after_ = true; // in portions
     return out;
@@ -206,7 +209,11 @@ controller_state::records controller_state::fence_and_unfence() {
   auto decided = leases_->decide(image_, now());
   if (!decided) return {};
   auto name = "node " + std::to_string(decided->node.value());
-  if (decided->why != cause::returned) timers_.note_fenced(decided->node, now());
+  if (decided->why != cause::returned) {
+    timers_.note_fenced(decided->node, now());
+    if (const auto avoided = reconnect_waits_.waiting(now()); !avoided.empty())
+      decided->records = protocol::fence(decided->node, image_, avoided);
+  }
   if (decided->why == cause::returned)
     env_->log->info("controller", name + " is back");
   else

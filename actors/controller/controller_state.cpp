@@ -243,6 +243,7 @@ void controller_state::take_committed(const std::vector<protocol::raft_entry>& e
   }
   if (image_.last().value() + 1 >= recovered_end_.value()) recovered_ = {};
   told.last = image_.last();
+  reconnect_waits_.look(image_, now());
   note_voters();
   tell(std::move(told));
   for (auto& entry : entries)

@@ -14,6 +14,7 @@
 #include "protocol/liveness/node_leases.hpp"
 #include "protocol/metadata/candidates.hpp"
 #include "protocol/metadata/node_timers.hpp"
+#include "protocol/metadata/reconnect_waits.hpp"
 
 #include <deque>
 #include <functional>
@@ -197,6 +198,7 @@ private:
   protocol::candidates candidates_; // for partitions without a leader
   std::set<node_id> removed_;       // by a recovery, committed or not; or by a committed node_removed
   protocol::node_timers timers_;
+  protocol::reconnect_waits reconnect_waits_; // also kept while another node leads
   struct balanced {
     metadata_index index;
     std::set<node_id> alive, unreliable;

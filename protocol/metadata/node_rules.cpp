@@ -65,14 +65,15 @@ result<void> check_registration(const node_registered& r, const metadata_image& 
   return {};
 }
 
-metadata_records take_out(node_id node, const metadata_image& image, bool left) {
+metadata_records take_out(node_id node, const metadata_image& image, bool left,
+                          const std::vector<node_id>& avoided = {}) {
   auto* known = image.find_node(node);
   if (known == nullptr || (known->fenced && (known->left || !left))) return {};
   metadata_records out;
   each_replica(node, image, living_nodes{image}.without(node), out, [&](partition_draft& draft) {
     auto leader = draft.state().leader;
     if (contains(draft.state().isr, node)) draft.remove_from_in_sync(node);
-    if (leader == node) draft.elect_any();
+    if (leader == node) draft.elect_any(avoided);
   });
   out.push_back(node_fenced{node, known->life, left});
   return out;
@@ -170,7 +171,9 @@ result<metadata_records> register_node(const node_registered& registration, cons
   return out;
 }
 
-metadata_records fence(node_id node, const metadata_image& image) { return take_out(node, image, false); }
+metadata_records fence(node_id node, const metadata_image& image, const std::vector<node_id>& avoided) {
+  return take_out(node, image, false, avoided);
+}
 
 metadata_records unfence(node_id node, const metadata_image& image) {
   auto* known = image.find_node(node);

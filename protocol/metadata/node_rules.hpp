@@ -37,7 +37,8 @@ result<metadata_records> register_node(const node_registered& registration, cons
 result<metadata_records> reserve_node_id(const metadata_image& image);
 
 // This life of the node is lost: it leads nothing and is in no in-sync set. No records if that is so already.
-metadata_records fence(node_id node, const metadata_image& image);
+// `avoided`: nodes that succeed it only where no other can, in the order given.
+metadata_records fence(node_id node, const metadata_image& image, const std::vector<node_id>& avoided = {});
 // The same life is heard again. No records if it is not fenced, or has left.
 metadata_records unfence(node_id node, const metadata_image& image);
 // The node is about to stop: as fence(), and no sign of life brings it back, only a new registration. No

@@ -37,9 +37,11 @@ pessoa_test(protocol
     raft_test.cpp
     reachability_test.cpp
     reconciled_members_test.cpp
+    reconnect_waits_test.cpp
     replication_model_test.cpp
     replication_rules_test.cpp
     stale_replicas_test.cpp
+    transaction_crossings_test.cpp
     transaction_rules_test.cpp
     term_history_test.cpp
     topic_pattern_test.cpp
