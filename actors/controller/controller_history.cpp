@@ -8,6 +8,8 @@
 
 #include <caf/send.hpp>
 
+#include <algorithm>
+
 namespace pessoa::actors {
 
 namespace {
@@ -122,12 +124,9 @@ void controller_state::check_foreign_leader() {
 
 void controller_state::end_diverged(node_id leader, const std::string& why) {
   PESSOA_PROBE("history_diverged");
-  ending_ = {{ec::directory_foreign,
-              "the metadata has another history on the other nodes: " + why
-                  + ". Probably they, or this node, were restored from older disks. Nothing here was "
-                    "changed. To continue with this node's data, stop the others and run 'pessoa recover' on "
-                    "this directory; otherwise keep the directory, and join with an empty one"},
-             now() + report_wait};
+  const auto voters = voters_of(image_).voters;
+  const bool is_voter = std::ranges::find(voters, env_->self, &voter::node) != voters.end();
+  ending_ = {{ec::directory_foreign, protocol::explain_divergence(why, is_voter)}, now() + report_wait};
   if (links_[leader].version < peer::version_with_history) return halt();
   env_->peers->send(leader, peer::ask_controller{++last_id_, mark_diverged_request{env_->self}});
   self->delayed_send(self, report_wait, tick_atom::value);

@@ -29,4 +29,16 @@ bool has_diverged(const own_history& own, const peer::leader_history& leader) {
   return own.log.lacks(theirs.position_of(leader.committed), own.acted_on.index);
 }
 
+std::string explain_divergence(const std::string& evidence, bool is_voter) {
+  auto out = "the metadata has another history on the other nodes: " + evidence
+             + ". Probably they, or this node, were restored from older disks. ";
+  if (!is_voter)
+    out += "This node is not a voter, so its metadata counts in no election: to restore a whole cluster, use "
+           "snapshots of which the newest is a voter's. ";
+  return out
+         + "Nothing here was changed. To continue with this node's data, stop the others and run 'pessoa "
+           "recover' on this directory, with --lost and the ids of all other nodes; otherwise keep the "
+           "directory, and join with an empty one";
+}
+
 } // namespace pessoa::protocol

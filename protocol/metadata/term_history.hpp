@@ -7,6 +7,7 @@
 
 #include "schema/records/peer_messages.hpp"
 
+#include <string>
 #include <vector>
 
 namespace pessoa::protocol {
@@ -49,5 +50,8 @@ struct own_history {
 
 // Whether the node and the leader have committed different records. A deposed leader, whose log is merely behind, has not.
 [[nodiscard]] bool has_diverged(const own_history& own, const peer::leader_history& leader);
+
+// The last words of a node whose history differs from the leader's, with the operator's choices.
+[[nodiscard]] std::string explain_divergence(const std::string& evidence, bool is_voter);
 
 } // namespace pessoa::protocol

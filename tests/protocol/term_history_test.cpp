@@ -51,3 +51,11 @@ TEST_CASE("term history: a node without a position, or with one before all remem
   CHECK(long_one.terms().size() == term_history::terms_max);
   CHECK_FALSE(has_diverged(node(), leader(2000, long_one.terms(), 2000, 2000)));
 }
+
+TEST_CASE("term history: a diverged node that is no voter says which snapshot must be the newest",
+          "[protocol]") {
+  CHECK_THAT(explain_divergence("record 7 is missing", false), Catch::Contains("the newest is a voter's"));
+  CHECK_THAT(explain_divergence("record 7 is missing", true), Catch::Contains("record 7 is missing")
+                                                                  && Catch::Contains("pessoa recover")
+                                                                  && !Catch::Contains("voter"));
+}
