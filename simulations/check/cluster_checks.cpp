@@ -181,6 +181,8 @@ void cluster_checks::look_at_copies(const partition_key& key, const partition& o
     auto found = places_.find(id);
     // Records that are only in a node's journal return to the segments at its next start.
     if (found == places_.end() || !found->second->ready()) continue;
+    // A node that has replaced another has its address, but not its replicas.
+    if (found->second->id() != id || damaged_replicas_.has(*found->second, key)) continue;
     auto& disk = disks_.at(found->second);
     auto why = disk.look(key, of.shown);
     if (why) { // the copy may have been cut and written again since
@@ -206,12 +208,17 @@ leadership cluster_checks::newest_leader(const std::string& key) const {
 }
 
 std::optional<std::string> cluster_checks::difference() const {
-  for (auto& [key, known] : partitions_) {
+  for (auto& entry : partitions_) {
+    const auto& key = entry.first;
+    const auto& known = entry.second;
     if (known.in_sync.size() < 2 || damaged_(key) != damage::none) continue;
     auto compacted = compacted_.find(key.topic);
     if (compacted != compacted_.end() && compacted->second) continue;
-    auto& first = *places_.at(known.in_sync.front());
-    for (auto id : known.in_sync) {
+    // Damage below the start of a log is never repaired, and hides the rest of its segment from this comparison.
+    auto intact = known.in_sync;
+    std::erase_if(intact, [&](node_id id) { return damaged_replicas_.has(*places_.at(id), key); });
+    for (auto id : intact) {
+      auto& first = *places_.at(intact.front());
       auto& other = *places_.at(id);
       auto why = compacted == compacted_.end() ? sim::difference(key, first, other, known.shown)
                                                : difference_of_values(key, first, other, known.shown);

@@ -9,6 +9,7 @@
 #include "simulations/check/durability.hpp"
 #include "simulations/check/leadership.hpp"
 #include "simulations/check/quorum_checks.hpp"
+#include "simulations/check/replica_damage.hpp"
 #include "simulations/check/restore_checks.hpp"
 #include "simulations/run/fault_kinds.hpp"
 #include "simulations/world/world.hpp"
@@ -40,6 +41,7 @@ public:
   bool look_at(const protocol::partition_leader& leader, const node_place& of);
 
   [[nodiscard]] restore_checks& restores() { return restores_; }
+  [[nodiscard]] replica_damage& damaged_replicas() { return damaged_replicas_; }
 
   // The highest high watermark of the partition that was shown to a client.
   [[nodiscard]] offset shown(const partition_key& key) const;
@@ -91,6 +93,7 @@ private:
   std::map<const node_place*, durability_check> disks_;
   quorum_checks quorum_;
   restore_checks restores_;
+  replica_damage damaged_replicas_;
 };
 
 } // namespace pessoa::sim

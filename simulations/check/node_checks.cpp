@@ -95,6 +95,7 @@ void node_checks::look_at_partition(const caf::abstract_actor& actor) {
     return world_.fail(loss_check::name, to_string(leader->key()) + ": " + *lost);
   if (damaged != damage::none) return; // records that the disk has damaged are not checked
   if (!together_.look_at(*leader, node_)) return;
+  if (together_.damaged_replicas().has(node_, leader->key())) return;
   auto why = durable_.look(leader->key(), now);
   if (why) { // a segment may have been compacted since
     durable_.forget(leader->key());
@@ -184,12 +185,11 @@ void node_checks::look_at_disk(const actors::leader_state& partition) {
                 to_string(leader.key()) + " waits for its leader's disk, although others could lead");
 }
 
-// The leader of `key` has just synced more, and not a marker. Those, and their coordinators, may use the reserve.
+// The leader of `key` has just synced more, and not a marker. Those, and the internal topics, may use the reserve.
 void node_checks::look_at_reserve(const partition_key& key) {
   if (!short_since_ || world_.now() - *short_since_ < commit_max) return;
   const auto routes = node_.life()->service()->env->routes->load();
-  if (const auto* topic = routes->find(key.topic); topic != nullptr && topic->name == transactions_topic)
-    return;
+  if (const auto* topic = routes->find(key.topic); topic != nullptr && is_internal_topic(topic->name)) return;
   world_.fail("reserve_is_kept",
               to_string(key) + " took records, although for seconds less has been free than the reserve of "
                   + std::to_string(node_.settings().disk_reserve_bytes) + " bytes");

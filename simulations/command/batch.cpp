@@ -8,6 +8,7 @@
 #include "simulations/command/shrink.hpp"
 #include "simulations/command/story_page.hpp"
 #include "simulations/plants/plants.hpp"
+#include "simulations/run/mixed.hpp"
 #include "simulations/world/streams.hpp"
 
 #include <cerrno>
@@ -36,6 +37,8 @@ namespace {
 constexpr uint64_t rerun_every = 50; // 2 % of the seeds run twice
 constexpr size_t probes_max = 256;
 constexpr uint64_t seeds_a_cluster = 10; // a seed of a cluster takes as long as ten of one node
+// The scenario of a seed for which none is given. Empty: it draws one of those that are not mixed.
+constexpr std::string_view default_scenario = {};
 
 // The shared state of a batch's processes.
 struct board {
@@ -44,6 +47,7 @@ struct board {
   std::atomic<uint64_t> virtual_ms{0}, load_ms{0}, steps{0}, batches{0};
   std::atomic<bool> stop{false}, broken{false};
   std::atomic<uint64_t> reached[probes_max] = {}; // seeds that did, by place in the list
+  pair_table pairs;
 };
 
 void note_probes(const outcome& out, board& shared) {
@@ -119,6 +123,7 @@ void run_one(const batch_options& options, uint64_t seed, board& shared) {
   auto [out, rerun] = judge_seed(options, seed);
   if (rerun == false) ++shared.diverged;
   note_probes(out, shared);
+  shared.pairs.add(out.features);
   // A directory that is driven alone has no clients that would wait: its time says nothing of speed.
   uint64_t runs = scenario_of(options, seed).directories > 0 ? 0 : rerun ? 2 : 1;
   shared.virtual_ms += runs * static_cast<uint64_t>(out.virtual_seconds * 1000);
@@ -169,6 +174,7 @@ batch_result result_of(const board& shared, double began, bool broken) {
   out.steps = shared.steps;
   out.load_seconds = static_cast<double>(shared.load_ms) / 1000;
   out.batches = shared.batches;
+  out.pairs = shared.pairs.pairs();
   out.broken = broken || shared.broken;
   size_t place = 0;
   for (auto& [name, about] : probes())
@@ -179,14 +185,16 @@ batch_result result_of(const board& shared, double began, bool broken) {
 std::vector<const scenario*> scenarios_where(bool (*fits)(const scenario&)) {
   std::vector<const scenario*> out;
   for (auto& known : known_scenarios())
-    if (!known.timeline && fits(known)) out.push_back(&known);
+    if (!known.timeline && !known.mixed && fits(known)) out.push_back(&known);
   return out;
 }
 
 } // namespace
 
-const scenario& scenario_of(const batch_options& options, uint64_t seed) {
-  if (options.what) return *options.what;
+scenario scenario_of(const batch_options& options, uint64_t seed) {
+  if (options.what) return concrete_scenario(*options.what, seed);
+  if (!default_scenario.empty())
+    return concrete_scenario(find_scenario(std::string{default_scenario}).value(), seed);
   static const auto alone = scenarios_where([](auto& known) { return known.nodes == 1; });
   static const auto together = scenarios_where([](auto& known) { return known.nodes > 1; });
   seeded_random random{seed ^ 0x5ca1ab1e};
@@ -195,7 +203,7 @@ const scenario& scenario_of(const batch_options& options, uint64_t seed) {
 }
 
 judged judge_seed(const batch_options& options, uint64_t seed) {
-  auto& what = scenario_of(options, seed);
+  const auto what = scenario_of(options, seed);
   judged of{run_seed(what, seed), std::nullopt};
   if (seed % rerun_every == 0) {
     other_heap disturbed{seed};

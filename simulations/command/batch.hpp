@@ -1,6 +1,7 @@
 // Many seeds, one after the other or in several processes side by side, each told as it ends.
 #pragma once
 
+#include "simulations/command/pairs.hpp"
 #include "simulations/command/story_text.hpp"
 #include "simulations/run/run.hpp"
 
@@ -28,7 +29,8 @@ struct batch_result {
   double virtual_seconds = 0, load_seconds = 0, cpu_seconds = 0;
   uint64_t steps = 0, batches = 0;
   std::map<std::string, uint64_t> reached; // probe -> the seeds that reached it; each probe of the list
-  bool broken = false;                     // a process of the batch ended without its verdict
+  feature_pairs pairs;
+  bool broken = false; // a process of the batch ended without its verdict
 };
 
 // One seed with the plant that is active. Some are run twice: a second trace that differs is a failure.
@@ -39,8 +41,8 @@ struct judged {
 judged judge_seed(const batch_options& options, uint64_t seed);
 // JSON lines to stdout, stories to stderr.
 batch_result run_batch(const batch_options& options);
-// The scenario that a seed means: the given one, or the one that it draws.
-const scenario& scenario_of(const batch_options& options, uint64_t seed);
+// The scenario that a seed means: the given one, or the one that it draws. It is never mixed.
+scenario scenario_of(const batch_options& options, uint64_t seed);
 std::string replay_command(const batch_options& options, uint64_t seed);
 
 } // namespace pessoa::sim

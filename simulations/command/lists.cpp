@@ -3,8 +3,10 @@
 #include "simulations/check/cut_check.hpp"
 #include "simulations/check/durability.hpp"
 #include "simulations/check/expectations.hpp"
+#include "simulations/check/full_disk_check.hpp"
 #include "simulations/check/loss_check.hpp"
 #include "simulations/check/progress.hpp"
+#include "simulations/check/replica_damage.hpp"
 #include "simulations/check/resources.hpp"
 #include "simulations/check/restore_checks.hpp"
 #include "simulations/check/snapshot_check.hpp"
@@ -50,6 +52,10 @@ const named_list& checkers() {
         {"calm_is_served",
          "after the faults stop, what is sent is stored, and everything can be read to its end"},
         {"clean_means_closed", "a stop is called clean only when every log was closed cleanly"},
+        {"clients_recover",
+         "after the faults stop, every writer stores records again, and every reader reads them"},
+        {full_disk_check::name, full_disk_check::about},
+        {replica_damage::name, replica_damage::about},
         {compacted_topic::check, compacted_topic::about},
         {group_history::one_reader, group_history::one_reader_about},
         {group_history::offsets_stay, group_history::offsets_stay_about},

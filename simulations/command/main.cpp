@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <fstream>
 #include <unistd.h>
 
 namespace {
@@ -73,7 +74,7 @@ int show_shrunk(const batch_options& options, uint64_t seed) {
   return exit_failed;
 }
 
-int run(const batch_options& options, bool probes) {
+int run(const batch_options& options, bool probes, const std::string& pairs_file) {
   auto result = run_batch(options);
   // The story of one seed ends with its verdict.
   if (options.first != options.last || !options.story.whole)
@@ -82,6 +83,12 @@ int run(const batch_options& options, bool probes) {
                result.diverged > 0 ? ", and some did not go the same way twice" : "");
   if (result.ran >= batch_min) fmt::print(stderr, "{}", speed_report(result));
   if (probes && options.first != options.last) fmt::print(stderr, "{}", probe_report(result));
+  if (!pairs_file.empty() || (result.ran >= batch_min && scenario_of(options, options.first).name == "mixed"))
+    fmt::print(stderr, "{}", pairs_report(result.pairs));
+  if (!pairs_file.empty() && !(std::ofstream{pairs_file} << pairs_json(result.pairs) << std::flush)) {
+    fmt::print(stderr, "pessoa simulate: {} cannot be written\n", pairs_file);
+    return exit_broken;
+  }
   if (result.ran > 1 && !options.story.whole && ::isatty(2) != 0)
     fmt::print(stderr, "to read what happened in a seed: {}\n", replay_command(options, options.first));
   if (result.broken) return exit_broken;
@@ -107,7 +114,7 @@ int main(int argc, char** argv) {
       "with\n"
       "the command that replays it."};
   app.name("pessoa simulate");
-  std::string scenario_name, seed_text, seeds_text, plant, list, shrink_text, plants_text;
+  std::string scenario_name, seed_text, seeds_text, plant, list, shrink_text, plants_text, pairs_file;
   batch_options options;
   app.add_option("--scenario", scenario_name,
                  "A built-in scenario, or a TOML file; without it each seed draws one");
@@ -115,11 +122,15 @@ int main(int argc, char** argv) {
   app.add_option("--seeds", seeds_text,
                  "A..B, both ends included (default 1..20; seed 1 for a timeline or a story)")
       ->excludes(seed);
-  bool example = false, probes = false;
+  bool example = false, probes = false, print_scenario = false;
   auto* story = app.add_flag(
       "--story,!--no-story", options.story.whole,
       "Print faults, elections and pauses as they happened (default for one seed in a terminal)");
   app.add_flag("--probes", probes, "Print which rare places of the code were reached");
+  app.add_option("--pairs", pairs_file,
+                 "Print which pairs of features have not met, and write all pairs to this file as JSON");
+  app.add_flag("--print-scenario", print_scenario,
+               "Print the scenario that one seed draws, and do not run it");
   app.add_flag("--example", example, "Print a commented scenario file");
   app.add_option("--timeline", options.timeline_file,
                  "Write the faults of one seed to this file, as a scenario to edit");
@@ -171,7 +182,7 @@ int main(int argc, char** argv) {
       return usage("'" + plants_text + "' is no range of seeds: --find-plants 1..500");
     return show_found(options);
   }
-  const bool one_is_enough = options.story.whole || !options.timeline_file.empty()
+  const bool one_is_enough = print_scenario || options.story.whole || !options.timeline_file.empty()
                              || !options.html_file.empty() || (options.what && options.what->timeline);
   if (seeds_text.empty()) seeds_text = one_is_enough ? "1" : "1..20";
   auto text = !seed_text.empty() ? seed_text : seeds_text;
@@ -182,7 +193,12 @@ int main(int argc, char** argv) {
   if (!options.timeline_file.empty() && !one_seed)
     return usage("--timeline takes the faults of one seed: --seed 7");
   if (!options.html_file.empty() && !one_seed) return usage("--html shows one seed: --seed 7");
+  if (print_scenario) {
+    if (!one_seed) return usage("--print-scenario shows one seed: --seed 7");
+    fmt::print("{}", to_toml(scenario_of(options, options.first)));
+    return exit_ok;
+  }
   if (story->count() == 0) options.story.whole = one_seed && ::isatty(2) != 0;
   options.story.probes = probes && one_seed;
-  return run(options, probes);
+  return run(options, probes, pairs_file);
 }

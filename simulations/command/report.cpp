@@ -24,6 +24,7 @@ std::string json_line(const outcome& of, std::optional<bool> rerun) {
   out["doubled"] = of.doubled;
   out["writePauseSeconds"] = static_cast<double>(of.longest_pause.length) / second;
   out["faults"] = of.faults;
+  out["features"] = of.features;
   out["probes"] = of.probes;
   out["rerun"] = rerun ? nlohmann::ordered_json(*rerun) : nlohmann::ordered_json(nullptr);
   return out.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);

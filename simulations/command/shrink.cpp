@@ -123,6 +123,8 @@ std::string table_of(const expectations& expect) {
   std::vector<std::string> keys;
   if (expect.write_pause_max)
     keys.push_back(fmt::format("write_pause_max = \"{}\"", format_span(*expect.write_pause_max)));
+  if (expect.recovery_within)
+    keys.push_back(fmt::format("recovery_within = \"{}\"", format_span(*expect.recovery_within)));
   if (expect.acknowledged_min) keys.push_back(fmt::format("acknowledged_min = {}", *expect.acknowledged_min));
   if (expect.failed_max) keys.push_back(fmt::format("failed_max = {}", *expect.failed_max));
   if (expect.doubled_max) keys.push_back(fmt::format("doubled_max = {}", *expect.doubled_max));
@@ -169,10 +171,10 @@ std::string to_toml(const scenario& what) {
 
 std::string as_timeline(scenario what, const outcome& run) {
   // The drawn kinds that consist of steps alone.
-  const std::set<std::string> expressible{"kill",      "power",      "restart",   "early_stop", "stop",
-                                          "pause",     "cut_off",    "cut_link",  "unheard",    "slow_link",
-                                          "slow_disk", "stuck_disk", "hung_disk", "full_disk",  "kill_all",
-                                          "power_all", "hostile"};
+  const std::set<std::string> expressible{
+      "kill",     "power",     "restart",   "early_stop",    "stop",       "pause",     "cut_off",
+      "cut_link", "unheard",   "slow_link", "slow_disk",     "stuck_disk", "hung_disk", "full_disk",
+      "kill_all", "power_all", "hostile",   "below_reserve", "last_byte"};
   const auto calm = what.calm_begins();
   what.all_faults = false;
   what.faults.clear();

@@ -150,6 +150,12 @@ void clients::add_administrator() {
   options.partitions = what_.partitions;
   options.resizes = what_.resizers > 0;
   options.removes = what_.removers > 0;
+  if (transactions_) options.trimmed = {trimmed_topic};
+  // A new replica of an empty log has no batch from which to learn its producers.
+  if (what_.operators > 0) options.empties_until = world_.now() + what_.calm_begins();
+  // The group's checkers need to know which records were removed.
+  if (what_.has_group()) options.fixed_settings.emplace_back("retention.");
+  if (what_.loses_copies()) options.fixed_settings.emplace_back("min.insync.replicas");
   options.come_by_writing = std::any_of(world_.nodes().begin(), world_.nodes().end(),
                                         [](auto& node) { return node.settings().auto_create; });
   auto& in = add("administrator");
@@ -166,10 +172,7 @@ void clients::add_group() {
   options.static_members = what_.group_static_members;
   options.stale_committers = what_.group_stale_committers;
   options.watchers = what_.group_watchers;
-  if (options.members + options.kafka_members + options.newer_members + options.static_members
-          + options.stale_committers
-      == 0)
-    return;
+  if (!what_.has_group()) return;
   auto settings = [this](const std::string& name) { return knobs_.of_client(name, bootstrap_of(name)); };
   group_ = std::make_unique<group_churn>(world_, history_, settings, std::move(options));
   check_groups(world_);
@@ -203,6 +206,40 @@ void clients::work() {
 
 void clients::change_names() {
   if (administrator_) administrator_->change_names();
+}
+
+void clients::calm() {
+  calm_since_ = world_.now();
+  for (const auto& at : history_.places())
+    ends_at_calm_[at] = history_.known_end(at);
+}
+
+std::optional<std::string> clients::stalled() const {
+  const auto& served = history_.served();
+  for (const auto& [name, sent_at] : served)
+    if (sent_at < calm_since_) return name + " has stored no record";
+  const auto writers = what_.writers + what_.plain_writers + what_.kafka_writers + what_.kafka_short_writers;
+  if (std::cmp_less(served.size(), writers)) return "a writer has never sent a record";
+  auto is_newer = [this](const auto& next) {
+    const auto end = ends_at_calm_.find(next.first);
+    return end == ends_at_calm_.end() || next.second > end->second;
+  };
+  // The reader of the topics that come and go is behind these in the list.
+  for (size_t i = 0; writers > 0 && std::cmp_less(i, what_.readers); ++i)
+    if (std::ranges::none_of(readers_[i]->next(), is_newer))
+      return "reader" + std::to_string(i + 1) + " has read no new record";
+  return std::nullopt;
+}
+
+std::set<std::string> clients::features() const {
+  auto out = transactions_ ? transactions_->kinds_that_committed() : std::set<std::string>{};
+  for (const auto& [name, sent_at] : history_.served())
+    if (name.starts_with("kafka") && sent_at > 0) out.insert("kafka_writers");
+  if (group_ && group_->has_committed()) out.insert("groups");
+  if (streams_ && streams_->committed_records() > 0) out.insert("streams");
+  if (connectors_ && connectors_->committed_records() > 0) out.insert("connectors");
+  if (administrator_ && administrator_->has_removed()) out.insert("delete_records");
+  return out;
 }
 
 void clients::stop() {

@@ -18,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,15 @@ public:
   void work();
   // The administrators ask for topics to come or go, now.
   void change_names();
+  // The faults are over: stalled() counts from now.
+  void calm();
+  // A writer that has stored nothing since calm(), or a reader that has read nothing newer; nullopt: none.
+  [[nodiscard]] std::optional<std::string> stalled() const;
+  // Kafka's readers go on to the end of their partitions, until behind() is nullopt.
+  void catch_up() { foreign_->catch_up(); }
+  [[nodiscard]] std::optional<std::string> behind() const { return foreign_->behind(); }
+  // The workloads that have taken effect, by their names in features.hpp. Before end().
+  [[nodiscard]] std::set<std::string> features() const;
   // Nothing new is asked for; what is under way is answered sooner or later.
   void stop();
   // Requests without an answer, and in words; nullopt: none.
@@ -82,6 +92,8 @@ private:
   std::optional<stream_application> streams_;
   std::optional<connect_application> connectors_;
   std::vector<std::string> to_create_;
+  world_time calm_since_ = 0;
+  std::map<place, int64_t> ends_at_calm_;
   bool created_ = false, looked_ = false;
 };
 

@@ -13,6 +13,11 @@ struct fault_kind {
   uint32_t percent = 50; // of the seeds in which it happens, in a scenario that names no faults
 };
 const std::vector<fault_kind>& fault_kinds();
+// After it, one replica lacks committed records until it has copied them again.
+constexpr bool takes_a_copy(std::string_view kind) {
+  return kind == "directory_goes_back" || kind == "folder_removed" || kind == "replica_damage"
+         || kind == "node_replaced";
+}
 
 // The events that a fault may wait for. It then strikes the node that had the event.
 enum class moment : uint8_t {

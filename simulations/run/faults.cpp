@@ -59,6 +59,10 @@ const std::vector<fault_kind>& fault_kinds() {
        "a bit of one node's metadata log flips, or its folder is removed, while the node is down", 0},
       {"table_damage",
        "the tables of one node, or of all, are removed or have a bit flipped while the node is down", 0},
+      {"replica_damage", "a bit of a committed batch flips in one replica, while the others are intact", 0},
+      {"node_replaced", "a node loses its disk and joins as a new one; its old id is removed", 0},
+      {"below_reserve", "the disks of one, some or all nodes are full to their reserve, for long", 0},
+      {"last_byte", "the disks of one, some or all nodes have no free byte for a while", 0},
       {"drift", "a machine's clock runs too fast or too slow"},
       {"wall_jump", "a machine's wall clock jumps"},
   };
@@ -90,6 +94,7 @@ faults::faults(world& of, const scenario& what, world_time begin, world_time end
   if (world_.random().faults.below(20) == 0 && what.all_faults) return;
   arrange_processes(what);
   arrange_disks(what);
+  arrange_full_disks(what);
   arrange_damage(what);
   arrange_network(what);
   arrange_clocks(what);
@@ -163,7 +168,7 @@ void faults::repeat(random_source& random, const std::string& kind, int64_t time
   for (int64_t i = 0; i < times; ++i) {
     auto when = between(random, begin_, end_);
     world_.time().at(when, [this, kind, strike] {
-      if (!calm_ && strike()) came(kind);
+      if (!calm_ && !endangers_last_copy(kind) && strike()) came(kind);
     });
   }
 }
@@ -182,11 +187,19 @@ void faults::happened(moment what, const node_place& where) {
 
 void faults::strike(aim& what, node_place& where) {
   what.drawn = false;
-  if (calm_ || !may_strike(where)) return;
+  if (calm_ || !may_strike(where) || endangers_last_copy(what.kind)) return;
   --what.left;
   aimed_at_ = &where;
   if (what.strike()) came(what.kind);
   aimed_at_ = nullptr;
+}
+
+// After these faults a replica cannot know that it is complete. If another one has just lost records, the cluster rightly
+// reports a possible loss, and waits for an operator.
+bool faults::endangers_last_copy(const std::string& kind) const {
+  const bool casts_doubt = kind.starts_with("power") || kind == "early_stop" || kind == "failed_open"
+                           || kind == "write_error" || kind == "sync_error" || kind == "read_error";
+  return casts_doubt && restores_.copy_is_missing();
 }
 
 bool faults::may_strike(const node_place& node) const {

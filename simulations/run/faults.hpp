@@ -67,6 +67,8 @@ private:
   void arrange_processes(const scenario& what);
   void arrange_client_pauses(random_source& random);
   void arrange_disks(const scenario& what);
+  void arrange_full_disks(const scenario& what);
+  void fill_disks(random_source& random, bool to_last_byte);
   void arrange_damage(const scenario& what);
   void struck(const node_place& node, disk_operation op, disk_fault fault, const std::string& path);
   bool rot(node_place& node, random_source& random);
@@ -78,6 +80,7 @@ private:
   // The one that is aimed at. Else in a cluster one that already is in trouble, when as many are as the scenario allows at a time.
   node_place& any_node(random_source& random);
   [[nodiscard]] bool in_trouble(const node_place& node) const;
+  [[nodiscard]] bool endangers_last_copy(const std::string& kind) const;
   [[nodiscard]] bool may_strike(const node_place& node) const;
   // Two that differ, one of them the one that is aimed at. Requires: there are two.
   std::pair<node_place*, node_place*> any_two(random_source& random);

@@ -107,9 +107,36 @@ void faults::arrange_disks(const scenario& what) {
     });
 }
 
+void faults::arrange_full_disks(const scenario& what) {
+  for (const std::string kind : {"below_reserve", "last_byte"})
+    if (auto* random = on(what, kind))
+      repeat(*random, kind, 2, [this, random, to_last_byte = kind == "last_byte"] {
+        fill_disks(*random, to_last_byte);
+        return true;
+      });
+}
+
+void faults::fill_disks(random_source& random, bool to_last_byte) {
+  const auto span = (to_last_byte ? between(random, 500, 8000) : between(random, 5000, 15'000)) * millisecond;
+  const auto* first = &any_node(random);
+  const auto others_percent = static_cast<uint32_t>(50 * random.below(3));
+  // The clients themselves may use up the last space above the reserve, on each node at another moment.
+  const bool clients_fill = chance(random, 50);
+  for (auto& node : world_.nodes()) {
+    if (!chance(random, others_percent) && &node != first) continue;
+    const uint64_t reserve = node.settings().disk_reserve_bytes;
+    const auto near_reserve = clients_fill ? reserve + random.below(100'000) : reserve / 2;
+    apply({.action = fault_action::full_disk,
+           .who = target_of(node),
+           .span = span,
+           .free_bytes = to_last_byte ? 0 : near_reserve});
+  }
+  if (provoke) provoke();
+}
+
 // Damage to the files of partitions; restores.hpp has that of the metadata log.
 void faults::arrange_damage(const scenario& what) {
-  // Beside all other faults it would often strike the last copy in sync, and the cluster could not heal.
+  // These may strike the last copy in sync, so they excuse their partition. Clusters have replica_damage, which does not.
   if (world_.nodes().size() > 1 && what.all_faults) return;
   if (auto* random = on(what, "rot"))
     repeat(*random, "rot", 3, [this, random] { return rot(any_node(*random), *random); });

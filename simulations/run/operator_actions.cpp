@@ -35,6 +35,17 @@ std::optional<std::string> imbalance(const actors::routing_snapshot& routes) {
 
 } // namespace
 
+bool takes_requests(const node_place& node) {
+  return node.ready() && !node.life()->paused() && node.environment()->ask_controller;
+}
+
+void send_to_controller(node_place& node, controller_request request) {
+  auto command = std::make_shared<actors::controller_command>();
+  command->what = std::move(request);
+  command->reply = actors::make_responder<controller_outcome>([](const result<controller_outcome>&) {});
+  node.life()->loop().enter([&] { node.environment()->ask_controller(std::move(command)); });
+}
+
 void operator_actions::begin(world_time calm) {
   calm_ = calm;
   removal_begins_ = between(random_, world_.now(), std::max(world_.now(), calm - 2 * second));
@@ -53,7 +64,9 @@ void operator_actions::act() {
     else if (what_.operators > 0 && !routes->topics.empty())
       act_at_random(*routes);
   }
-  world_.time().after(between(random_, 20, 800) * millisecond, [this] { act(); });
+  // Faults that take a copy wait for a whole cluster, which a busy operator never leaves.
+  const int64_t pause_ms_max = what_.loses_copies() && world_.now() < calm_ ? 3000 : 800;
+  world_.time().after(between(random_, 20, pause_ms_max) * millisecond, [this] { act(); });
 }
 
 void operator_actions::act_at_random(const actors::routing_snapshot& routes) {
@@ -68,7 +81,9 @@ void operator_actions::act_at_random(const actors::routing_snapshot& routes) {
     nodes.push_back(id);
   shuffle_all(nodes, random_);
   // With fewer than three replicas, a node that is removed dead may take the only eligible copy with it.
-  const auto size = static_cast<int32_t>(between(random_, what_.leaving > 0 ? usual_replicas : 1, 4));
+  const auto size = what_.loses_copies()
+                        ? usual_replicas
+                        : static_cast<int32_t>(between(random_, what_.leaving > 0 ? usual_replicas : 1, 4));
   switch (random_.below(10)) {
   case 0:
     return send(move_partition_request{topic.name, partition, action::cancel});
@@ -96,7 +111,8 @@ void operator_actions::remove_nodes(const actors::routing_snapshot& routes) {
     if (node->retired()) continue;
     // In half of the seeds the first dies for good, if the others keep a majority and a copy of everything.
     const bool dies = node == leaving_.front() && world_.seed() % 2 == 0 && what_.joining == 0
-                      && what_.nodes - what_.leaving >= usual_replicas && routes.voters.size() >= 3;
+                      && !what_.loses_copies() && what_.nodes - what_.leaving >= usual_replicas
+                      && routes.voters.size() >= 3;
     if (!dies && !(protocol::contains(routes.removed_nodes, node->id()) && random_.below(4) == 0)) continue;
     world_.say_fault(node->name() + " is switched off for good");
     node->retire();
@@ -125,13 +141,8 @@ void operator_actions::undo(const actors::routing_snapshot& routes) {
 void operator_actions::send(controller_request request) {
   std::vector<node_place*> up;
   for (auto& node : world_.nodes())
-    if (node.ready() && !node.life()->paused() && node.environment()->ask_controller) up.push_back(&node);
-  if (up.empty()) return;
-  auto& node = *up[random_.below(up.size())];
-  auto command = std::make_shared<actors::controller_command>();
-  command->what = std::move(request);
-  command->reply = actors::make_responder<controller_outcome>([](const result<controller_outcome>&) {});
-  node.life()->loop().enter([&] { node.environment()->ask_controller(std::move(command)); });
+    if (takes_requests(node)) up.push_back(&node);
+  if (!up.empty()) send_to_controller(*up[random_.below(up.size())], std::move(request));
 }
 
 operator_actions::routes_ptr operator_actions::newest_routes() {
@@ -168,7 +179,10 @@ std::optional<std::string> operator_actions::unsettled() {
     for (const auto& partition : topic->partitions)
       if (partition.move != nullptr || partition.pinned || partition.replicas.size() != replicas
           || partition.isr.size() != replicas || partition.leader != partition.replicas.front())
-        return "a partition of " + topic->name + " is not at rest";
+        return joined("a partition of ", topic->name, " is not at rest: node ", partition.leader, " leads, ",
+                      partition.isr.size(), " of ", partition.replicas.size(), " replicas are in sync",
+                      partition.move != nullptr ? ", it moves" : "",
+                      partition.pinned ? ", it is pinned" : "");
   return left_behind(*routes);
 }
 

@@ -9,6 +9,11 @@
 
 namespace pessoa::sim {
 
+// The node is up, and its controller actor runs.
+bool takes_requests(const node_place& node);
+// The answer is dropped. Requires: takes_requests(node).
+void send_to_controller(node_place& node, controller_request request);
+
 class operator_actions {
 public:
   // Lives as long as the world runs.

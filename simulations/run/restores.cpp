@@ -20,6 +20,7 @@ void restores::add(const std::string& kind, random_source& random, int64_t times
 }
 
 void restores::begin_next() {
+  taking_copy_ = false;
   if (planned_.empty() || majority_went_back_) return;
   auto chosen = planned_.begin() + static_cast<ptrdiff_t>(planned_.front().random->below(planned_.size()));
   current_ = *chosen;
@@ -28,6 +29,10 @@ void restores::begin_next() {
   for (auto& node : world_.nodes())
     all_.insert(all_.begin() + static_cast<ptrdiff_t>(random().below(all_.size() + 1)), &node);
   when_whole([this] {
+    taking_copy_ = takes_a_copy(current_.kind);
+    took_copy_ = took_copy_ || taking_copy_;
+    if (current_.kind == "replica_damage") return damage_replica();
+    if (current_.kind == "node_replaced") return replace_node();
     if (current_.kind == "directory_goes_back") return directory_goes_back();
     if (current_.kind == "majority_goes_back") return majority_goes_back();
     if (current_.kind == "folder_removed") return remove_folder();
@@ -149,7 +154,7 @@ void restores::damage_tables() {
 void restores::when_whole(const step& then) {
   world_.time().after(between(random(), 300, 2500) * millisecond, [this, then] {
     if (calm_) return;
-    if (checks_.trouble()) return when_whole(then);
+    if (checks_.trouble() || checks_.damaged_replicas().unrepaired()) return when_whole(then);
     then();
   });
 }

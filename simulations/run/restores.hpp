@@ -1,4 +1,4 @@
-// Faults that change a disk while its node is down: older copies of directories, removed folders, a damaged metadata log.
+// Faults that take data from a disk: older copies of directories, removed folders, damaged logs, a node that comes back empty.
 //
 // They strike one after the other, each when the cluster is whole, so that all but majority_goes_back must lose nothing.
 #pragma once
@@ -15,7 +15,8 @@ namespace pessoa::sim {
 class restores {
 public:
   static constexpr const char* kinds[] = {"directory_goes_back", "majority_goes_back", "folder_removed",
-                                          "metadata_damage", "table_damage"};
+                                          "metadata_damage",     "table_damage",       "replica_damage",
+                                          "node_replaced"};
 
   // `struck` hears of each fault that took effect.
   restores(world& of, injector& applies, cluster_checks& checks,
@@ -28,6 +29,10 @@ public:
   void calm() { calm_ = true; }
   // Records may be lost, and nodes may end: the run cannot be judged as usual.
   [[nodiscard]] bool majority_went_back() const { return majority_went_back_; }
+  // A fault that takes a copy is under way, or has struck and the cluster is not whole.
+  [[nodiscard]] bool copy_is_missing() const {
+    return taking_copy_ || (took_copy_ && (checks_.trouble() || checks_.damaged_replicas().unrepaired()));
+  }
 
 private:
   using step = std::function<void()>;
@@ -43,6 +48,9 @@ private:
   void remove_folder();
   void damage_metadata();
   void damage_tables();
+  void damage_replica();
+  void replace_node();
+  void remove_old_id(node_place& successor, node_id old);
 
   // After a pause of some seconds, as soon as the cluster is whole.
   void when_whole(const step& then);
@@ -66,6 +74,7 @@ private:
   planned current_{};
   nodes all_; // in the order drawn for the current fault
   std::map<node_place*, sim_disk::backup> backups_;
+  bool taking_copy_ = false, took_copy_ = false;
   bool calm_ = false, majority_went_back_ = false;
 };
 

@@ -4,14 +4,17 @@
 #include "simulations/check/client_checks.hpp"
 #include "simulations/check/cluster_checks.hpp"
 #include "simulations/check/expectations.hpp"
+#include "simulations/check/full_disk_check.hpp"
 #include "simulations/check/node_checks.hpp"
 #include "simulations/check/progress.hpp"
 #include "simulations/check/resources.hpp"
 #include "simulations/check/survival.hpp"
 #include "simulations/run/clients.hpp"
 #include "simulations/run/faults.hpp"
+#include "simulations/run/features.hpp"
 #include "simulations/run/forming_run.hpp"
 #include "simulations/run/knobs.hpp"
+#include "simulations/run/mixed.hpp"
 #include "simulations/run/operator_actions.hpp"
 #include "simulations/storage/storage_run.hpp"
 
@@ -64,12 +67,15 @@ private:
   void upgrade_later();
   void work();
   void come_to_rest();
+  void await_clients(const std::function<std::optional<std::string>()>& stalled);
+  void await_repairs();
   void rest();
   void restart_what_failed();
   void crash_at_the_end();
   void read_everything();
   void settle_after_restore();
   void damaged(const std::string& path, damage how);
+  [[nodiscard]] std::set<std::string> features(const outcome& of) const;
   outcome summarize();
 
   const scenario& what_;
@@ -81,6 +87,9 @@ private:
   std::vector<std::unique_ptr<node_checks>> checks_;
   std::vector<std::unique_ptr<resources>> resources_;
   std::vector<std::unique_ptr<survival>> survivals_;
+  std::map<const node_place*, full_disk_check> full_disk_checks_;
+  operations_watch operations_{world_};
+  std::set<std::string> workloads_; // that took effect
   std::unique_ptr<faults> faults_;
   std::optional<operator_actions> operator_;
   clients clients_; // after all that they may touch
@@ -119,6 +128,7 @@ void run::add_nodes() {
     checks_.push_back(std::make_unique<node_checks>(world_, node, *together_, damage_of));
     resources_.push_back(std::make_unique<resources>(world_, node));
     survivals_.push_back(std::make_unique<survival>(world_, node));
+    if (what_.expect.recovery_within) full_disk_checks_.try_emplace(&node, world_, node);
     if (node.settings().producers_max < producers_at_once) history_.forgets_producers();
   }
   history_.leaders([this](const std::string& key) { return together_->newest_leader(key); });
@@ -209,14 +219,39 @@ void run::come_to_rest() {
   history_.calm([this] {
     return std::all_of(checks_.begin(), checks_.end(), [](auto& c) { return c->all_online(); });
   });
-  if (what_.nodes > 1) restart_what_failed();
+  clients_.calm();
+  for (auto& [node, check] : full_disk_checks_)
+    check.calm();
+  if (what_.nodes > 1 || what_.expect.recovery_within) restart_what_failed();
   world_.run_until(load_began_ + what_.seconds * second);
+  await_clients([this] { return clients_.stalled(); });
   clients_.stop();
   if (!world_.run_while_not([this] { return !clients_.open(); }, world_.now() + calm_max) && !world_.failed())
     return world_.fail("calm_ends_all", clients_.open().value_or(""));
   if (history_.pending() != 0 && !world_.failed())
     world_.fail("calm_ends_all", std::to_string(history_.pending()) + " records were never answered");
   history_.writers_finished();
+  if (what_.expect.recovery_within) clients_.catch_up();
+  await_clients([this] { return clients_.behind(); });
+}
+
+// Transactors, group members and workers are not asked: they finish only when they have made progress (calm_ends_all).
+void run::await_clients(const std::function<std::optional<std::string>()>& stalled) {
+  const auto limit = what_.expect.recovery_within;
+  if (!limit || world_.failed()) return;
+  if (!world_.run_while_not([&] { return !stalled(); }, world_.now() + *limit) && !world_.failed())
+    world_.fail("clients_recover", format_span(*limit) + " after the faults, " + stalled().value_or(""));
+}
+
+// Damage that nobody reads is found by the scrub.
+void run::await_repairs() {
+  auto is_frequent = [](auto& node) { return node.settings().scrub_interval <= std::chrono::seconds{10}; };
+  if (!std::all_of(world_.nodes().begin(), world_.nodes().end(), is_frequent)) return;
+  const auto& damaged = together_->damaged_replicas();
+  const auto deadline = world_.now() + calm_max;
+  while (damaged.unrepaired() && world_.now() < deadline && !world_.failed())
+    world_.run_until(world_.now() + second);
+  if (auto where = damaged.unrepaired(); where && !world_.failed()) world_.fail(replica_damage::name, *where);
 }
 
 // A node does not use a failed log before its next start. An operator would see it in the cluster's health, and restart the node.
@@ -225,6 +260,9 @@ void run::restart_what_failed() {
     auto* services = node.life() != nullptr ? node.life()->service() : nullptr;
     if (services == nullptr || services->env == nullptr) continue;
     if (services->env->counters->replicas_offline.load() == 0) continue;
+    if (auto check = full_disk_checks_.find(&node);
+        check != full_disk_checks_.end() && !check->second.had_io_error())
+      continue;
     world_.say(node.name() + " is told to stop, because a replica is offline");
     node.stop();
   }
@@ -235,6 +273,7 @@ void run::restart_what_failed() {
 
 void run::rest() {
   clients_.end();
+  await_repairs();
   if (operator_) operator_->check_settled();
   if (what_.nodes > 1 && !world_.failed()) become_whole("the_cluster_heals", "after the work was over");
   if (!world_.failed())
@@ -305,12 +344,23 @@ outcome run::go() {
     settle_after_restore();
   } else {
     if (!world_.failed()) come_to_rest();
+    workloads_ = clients_.features();
     if (!world_.failed()) rest();
     if (!world_.failed()) read_everything();
   }
   if (!world_.failed()) together_->restores().judge();
   if (!world_.failed()) check_expectations(world_, what_.expect, history_, load_began_);
   return summarize();
+}
+
+std::set<std::string> run::features(const outcome& of) const {
+  auto out = workloads_;
+  out.insert(operations_.seen().begin(), operations_.seen().end());
+  for (const auto& [kind, count] : of.faults)
+    out.insert(kind);
+  if (of.probes.contains("segments_compacted")) out.insert("compaction");
+  if (of.probes.contains("segment_removed_by_retention")) out.insert("retention");
+  return out;
 }
 
 outcome run::summarize() {
@@ -354,6 +404,7 @@ outcome run::summarize() {
   }
   for (auto& [name, count] : passed_probes())
     out.probes[std::string{name}] = count;
+  out.features = features(out);
   out.story = world_.story().lines();
   out.settings = knobs_.drawn();
   return out;
@@ -362,6 +413,7 @@ outcome run::summarize() {
 } // namespace
 
 outcome run_seed(const scenario& what, uint64_t seed) {
+  if (what.mixed) return run_seed(concrete_scenario(what, seed), seed);
   passed_probes().clear();
   if (what.directories > 0) return run_directories(what, seed);
   if (what.founders > 0) return run_forming(what, seed);

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace pessoa::sim {
@@ -34,6 +35,7 @@ struct outcome {
   bool all_read_back = false; // every acknowledged record was looked for at the end
   write_pause longest_pause;
   std::map<std::string, uint64_t> faults;
+  std::set<std::string> features; // that took effect (features.hpp)
   std::map<std::string, uint64_t> probes;
   std::vector<story_line> story;
   world_time load_began = 0;                    // 0 when the run ended before

@@ -189,12 +189,15 @@ result<void> read_expectations(std::string_view file, const toml::node& value, e
   PESSOA_CHECK(read_numbers(file, value,
                             {count("acknowledged_min", into.acknowledged_min),
                              count("failed_max", into.failed_max), count("doubled_max", into.doubled_max)},
-                            {"write_pause_max"}));
-  auto* pause = value.as_table()->get("write_pause_max");
-  if (pause == nullptr) return {};
-  auto span = parse_span("write_pause_max", text_of(*pause).value_or(""));
-  if (!span) return wrong(file, pause->source(), span.error().message);
-  into.write_pause_max = *span;
+                            {"write_pause_max", "recovery_within"}));
+  for (auto [key, field] : {std::pair{"write_pause_max", &into.write_pause_max},
+                            std::pair{"recovery_within", &into.recovery_within}}) {
+    auto* given = value.as_table()->get(key);
+    if (given == nullptr) continue;
+    auto span = parse_span(key, text_of(*given).value_or(""));
+    if (!span) return wrong(file, given->source(), span.error().message);
+    *field = *span;
+  }
   return {};
 }
 
@@ -303,16 +306,22 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
     } else if (key == "final_crash") {
       if (!value.is_boolean()) return wrong(name, value.source(), "final_crash is true or false");
       out.final_crash = value.value_or(true);
+    } else if (key == "mixed") {
+      if (!value.is_boolean()) return wrong(name, value.source(), "mixed is true or false");
+      out.mixed = value.value_or(false);
     } else if (key == "expect") {
       PESSOA_CHECK(read_expectations(name, value, out.expect));
     } else if (key != "timeline") {
       return wrong(name, value.source(),
                    unknown_name("key", key.str(),
                                 {"title", "cluster", "workload", "timeline", "expect", "fault", "draw",
-                                 "node", "topic", "client", "final_crash"}));
+                                 "node", "topic", "client", "final_crash", "mixed"}));
     }
   }
   if (parsed.table().contains("timeline")) PESSOA_CHECK(read_timeline(name, parsed.table(), out));
+  if (out.mixed && parsed.table().size() > (parsed.table().contains("title") ? 2u : 1u))
+    return wrong(name, parsed.table().source(),
+                 "a mixed scenario draws everything: beside mixed there may be a title only");
   if (out.joining >= out.nodes)
     return wrong(name, parsed.table().source(),
                  "the first node of a cluster joins nobody: joining is less than nodes");

@@ -28,6 +28,8 @@ struct fault_choice {
 struct expectations {
   std::optional<world_time> write_pause_max;                         // workload/write_pauses.hpp
   std::optional<uint64_t> acknowledged_min, failed_max, doubled_max; // records
+  // After the faults every client makes progress within this time, and no full disk has needed a restart.
+  std::optional<world_time> recovery_within;
 };
 
 // Of one seed.
@@ -36,6 +38,7 @@ inline constexpr int64_t directories_max = 1000;
 struct scenario {
   std::string name;
   std::string title;
+  bool mixed = false;   // each seed draws all that follows (mixed.hpp)
   int64_t seconds = 30; // virtual, of the load
   int32_t nodes = 1;    // of the cluster
   int32_t joining = 0;  // of them, those that come when topics are there and clients at work
@@ -81,6 +84,15 @@ struct scenario {
   }
   [[nodiscard]] bool has_transactions() const {
     return transactors + kafka_old_transactors + kafka_transactors > 0;
+  }
+  [[nodiscard]] bool has_group() const {
+    return group_members + group_kafka_members + group_newer_members + group_static_members
+               + group_stale_committers
+           > 0;
+  }
+  // A fault may take one copy of committed records, so nothing else may reduce them to one.
+  [[nodiscard]] bool loses_copies() const {
+    return std::ranges::any_of(faults, [](const fault_choice& one) { return takes_a_copy(one.kind); });
   }
   [[nodiscard]] int32_t struck_max() const { return struck > 0 ? struck : std::max(1, (nodes - 1) / 2); }
 };

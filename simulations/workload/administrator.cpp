@@ -123,6 +123,8 @@ void administrator::reconfigure(const std::string& name) {
   auto& keys = topic_config_keys();
   auto& key = keys[random().below(keys.size())];
   if (key.tiny.empty()) return;
+  if (std::ranges::any_of(options_.fixed_settings, [&](auto& fixed) { return key.name.starts_with(fixed); }))
+    return;
   if (key.name.starts_with("retention.")) {
     // From now on records may go by themselves; half of the topics are to keep what they have.
     if (name != options_.kept.back() || options_.kept.size() < 2) return;
@@ -173,6 +175,7 @@ void administrator::remove_records(const std::string& name) {
   auto end = history_.known_end(at);
   // Now and then at a place that is not there, mostly near the start, so that others have something to read.
   auto before = random().below(8) == 0 ? end + 1'000'000 : between(random(), 0, end / 2);
+  if (world_.now() < options_.empties_until && chance(random(), 25)) before = end;
   if (before <= end) history_.removed(at, before);
   auto begun = history_.start_of(at);
   ++open_;
@@ -186,6 +189,27 @@ void administrator::remove_records(const std::string& name) {
                                    + " were removed, and the log begins at " + std::to_string(*start));
                      history_.start_told(at, *start, begun);
                      history_.stays_removed(at, *start);
+                     has_removed_ = has_removed_ || before > 0;
+                   }));
+}
+
+// The history does not know where such a topic ends. The new start may lie inside a transaction.
+void administrator::trim(const std::string& name) {
+  ++open_;
+  process_.run(client::describe_topic(*process_.core(), name)
+                   .then([this, name](client::result<client::topic_description> found) {
+                     --open_;
+                     if (stopped_ || !found.ok() || found->partitions.empty()) return;
+                     const auto& one = found->partitions[random().below(found->partitions.size())];
+                     if (one.error || one.high_watermark <= one.log_start) return;
+                     const auto before = between(random(), one.log_start + 1, one.high_watermark);
+                     ++open_;
+                     process_.run(
+                         client::delete_records(*process_.core(), {name, one.partition.index}, before)
+                             .then([this](client::result<int64_t> start) {
+                               --open_;
+                               has_removed_ = has_removed_ || start.ok();
+                             }));
                    }));
 }
 
@@ -193,6 +217,7 @@ void administrator::remove_on() {
   process_.after(around(random(), options_.remove_mean), [this] {
     if (stopped_) return;
     remove_records(any(options_.kept));
+    if (!options_.trimmed.empty() && chance(random(), 20)) trim(any(options_.trimmed));
     remove_on();
   });
 }

@@ -20,6 +20,9 @@ struct administrator_options {
   bool resizes = false, removes = false; // changes what a batch may weigh, removes records: again and again
   world_time resize_mean = 300 * millisecond, remove_mean = 150 * millisecond;
   bool come_by_writing = false; // the node makes topics that are written to: none is promised to be absent
+  std::vector<std::string> trimmed; // topics of other workloads, of which `removes` also removes records
+  world_time empties_until = 0;     // until then, some removals take all records of a partition
+  std::vector<std::string> fixed_settings; // prefixes of the keys that it leaves alone
 };
 
 class administrator {
@@ -33,7 +36,8 @@ public:
 
   void start(); // inside the loop
   void stop() { stopped_ = true; }
-  [[nodiscard]] size_t open() const { return open_; } // questions that wait for their answer
+  [[nodiscard]] size_t open() const { return open_; }             // questions that wait for their answer
+  [[nodiscard]] bool has_removed() const { return has_removed_; } // records
   // Topics that come and go do so now. From outside of its loop; no-op before start().
   void change_names();
   // Compares what is there with what was answered. `in` is the client that asks; the own one may have gone. `done` once.
@@ -65,6 +69,7 @@ private:
   void remove_on();
   void set(const std::string& name, const std::string& key, const std::string& value);
   void remove_records(const std::string& name);
+  void trim(const std::string& name);
   void describe(const std::string& name);
   void look_at(client_process& in, std::vector<std::string> names, std::function<void()> done);
   void settle(const std::string& name, presence is, int32_t partitions);
@@ -78,6 +83,7 @@ private:
   client_process& process_;
   history& history_;
   administrator_options options_;
+  bool has_removed_ = false;
   std::map<std::string, topic> topics_;
   size_t open_ = 0;
   bool begun_ = false, stopped_ = false;

@@ -43,6 +43,10 @@ public:
   void settle();
   // The records that the group has not committed, in words; nullopt: nothing is left. After settle().
   [[nodiscard]] std::optional<std::string> open() const { return group_.behind(options_.topics); }
+  [[nodiscard]] bool has_committed() const {
+    return std::ranges::any_of(history_.places(),
+                               [this](const place& at) { return group_.acknowledged_end(at) > 0; });
+  }
   void end(); // all have gone
   // Compares what the cluster says that is committed with what members were told. `done` once.
   void look(client_process& in, std::function<void()> done);

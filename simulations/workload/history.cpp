@@ -26,6 +26,13 @@ void history::sent(const std::string& name, const place& to, bool idempotent, bo
                                                        state::pending, std::nullopt, world_.now()});
   PESSOA_ASSERT(fresh, name);
   ++pending_;
+  if (!is_loose(to.topic)) served_.try_emplace(std::string{writer_of(name)}, 0);
+}
+
+void history::was_served(const std::string& name, const record& what) {
+  if (is_loose(what.to.topic)) return;
+  auto& newest = served_[std::string{writer_of(name)}];
+  newest = std::max(newest, what.sent_at);
 }
 
 void history::acknowledged(const std::string& name, const place& at, int64_t offset) {
@@ -34,6 +41,7 @@ void history::acknowledged(const std::string& name, const place& at, int64_t off
   --pending_;
   ++acknowledged_;
   what.is = state::acknowledged;
+  was_served(name, what);
   world_.tracing().mix(static_cast<uint64_t>(offset));
   if (offset < 0) return world_.fail("acknowledged_is_there", name + " was acknowledged without an offset");
   auto& end = partitions_[at].acknowledged_end;
@@ -57,6 +65,7 @@ void history::failed(const std::string& name, const client::error& why) {
   bool late = why.code == ec::unknown_result && why.message.find("invalid_timestamp") != std::string::npos;
   bool refused_rightly = why.code == ec::invalid_timestamp || why.code == ec::message_too_large || late
                          || (why.code == ec::unknown_result && resized_.count(what.to.topic) > 0);
+  if (why.code == ec::invalid_timestamp) was_served(name, what);
   bool owed = what.owed && what.idempotent && !any_damaged() && !refused_rightly;
   if (owed && dropped_.count(what.to.topic) == 0 && online_())
     return world_.fail("calm_is_served", name + " was sent in calm and failed: " + client::to_string(why));

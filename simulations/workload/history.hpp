@@ -110,6 +110,8 @@ public:
   // Copies of records beyond the first, which writers without idempotence may leave.
   [[nodiscard]] uint64_t doubled_count() const { return doubled_; }
   [[nodiscard]] const write_pause& longest_pause() const { return pauses_.longest(); }
+  // Of each writer that has sent a record to a topic that stays: when it sent the newest one that was served; 0: none was.
+  [[nodiscard]] const std::map<std::string, world_time>& served() const { return served_; }
   [[nodiscard]] size_t pending() const { return pending_; }
   // May offsets below it be missing?
   [[nodiscard]] bool may_begin_at(const place& at, int64_t offset) const;
@@ -150,6 +152,7 @@ private:
     int64_t acknowledged_end = 0;
   };
   [[nodiscard]] const partition* find(const place& at) const;
+  void was_served(const std::string& name, const record& what);
   void ended(record& what, bool unknown, const client::error& why);
   // Acknowledged records of one idempotent producer lie in the order in which they were sent.
   void check_order(const place& at, const partition& p, int64_t start);
@@ -167,6 +170,7 @@ private:
   std::map<std::string, damage> damaged_; // partitions, by key
   bool all_damaged_ = false, forgetful_ = false;
   std::map<std::string, std::string> topic_ids_;
+  std::map<std::string, world_time> served_;
   std::set<int64_t> producer_ids_;
   std::function<offset(const partition_key&)> shown_;
   std::function<leadership(const std::string&)> leaders_;

@@ -22,6 +22,7 @@ kafka_session_options transaction_clients::draw_session() {
 
 void transaction_clients::add_writer(protocol speaks, const transaction_writer_options& writer) {
   const auto name = writer.id + (writer.rival ? " rival" : " producer");
+  protocols_.push_back(speaks);
   auto add = [&](program& in, std::unique_ptr<transaction_client> client) {
     return writers_
         .emplace_back(std::make_unique<transaction_writer>(in, history_, writer, std::move(client)))
@@ -77,8 +78,19 @@ std::optional<std::string> transaction_clients::open() const {
   return std::nullopt;
 }
 
+std::set<std::string> transaction_clients::kinds_that_committed() const {
+  std::set<std::string> out;
+  for (size_t i = 0; i < writers_.size(); ++i)
+    if (writers_[i]->has_committed())
+      out.insert(protocols_[i] == protocol::native      ? "transactors"
+                 : protocols_[i] == protocol::kafka_old ? "kafka_old_transactors"
+                                                        : "kafka_transactors");
+  return out;
+}
+
 void transaction_clients::end() {
   writers_.clear();
+  protocols_.clear();
   reader_.reset();
   kafka_reader_.reset();
   programs_.clear();

@@ -29,6 +29,8 @@ public:
   [[nodiscard]] std::optional<std::string> open() const;
   void end();
   [[nodiscard]] uint64_t committed_records() const { return history_.committed_records(); }
+  // The kinds of producers that have committed, by their names in a scenario. Before end().
+  [[nodiscard]] std::set<std::string> kinds_that_committed() const;
   // Inside the loop of `in`, which ends before end() is called again.
   void look(client_process& in, std::function<void()> done);
 
@@ -46,6 +48,7 @@ private:
   std::vector<std::string> ids_;
   std::vector<std::unique_ptr<program>> programs_;
   std::vector<std::unique_ptr<transaction_writer>> writers_;
+  std::vector<protocol> protocols_; // of the writers
   std::unique_ptr<committed_reader> reader_;
   std::unique_ptr<kafka_committed_reader> kafka_reader_;
   std::map<std::string, int64_t> counters_;

@@ -58,6 +58,7 @@ planned_transaction& transaction_writer::plan(std::optional<int64_t> counter) {
 void transaction_writer::run(std::optional<int64_t> counter) {
   auto& planned = plan(counter);
   client_->run(planned, [this, &planned, after_stop = stopped_](bool usable) {
+    has_committed_ = has_committed_ || planned.committed_because.has_value();
     if (committed_after_stop_) return static_cast<void>(finished_ = true);
     committed_after_stop_ = after_stop && planned.committed_because.has_value();
     usable ? go_on() : start();

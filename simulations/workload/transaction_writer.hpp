@@ -42,6 +42,7 @@ public:
   // It commits one more transaction, and may then leave one open.
   void stop() { stopped_ = true; }
   [[nodiscard]] bool finished() const { return finished_; }
+  [[nodiscard]] bool has_committed() const { return has_committed_; }
   [[nodiscard]] const std::string& id() const { return options_.id; }
 
 private:
@@ -54,7 +55,7 @@ private:
   transaction_history& history_;
   const transaction_writer_options options_;
   std::unique_ptr<transaction_client> client_;
-  bool stopped_ = false, committed_after_stop_ = false, finished_ = false;
+  bool stopped_ = false, committed_after_stop_ = false, finished_ = false, has_committed_ = false;
 };
 
 } // namespace pessoa::sim

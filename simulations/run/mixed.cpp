@@ -1,0 +1,130 @@
+#include "simulations/run/mixed.hpp"
+
+#include "schema/base/crc32c.hpp"
+#include "simulations/world/streams.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sim {
+
+namespace {
+
+class mixed_draws {
+public:
+  explicit mixed_draws(uint64_t seed) : seed_(seed) {}
+
+  [[nodiscard]] int32_t number(const std::string& name, int32_t least, int32_t most) const {
+    const auto salt = "mixed/" + name;
+    seeded_random random{seed_ ^ (uint64_t{crc32c(as_bytes(salt))} << 32)};
+    return static_cast<int32_t>(between(random, least, most));
+  }
+  [[nodiscard]] bool has(const std::string& name, int32_t percent) const {
+    return number(name, 0, 99) < percent;
+  }
+  // From 1 to `most` in `percent` of the seeds, and else 0.
+  [[nodiscard]] int32_t count(const std::string& name, int32_t percent, int32_t most = 1) const {
+    return has(name, percent) ? number(name + "/count", 1, most) : 0;
+  }
+
+private:
+  uint64_t seed_;
+};
+
+void mix_cluster(const mixed_draws& draws, scenario& into) {
+  constexpr int32_t sizes[] = {1, 3, 3, 3, 3, 4, 4, 4, 4, 5};
+  into.nodes = sizes[draws.number("nodes", 0, static_cast<int32_t>(std::size(sizes)) - 1)];
+  into.seconds = 24;
+  into.topics = draws.number("topics", 1, 2);
+  into.partitions = draws.number("partitions", 1, 2);
+  if (into.nodes >= 3) into.operators = draws.count("operators", 40);
+  if (into.nodes < 4) return;
+  into.leaving = draws.count("leaving", 30);
+  into.joining = draws.count("joining", 20);
+}
+
+void mix_workload(const mixed_draws& draws, scenario& into) {
+  into.writers = into.readers = 1;
+  into.plain_writers = draws.count("plain_writers", 20);
+  into.kafka_writers = draws.count("kafka_writers", 40, 2);
+  into.kafka_short_writers = draws.count("kafka_short_writers", 15);
+  into.kafka_readers = draws.count("kafka_readers", 30);
+  into.hostile = draws.count("hostile", 10);
+  into.compacted_topics = draws.count("compacted_topics", 30);
+  into.stream_workers = draws.count("stream_workers", 15, 2);
+  into.connect_workers = draws.count("connect_workers", 15, 2);
+  if (draws.has("transactions", 60)) {
+    into.transactors = draws.count("transactors", 60);
+    into.kafka_old_transactors = draws.count("kafka_old_transactors", 60, 3);
+    into.kafka_transactors = draws.count("kafka_transactors", 60, 2);
+  }
+  if (draws.has("groups", 40)) {
+    into.group_members = draws.count("group_members", 50, 2);
+    into.group_kafka_members = draws.count("group_kafka_members", 50, 2);
+    into.group_newer_members = draws.count("group_newer_members", 40);
+    into.group_static_members = draws.count("group_static_members", 20);
+    into.group_watchers = draws.count("group_watchers", 30);
+  }
+  into.removers = draws.count("removers", 35);
+  into.churning_topics = draws.count("churning_topics", 25);
+  into.administrators = into.removers + into.churning_topics > 0 ? 1 : 0;
+}
+
+// Kills and full disks are the most frequent, because most recovery code runs after them.
+int32_t mixed_percent(const std::string& kind) {
+  if (kind == "kill") return 60;
+  return kind == "below_reserve" || kind == "last_byte" || kind == "replica_damage" ? 25 : 12;
+}
+
+void mix_faults(const mixed_draws& draws, scenario& into) {
+  into.all_faults = false;
+  for (const auto& kind : mixed_fault_kinds())
+    if (draws.has(kind, mixed_percent(kind))) into.faults.push_back({kind, 100});
+  into.final_crash = true;
+  into.expect.recovery_within = 150 * second;
+}
+
+void mix_settings(const mixed_draws& draws, scenario& into) {
+  // The checkers of balancing and repair have time limits that extreme node settings would exceed.
+  into.draw_node = draws.has("draw_node", 30) && into.operators + into.leaving == 0 && !into.loses_copies();
+  into.draw_topics = draws.has("draw_topics", 30);
+  into.draw_clients = draws.has("draw_clients", 40);
+  into.node = {{"offsets-partitions", "2"},
+               {"offsets-retention", "7d"},
+               {"producers-max", "10000"},
+               {"transaction-timeout-max", "1h"},
+               {"upkeep-interval", "200ms"}};
+  if (draws.has("small_segments", 60)) into.topic["segment.bytes"] = "16384";
+  if (!into.loses_copies()) return;
+  into.node["scrub-interval"] = "5s";
+  into.topic["min.insync.replicas"] = "2";
+}
+
+} // namespace
+
+const std::vector<std::string>& mixed_fault_kinds() {
+  static const auto kinds = [] {
+    // These may take the last intact copy of a record. replica_damage and directory_goes_back stand for them.
+    constexpr std::string_view left_out[] = {"rot", "rot_on_read", "lost_write", "misdirected_write",
+                                             "majority_goes_back"};
+    std::vector<std::string> out;
+    for (const auto& kind : fault_kinds())
+      if (std::ranges::count(left_out, std::string_view{kind.name}) == 0) out.emplace_back(kind.name);
+    return out;
+  }();
+  return kinds;
+}
+
+scenario concrete_scenario(const scenario& what, uint64_t seed) {
+  if (!what.mixed) return what;
+  const mixed_draws draws{seed};
+  scenario out;
+  out.name = what.name;
+  out.title = "seed " + std::to_string(seed) + " of a mixed scenario";
+  mix_cluster(draws, out);
+  mix_workload(draws, out);
+  mix_faults(draws, out);
+  mix_settings(draws, out);
+  return out;
+}
+
+} // namespace pessoa::sim
