@@ -3,6 +3,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
   SOURCES
     direct_delivery.cpp
     events.cpp
+    follower_read_budget.cpp
     late_sync.cpp
     log_loan.cpp
     log_status.cpp

@@ -28,6 +28,8 @@ struct produce_command {
   bool restored = false;               // as in protocol::produce_input
   bool adds_partition = false;         // likewise
   bool follows_unacknowledged = false; // likewise
+  uint64_t connection = 0;             // likewise
+  peer::write_origin origin = {};      // likewise
 };
 
 struct fetched {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/direct_delivery.hpp"
+#include "actors/follower_read_budget.hpp"
 #include "actors/transaction/transaction_watch.hpp"
 #include "persistence/commit/commit_service.hpp"
 #include "persistence/env/storage_env.hpp"
@@ -129,6 +130,7 @@ struct environment {
   bool balance = true;                                 // as the controller, this node balances the cluster
   protocol::move_budget moves_in, moves_out;           // the broker sets their rate
   protocol::cold_read_pacer cold_reads;
+  follower_read_budget follower_reads;
 
   protocol::group_settings groups;
   protocol::transaction_settings transactions;

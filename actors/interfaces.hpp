@@ -93,6 +93,7 @@ using leader_actor = caf::typed_actor<
   caf::reacts_to<ptr<upkeep_done>>,
   caf::reacts_to<ptr<compaction_done>>,
   caf::reacts_to<compact_atom>,
+  caf::reacts_to<ptr<follower_read_admitted>>,
   caf::reacts_to<ptr<follower_read>>,
   caf::reacts_to<ptr<paced_fetch>>,
   caf::reacts_to<ptr<proposal_answered>>,

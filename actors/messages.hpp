@@ -6,6 +6,7 @@
 #pragma once
 
 #include "actors/client_requests.hpp"
+#include "actors/follower_read_budget.hpp"
 #include "actors/peers.hpp"
 #include "actors/responder.hpp"
 #include "persistence/commit/commit_service.hpp"
@@ -52,6 +53,11 @@ struct links_changed { // from the broker
   bool may_hand_over = true;
 };
 
+struct follower_read_admitted { // INTERNAL, the budget of that follower's node has room for the read
+  protocol::read_for_follower read;
+  bool moves = false;
+  follower_read_budget::ticket room;
+};
 struct follower_read { // INTERNAL, the read for a follower is over
   node_id follower;
   bytes moved = {}; // the batches, if a move adds that follower

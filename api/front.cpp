@@ -147,6 +147,7 @@ admission front::produce(produce_request request, actors::responder_ptr<protocol
     return out;
   }
   auto partition = request.to.index;
+  auto relayed_for = std::move(request.relayed_for);
   auto command = make_produce_command(std::move(request), (*topic)->config, out.wrong_record);
   if (!command) {
     reply->answer(command.error());
@@ -157,6 +158,7 @@ admission front::produce(produce_request request, actors::responder_ptr<protocol
     reply->answer(level.error());
     return out;
   }
+  if ((*command)->facts.header.transactional()) (*command)->origin = origin(std::move(relayed_for));
   (*command)->reply = std::move(reply);
   send_batch(*snapshot, **topic, partition, std::move(*command));
   out.accepted = true;
@@ -192,6 +194,9 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
   if (std::holds_alternative<protocol::delete_offsets>(request))
     return logged("deleted offsets of consumer group " + pessoa::quoted(group),
                   send_to_group(group, std::move(request)));
+  if (auto* commit = std::get_if<protocol::commit_offsets>(&request);
+      commit != nullptr && commit->transaction)
+    commit->transaction->origin = origin(commit->transaction->origin);
   auto add_caller = [this](auto* member) {
     if (member == nullptr) return;
     member->client_id = who_.client_id;

@@ -112,6 +112,9 @@ public:
   result<void> permit_producer_id() const;
   // The topic; and for a batch with the transactional bit, its transactional id.
   result<void> permit_batch(const produce_request& request) const;
+  // Only its coordinator knows the transactional id of a producer id, and checks this client's right to it. A caller
+  // that may do everything is taken at its word that it relays the write for another.
+  [[nodiscard]] peer::write_origin origin(peer::write_origin relayed_for = {}) const;
   // Errors: denied (on an open cluster for all but quotas), and those of protocol::access_state::check().
   result<void> permit_access_change(const access_changed& change) const;
   kj::Promise<result<controller_outcome>> change_access(access_changed change);

@@ -167,6 +167,12 @@ result<void> front::permit_batch(const produce_request& request) const {
   return permit(access_operation::write, resource_kind::transactional_id, *request.transactional_id);
 }
 
+peer::write_origin front::origin(peer::write_origin relayed_for) const {
+  if (is_permissive()) return {};
+  if (!who_.is_unrestricted()) return {who_.principal, std::string{host_of(who_)}};
+  return who_.protocol == client_protocol::relay ? std::move(relayed_for) : peer::write_origin{};
+}
+
 result<void> front::permit_access_change(const access_changed& change) const {
   const bool has_only_quotas = !change.quotas.empty() && change.entries() == change.quotas.size()
                                && change.mode == security_mode::none;

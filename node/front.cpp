@@ -108,6 +108,7 @@ void front::send_batch(const actors::routing_snapshot& routes, const actors::top
   if (routes.links.isolated)
     note_cut_off_request(); // the leader decides; this counts if the client then asks
   if (!leader) return command->reply->answer(leader.error());
+  command->connection = connection_;
   outbox_->send(*leader, std::move(command));
 }
 

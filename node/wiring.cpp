@@ -63,6 +63,7 @@ running_node::running_node(const node_settings& settings, node_seams seams)
 
 running_node::~running_node() {
   env_.direct.close();
+  env_.follower_reads.close();
   if (seams_.security) seams_.security->stop();
   // Listeners, actors, pending answers, loops: in this order.
   http_.reset();

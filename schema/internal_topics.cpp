@@ -50,7 +50,7 @@ result<topic_config> settings_in_force(std::string_view topic,
                                        const std::map<std::string, std::string>& stored) {
   PESSOA_TRY(auto settings, topic_config::from(effective_config(topic, stored)));
   if (is_internal_topic(topic)) settings.flush_messages = 1;
-  settings.may_use_reserve = topic == transactions_topic;
+  settings.may_use_reserve = is_internal_topic(topic); // transactions must end, and groups must read
   return settings;
 }
 

@@ -94,7 +94,7 @@ void broker_state::carry_out(const protocol::hosting_effects& effects) {
     auto* topic = image_.find(role.key.topic);
     const bool has_table = topic != nullptr && is_internal_topic(topic->name);
     self->send(local.replica,
-               std::make_shared<role_command>(role_command{role.state, role.lives, has_table}));
+               std::make_shared<role_command>(role_command{role.state, role.lives, has_table, role.full}));
   }
   for (auto& key : effects.configure)
     self->send(local_.at(key).replica,

@@ -16,16 +16,15 @@ constexpr duration disk_poll_interval = std::chrono::milliseconds{500};
 
 } // namespace
 
-// A single node has nobody to hand its partitions to.
 void broker_state::check_disk() {
   auto* node = image_.find_node(env_->self);
-  if (polls_disk_ || stopping_ || !hosting_->is_registered() || node == nullptr || image_.nodes().size() < 2)
-    return;
+  if (polls_disk_ || stopping_ || !hosting_->is_registered() || node == nullptr) return;
   std::optional<uint64_t> free_bytes;
   if (auto space = env_->commits->space()) free_bytes = space->free_bytes;
-  // Without any free byte this node could not store the record that moves its leaderships away.
+  // Without any free byte this node could not record a deletion, or that its leaderships move away.
   if (free_bytes > env_->disk_reserve_bytes + 2 * persistence::data_directory::ballast_bytes)
     env_->keep_ballast(true);
+  if (image_.nodes().size() < 2) return; // it has nobody to hand its partitions to
   if (image_.feature_level() < feature_level_2 || !env_->ask_controller) return;
 
   auto marks =

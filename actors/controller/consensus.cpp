@@ -13,12 +13,14 @@ result<void> prepare(const protocol::raft_write& what, persistence::vote_file& v
   if (what.vote)
     if (auto kept = votes.write({what.vote->term, what.vote->given}); !kept)
       return failed("vote", kept.error());
+  if (auto kept = what.truncate ? log.truncate(*what.truncate) : result<void>{}; !kept) {
+    const bool is_retried = kept.error().code == ec::disk_full && (what.install || !what.append.empty());
+    return is_retried ? kept.error() : failed("truncation", kept.error());
+  }
   if (what.install) {
     auto kept = install(*what.install, *snapshots, log);
     if (!kept) return kept.error().code == ec::disk_full ? kept.error() : failed("snapshot", kept.error());
   }
-  if (what.truncate)
-    if (auto kept = log.truncate(*what.truncate); !kept) return failed("truncation", kept.error());
   if (what.forget) { // on a full disk it stays, until the next snapshot
     auto freed = log.remove_before(*what.forget);
     if (!freed && freed.error().code != ec::disk_full) return failed("removal", freed.error());
@@ -97,6 +99,11 @@ consensus::news consensus::carry_out(protocol::raft_effects effects) {
 void consensus::write(protocol::raft_write what) {
   writing_ = true;
   if (!cut_) what.forget.reset();
+  if (what.truncate) truncation_ = std::min(truncation_.value_or(*what.truncate), *what.truncate);
+  // A vote needs no space, and does not wait for a truncation that has found none.
+  if (what.install || !what.append.empty() || what.truncate) what.truncate = truncation_;
+  truncating_ = what.truncate.has_value();
+  if (truncation_ && !truncating_) what.forget.reset();
   std::vector<persistence::frame_input> frames;
   for (auto& entry : what.append)
     frames.push_back(frame_of(entry.batch));
@@ -121,6 +128,7 @@ void consensus::write(protocol::raft_write what) {
 consensus::news consensus::finished(const persistence::commit_outcome& outcome) {
   PESSOA_ASSERT(writing_);
   writing_ = false;
+  if (outcome.durable_end && truncating_) truncation_.reset();
   if (outcome.durable_end) return carry_out(raft_->persisted(now()));
   auto& why = outcome.durable_end.error();
   if (why.code != ec::disk_full || log_->failed()) {

@@ -64,7 +64,9 @@ private:
   std::function<void(persistence::commit_outcome)> written_;
   std::optional<protocol::raft> raft_;
   bool writing_ = false;
-  std::optional<error> refusal_; // of the last write
+  std::optional<offset> truncation_; // until it is on the disk: a full one may refuse it
+  bool truncating_ = false;          // the running write includes it
+  std::optional<error> refusal_;     // of the last write
 };
 
 } // namespace pessoa::actors

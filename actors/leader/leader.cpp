@@ -30,6 +30,7 @@ leader_actor::behavior_type leader(leader_actor::stateful_pointer<leader_state> 
       [self](const ptr<upkeep_done>& m) { self->state.upkeep_finished(*m); },
       [self](const ptr<compaction_done>& m) { self->state.compacted(*m); },
       [self](compact_atom) { self->state.compact_again(); },
+      [self](const ptr<follower_read_admitted>& m) { self->state.read_for_follower(std::move(*m)); },
       [self](const ptr<follower_read>& m) { self->state.read_finished(*m); },
       [self](const ptr<paced_fetch>& m) { self->state.hold(m); },
       [self](const ptr<proposal_answered>& m) { self->state.answered(*m); },

@@ -3,6 +3,7 @@
 
 #include "actors/leader/failed_read.hpp"
 #include "actors/type_ids.hpp"
+#include "schema/probes.hpp"
 
 #include <caf/send.hpp>
 
@@ -14,12 +15,24 @@ namespace {
 constexpr duration offsets_wait_max = std::chrono::seconds{10};
 // A description is useful without its high watermark, too.
 constexpr duration status_wait_max = std::chrono::seconds{2};
+// The most recently used ones: about 20 MB, which fit one message.
+constexpr size_t handed_over_producers_max = 100'000;
 
-peer::replica_data answer_to(const protocol::read_for_follower& read, const persistence::read_batches& data) {
+peer::replica_data answer_to(const protocol::read_for_follower& read, const persistence::read_batches& data,
+                             follower_read_budget::ticket room) {
   auto& asked = read.fetch;
-  return {asked.key,           asked.epoch,      asked.life,          asked.from,
-          data.data,           data.append_time, read.high_watermark, read.log_start,
-          read.cleaned_by_all, offset{0},        read.last_stable};
+  return {asked.key,
+          asked.epoch,
+          asked.life,
+          asked.from,
+          follower_read_budget::attach(data.data, std::move(room)),
+          data.append_time,
+          read.high_watermark,
+          read.log_start,
+          read.cleaned_by_all,
+          offset{0},
+          read.last_stable,
+          read.may_use_reserve};
 }
 
 } // namespace
@@ -35,7 +48,7 @@ void leader_state::hear(const peer_word& word) {
 }
 
 void leader_state::learn(const role_command& role) {
-  carry_out(leader_->learn({role.state, role.lives}, env_->time->now()));
+  carry_out(leader_->learn({role.state, role.lives, role.full}, env_->time->now()));
 }
 
 void leader_state::learn(const links_changed& change) {
@@ -96,16 +109,30 @@ offset leader_state::copied_end() const {
 
 void leader_state::send_to_follower(const protocol::read_for_follower& read, bool moves) {
   if (auto cached = moves ? std::nullopt : tail_.read(read.fetch.from, read.limit, read.bytes_max)) {
-    env_->peers->send(read.to, answer_to(read, *cached));
-    return perform(leader_->follower_read(read.to, env_->time->now()));
+    if (auto room = env_->follower_reads.try_take_first(read.to, cached->data.size())) {
+      env_->peers->send(read.to, answer_to(read, *cached, std::move(room)));
+      return perform(leader_->follower_read(read.to, env_->time->now()));
+    }
   }
+  if (auto room = env_->follower_reads.try_take(read.to, read.bytes_max))
+    return read_for_follower({read, moves, std::move(room)});
+  PESSOA_PROBE("follower_read_waited");
+  env_->follower_reads.take(read.to, read.bytes_max,
+                            [read, moves, me = leader_actor{self}](follower_read_budget::ticket room) {
+                              caf::anon_send(me, std::make_shared<follower_read_admitted>(
+                                                     follower_read_admitted{read, moves, std::move(room)}));
+                            });
+}
+
+void leader_state::read_for_follower(follower_read_admitted admitted) {
   used_since_upkeep_ = files_open_ = true;
-  env_->reads->post([log = log_, read, moves, env = env_, replica = replica_,
+  env_->reads->post([log = log_, read = admitted.read, moves = admitted.moves,
+                     room = std::move(admitted.room), env = env_, replica = replica_,
                      me = leader_actor{self}]() mutable {
     auto data = log->read(read.fetch.from, read.limit, read.bytes_max);
     auto& asked = read.fetch;
     if (data) {
-      auto answer = answer_to(read, *data);
+      auto answer = answer_to(read, *data, std::move(room));
       answer.purged_end =
           log->marks().purged_end(); // after the read: compaction raises it before it replaces a segment
       env->peers->send(read.to, std::move(answer));
@@ -125,9 +152,30 @@ void leader_state::send_to_follower(const protocol::read_for_follower& read, boo
 
 void leader_state::perform(protocol::tell_follower& word) {
   const auto* diverged = std::get_if<peer::replica_diverged>(&word.what);
-  if (diverged != nullptr && word.begins_anew && log_->has_transactions())
-    return send_with_markers(word.to, *diverged);
+  if (diverged != nullptr && word.begins_anew) return send_with_producers(word.to, *diverged);
   env_->peers->send(word.to, std::move(word.what));
+}
+
+void leader_state::send_with_producers(node_id follower, peer::replica_diverged diverged) {
+  used_since_upkeep_ = files_open_ = true;
+  env_->reads->post([log = log_, follower, diverged, env = env_, replica = replica_]() mutable {
+    if (log->has_transactions()) {
+      const auto start = log->start_with_markers();
+      if (!start)
+        return static_cast<void>(
+            after_failed_read(start.error(), diverged.key, *env, replica)); // the follower asks again
+      PESSOA_PROBE("last_markers_handed_over");
+      diverged.log_start = start->first;
+      diverged.last_markers = bytes::take(start->second.encode());
+    }
+    auto producers = log->producers().below(diverged.log_start);
+    producers.crop(handed_over_producers_max);
+    if (producers.size() > 0) {
+      PESSOA_PROBE("producers_handed_over");
+      diverged.producers = bytes::take(producers.encode());
+    }
+    env->peers->send(follower, peer::replica_message{std::move(diverged)});
+  });
 }
 
 void leader_state::perform(protocol::propose_in_sync& proposal) {

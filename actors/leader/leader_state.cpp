@@ -93,6 +93,8 @@ void leader_state::produce(const ptr<produce_command>& first) {
                         command->restored,
                         command->adds_partition};
     input.follows_unacknowledged = command->follows_unacknowledged;
+    input.connection = command->connection;
+    input.origin = std::move(command->origin);
     open_.emplace(id, open_request{std::move(command)});
     perform(leader_->produce(input, env_->time->now(), env_->time->wall()));
     command = std::move(next);
@@ -562,6 +564,7 @@ void leader_state::upkeep_finished(const upkeep_done& done) {
     if (done.reply) done.reply->answer(why);
     // A full disk is not a failure: the next upkeep tries again.
     if (why.code != ec::disk_full || log_->failed()) return log_failed(why);
+    env_->keep_ballast(false);
     env_->log->warn("partition",
                     to_string(leader_->key()) + ": the log start cannot be moved: " + to_string(why));
     return carry_out({});

@@ -60,6 +60,7 @@ struct leader_state {
   void hear(const peer_word& word);
   void learn(const role_command& role);
   void learn(const links_changed& change);
+  void read_for_follower(follower_read_admitted admitted);
   void read_finished(const follower_read& done);
   void answered(const proposal_answered& answer);
 
@@ -126,7 +127,7 @@ private:
   void perform(protocol::append_marker& decided);
   void perform(transaction_message& message);
   // To a follower that has to begin anew.
-  void send_with_markers(node_id follower, peer::replica_diverged diverged);
+  void send_with_producers(node_id follower, peer::replica_diverged diverged);
 
   bool answer_from_tail(const protocol::read_log& read, fetch_command& command);
   void answer_paced_fetches();

@@ -144,7 +144,8 @@ void following::release_held_fetch() {
 void following::perform(protocol::write_batches& e) {
   purged_end_ = e.purged_end;
   for (auto& batch : e.batches)
-    waiting_.push_back({std::move(batch), e.append_time});
+    waiting_.push_back(
+        {.batch = std::move(batch), .append_time = e.append_time, .may_use_reserve = e.may_use_reserve});
 }
 
 void following::perform(const protocol::truncate_log& e) {
@@ -216,7 +217,7 @@ void following::cut() {
   run(job::cut, [how = *cut_, env = options_.env](auto& log) -> result<void> {
     auto* truncated = std::get_if<protocol::truncate_log>(&how);
     if (auto* anew = std::get_if<protocol::begin_log_at>(&how))
-      return log.begin_anew(anew->at, anew->last_markers);
+      return log.begin_anew(anew->at, anew->producers);
     if (truncated->set_aside) PESSOA_CHECK(set_tail_aside(*env, log, truncated->to));
     return log.truncate(truncated->to);
   });
@@ -304,6 +305,7 @@ void following::other_done(job kind, const result<void>& outcome) {
     failure_ = outcome.error();
     return;
   }
+  if (full) options_.env->keep_ballast(false); // removing records needs a little space
   if (kind == job::purged && full) return write_refused();
   if (kind == job::start) return carry_out(rules_.start_moved(log().log_start()));
   if (kind != job::cut) return next_job();

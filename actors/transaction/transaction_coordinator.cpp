@@ -3,6 +3,7 @@
 #include "actors/supervision.hpp"
 #include "actors/transaction/delivery.hpp"
 #include "actors/type_ids.hpp"
+#include "protocol/access/decision.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 
@@ -37,7 +38,13 @@ void transaction_coordinator_state::start(coordinator_log_options options, int32
 protocol::transaction_context transaction_coordinator_state::context() const {
   const auto routes = env_->routes->load();
   return {env_->time->now(), env_->time->wall(), routes->index,
-          [routes](const topic_id& topic) { return routes->find(topic) != nullptr; }};
+          [routes](const topic_id& topic) { return routes->find(topic) != nullptr; },
+          [routes](const peer::write_origin& origin, const std::string& id) {
+            return protocol::decide_access(*routes->access,
+                                           {origin.principal, origin.host, access_operation::write,
+                                            resource_kind::transactional_id, id})
+                .allowed;
+          }};
 }
 
 // -- the log ---

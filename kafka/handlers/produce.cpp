@@ -15,6 +15,8 @@ using partition_entry = produce_response::topic::partition;
 
 constexpr int16_t first_with_batch_v2 = 3, first_with_zstd = 7, first_with_record_errors = 8,
                   first_that_adds_partitions = 12;
+// UNKNOWN_PRODUCER_ID: the only error at which librdkafka both aborts its transaction and begins a new epoch.
+constexpr int16_t reused_sequences = 59;
 // A client's timeout is for the other replicas, and often small: a write that waits only for this node's disk
 // gets at least this much.
 constexpr int32_t own_disk_ms = 30'000;
@@ -82,6 +84,7 @@ private:
   struct batch_slot {
     std::optional<outcome> done;
     api::unacknowledged_batches::ticket ticket;
+    bool is_transactional = false;
   };
 
   result<void> send(const produce_request::topic& topic, const produce_request::topic::partition& in,
@@ -132,8 +135,10 @@ result<void> open_produce::send(const produce_request::topic& topic,
   auto& ticket = slot_at(place).ticket;
   // Before anything can refuse the batch.
   if (asked_.acks != 0 && in.records) {
-    if (const auto header = parse_batch_header(in.records->view()))
+    if (const auto header = parse_batch_header(in.records->view())) {
       ticket = exchange_.from->batches.sent(topic.name, in.index, *header);
+      slot_at(place).is_transactional = header->transactional();
+    }
   }
   PESSOA_TRY(auto* route, exchange_.topic_for(access_operation::write, routes, topic.name));
   api::produce_request request;
@@ -191,6 +196,10 @@ answer open_produce::build() {
         return closing({done->error().code, "acks=0: " + done->error().message});
     return {};
   }
+  // The client goes on over a new connection, which is the newest then.
+  for (size_t place = 0; place < std::max<size_t>(slots_.size(), 1); ++place)
+    if (auto& done = outcome_at(place); done && !*done && done->error().code == ec::disconnected)
+      return closing(done->error());
   produce_response out;
   out.throttle_time_ms = throttle_ms(pause_);
   size_t place = 0;
@@ -199,6 +208,11 @@ answer open_produce::build() {
     if (from) track_outcome(*from, slot_at(place));
     auto& done = *outcome_at(place);
     told = entry_of(exchange_, partition.index, done);
+    if (!done && done.error().code == ec::invalid_transaction_state && slot_at(place).is_transactional
+        && exchange_.version < first_that_adds_partitions) {
+      told.error_code = reused_sequences;
+      told.log_start_offset = 0; // Java repeats the batch while it is -1
+    }
     auto wrong = wrong_records_.find(place++);
     if (wrong != wrong_records_.end() && exchange_.version >= first_with_record_errors)
       told.record_errors.push_back({wrong->second, done.error().message});

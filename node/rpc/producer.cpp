@@ -37,6 +37,8 @@ public:
 
   kj::Promise<void> produce(ProduceContext context) override {
     auto asked = read_produce_request(context.getParams().getRequest());
+    if (caller_->to.who().protocol == api::client_protocol::relay)
+      asked.to.relayed_for = read_origin(context.getParams().getRequest().getOrigin());
     return submit(context, asked.to, asked.batch);
   }
 
@@ -83,6 +85,7 @@ private:
     request.deadline = caller_->to.deadline_in(to.timeout_ms);
     request.known_epoch = to.epoch;
     request.adds_partition = true;
+    request.relayed_for = to.relayed_for;
     return request;
   }
 
@@ -127,7 +130,7 @@ private:
   outcome forward(const std::shared_ptr<other_node>& leader, api::produce_request request) {
     auto timeout = std::chrono::ceil<std::chrono::milliseconds>(
         std::max(request.deadline - caller_->to.time().now(), duration{0}));
-    auto send_there = [request = std::move(request), timeout,
+    auto send_there = [request = std::move(request), timeout, origin = caller_->to.origin(),
                        index = caller_->to.routes()->index](wire::Session::Client session) {
       auto call = session.producerRequest().send().getProducer().produceRequest();
       auto out = call.initRequest();
@@ -137,6 +140,7 @@ private:
       out.setTimeoutMs(static_cast<uint32_t>(timeout.count()));
       out.setEpoch(request.known_epoch.value_or(no_epoch).value());
       out.setAtLeast(index.value());
+      if (!origin.principal.empty()) write_origin(origin, out.initOrigin());
       out.setBatch(kj::arrayPtr(request.batch.get(), request.size));
       return call.send();
     };

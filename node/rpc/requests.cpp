@@ -172,6 +172,15 @@ result<metadata_request> read_metadata_request(wire::MetadataRequest::Reader in)
   return out;
 }
 
+peer::write_origin read_origin(wire::Origin::Reader in) {
+  return {text_of(in.getPrincipal()), text_of(in.getHost())};
+}
+
+void write_origin(const peer::write_origin& origin, wire::Origin::Builder out) {
+  out.setPrincipal(text(origin.principal));
+  out.setHost(text(origin.host));
+}
+
 produce_request read_produce_request(wire::ProduceRequest::Reader in) {
   auto to = read_target(in);
   if (in.getEpoch() >= 0) to.epoch = leader_epoch{in.getEpoch()};

@@ -57,7 +57,10 @@ struct produce_target {
   uint32_t timeout_ms = 0;
   std::optional<leader_epoch> epoch;
   metadata_index at_least{-1};
+  peer::write_origin relayed_for = {};
 };
+peer::write_origin read_origin(wire::Origin::Reader in);
+void write_origin(const peer::write_origin& origin, wire::Origin::Builder out);
 struct produce_request {
   produce_target to;
   byte_view batch; // in the message; unchecked, like acks (api/produce_request.hpp)

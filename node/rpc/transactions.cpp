@@ -60,10 +60,11 @@ kj::Promise<void> at_coordinator(rpc_caller& caller, Context context, const coor
   auto parked = caller.park();
   if (!parked) return fail(context, parked.error());
   if (!*route) return serve().attach(std::move(*parked));
-  auto forward = [context, request_at](wire::Session::Client session) mutable {
+  auto forward = [context, request_at, origin = caller.to.origin()](wire::Session::Client session) mutable {
     auto request = request_at(session);
     copy_params(capnp::AnyStruct::Reader{context.getParams()},
                 capnp::AnyStruct::Builder{typename decltype(context.getParams())::Reads::Builder{request}});
+    if constexpr (requires { request.initOrigin(); }) write_origin(origin, request.initOrigin());
     return request.send();
   };
   return caller.others.sessions()
@@ -155,12 +156,13 @@ kj::Promise<void> send_offsets(
   if (producer.producer < producer_id{0} || producer.epoch < producer_epoch{0} || in.getGroup().size() == 0)
     return fail(context, {ec::invalid_argument,
                           "offsets need a group, and the producer that initTransactions has returned"});
-  protocol::commit_offsets request{text_of(in.getGroup()),
-                                   -1,
-                                   {text_of(in.getMemberId()), {}},
-                                   std::move(*offsets),
-                                   protocol::transactional_write{producer.producer, producer.epoch, true},
-                                   true};
+  protocol::commit_offsets request{
+      text_of(in.getGroup()),
+      -1,
+      {text_of(in.getMemberId()), {}},
+      std::move(*offsets),
+      protocol::transactional_write{producer.producer, producer.epoch, true, 0, read_origin(in.getOrigin())},
+      true};
   auto routed = ensure_coordinator(caller, request.group);
   return routed.then(
       [&caller, context, request = std::move(request)](const coordinator_route& route) mutable {

@@ -221,12 +221,20 @@ void group_commit::check_space(round& current) {
     refusing_ = refused;
     probed_ = time_.now();
   }
+  if (!refused) return;
+  // The last eighth stays for markers, coordinators and metadata.
+  auto usable = space().value_or(space_info{}).free_bytes;
+  usable -= std::min(usable, settings_.reserve_bytes / 8);
   for (auto& r : current.requests) {
     auto is_marker = [](const frame_input& frame) { return read_marker(frame.batch).has_value(); };
     // Retention waits for markers.
-    if (!refused || r.log->may_use_reserve()
-        || (!r.frames.empty() && std::ranges::all_of(r.frames, is_marker)))
+    if (r.log->may_use_reserve() || (!r.frames.empty() && std::ranges::all_of(r.frames, is_marker))) continue;
+    if (!r.frames.empty() && r.bytes <= usable
+        && std::ranges::all_of(r.frames, &frame_input::may_use_reserve)) {
+      PESSOA_PROBE("reserve_used_to_commit");
+      usable -= r.bytes;
       continue;
+    }
     PESSOA_PROBE("full_disk_refused");
     r.outcome = {*refused, r.log->generation()};
     r.log.reset();

@@ -57,7 +57,10 @@ result<void> replace_file(storage_env& env, const std::string& path, byte_view c
     PESSOA_CHECK(file->sync());
   }
   PESSOA_CHECK(env.rename(beside, path));
-  return env.sync_directory(parent_directory(path));
+  auto synced = env.sync_directory(parent_directory(path));
+  // Callers take disk_full to mean that the old content is in place.
+  if (!synced && synced.error().code == ec::disk_full) return {ec::storage_failed, synced.error().message};
+  return synced;
 }
 
 } // namespace pessoa::persistence

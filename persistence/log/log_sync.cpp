@@ -56,7 +56,14 @@ result<void> save_epochs_if_changed(shared_log& log) {
     if (log.epochs_saved) return {};
     saved = log.epochs;
   }
-  PESSOA_CHECK(log.directory.save_epochs(saved));
+  auto written = log.directory.save_epochs(saved);
+  if (!written && written.error().code == ec::disk_full) {
+    // Removing needs no space. A start that finds no file reads the epochs from the segments.
+    PESSOA_PROBE("epoch_file_removed");
+    PESSOA_CHECK(log.directory.env().remove_file(log.directory.path_of("epochs")));
+    return log.directory.sync();
+  }
+  PESSOA_CHECK(written);
   mutex_lock lock{log.mutex};
   log.epochs_saved = log.epochs == saved;
   return {};

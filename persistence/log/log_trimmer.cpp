@@ -33,9 +33,11 @@ result<void> log_trimmer::truncate(offset to) {
                                            + std::to_string(to.value()) + ", it begins at "
                                            + std::to_string(start.value())};
   if (to >= log_.current_end()) return {};
-  if (auto cut = cut_files(to); !cut.ok())
-    return cut.error().code == ec::invalid_argument ? cut.error() : log_.fail(cut.error());
-  return {};
+  const auto generation = log_.current_state().generation;
+  auto cut = cut_files(to);
+  if (cut.ok() || cut.error().code == ec::invalid_argument) return cut;
+  const bool has_begun = log_.current_state().generation != generation;
+  return has_begun ? log_.fail(cut.error()) : log_.fail_unless_disk_full(cut.error());
 }
 
 // The frame that holds `to` goes as a whole.
@@ -71,17 +73,18 @@ result<void> log_trimmer::cut_files(offset to) {
   auto& active = *segments[cut.segment].file;
   PESSOA_TRY(auto file, active.file());
   PESSOA_CHECK(log_.marks.lower_high_watermark(end));
+  auto state = log_.current_state();
+  ++state.generation;
+  state.truncated_to = end;
+  state.truncating = true;
+  state.compacted_to = std::min(state.compacted_to, end);
+  state.rewritten_to = std::min(state.rewritten_to, end);
+  PESSOA_CHECK(log_.commit_state(state));
   offset synced_end;
   {
     mutex_lock lock{log_.mutex};
-    ++log_.state.generation;
-    log_.state.truncated_to = end;
-    log_.state.truncating = true;
-    log_.state.compacted_to = std::min(log_.state.compacted_to, end);
-    log_.state.rewritten_to = std::min(log_.state.rewritten_to, end);
     synced_end = std::min(log_.synced_end, end);
   }
-  PESSOA_CHECK(log_.directory.save_state(log_.current_state()));
   // The removed frames recorded that the earlier ones were synced, so the mark is written first.
   auto& index = active.index();
   index.set_durable_mark(synced_end);
@@ -105,11 +108,11 @@ result<void> log_trimmer::cut_files(offset to) {
     log_.segments.active().facts = cut.facts;
     log_.log_end = log_.durable_end = log_.synced_end = end;
     if (log_.epochs.truncate(end)) log_.epochs_saved = false;
-    log_.state.truncating = false;
   }
   reader_.forget_positions();
   PESSOA_CHECK(save_epochs_if_changed(log_));
-  PESSOA_CHECK(log_.directory.save_state(log_.current_state()));
+  if (auto recorded = log_.begin_change(); !recorded && recorded.error().code != ec::disk_full)
+    return recorded;
   if (!tail.last_crc && cut.segment > 0) {
     PESSOA_TRY(tail.last_crc, last_crc_of(segments[cut.segment - 1], log_.directory.key()));
   }
@@ -121,7 +124,7 @@ result<void> log_trimmer::cut_files(offset to) {
 // -- from the start ---
 
 result<uint64_t> log_trimmer::remove_before(offset start) {
-  PESSOA_CHECK(log_.check_writable());
+  PESSOA_CHECK(log_.begin_change());
   bool all_durable;
   {
     mutex_lock lock{log_.mutex};
@@ -161,7 +164,7 @@ result<void> log_trimmer::save_markers_for_removal(offset start) {
   return save_last_markers(log_.directory, markers);
 }
 
-result<void> log_trimmer::begin_anew(offset at, const transaction_table& last_markers) {
+result<void> log_trimmer::begin_anew(offset at, const producer_table& producers) {
   auto end = log_.current_end();
   if (at < end)
     return error{ec::invalid_argument, log_.directory.log_name() + " cannot begin anew at "
@@ -169,13 +172,19 @@ result<void> log_trimmer::begin_anew(offset at, const transaction_table& last_ma
                                            + std::to_string(end.value())};
   PESSOA_CHECK(remove_before(end));
   if (at == end) return {};
-  if (auto moved = move_to_empty_segment(at, last_markers); !moved.ok()) return log_.fail(moved.error());
+  if (auto saved = save_new_start(at, producers); !saved.ok()) {
+    // The log may yet grow past that snapshot.
+    auto dropped = log_.producers.drop_snapshots_above(end);
+    if (dropped) dropped = log_.directory.sync();
+    return dropped ? log_.fail_unless_disk_full(saved.error()) : log_.fail(dropped.error());
+  }
+  if (auto moved = move_to_empty_segment(at, producers); !moved.ok()) return log_.fail(moved.error());
   return {};
 }
 
 // Old epochs and producers could contradict the new records, so they are removed before the start moves.
 // After a crash from then on, recovery finds a log that ends below its start, and finishes this.
-result<void> log_trimmer::move_to_empty_segment(offset at, const transaction_table& last_markers) {
+result<void> log_trimmer::save_new_start(offset at, const producer_table& producers) {
   {
     mutex_lock lock{log_.mutex};
     log_.epochs = {};
@@ -185,18 +194,25 @@ result<void> log_trimmer::move_to_empty_segment(offset at, const transaction_tab
   PESSOA_CHECK(save_epochs_if_changed(log_));
   PESSOA_CHECK(writer_.save_producers(true));
   auto state = log_.current_state();
-  if (state.has_transactions() || !last_markers.is_blank()) {
-    PESSOA_CHECK(save_last_markers(log_.directory, last_markers));
-    log_.producers.set_transactions(last_markers);
+  if (state.has_transactions() || !producers.transactions().is_blank()) {
+    PESSOA_CHECK(save_last_markers(log_.directory, producers.transactions()));
     state.transactions_from = offset{0};
   }
+  // Until the start has moved, recovery removes a snapshot that lies beyond the end of the log.
+  if (producers.size() > 0) PESSOA_CHECK(log_.producers.save_snapshot_ahead(at, producers));
   state.log_start = at;
-  PESSOA_CHECK(log_.directory.save_state(state));
+  return log_.directory.save_state(state);
+}
+
+result<void> log_trimmer::move_to_empty_segment(offset at, const producer_table& producers) {
+  log_.producers.restore({at, producers, {at}});
+  if (producers.size() > 0) log_.producers.set_durable_snapshot(at);
   mutex_lock one_sync{log_.sync_mutex};
   exclusive_lock files{log_.files_mutex};
   {
     mutex_lock lock{log_.mutex};
-    log_.state.transactions_from = state.transactions_from;
+    if (log_.state.has_transactions() || !producers.transactions().is_blank())
+      log_.state.transactions_from = offset{0};
     log_.state.log_start = log_.log_end = log_.durable_end = log_.synced_end = at;
   }
   PESSOA_CHECK(writer_.add_segment(at));

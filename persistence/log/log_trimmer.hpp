@@ -17,7 +17,7 @@ public:
 
   result<void> truncate(offset to);
   result<uint64_t> remove_before(offset start);
-  result<void> begin_anew(offset at, const transaction_table& last_markers);
+  result<void> begin_anew(offset at, const producer_table& producers);
 
 private:
   struct cut_point {
@@ -28,7 +28,8 @@ private:
 
   result<cut_point> find_cut(const segment_list& segments, offset to) const;
   result<void> cut_files(offset to) PESSOA_REQUIRES(log_.sync_mutex, log_.files_mutex);
-  result<void> move_to_empty_segment(offset at, const transaction_table& last_markers);
+  result<void> save_new_start(offset at, const producer_table& producers);
+  result<void> move_to_empty_segment(offset at, const producer_table& producers);
   result<void> save_markers_for_removal(offset start);
 
   shared_log& log_;

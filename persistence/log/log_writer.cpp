@@ -30,7 +30,7 @@ int64_t segment_age_max_ms(const log_settings& settings, const partition_key& ke
 result<void> log_writer::write(const std::vector<frame_input>& frames) {
   std::lock_guard writing{commit_mutex_};
   written_.clear();
-  PESSOA_CHECK(log_.check_writable());
+  PESSOA_CHECK(recovering_ ? log_.check_writable() : log_.begin_change());
   PESSOA_TRY(auto batches, check(frames));
   PESSOA_CHECK(mark_if_compacted(batches));
   PESSOA_CHECK(mark_if_transactional(batches));

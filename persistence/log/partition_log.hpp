@@ -38,6 +38,7 @@ struct frame_input {
   timestamp append_time; // wall time at the leader; retention goes by it (failures N5)
   // For a frame that recovery writes again: the durable end that the old frame had recorded.
   offset durable_end{0};
+  bool may_use_reserve = false; // most of it, in a commit of such frames only
 };
 
 // Where a leadership epoch began.
@@ -201,14 +202,14 @@ public:
   // May be written while the disk is below the reserve (the metadata log: topics can still be deleted).
   [[nodiscard]] virtual bool may_use_reserve() const { return false; }
   // Removes everything from `to` on. Requires: to >= log_start and a whole-batch boundary (else the whole
-  // batch goes). Durable when it returns. Bumps generation.
+  // batch goes). Durable when it returns. Bumps generation. After disk_full nothing has changed.
   virtual result<void> truncate(offset to) = 0;
   // Removes all records, epochs and producers, and continues at `at`: for a follower that was away until no
   // replica had its next record any more. Durable when it returns; a crash meanwhile leaves the old log, a
   // part of its end, or the new beginning. Errors: invalid_argument (below the log end), those of
   // remove_before.
-  // `last_markers`: those below `at`.
-  virtual result<void> begin_anew(offset at, const transaction_table& last_markers = {}) = 0;
+  // `producers`: those below `at`, with their last markers.
+  virtual result<void> begin_anew(offset at, const producer_table& producers = {}) = 0;
   // Retention and DeleteRecords: raises log_start (never beyond `start`), and unlinks whole segments below
   // it. The new start is durable before a file goes. Returns bytes freed.
   virtual result<uint64_t> remove_before(offset start) = 0;

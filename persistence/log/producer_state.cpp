@@ -96,6 +96,10 @@ result<void> producer_state::save_snapshot(offset first_base, offset log_end, bo
   return {};
 }
 
+result<void> producer_state::save_snapshot_ahead(offset at, const producer_table& table) {
+  return snapshots_.write(at, table.encode(), true, durable_snapshot_end_);
+}
+
 result<void> producer_state::drop_snapshots_above(offset end) {
   if (durable_snapshot_end_ > end) durable_snapshot_end_ = offset{0};
   return snapshots_.remove_above(end);

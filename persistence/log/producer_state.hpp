@@ -39,6 +39,8 @@ public:
   // Writes the snapshot of a log with the segments [first_base, log_end). Blocking. Requires: all that was
   // written is durable.
   result<void> save_snapshot(offset first_base, offset log_end, bool durable);
+  // Writes a durable snapshot for an offset at which the log is about to begin anew. Blocking.
+  result<void> save_snapshot_ahead(offset at, const producer_table& table);
   // Blocking. Durable after a sync of the directory.
   result<void> drop_snapshots_above(offset end);
 

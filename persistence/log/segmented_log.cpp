@@ -122,7 +122,7 @@ compaction_backlog segmented_log::backlog(offset limit, timestamp written_by) co
 bool segmented_log::roll_due(timestamp now) const { return writer_.is_segment_too_old(now); }
 
 result<void> segmented_log::roll() {
-  PESSOA_CHECK(log_.check_writable());
+  PESSOA_CHECK(log_.begin_change());
   if (log_.active_segment().facts.size == 0) return {};
   if (auto rolled = writer_.roll(); !rolled.ok()) return log_.fail_unless_disk_full(rolled.error());
   return {};

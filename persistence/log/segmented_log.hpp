@@ -61,8 +61,8 @@ public:
 
   // -- removing ---
   result<void> truncate(offset to) override { return trimmer_.truncate(to); }
-  result<void> begin_anew(offset at, const transaction_table& last_markers) override {
-    return trimmer_.begin_anew(at, last_markers);
+  result<void> begin_anew(offset at, const producer_table& producers) override {
+    return trimmer_.begin_anew(at, producers);
   }
   result<uint64_t> remove_before(offset start) override { return trimmer_.remove_before(start); }
   [[nodiscard]] std::optional<offset> retention_start(timestamp now, offset limit) const override;

@@ -2,6 +2,8 @@
 
 #include "schema/probes.hpp"
 
+#include <utility>
+
 namespace pessoa::persistence {
 
 // -- copies ---
@@ -65,6 +67,12 @@ result<void> shared_log::commit_state(const log_state& next) {
   mutex_lock lock{mutex};
   state = next;
   return {};
+}
+
+result<void> shared_log::begin_change() {
+  PESSOA_CHECK(check_writable());
+  auto next = current_state();
+  return std::exchange(next.truncating, false) ? commit_state(next) : result<void>{};
 }
 
 result<void> shared_log::remove_unused_transaction_files() {

@@ -5,7 +5,7 @@
 // changes them itself.
 //
 // Invariants: synced_end <= durable_end <= log_end; log_start <= log_end; all segments but the active one end
-// at or below synced_end; the epoch file knows every epoch below synced_end.
+// at or below synced_end; the epoch file, if there is one, knows every epoch below synced_end.
 #pragma once
 
 #include "persistence/log/log_directory.hpp"
@@ -60,6 +60,9 @@ struct shared_log {
   // -- for the writer; blocking ---
   // The new state is visible only when it is durable. If saving fails, a crash may leave either one.
   result<void> commit_state(const log_state& next) PESSOA_EXCLUDES(mutex);
+  // check_writable(). It also records the end of a truncation for which the disk was full: until then, a start
+  // would remove what is written.
+  result<void> begin_change() PESSOA_EXCLUDES(mutex);
   // Deletes the transaction files of segments that are gone or active again.
   result<void> remove_unused_transaction_files() PESSOA_EXCLUDES(mutex);
   // Deletes the sealed segments that end at or below `start`. Returns their bytes.

@@ -23,14 +23,17 @@ void group_coordinator::load_transactions(const std::vector<group_record>& recor
 
 result<bool> group_coordinator::admit(const commit_offsets& asked, uint64_t connection) {
   const auto& write = *asked.transaction;
-  PESSOA_CHECK(participant::check_epoch(transactions_, write));
+  if (auto checked = participant::check_epoch(transactions_, write); !checked) {
+    participant_.report_outdated(write);
+    return checked.error();
+  }
   const auto newest = connections_.find(write.producer);
   if (!asked.native && connection < (newest != connections_.end() ? newest->second : first_connection_)) {
     PESSOA_PROBE("older_connection_closed");
     return error{ec::disconnected,
                  "this connection is older than the producer's newest one, or than the group's coordinator"};
   }
-  return participant_.may_append(transactions_, write, settings_.producers_max);
+  return participant_.may_append(transactions_, write);
 }
 
 void group_coordinator::commit_in_transaction(request_id id, const commit_offsets& asked,
@@ -44,7 +47,7 @@ void group_coordinator::commit_in_transaction(request_id id, const commit_offset
   if (!admitted) return decisions_.answer(id, offsets_committed{{}, admitted.error()});
   if (!*admitted) {
     held_.emplace(id, held_commit{asked, at.connection});
-    return participant_.hold(id, write, at.now + participant::wait_max, at.now);
+    return participant_.hold(transactions_, id, write, at.now + participant::wait_max, at.now);
   }
   auto* group = find(asked.group, true);
   if (group == nullptr) return refuse(group_error::group_max_size_reached);
@@ -103,7 +106,8 @@ std::vector<peer::transaction_message> group_coordinator::take_messages() {
 }
 
 void group_coordinator::expire_markers(timestamp wall) {
-  const auto cutoff = wall - settings_.producer_expiry / std::chrono::milliseconds{1};
+  const auto cutoff = transactions_.expiry_cutoff(
+      wall, settings_.producer_expiry / std::chrono::milliseconds{1}, settings_.producers_max);
   std::vector<group_record> records;
   for (const auto& [producer, last] : transactions_.entries())
     if (!last.is_open() && last.since < cutoff) {

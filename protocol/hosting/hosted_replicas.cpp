@@ -165,6 +165,7 @@ void hosted_replicas::tell(const metadata_image& image, entry which, const parti
     for (auto member : *members) {
       auto* node = image.find_node(member);
       if (node == nullptr || node->fenced) continue;
+      if (node->marks.full && members == &state.replicas) role.full.push_back(member);
       // The leader admits no node with a full disk while it can do without.
       if (node->marks.full && enough && member != self_ && !contains(state.isr, member)) continue;
       role.lives[member] = node->life;

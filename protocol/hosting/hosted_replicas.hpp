@@ -49,6 +49,7 @@ struct hosting_effects {
     partition_key key;
     partition_state state;
     std::map<node_id, incarnation> lives; // of its members that are registered and not fenced
+    std::vector<node_id> full = {};       // of its replicas, those with a full disk
   };
   std::vector<partition_key> open; // recover these logs now
   std::vector<role> tell;

@@ -27,6 +27,7 @@ in_sync_set::in_sync_set(partition_key key, node_id self, leader_epoch epoch, of
                          committed_partition committed, instant now)
     : key_(key), self_(self), epoch_(epoch), begin_(begin) {
   committed_.lives = std::move(committed.lives);
+  committed_.full = std::move(committed.full);
   take(committed.state);
   for (auto& [node, follower] : followers_)
     follower.caught_up = follower.then = now;
@@ -138,6 +139,12 @@ bool in_sync_set::confirmed(int64_t round) const {
 
 bool in_sync_set::enough() const {
   return static_cast<int64_t>(members_.size()) >= committed_.state.min_in_sync;
+}
+
+bool in_sync_set::is_short_of_space() const {
+  auto is_full = [this](node_id node) { return node != self_ && has(committed_.full, node); };
+  if (std::ranges::none_of(committed_.full, is_full)) return false;
+  return std::ssize(members_) - std::ranges::count_if(members_, is_full) < needed();
 }
 
 offset in_sync_set::cleaned_by_all(offset own) const {

@@ -27,6 +27,7 @@ namespace pessoa::protocol {
 struct committed_partition {
   partition_state state;
   std::map<node_id, incarnation> lives;
+  std::vector<node_id> full = {}; // the replicas whose node has reported a full disk
 };
 
 class in_sync_set {
@@ -53,6 +54,8 @@ public:
   // Newer state from the controller. If it is of another leader epoch or not newer, only the incarnations are
   // taken.
   void learn(const partition_state& state, const std::map<node_id, incarnation>& lives, instant now);
+
+  void set_full_disks(std::vector<node_id> nodes) { committed_.full = std::move(nodes); }
 
   // Which nodes this one reaches. Without `may_hand_over` it keeps the partition even if it cannot commit.
   void set_links(reachability links, bool may_hand_over);
@@ -81,6 +84,8 @@ public:
   [[nodiscard]] bool confirmed(int64_t round) const;
   // Has the committed set enough members for acks=all?
   [[nodiscard]] bool enough() const;
+  // Whether a follower's disk is full, and the members with space are too few. This node counts as having space.
+  [[nodiscard]] bool is_short_of_space() const;
   [[nodiscard]] size_t size() const { return members_.size(); } // of the committed set
   [[nodiscard]] int16_t needed() const { return committed_.state.min_in_sync; }
   // The smallest durable end over the committed and the proposed set; nullopt while the committed one is too small.

@@ -165,7 +165,8 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
     unsynced_.push_back({log_end_, data.batches.size()});
     unsynced_bytes_ += data.batches.size();
     start_.purged_end = std::max(start_.purged_end, data.purged_end);
-    out.push_back(write_batches{std::move(got->batches), data.append_time, start_.purged_end});
+    out.push_back(
+        write_batches{std::move(got->batches), data.append_time, start_.purged_end, data.may_use_reserve});
   }
   leader_start_ = std::max(leader_start_, data.log_start);
   cleaned_by_all_ = std::max(cleaned_by_all_, data.cleaned_by_all);
@@ -192,10 +193,14 @@ follower_effects partition_follower::hear(const peer::replica_diverged& diverged
     auto markers = diverged.last_markers.empty() ? transaction_table{}
                                                  : transaction_table::decode(diverged.last_markers);
     if (!markers) return {complain{markers.error()}};
+    auto producers =
+        diverged.producers.empty() ? producer_table{} : producer_table::decode(diverged.producers);
+    if (!producers) return {complain{producers.error()}};
+    producers->transactions() = markers->last_markers(diverged.log_start);
     asked_.reset();
     cutting_ = true;
     begun_at_ = diverged.log_start;
-    return {begin_log_at{diverged.log_start, markers->last_markers(diverged.log_start)}};
+    return {begin_log_at{diverged.log_start, std::move(*producers)}};
   }
   if (matched_) return {}; // the answer to a fetch that was sent twice
   // Likewise: an answer names no newer epoch than its fetch did, and this log has been cut since.

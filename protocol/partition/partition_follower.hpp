@@ -18,7 +18,7 @@
 #include "protocol/partition/epoch_rules.hpp"
 #include "schema/batch/record_batch.hpp"
 #include "schema/records/peer_messages.hpp"
-#include "schema/records/transaction_table.hpp"
+#include "schema/records/producer_table.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <deque>
@@ -71,6 +71,7 @@ struct write_batches { // then say synced() or write_refused()
   std::vector<bytes> batches;
   timestamp append_time;
   offset purged_end{0}; // to be saved before they are written, unless the log has it already
+  bool may_use_reserve = false;
 };
 struct truncate_log { // then say log_cut()
   offset to{0};
@@ -79,7 +80,7 @@ struct truncate_log { // then say log_cut()
 };
 struct begin_log_at { // everything goes, and the log begins at this offset; then say log_cut()
   offset at{0};
-  transaction_table last_markers = {};
+  producer_table producers = {}; // below it, with their last markers
 };
 struct move_log_start { // then say start_moved()
   offset to{0};

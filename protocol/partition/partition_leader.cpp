@@ -13,6 +13,9 @@ namespace {
 
 // Expired producers are removed at most this often, because it takes a pass over all of them.
 constexpr duration expiry_interval = std::chrono::minutes{10};
+constexpr duration eviction_interval = std::chrono::seconds{10};
+// Longer than a coordinator waits before it repeats a marker.
+constexpr duration markers_only_time = std::chrono::milliseconds{1500};
 // A leader that is cut off waits for one round of confirmations at most, so that its clients can ask elsewhere.
 constexpr duration cut_off_wait_max = std::chrono::milliseconds{250};
 
@@ -93,6 +96,14 @@ result<void> partition_leader::check_room(size_t bytes) const {
                                  ", at most ", settings_.waiting_bytes_max, " may")};
 }
 
+result<void> partition_leader::check_disks() const {
+  if (markers_only_ && now_ < markers_only_->first) return markers_only_->second;
+  if (settings_.config.may_use_reserve || !in_sync_.is_short_of_space()) return {};
+  PESSOA_PROBE("followers_full_refused");
+  return {ec::disk_full, joined("fewer than ", in_sync_.needed(), " in-sync replicas of ", to_string(key_),
+                                " have free disk space (min.insync.replicas)")};
+}
+
 effects partition_leader::produce(const produce_input& input, instant now, timestamp wall) {
   now_ = now;
   expire_producers(now, wall);
@@ -110,12 +121,13 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
                 header.record_count, header.last_offset_delta);
   if (auto checked = check_epoch(input.known_epoch); !checked.ok()) return refuse(checked.error());
   if (failure_) return refuse(*failure_);
-  if (auto checked = check_transaction(header); !checked.ok()) return refuse(checked.error());
+  if (auto checked = check_transaction(input); !checked.ok()) return refuse(checked.error());
   // Before the topic's checks, unlike Kafka: a duplicate is recognised even if the settings have changed
   // since.
   if (auto* original = find_duplicate(producers_, header)) return repeat(input, *original);
   if (auto checked = check_append(input.facts, settings_.config, wall); !checked.ok())
     return refuse(checked.error());
+  if (auto checked = check_connection(input); !checked.ok()) return refuse(checked.error());
   if (header.transactional())
     if (auto held = hold_for_grant(input, grant_deadline)) return std::move(*held);
   if (auto checked = refused_.check(header, now); !checked.ok()) {
@@ -132,7 +144,15 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
       return refuse(checked.error());
     }
   }
+  if (header.idempotent() && header.base_sequence > 0 && input.level != acks::none
+      && producers_.find(header.producer) == nullptr) {
+    if (auto checked = refused_.defer_once(header, now, settings_.producers_max); !checked.ok()) {
+      PESSOA_PROBE("unknown_producer_deferred");
+      return refuse(checked.error());
+    }
+  }
   auto admitted = check_not_cut_off();
+  if (admitted.ok()) admitted = check_disks();
   if (admitted.ok() && input.level == acks::all) admitted = check_in_sync();
   if (admitted.ok()) admitted = check_room(waiting_produce::bookkeeping_bytes + header.size());
   if (!admitted.ok()) {
@@ -140,6 +160,7 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
     return refuse(admitted.error());
   }
   if (header.idempotent()) producers_used_ = now;
+  if (header.transactional() && !input.adds_partition) connections_[header.producer] = input.connection;
   return append(input, wall);
 }
 
@@ -330,6 +351,9 @@ effects partition_leader::refused(const error& why, offset log_end, producer_tab
     // A producer with acks=0 does not learn of the refusal and will not send the batch again.
     if (item.level != acks::none) refused_.note(item.header, why.code, now_, settings_.producers_max);
     if (!item.answered) out.push_back(answer_produce{item.id, why});
+    // A marker may use the disk reserve only in a commit without records.
+    if (item.header.control() && !settings_.config.may_use_reserve)
+      markers_only_ = {now_ + markers_only_time, why};
   }
   log_end_ = log_end;
   appended_.undo(log_end);
@@ -458,8 +482,10 @@ std::optional<instant> partition_leader::next_deadline() const {
 void partition_leader::expire_producers(instant now, timestamp wall) {
   if (!next_expiry_) next_expiry_ = now + expiry_interval;
   if (!producers_used_) producers_used_ = now;
-  bool crowded = producers_.size() >= producers_with_slack();
+  bool crowded = producers_.size() >= producers_with_slack()
+                 || (transactions().entries().size() >= producers_with_slack() && now >= next_eviction_);
   if (!crowded && now < *next_expiry_) return;
+  next_eviction_ = now + eviction_interval;
   next_expiry_ = now + expiry_interval;
   auto ms = [](auto span) { return std::chrono::duration_cast<std::chrono::milliseconds>(span).count(); };
   auto limits = producer_expiry::after(ms(settings_.producer_expiry), ms(now - *producers_used_));

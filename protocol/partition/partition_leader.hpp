@@ -82,6 +82,9 @@ struct produce_input {
   int64_t granted = 0;         // likewise; the leader sets it
   // The batch before it came over the same connection and is not acknowledged, so this one cannot be the first.
   bool follows_unacknowledged = false;
+  uint64_t connection =
+      0; // rises with each connection of Kafka's protocol that the node accepts; 0: another protocol
+  peer::write_origin origin = {}; // of a transactional batch
 };
 
 struct fetch_input {
@@ -161,12 +164,13 @@ struct read_for_follower {
   offset log_start{0};
   offset cleaned_by_all{0};
   offset last_stable = no_offset;
+  bool may_use_reserve = false; // as in peer::replica_data
 };
 
 struct tell_follower {
   node_id to;
   peer::replica_message what;
-  bool begins_anew = false; // at the log start, so it needs the last markers below that
+  bool begins_anew = false; // at the log start, so it needs the producers and last markers below that
 };
 
 struct propose_in_sync { // ask the controller; then say proposal_answered()
@@ -313,7 +317,11 @@ private:
 
   effects decide(const produce_input& input, instant grant_deadline, timestamp wall);
   // Errors: invalid_producer_epoch, invalid_transaction_state.
-  [[nodiscard]] result<void> check_transaction(const batch_header& header) const;
+  [[nodiscard]] result<void> check_transaction(const produce_input& input);
+  // Error: disconnected, for a request that the producer has given up.
+  [[nodiscard]] result<void> check_connection(const produce_input& input) const;
+  // Error: disk_full.
+  [[nodiscard]] result<void> check_disks() const;
   // nullopt: the batch needs no grant, or has one.
   std::optional<effects> hold_for_grant(const produce_input& input, instant grant_deadline);
   void carry_out(effects& out, const participant::steps& steps, leader_epoch coordinator_epoch,
@@ -395,12 +403,15 @@ private:
   participant participant_;
   std::map<request_id, held_batch> held_;
   size_t held_bytes_ = 0;
+  std::map<producer_id, uint64_t> connections_; // the newest of each open transaction of the old protocol
+  std::optional<std::pair<instant, error>> markers_only_; // until then, because this disk has refused one
   std::map<offset, offset> closing_; // by first offset: the uncommitted marker of that transaction
   offset acknowledged_end_{0};       // the highest end that was acknowledged
   // Batches that were admitted under a higher bound may exceed the present one for a while.
   size_t waiting_bytes_allowed_ = 0;
   size_t parked_fetches_allowed_ = 0;
   std::optional<instant> next_expiry_;
+  instant next_eviction_{};               // of finished transactions
   std::optional<instant> producers_used_; // in this epoch, or when it was first looked at
   instant now_{};                         // as last heard
 };

@@ -102,6 +102,7 @@ effects partition_leader::learn(const committed_partition& committed, instant no
   effects out;
   if (ended_) return out;
   in_sync_.learn(committed.state, committed.lives, now);
+  in_sync_.set_full_disks(committed.full);
   if (!in_sync_.outstanding()) ask_again_.reset(); // what a refusal was for is known by now
   advance(out);
   feed(out);
@@ -172,9 +173,12 @@ void partition_leader::feed(effects& out) {
   for (auto& due :
        followers_.take_due(wanted_start_, durable_end_, high_watermark_, cleaned_by_all(), now_)) {
     if (due.data) {
+      // check_disks() lets nothing more in, so this is bounded. Without these records nothing commits, and nothing is deleted.
+      const bool may_use_reserve = due.fetch.from >= high_watermark_ && in_sync_.is_short_of_space();
       out.push_back(read_for_follower{due.follower, due.fetch, durable_end_,
                                       std::min<size_t>(due.fetch.bytes_max, settings_.follower_bytes_max),
-                                      high_watermark_, wanted_start_, cleaned_by_all(), last_stable()});
+                                      high_watermark_, wanted_start_, cleaned_by_all(), last_stable(),
+                                      may_use_reserve});
       continue;
     }
     peer::replica_data news;

@@ -2,6 +2,7 @@
 #include "protocol/partition/partition_leader.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/probes.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -27,20 +28,38 @@ offset partition_leader::last_stable() const {
 
 // -- batches ---
 
-result<void> partition_leader::check_transaction(const batch_header& header) const {
-  const auto* entry = header.idempotent() ? transactions().find(header.producer) : nullptr;
-  if (entry == nullptr) return {};
-  PESSOA_CHECK(participant::check_epoch(transactions(), {header.producer, header.pepoch}));
-  if (header.transactional() || !entry->is_open()) return {};
+result<void> partition_leader::check_transaction(const produce_input& input) {
+  const auto& header = input.facts.header;
+  if (!header.idempotent()) return {};
+  const transactional_write write{header.producer, header.pepoch};
+  if (auto checked = participant::check_epoch(transactions(), write); !checked) {
+    if (header.transactional()) participant_.report_outdated(write);
+    return checked;
+  }
+  if (auto checked = check_sequences_unused(producers_, input.facts, !input.adds_partition); !checked) {
+    PESSOA_PROBE("reused_sequences_refused");
+    return checked;
+  }
+  const auto* entry = transactions().find(header.producer);
+  if (header.transactional() || entry == nullptr || !entry->is_open()) return {};
   return error{ec::invalid_transaction_state,
                joined("producer ", header.producer,
                       " has an open transaction here, and the batch is not transactional")};
 }
 
+// In the old protocol an abort keeps the epoch, so a delayed batch could join the next transaction.
+result<void> partition_leader::check_connection(const produce_input& input) const {
+  const auto newest = connections_.find(input.facts.header.producer);
+  if (input.adds_partition || newest == connections_.end() || input.connection >= newest->second) return {};
+  PESSOA_PROBE("delayed_batch_refused");
+  return error{ec::disconnected, "this connection is older than the producer's newest one"};
+}
+
 std::optional<effects> partition_leader::hold_for_grant(const produce_input& input, instant grant_deadline) {
   const auto& header = input.facts.header;
-  const transactional_write write{header.producer, header.pepoch, input.adds_partition, input.granted};
-  const auto allowed = participant_.may_append(transactions(), write, settings_.producers_max);
+  const transactional_write write{header.producer, header.pepoch, input.adds_partition, input.granted,
+                                  input.origin};
+  const auto allowed = participant_.may_append(transactions(), write);
   if (allowed && *allowed) return std::nullopt;
   auto admitted = allowed ? check_not_cut_off() : result<void>{allowed.error()};
   if (admitted) admitted = check_room(held_size(input));
@@ -50,7 +69,7 @@ std::optional<effects> partition_leader::hold_for_grant(const produce_input& inp
   }
   held_.emplace(input.id, held_batch{input, grant_deadline});
   held_bytes_ += held_size(input);
-  participant_.hold(input.id, write, grant_deadline, now_);
+  participant_.hold(transactions(), input.id, write, grant_deadline, now_);
   return effects{};
 }
 
@@ -71,6 +90,7 @@ void partition_leader::write_marker(effects& out, const transaction_marker& mark
   if (const auto* entry = transactions().find(marker.producer); entry != nullptr && entry->is_open())
     closing_.emplace(entry->first, log_end_);
   producers_.apply(header, wall, marker);
+  connections_.erase(marker.producer);
   if (log_end_ == durable_end_) disk_waits_since_ = now_;
   log_end_ = header.next_offset();
   producers_.transactions().forget_aborted_below(log_end_);

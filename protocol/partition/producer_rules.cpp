@@ -41,6 +41,29 @@ const producer_batch* find_duplicate(const producer_table& table, const batch_he
   return nullptr;
 }
 
+result<void> check_sequences_unused(const producer_table& table, const batch_facts& facts, bool keeps_epoch) {
+  const auto& header = facts.header;
+  const auto* known = header.transactional() ? table.find(header.producer) : nullptr;
+  if (known == nullptr || known->epoch != header.pepoch || known->count == 0) return {};
+  auto reused = [&header] {
+    return refusal(ec::invalid_transaction_state, header,
+                   "but a batch outside this transaction has used them");
+  };
+  const auto* original = find_duplicate(table, header);
+  if (original == nullptr) {
+    const bool is_behind = sequence_distance(header.base_sequence, known->newest().last_sequence) < ahead_max;
+    return keeps_epoch && is_behind ? reused() : result<void>{};
+  }
+  const auto* open = table.transactions().find(header.producer);
+  if (open == nullptr || !open->is_open() || original->first_offset < open->first) return reused();
+  // The checksum of the stored batch is another one if its largest timestamp was corrected.
+  const bool has_append_time = original->time != no_timestamp;
+  const bool is_comparable = keeps_epoch && original->fingerprint != 0
+                             && (has_append_time || header.max_timestamp == facts.max_timestamp);
+  if (is_comparable && original->fingerprint != batch_fingerprint(header, has_append_time)) return reused();
+  return {};
+}
+
 result<void> admit(const producer_table& table, const batch_header& header) {
   if (!header.idempotent()) return {};
   auto* known = table.find(header.producer);
@@ -96,6 +119,19 @@ result<void> refused_sequences::check(const batch_header& header, instant now) {
   ++known.followers;
   return refusal(known.why, header,
                  "but sequence " + std::to_string(known.sequence) + " was refused and must be resent first");
+}
+
+result<void> refused_sequences::defer_once(const batch_header& header, instant now, size_t producers_max) {
+  auto is_noted = [&] {
+    const auto known = first_.find(header.producer);
+    return known != first_.end() && known->second.epoch == header.pepoch
+           && known->second.sequence == header.base_sequence;
+  };
+  if (is_noted()) return {};
+  note(header, ec::overloaded, now, producers_max);
+  if (!is_noted()) return {}; // it would never be recognised
+  return refusal(ec::overloaded, header,
+                 "but this partition does not know the producer: earlier batches must come first");
 }
 
 void refused_sequences::admitted(const batch_header& header) {

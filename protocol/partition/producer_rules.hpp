@@ -22,10 +22,15 @@ int32_t sequence_after(int32_t last);
 // none is.
 const producer_batch* find_duplicate(const producer_table& table, const batch_header& header);
 
+// Detects a transactional batch that has the sequences of another one: librdkafka reuses those of the batches that it drops
+// at an abort, also if they are stored. `keeps_epoch`: the producer speaks the old protocol, and resends the same bytes.
+// Error: invalid_transaction_state.
+result<void> check_sequences_unused(const producer_table& table, const batch_facts& facts, bool keeps_epoch);
+
 // May `header`, which repeats nothing, be appended behind what `table` knows? Batches without a producer
 // always may. Errors: invalid_producer_epoch (older than known), out_of_order_sequence (a new epoch that does
 // not begin at 0, or a sequence that does not follow the newest). An unknown producer may begin anywhere: its
-// state may have expired.
+// state may have expired. But see refused_sequences::defer_once().
 result<void> admit(const producer_table& table, const batch_header& header);
 
 // For an admitted batch that is known to have a predecessor: out_of_order_sequence if `table` has no batch of its producer.
@@ -53,6 +58,10 @@ public:
   // Refuses batches behind a refused sequence, with the same code, until that sequence has come again.
   // After `followers_max` of them the code is out_of_order_sequence, which tells that a batch is not stored.
   [[nodiscard]] result<void> check(const batch_header& header, instant now);
+  // For a batch above sequence 0 whose producer is unknown. Either the producer's state has expired, or an earlier batch is
+  // still on its way to a former leader. Clients resend a batch only when all earlier ones are done, so it is refused
+  // (overloaded) the first time, and passes when it comes again.
+  [[nodiscard]] result<void> defer_once(const batch_header& header, instant now, size_t producers_max);
   // `header` was admitted: its producer is where it was, or has begun a new epoch. From here on admit() knows
   // enough.
   void admitted(const batch_header& header);

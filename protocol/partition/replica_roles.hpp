@@ -17,6 +17,7 @@ struct role_assignment {
   partition_state state;
   std::map<node_id, incarnation> lives; // of its replicas that are registered and not fenced
   bool has_table = false;               // a coordinator's log: every replica folds it into a table
+  std::vector<node_id> full = {};       // of its replicas, those with a full disk
 };
 
 class replica_roles {

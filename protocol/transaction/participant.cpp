@@ -18,6 +18,9 @@ int64_t last_number(const transaction_table& table, producer_id producer) {
 }
 
 error grant_refusal(ec code, const transactional_write& write) {
+  if (code == ec::transactional_id_denied)
+    return {code, joined(write.origin.principal,
+                         " lacks the right 'write' on the transactional id of producer ", write.producer)};
   const char* why =
       code == ec::producer_fenced ? "is fenced: its transaction has timed out, or a newer instance has begun"
       : code == ec::unknown_producer ? "has no transactional id"
@@ -43,25 +46,31 @@ result<void> participant::check_epoch(const transaction_table& table, const tran
                                                   ", but epoch ", entry->epoch, " is known here")};
 }
 
-result<bool> participant::may_append(const transaction_table& table, const transactional_write& write,
-                                     size_t producers_max) const {
-  if (holds(write.producer)) return false;
+void participant::report_outdated(const transactional_write& write) {
+  send(write.producer, peer::abort_request{write.epoch, true});
+}
+
+bool participant::is_authorized(const transactional_write& write) const {
+  if (write.origin.principal.empty()) return true;
+  const auto known = authorized_.find(write.producer);
+  return known != authorized_.end() && known->second == write.origin;
+}
+
+result<bool> participant::may_append(const transaction_table& table, const transactional_write& write) const {
+  if (holds(write.producer) || !is_authorized(write)) return false;
   const auto* entry = table.find(write.producer);
   if (entry != nullptr && entry->is_open() && entry->epoch == write.epoch) return true;
   if (table.open().size() >= open_max)
     return error{ec::overloaded,
                  joined(open_max, " transactions are open in this partition, which is the limit")};
-  if (entry == nullptr && table.entries().size() >= producers_max)
-    return error{ec::overloaded,
-                 joined(producers_max, " transactional producers have used this partition recently, which is "
-                                       "the limit (producers-max)")};
   return write.granted > last_number(table, write.producer);
 }
 
-void participant::hold(request_id id, const transactional_write& write, instant deadline, instant now) {
+void participant::hold(const transaction_table& table, request_id id, const transactional_write& write,
+                       instant deadline, instant now) {
   auto& wait = held_[write.producer];
   wait.writes.push_back({id, write, deadline});
-  if (wait.writes.size() == 1) request_grant(wait, now);
+  if (wait.writes.size() == 1) request_grant(table, wait, now);
 }
 
 std::vector<request_id> participant::release_all() {
@@ -78,17 +87,21 @@ void participant::send(producer_id producer, peer::transaction_message::content 
   outbox_.push_back({key_, producer, std::move(what), epoch_});
 }
 
-void participant::request_grant(grant_wait& wait, instant now) {
+void participant::request_grant(const transaction_table& table, grant_wait& wait, instant now) {
   const auto& first = wait.writes.front();
   wait.backoff = std::clamp(2 * wait.backoff, grant_backoff_min, grant_backoff_max);
   wait.resend_at = now + wait.backoff;
-  send(first.write.producer, peer::grant_request{first.write.epoch, first.write.adds, first.id});
+  send(first.write.producer,
+       peer::grant_request{first.write.epoch, first.write.adds, first.id, metadata_index{-1},
+                           last_number(table, first.write.producer), first.write.origin});
 }
 
 void participant::accept_markers(producer_id addressee, const std::vector<transaction_marker>& owed,
                                  const transaction_table& table, steps& out) {
   for (const auto& marker : owed)
     if (marker.number > last_number(table, marker.producer)) out.markers.push_back(marker);
+  for (const auto& marker : out.markers)
+    authorized_.erase(marker.producer);
   if (!owed.empty()) unacknowledged_[{addressee, owed.back().number}] = owed;
 }
 
@@ -104,6 +117,8 @@ void participant::accept_grant(producer_id producer, const peer::grant_answer& g
     return;
   }
   const auto epoch = wait->second.writes.front().write.epoch;
+  const auto& origin = wait->second.writes.front().write.origin;
+  if (granted && !origin.principal.empty()) authorized_[producer] = origin;
   // No marker is owed for it, so the coordinator has lost it. It must not become a part of the new one.
   if (const auto* entry = table.find(producer);
       granted && out.markers.empty() && entry != nullptr && entry->is_open() && entry->epoch < epoch) {
@@ -112,7 +127,7 @@ void participant::accept_grant(producer_id producer, const peer::grant_answer& g
   }
   for (const auto& held : wait->second.writes) {
     auto& next = out.requests.emplace_back(released{held.id});
-    if (held.write.epoch != epoch) continue;
+    if (held.write.epoch != epoch || held.write.origin != origin) continue;
     if (granted)
       next.granted = grant.number;
     else
@@ -133,6 +148,7 @@ participant::steps participant::receive(const peer::transaction_message& message
     const auto* entry = table.find(message.producer);
     if (entry == nullptr || !entry->is_open()) return out;
     if (entry->first != unknown->asked.first || entry->number != unknown->asked.last_number) return out;
+    authorized_.erase(message.producer);
     out.markers.push_back(orphan_abort(message.producer, *entry));
     out.aborts_unknown = true;
   }
@@ -165,7 +181,7 @@ void participant::ask_again(const transaction_table& table, instant now) {
   inquire(table);
   for (auto& [producer, wait] : held_) {
     wait.backoff = {};
-    request_grant(wait, now);
+    request_grant(table, wait, now);
   }
 }
 
@@ -185,7 +201,7 @@ participant::steps participant::tick(const transaction_table& table, instant now
   for (auto each = held_.begin(); each != held_.end();) {
     auto& wait = each->second;
     if (std::ranges::none_of(wait.writes, [now](auto& held) { return held.deadline <= now; })) {
-      if (wait.resend_at <= now) request_grant(wait, now);
+      if (wait.resend_at <= now) request_grant(table, wait, now);
       ++each;
       continue;
     }

@@ -23,6 +23,7 @@ struct transactional_write {
   producer_epoch epoch{-1};
   bool adds = false;   // version 2: it adds its participant to the transaction
   int64_t granted = 0; // the number of its grant; 0: it has none
+  peer::write_origin origin = {};
 };
 
 class participant {
@@ -49,11 +50,14 @@ public:
   // -- writes ---
   // Error: invalid_producer_epoch, if a marker or an open transaction has a higher one.
   static result<void> check_epoch(const transaction_table& table, const transactional_write& write);
-  // True: it may be appended now. False: hold() it. Error: overloaded (a limit of the table).
-  [[nodiscard]] result<bool> may_append(const transaction_table& table, const transactional_write& write,
-                                        size_t producers_max) const;
+  // After check_epoch() has refused it. If that epoch is the coordinator's newest, the coordinator has lost records.
+  void report_outdated(const transactional_write& write);
+  // True: it may be appended now. False: hold() it. Error: overloaded (too many open transactions).
+  [[nodiscard]] result<bool> may_append(const transaction_table& table,
+                                        const transactional_write& write) const;
   // The request comes back in the `steps` of a later call, at the latest at `deadline`.
-  void hold(request_id id, const transactional_write& write, instant deadline, instant now);
+  void hold(const transaction_table& table, request_id id, const transactional_write& write, instant deadline,
+            instant now);
   [[nodiscard]] bool holds(producer_id producer) const { return held_.contains(producer); }
   std::vector<request_id> release_all();
 
@@ -87,7 +91,8 @@ private:
   };
 
   void send(producer_id producer, peer::transaction_message::content what);
-  void request_grant(grant_wait& wait, instant now);
+  void request_grant(const transaction_table& table, grant_wait& wait, instant now);
+  [[nodiscard]] bool is_authorized(const transactional_write& write) const;
   void inquire(const transaction_table& table);
   void accept_markers(producer_id addressee, const std::vector<transaction_marker>& owed,
                       const transaction_table& table, steps& out);
@@ -97,6 +102,7 @@ private:
   partition_key key_;
   leader_epoch epoch_;
   std::map<producer_id, grant_wait> held_;
+  std::map<producer_id, peer::write_origin> authorized_; // by the last grant, until the marker
   std::map<std::pair<producer_id, int64_t>, std::vector<transaction_marker>>
       unacknowledged_; // by addressee and last number
   std::optional<instant> next_inquiry_;

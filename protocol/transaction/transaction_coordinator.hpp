@@ -34,8 +34,9 @@ struct transaction_coordinator_start {
 struct transaction_context {
   instant now;
   timestamp wall;
-  metadata_index applied{-1};                          // on this node
-  std::function<bool(const topic_id&)> has_topic = {}; // as of `applied`
+  metadata_index applied{-1};                                                           // on this node
+  std::function<bool(const topic_id&)> has_topic = {};                                  // as of `applied`
+  std::function<bool(const peer::write_origin&, const std::string& id)> may_write = {}; // likewise
 };
 
 class transaction_coordinator {
@@ -121,6 +122,8 @@ private:
   void grant(const peer::transaction_message& message, const peer::grant_request& asked, const context& at);
   void answer_inquiry(const peer::transaction_message& message, const peer::open_inquiry& asked,
                       const context& at);
+  void handle_abort(entry& of, const peer::transaction_message& message, const peer::abort_request& asked,
+                    const context& at);
   void acknowledge(entry& of, const partition_key& participant, int64_t number, const context& at);
   void send_markers(entry& of, const context& at);
   void send_markers_to(const entry& of, const partition_key& participant);

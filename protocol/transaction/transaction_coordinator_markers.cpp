@@ -22,10 +22,18 @@ void transaction_coordinator::receive(const peer::transaction_message& message, 
   if (const auto* done = std::get_if<peer::markers_committed>(&message.what))
     acknowledge(*of, message.participant, done->number, at);
   if (const auto* asked = std::get_if<peer::abort_request>(&message.what))
-    if (producer_identity{message.producer, asked->epoch} == of->state.record().current
-        && of->state.uses(message.participant))
-      fence(*of, at);
+    handle_abort(*of, message, *asked, at);
   schedule(*of);
+}
+
+void transaction_coordinator::handle_abort(entry& of, const peer::transaction_message& message,
+                                           const peer::abort_request& asked, const context& at) {
+  if (producer_identity{message.producer, asked.epoch} != of.state.record().current) return;
+  if (!asked.outdated && of.state.uses(message.participant)) fence(of, at);
+  if (!asked.outdated || lacks_producer_id(of)) return;
+  // This log is older than the participant's. Other participants may know still later epochs.
+  PESSOA_PROBE("lost_epochs_skipped");
+  decide(of, {.result = transaction_result::fenced, .skips_epochs = true}, at);
 }
 
 peer::transaction_message transaction_coordinator::answer_to(const peer::transaction_message& asked,
@@ -39,12 +47,22 @@ void transaction_coordinator::grant(const peer::transaction_message& message,
   auto* of = find(message.producer);
   if (of == nullptr) return refuse_grant(ec::unknown_producer);
   auto& state = of->state;
+  if (!asked.origin.principal.empty() && !at.may_write(asked.origin, state.record().id)) {
+    // The rule that allows it may not have reached this node yet.
+    if (at.applied >= asked.index) refuse_grant(ec::transactional_id_denied);
+    return;
+  }
   if (producer_identity{message.producer, asked.epoch} != state.record().current)
     return refuse_grant(ec::producer_fenced);
   if (!asked.adds && !(state.is_open() && state.uses(message.participant)))
     return refuse_grant(ec::transaction_aborted);
   if (!state.may_begin()) return; // the participant asks again
   begin(*of, at);
+  if (asked.last_number >= state.record().number) { // this log is older than the participant's
+    PESSOA_PROBE("lost_numbers_skipped");
+    state.skip_numbers_up_to(asked.last_number);
+    write(*of);
+  }
   if (state.use(message.participant, asked.index, at.now)) write(*of);
   tell(*of, answer_to(message, peer::grant_answer{asked.token, ec::none, state.record().number,
                                                   state.owed_to(message.participant)}));
@@ -56,7 +74,7 @@ void transaction_coordinator::answer_inquiry(const peer::transaction_message& me
   if (of != nullptr && !of->state.owed_to(message.participant).empty())
     return send_markers_to(*of, message.participant);
   if (of != nullptr && producer_identity{message.producer, asked.epoch} == of->state.record().current
-      && of->state.uses(message.participant)) {
+      && of->state.uses(message.participant) && asked.last_number < of->state.record().number) {
     if (!of->state.is_open()) PESSOA_PROBE("open_transaction_reported");
     return begin(*of, at);
   }

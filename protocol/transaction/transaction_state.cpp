@@ -38,6 +38,7 @@ void transaction_state::decide(const decision& how, instant now) {
     current = {how.next_producer, producer_epoch{0}};
   } else {
     current = marked;
+    if (how.skips_epochs) current.epoch = last_epoch;
   }
   std::erase_if(last_used_, [&](const auto& each) {
     const bool kept = how.keeps_registered && now - each.second < registration_kept;

@@ -21,6 +21,7 @@ public:
     bool keeps_registered = false;
     bool new_instance = false;
     producer_id next_producer = no_producer; // required if needs_producer_id()
+    bool skips_epochs = false; // the next transaction has the last epoch, so a new producer id follows it
   };
 
   // Of a loaded record, every registered participant counts as used.
@@ -33,6 +34,7 @@ public:
   void use_old_protocol() { record_.old_protocol = true; }
   void decide(const decision& how, instant now);
   void drop_producer_id() { record_.current = {}; }
+  void skip_numbers_up_to(int64_t number) { record_.number = number + 1; }
   void touch(timestamp wall) { record_.used = wall; }
   void set_timeout(int32_t timeout_ms) { record_.timeout_ms = timeout_ms; }
   // Returns whether a marker was owed.

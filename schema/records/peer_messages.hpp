@@ -147,6 +147,7 @@ struct replica_data {
   offset cleaned_by_all{0};       // every replica has compacted its log up to here
   offset purged_end{0};           // tombstones below it may be missing from the leader's log
   offset last_stable = no_offset; // no_offset from earlier releases, which have no transactions
+  bool may_use_reserve = false; // the leader accepts no more records, and needs this follower to commit these
   friend bool operator==(const replica_data&, const replica_data&) = default;
 };
 // The follower's log differs from the leader's: they agree at most up to `end` of `last_epoch`.
@@ -158,6 +159,7 @@ struct replica_diverged {
   offset end{0};
   offset log_start{0};     // a log that ends below it begins anew here
   bytes last_markers = {}; // then: those below the log start, as a transaction_table; empty: none
+  bytes producers = {};    // likewise, as a producer_table
   friend bool operator==(const replica_diverged&, const replica_diverged&) = default;
 };
 // Not led here in that epoch (yet): ask again after a moment, or when newer metadata is applied.

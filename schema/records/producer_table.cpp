@@ -12,7 +12,7 @@ namespace {
 // The snapshot, little-endian (docs/internals/formats/producer-snapshot.md): a head, the entries in order of id, a CRC
 // of all that.
 constexpr uint32_t snapshot_magic = 0x44525050; // "PPRD"
-constexpr uint16_t snapshot_version = 2, version_without_transactions = 1;
+constexpr uint16_t snapshot_version = 3, version_without_fingerprints = 2, version_without_transactions = 1;
 constexpr size_t head_bytes = 4 + 2 + 2 + 4;      // magic, version, zero, number of producers
 constexpr size_t entry_bytes = 8 + 2 + 1 + 1 + 8; // id, epoch, number of batches, zero, last used
 constexpr size_t batch_bytes = 4 + 4 + 8 + 8 + 8; // sequences, offsets, time
@@ -40,7 +40,13 @@ int64_t sequences(const producer_batch& b) {
          + 1;
 }
 
-result<producer_entry> take_entry(byte_view& from, producer_id& id) {
+bool has_fingerprints(const std::map<producer_id, producer_entry>& entries) {
+  return std::ranges::any_of(entries, [](const auto& each) {
+    return std::ranges::any_of(each.second.batches, [](const auto& batch) { return batch.fingerprint != 0; });
+  });
+}
+
+result<producer_entry> take_entry(byte_view& from, producer_id& id, bool with_fingerprints) {
   producer_entry entry;
   id = producer_id{take<int64_t>(from)};
   entry.epoch = producer_epoch{take<int16_t>(from)};
@@ -51,7 +57,8 @@ result<producer_entry> take_entry(byte_view& from, producer_id& id) {
     return damaged("an entry is out of its range");
   if (entry.count == 0 || entry.count > producer_entry::batches_max)
     return damaged("an entry has " + std::to_string(entry.count) + " batches");
-  if (from.size() < entry.count * batch_bytes) return damaged("cut off in an entry");
+  if (from.size() < entry.count * (batch_bytes + (with_fingerprints ? sizeof(uint32_t) : 0)))
+    return damaged("cut off in an entry");
   offset previous{-1};
   for (size_t i = 0; i < entry.count; ++i) {
     auto& b = entry.batches[i];
@@ -60,6 +67,7 @@ result<producer_entry> take_entry(byte_view& from, producer_id& id) {
     b.first_offset = offset{take<int64_t>(from)};
     b.last_offset = offset{take<int64_t>(from)};
     b.time = timestamp{take<int64_t>(from)};
+    if (with_fingerprints) b.fingerprint = take<uint32_t>(from);
     if (b.first_sequence < 0 || b.last_sequence < 0 || b.first_offset <= previous
         || b.last_offset < b.first_offset || b.last_offset - b.first_offset != sequences(b) - 1
         || b.time < no_timestamp)
@@ -71,6 +79,14 @@ result<producer_entry> take_entry(byte_view& from, producer_id& id) {
 
 } // namespace
 
+uint32_t batch_fingerprint(const batch_header& header, bool log_append_time) {
+  if (!log_append_time) return header.crc;
+  uint8_t fields[sizeof(int32_t) + sizeof(int64_t)];
+  store_le(fields, header.length);
+  store_le(fields + sizeof(int32_t), header.base_timestamp.value());
+  return crc32c(fields);
+}
+
 const producer_batch& producer_entry::newest() const {
   PESSOA_ASSERT(count > 0 && count <= batches_max, +count);
   return batches[count - 1u];
@@ -79,6 +95,9 @@ const producer_batch& producer_entry::newest() const {
 void producer_table::apply(const batch_header& header, timestamp now,
                            const std::optional<transaction_marker>& marker) {
   if (marker) transactions_.add_marker(*marker, header.base_offset, now);
+  if (const auto ended = marker ? entries_.find(marker->producer) : entries_.end(); ended != entries_.end())
+    for (auto& batch : ended->second.batches)
+      if (batch.last_offset < header.base_offset) batch.fingerprint = 0;
   if (!header.idempotent() || header.control()) return;
   auto& entry = entries_[header.producer];
   if (entry.count > 0 && header.base_offset <= entry.newest().last_offset) return;
@@ -93,9 +112,13 @@ void producer_table::apply(const batch_header& header, timestamp now,
     std::move(entry.batches.begin() + 1, entry.batches.end(), entry.batches.begin());
     --entry.count;
   }
-  entry.batches[entry.count++] = {header.base_sequence, header.last_sequence(), header.base_offset,
+  entry.batches[entry.count++] = {header.base_sequence,
+                                  header.last_sequence(),
+                                  header.base_offset,
                                   header.last_offset(),
-                                  header.log_append_time() ? header.max_timestamp : no_timestamp};
+                                  header.log_append_time() ? header.max_timestamp : no_timestamp,
+                                  header.transactional() ? batch_fingerprint(header, header.log_append_time())
+                                                         : 0};
   entry.last_used = now;
 }
 
@@ -113,7 +136,7 @@ std::vector<std::pair<timestamp, producer_id>> producer_table::uses() const {
 }
 
 size_t producer_table::expire(timestamp now, producer_expiry limits, size_t producers_max) {
-  transactions_.expire(now - limits.age_ms);
+  transactions_.expire(transactions_.expiry_cutoff(now, limits.age_ms, producers_max));
   auto by_use = uses();
   std::sort(by_use.rbegin(), by_use.rend());
   size_t gone = 0;
@@ -157,12 +180,29 @@ bool producer_table::truncate(offset end) {
   return whole;
 }
 
+producer_table producer_table::below(offset start) const {
+  producer_table out;
+  for (auto [id, entry] : entries_) {
+    // A log needs the rest of a transactional batch that it begins in, for the aborted range.
+    const bool is_transactional = transactions_.find(id) != nullptr;
+    while (entry.count > 0
+           && (is_transactional ? entry.newest().last_offset : entry.newest().first_offset) >= start)
+      entry.batches[--entry.count] = {};
+    if (entry.count > 0) out.entries_.emplace_hint(out.entries_.end(), id, entry);
+  }
+  return out;
+}
+
 std::vector<uint8_t> producer_table::encode() const {
+  const bool with_fingerprints = has_fingerprints(entries_);
+  const auto version = with_fingerprints          ? snapshot_version
+                       : transactions_.is_blank() ? version_without_transactions
+                                                  : version_without_fingerprints;
   std::vector<uint8_t> out;
   out.reserve(head_bytes + entries_.size() * (entry_bytes + producer_entry::batches_max * batch_bytes)
               + crc_bytes);
   put(out, snapshot_magic);
-  put(out, transactions_.is_blank() ? version_without_transactions : snapshot_version);
+  put(out, version);
   put(out, uint16_t{0});
   put(out, static_cast<uint32_t>(entries_.size()));
   for (auto& [id, entry] : entries_) {
@@ -178,9 +218,10 @@ std::vector<uint8_t> producer_table::encode() const {
       put(out, b.first_offset.value());
       put(out, b.last_offset.value());
       put(out, b.time.value());
+      if (with_fingerprints) put(out, b.fingerprint);
     }
   }
-  if (!transactions_.is_blank()) {
+  if (version != version_without_transactions) {
     const auto table = transactions_.encode();
     out.insert(out.end(), table.begin(), table.end());
   }
@@ -206,14 +247,17 @@ result<producer_table> producer_table::decode(byte_view data) {
   for (uint32_t i = 0; i < count; ++i) {
     if (rest.size() < entry_bytes) return damaged("cut off in an entry");
     producer_id id;
-    PESSOA_TRY(auto entry, take_entry(rest, id));
+    PESSOA_TRY(auto entry, take_entry(rest, id, version == snapshot_version));
     if (!table.entries_.empty() && id <= table.entries_.rbegin()->first)
       return damaged("producers out of order");
     table.entries_.emplace_hint(table.entries_.end(), id, entry);
   }
-  if (version == snapshot_version) {
+  if (version == snapshot_version && !has_fingerprints(table.entries_))
+    return damaged("it lacks fingerprints");
+  if (version != version_without_transactions) {
     PESSOA_TRY(table.transactions_, transaction_table::decode(rest));
-    if (table.transactions_.is_blank() || !same_bytes(table.transactions_.encode(), rest))
+    if ((version == version_without_fingerprints && table.transactions_.is_blank())
+        || !same_bytes(table.transactions_.encode(), rest))
       return damaged("its transaction table has another encoding");
     rest = {};
   }

@@ -21,9 +21,14 @@ struct producer_batch {
   offset first_offset{0};
   offset last_offset{0};
   timestamp time = no_timestamp; // append time as answered: log-append time, or -1
+  uint32_t fingerprint = 0;      // of a batch in an open transaction; 0: unknown
 
   friend bool operator==(const producer_batch&, const producer_batch&) = default;
 };
+
+// Tells batches with equal sequences apart: the checksum. Writing the append time changes that, so such a batch
+// is identified by its size and its first timestamp.
+uint32_t batch_fingerprint(const batch_header& header, bool log_append_time);
 
 struct producer_entry {
   static constexpr size_t batches_max = 5;
@@ -68,6 +73,8 @@ public:
   // Returns whether this is still what a replay of the log up to `end` would give; if not (older batches, pushed out by
   // those that are now gone, lie below `end`), the caller rebuilds the table from a snapshot and the log.
   bool truncate(offset end);
+  // The batches that begin below `start`, without the transaction table: for a log that begins there.
+  [[nodiscard]] producer_table below(offset start) const;
 
   [[nodiscard]] size_t size() const { return entries_.size(); }
   [[nodiscard]] const std::map<producer_id, producer_entry>& entries() const { return entries_; }

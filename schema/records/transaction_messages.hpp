@@ -6,10 +6,18 @@
 
 #include "schema/batch/marker.hpp"
 
+#include <string>
 #include <variant>
 #include <vector>
 
 namespace pessoa::peer {
+
+// The client behind a transactional write, whose right to the transactional id the coordinator checks.
+struct write_origin {
+  std::string principal = {}; // empty: the client may do everything
+  std::string host = {};
+  friend bool operator==(const write_origin&, const write_origin&) = default;
+};
 
 // -- to the coordinator ---
 
@@ -18,6 +26,8 @@ struct grant_request {
   bool adds = false; // the write is of version 2, and adds its participant
   uint64_t token = 0;
   metadata_index index{-1}; // that the participant's node has applied
+  int64_t last_number = 0;  // of the producer's last marker there
+  write_origin origin = {};
   friend bool operator==(const grant_request&, const grant_request&) = default;
 };
 // All markers up to this number are committed.
@@ -35,6 +45,7 @@ struct open_inquiry {
 // An operator wants the open transaction of this epoch aborted.
 struct abort_request {
   producer_epoch epoch{-1};
+  bool outdated = false; // no operator asks: the participant knows a later epoch, and has refused a write
   friend bool operator==(const abort_request&, const abort_request&) = default;
 };
 

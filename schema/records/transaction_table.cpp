@@ -9,6 +9,7 @@ namespace pessoa {
 namespace {
 
 constexpr uint8_t transaction_table_version = 1;
+constexpr int64_t marker_kept_ms_min = 60'000;
 
 auto first_range_from(const std::vector<aborted_range>& ranges, offset from) {
   return std::partition_point(ranges.begin(), ranges.end(),
@@ -45,6 +46,19 @@ void transaction_table::add_marker(const transaction_marker& marker, offset at, 
 void transaction_table::expire(timestamp cutoff) {
   std::erase_if(entries_,
                 [cutoff](auto& each) { return !each.second.is_open() && each.second.since < cutoff; });
+}
+
+timestamp transaction_table::expiry_cutoff(timestamp now, int64_t age_ms, size_t producers_max) const {
+  const auto by_age = now - age_ms;
+  if (entries_.size() <= producers_max) return by_age;
+  std::vector<timestamp> finished;
+  for (const auto& [producer, entry] : entries_)
+    if (!entry.is_open() && entry.since < now - marker_kept_ms_min) finished.push_back(entry.since);
+  if (finished.empty()) return by_age;
+  const auto excess = std::min(entries_.size() - producers_max, finished.size());
+  const auto last = finished.begin() + static_cast<std::ptrdiff_t>(excess) - 1;
+  std::nth_element(finished.begin(), last, finished.end());
+  return std::max(by_age, *last + 1);
 }
 
 void transaction_table::forget_aborted_below(offset end) {

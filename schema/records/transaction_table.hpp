@@ -30,6 +30,9 @@ public:
 
   // Forgets the numbers of markers that were appended before `cutoff`. Open transactions stay.
   void expire(timestamp cutoff);
+  // The cutoff for markers older than `age_ms`, and for the oldest ones beyond `producers_max` entries. A marker of the
+  // last minute always stays, because a repetition of it may still be on its way.
+  [[nodiscard]] timestamp expiry_cutoff(timestamp now, int64_t age_ms, size_t producers_max) const;
   // Forgets the ranges whose marker lies below `end`.
   void forget_aborted_below(offset end);
   // Without open transactions and ranges, as the beginning of a fold from offset `end`.

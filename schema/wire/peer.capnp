@@ -223,6 +223,7 @@ struct ReplicaData {               # the batches stand behind the message
   cleanedByAll @7 :Int64;
   purgedEnd @8 :Int64;
   lastStable @9 :Int64 = -1;       # -1: of a release that does not say it
+  mayUseReserve @10 :Bool;
 }
 struct ReplicaDiverged {           # the last markers stand behind the message
   key @0 :PartitionKey;
@@ -231,6 +232,7 @@ struct ReplicaDiverged {           # the last markers stand behind the message
   lastEpoch @3 :Int32;
   end @4 :Int64;
   logStart @5 :Int64;
+  producers @6 :Data;              # below logStart, as a producer snapshot
 }
 struct ReplicaRefused { key @0 :PartitionKey; epoch @1 :Int32; life @2 :Int64; why @3 :Client.Error; index @4 :Int64; }
 struct ReplicaProgress {
@@ -258,8 +260,16 @@ struct TransactionMessage {
     writeMarkers @9 :List(Marker);
     unknownTransaction @10 :OpenInquiry;
   }
+  outdated @11 :Bool;              # of abortRequest
 }
 struct Marker { producer @0 :Int64; epoch @1 :Int16; number @2 :Int64; commit @3 :Bool; }
-struct GrantRequest { epoch @0 :Int16; adds @1 :Bool; token @2 :UInt64; index @3 :Int64; }
+struct GrantRequest {
+  epoch @0 :Int16;
+  adds @1 :Bool;
+  token @2 :UInt64;
+  index @3 :Int64;
+  lastNumber @4 :Int64;
+  origin @5 :Client.Origin;
+}
 struct GrantAnswer { token @0 :UInt64; refusal @1 :Client.Error; number @2 :Int64; owed @3 :List(Marker); }
 struct OpenInquiry { epoch @0 :Int16; first @1 :Int64; lastNumber @2 :Int64; }

@@ -325,7 +325,7 @@ struct message_writer {
   }
   void operator()(const peer::replica_data& m) {
     auto& [key, epoch, life, from, its_batches, append_time, high_watermark, log_start, cleaned_by_all,
-           purged_end, last_stable] = m;
+           purged_end, last_stable, may_use_reserve] = m;
     auto b = about(key, epoch, life, out.initReplicaData());
     b.setFrom(from.value());
     batches = its_batches;
@@ -335,14 +335,16 @@ struct message_writer {
     b.setCleanedByAll(cleaned_by_all.value());
     b.setPurgedEnd(purged_end.value());
     b.setLastStable(last_stable.value());
+    b.setMayUseReserve(may_use_reserve);
   }
   void operator()(const peer::replica_diverged& m) {
-    auto& [key, epoch, life, last_epoch, end, log_start, last_markers] = m;
+    auto& [key, epoch, life, last_epoch, end, log_start, last_markers, producers] = m;
     batches = last_markers;
     auto b = about(key, epoch, life, out.initReplicaDiverged());
     b.setLastEpoch(last_epoch.value());
     b.setEnd(end.value());
     b.setLogStart(log_start.value());
+    if (!producers.empty()) b.setProducers(capnp::Data::Reader{producers.data(), producers.size()});
   }
   void operator()(const peer::replica_refused& m) {
     auto& [key, epoch, life, why, index] = m;
@@ -571,13 +573,14 @@ peer::message read_data(ReplicaData::Reader in, bytes batches) {
       read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()}, offset{in.getFrom()},
       std::move(batches), timestamp{in.getAppendTime()}, offset{in.getHighWatermark()},
       offset{in.getLogStart()}, offset{in.getCleanedByAll()}, offset{in.getPurgedEnd()},
-      offset{in.getLastStable()}}};
+      offset{in.getLastStable()}, in.getMayUseReserve()}};
 }
 peer::message read_diverged(ReplicaDiverged::Reader in, bytes last_markers) {
-  return peer::replica_message{peer::replica_diverged{read_key(in.getKey()), leader_epoch{in.getEpoch()},
-                                                      incarnation{in.getLife()},
-                                                      leader_epoch{in.getLastEpoch()}, offset{in.getEnd()},
-                                                      offset{in.getLogStart()}, std::move(last_markers)}};
+  const auto producers = in.getProducers();
+  return peer::replica_message{
+      peer::replica_diverged{read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()},
+                             leader_epoch{in.getLastEpoch()}, offset{in.getEnd()}, offset{in.getLogStart()},
+                             std::move(last_markers), bytes::copy({producers.begin(), producers.size()})}};
 }
 peer::message read_refused(ReplicaRefused::Reader in) {
   return peer::replica_message{peer::replica_refused{read_key(in.getKey()), leader_epoch{in.getEpoch()},

@@ -27,19 +27,28 @@ void write_inquiry(const peer::open_inquiry& inquiry, OpenInquiry::Builder out) 
 }
 
 struct transaction_writer {
-  TransactionMessage::What::Builder out;
+  TransactionMessage::Builder whole;
+  TransactionMessage::What::Builder out = whole.initWhat();
 
   void operator()(const peer::grant_request& message) {
-    const auto& [epoch, adds, token, index] = message;
+    const auto& [epoch, adds, token, index, last_number, origin] = message;
     auto request = out.initGrantRequest();
     request.setEpoch(epoch.value());
     request.setAdds(adds);
     request.setToken(token);
     request.setIndex(index.value());
+    request.setLastNumber(last_number);
+    if (origin.principal.empty()) return;
+    request.initOrigin().setPrincipal(to_wire(origin.principal));
+    request.getOrigin().setHost(to_wire(origin.host));
   }
   void operator()(const peer::markers_committed& message) { out.setMarkersCommitted(message.number); }
   void operator()(const peer::open_inquiry& message) { write_inquiry(message, out.initOpenInquiry()); }
-  void operator()(const peer::abort_request& message) { out.setAbortRequest(message.epoch.value()); }
+  void operator()(const peer::abort_request& message) {
+    const auto& [epoch, outdated] = message;
+    out.setAbortRequest(epoch.value());
+    whole.setOutdated(outdated);
+  }
   void operator()(const peer::grant_answer& message) {
     const auto& [token, refusal, number, owed] = message;
     auto answer = out.initGrantAnswer();
@@ -72,21 +81,29 @@ peer::open_inquiry read_inquiry(OpenInquiry::Reader in) {
   return {producer_epoch{in.getEpoch()}, offset{in.getFirst()}, in.getLastNumber()};
 }
 
-result<peer::transaction_message::content> read_content(TransactionMessage::What::Reader in) {
+result<peer::transaction_message::content> read_content(TransactionMessage::Reader whole) {
+  const auto in = whole.getWhat();
   using content = peer::transaction_message::content;
   using kind = TransactionMessage::What;
   switch (in.which()) {
   case kind::GRANT_REQUEST: {
     const auto request = in.getGrantRequest();
-    return content{peer::grant_request{producer_epoch{request.getEpoch()}, request.getAdds(),
-                                       request.getToken(), metadata_index{request.getIndex()}}};
+    if (request.getLastNumber() < 0 || request.getLastNumber() > INT64_MAX / 2)
+      return out_of_range("a transaction number");
+    const auto origin = request.getOrigin();
+    return content{peer::grant_request{producer_epoch{request.getEpoch()},
+                                       request.getAdds(),
+                                       request.getToken(),
+                                       metadata_index{request.getIndex()},
+                                       request.getLastNumber(),
+                                       {from_wire(origin.getPrincipal()), from_wire(origin.getHost())}}};
   }
   case kind::MARKERS_COMMITTED:
     return content{peer::markers_committed{in.getMarkersCommitted()}};
   case kind::OPEN_INQUIRY:
     return content{read_inquiry(in.getOpenInquiry())};
   case kind::ABORT_REQUEST:
-    return content{peer::abort_request{producer_epoch{in.getAbortRequest()}}};
+    return content{peer::abort_request{producer_epoch{in.getAbortRequest()}, whole.getOutdated()}};
   case kind::GRANT_ANSWER: {
     const auto answer = in.getGrantAnswer();
     PESSOA_TRY(auto owed, read_owed(answer.getOwed()));
@@ -113,11 +130,11 @@ void write_transaction_message(const peer::transaction_message& message, Transac
   out.setProducer(producer.value());
   out.setParticipantEpoch(participant_epoch.value());
   out.setCoordinatorEpoch(coordinator_epoch.value());
-  std::visit(transaction_writer{out.initWhat()}, what);
+  std::visit(transaction_writer{out}, what);
 }
 
 result<peer::transaction_message> read_transaction_message(TransactionMessage::Reader in) {
-  PESSOA_TRY(auto what, read_content(in.getWhat()));
+  PESSOA_TRY(auto what, read_content(in));
   const auto key = in.getParticipant();
   return peer::transaction_message{{read<topic_id>(key.getTopic()), partition_id{key.getIndex()}},
                                    producer_id{in.getProducer()},

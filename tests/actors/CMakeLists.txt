@@ -6,6 +6,7 @@ pessoa_test(actors CAF
     controller_test.cpp
     direct_delivery_test.cpp
     events_test.cpp
+    follower_read_budget_test.cpp
     group_coordinator_test.cpp
     log_verification_test.cpp
     metadata_snapshots_test.cpp

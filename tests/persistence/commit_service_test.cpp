@@ -61,11 +61,12 @@ struct service_fixture {
     bool came = false;
     commit_outcome outcome{offset{-1}, 0};
   };
-  std::shared_ptr<answer> commit(size_t log, int frames = 1) {
+  std::shared_ptr<answer> commit(size_t log, int frames = 1, bool may_use_reserve = false) {
     auto a = std::make_shared<answer>();
     std::vector<frame_input> input;
     for (int i = 0; i < frames; ++i)
-      input.push_back({make_batch(logs[log]->log_end() + i, leader_epoch{0}), timestamp{1000}});
+      input.push_back({make_batch(logs[log]->log_end() + i, leader_epoch{0}), timestamp{1000}, offset{0},
+                       may_use_reserve});
     service->commit(logs[log], std::move(input), [a](commit_outcome outcome) {
       CHECK_FALSE(a->came);
       a->came = true;
@@ -181,6 +182,18 @@ TEST_CASE_METHOD(service_fixture, "commit: the metadata log may use the reserve"
   auto taken = commit(0);
   pool.run();
   CHECK(taken->outcome.durable_end.ok());
+}
+
+TEST_CASE_METHOD(service_fixture, "commit: records that a commit waits for may use most of the reserve",
+                 "[persistence][commit][disk_full]") {
+  settings.reserve_bytes = 1 << 20;
+  start(2);
+  const auto eighths = GENERATE(1, 2);
+  disk.set_capacity(disk.bytes_used() + eighths * (settings.reserve_bytes / 8));
+  const auto needed = commit(0, 1, true), ordinary = commit(1);
+  pool.run();
+  CHECK(needed->outcome.durable_end.ok() == (eighths == 2));
+  CHECK(ordinary->outcome.durable_end.error().code == ec::disk_full);
 }
 
 TEST_CASE_METHOD(service_fixture, "commit: one log's failure is its own", "[persistence][commit]") {

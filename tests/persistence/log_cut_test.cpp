@@ -216,3 +216,36 @@ TEST_CASE_METHOD(log_fixture, "log: retention goes by size and by append time",
   CHECK(log->size_bytes() < 4000 + 1500);
   CHECK_FALSE(log->retention_start(timestamp{10'000}, log->log_end()));
 }
+
+TEST_CASE_METHOD(log_fixture, "log: one that begins anew keeps its leader's producers, wherever power is cut",
+                 "[persistence][log][retention][recovery]") {
+  producer_table of_leader;
+  for (const int32_t sequence : {0, 5, 10}) {
+    const auto batch = make_batch(offset{92 + sequence}, leader_epoch{5}, 5, 16, timestamp{1000},
+                                  {producer_id{7}, producer_epoch{0}, sequence});
+    of_leader.apply(parse_batch_header(batch).value(), timestamp{1000});
+  }
+  const auto handed_over = of_leader.below(offset{100});
+  REQUIRE(handed_over.find(producer_id{7})->newest().first_sequence == 5);
+  for (uint64_t nth = 1; nth < 40; ++nth) {
+    INFO("cut at change " << nth);
+    log.reset();
+    disk.env().remove_tree(directory).value();
+    open();
+    append_synced(3);
+    disk.faults().cut_power_at(nth);
+    (void)log->begin_anew(offset{100}, handed_over);
+    if (!disk.is_cut()) disk.faults().clear();
+    crash();
+    open();
+    REQUIRE_FALSE(report.loss);
+    if (log->log_end() < offset{100}) {
+      CHECK(log->producers().size() == 0);
+      REQUIRE(log->begin_anew(offset{100}, handed_over).ok());
+    }
+    CHECK(log->producers() == handed_over);
+    crash();
+    open();
+    CHECK(log->producers() == handed_over);
+  }
+}

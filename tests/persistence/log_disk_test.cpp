@@ -194,3 +194,46 @@ TEST_CASE_METHOD(log_fixture, "log: a sync in the background leaves an idle log 
   CHECK(background->sync().value() == offset{3});
   CHECK_FALSE(disk.open_files().empty());
 }
+
+TEST_CASE_METHOD(log_fixture, "log: a sync succeeds without space for the epoch file",
+                 "[persistence][log][disk_full]") {
+  settings.segment_bytes = 1500;
+  open();
+  append_synced(20);
+  append(1, 1, leader_epoch{4});
+  disk.faults().inject({sim::disk_operation::write, sim::disk_fault::no_space, 1, 1000, "epochs"});
+  REQUIRE(log->sync().value() == offset{21});
+  append_synced(20);
+  CHECK_FALSE(log->failed());
+  disk.faults().clear();
+  crash();
+  open();
+  CHECK_FALSE(report.loss);
+  CHECK(log->lineage()
+        == std::vector<epoch_start>{{leader_epoch{0}, offset{0}}, {leader_epoch{4}, offset{20}}});
+}
+
+TEST_CASE_METHOD(log_fixture, "log: a truncation on a full disk is refused, or finished later",
+                 "[persistence][log][disk_full]") {
+  open();
+  append_synced(10);
+  const auto nth = GENERATE(1U, 2U); // the state is saved before and after the cut
+  disk.faults().inject({sim::disk_operation::write, sim::disk_fault::no_space, nth, 1000, "state"});
+  const auto cut = log->truncate(offset{5});
+  REQUIRE_FALSE(log->failed());
+  if (nth == 1) {
+    CHECK(cut.error().code == ec::disk_full);
+    CHECK(content() == expected(0, 10));
+  } else {
+    CHECK(log->write({{make_batch(offset{5}, leader_epoch{1}), timestamp{1000}}}).error().code
+          == ec::disk_full);
+  }
+  disk.faults().clear();
+  REQUIRE(log->truncate(offset{5}).ok());
+  written.resize(5);
+  append_synced(3);
+  crash();
+  open();
+  CHECK_FALSE(report.loss);
+  CHECK(content() == expected(0, 8));
+}

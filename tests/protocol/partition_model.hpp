@@ -275,11 +275,19 @@ private:
         if (h.pepoch < newest.pepoch) return ec::invalid_producer_epoch;
         auto expected = h.pepoch > newest.pepoch ? 0 : newest.base_sequence + newest.record_count;
         if (h.base_sequence != expected) return ec::out_of_order_sequence;
+      } else if (h.base_sequence > 0 && in.level != acks::none && !is_noted(h)) {
+        note(h, ec::overloaded);
+        if (is_noted(h)) return ec::overloaded;
       }
     }
     if (room(256 + h.size())) return ec::none;
     if (in.level != acks::none) note(h, ec::overloaded);
     return ec::overloaded;
+  }
+  [[nodiscard]] bool is_noted(const batch_header& h) const {
+    const auto at = marks.find(h.producer.value());
+    return at != marks.end() && at->second.epoch == h.pepoch.value()
+           && at->second.sequence == h.base_sequence;
   }
   void note(const batch_header& h, ec why) {
     if (!h.idempotent()) return;

@@ -5,8 +5,7 @@
 // The clients do what Kafka's do: they keep the order of sequences when they send again, and
 // out_of_order_sequence is the end only for the first batch that is not acknowledged; behind it, it means
 // that an earlier one was turned away. They name the leader epoch they know, and send nothing to a new one
-// before all answers of the old one are in: an unknown producer may begin anywhere, so a later batch that
-// overtakes the first would be taken for the beginning.
+// before all answers of the old one are in.
 #include "schema/seams/random.hpp"
 #include "tests/protocol/partition_fixture.hpp"
 

@@ -250,5 +250,26 @@ PARTITION_TEST("producers are forgotten after the expiry, looked for rarely, and
   CHECK(leader->known_producers() > 0);
   pass(10 * 60 * 1000);
   CHECK(leader->known_producers() == 0);
-  CHECK(error_of(produce(batch_of(999, 0, 5))) == ec::none); // unknown now
+  CHECK(error_of(produce(batch_of(999, 0, 5))) == ec::overloaded); // unknown now
+  CHECK(error_of(produce(batch_of(999, 0, 5))) == ec::none);
+}
+
+TEST_CASE_METHOD(partition_fixture,
+                 "partition: later batches do not overtake a first one that is still on its way",
+                 "[partition]") {
+  CHECK(error_of(produce(batch_of(7, 0, 3, 3))) == ec::overloaded);
+  CHECK(error_of(produce(batch_of(7, 0, 6, 3))) == ec::overloaded);
+  for (const int32_t sequence : {0, 3, 6}) {
+    const auto id = produce(batch_of(7, 0, sequence, 3));
+    commit_all();
+    CHECK(answer_of(id).base == offset{sequence});
+  }
+}
+
+TEST_CASE_METHOD(partition_fixture, "partition: a forgotten producer goes on when it repeats its batch",
+                 "[partition]") {
+  CHECK(error_of(produce(batch_of(7, 0, 500))) == ec::overloaded);
+  const auto id = produce(batch_of(7, 0, 500));
+  commit_all();
+  CHECK(answer_of(id).base == offset{0});
 }

@@ -66,8 +66,7 @@ PARTITION_TEST("an overload in the middle of a pipeline does not end the produce
   auto first = produce(batch_of(7, 0, 0));
   CHECK(error_of(first) == ec::overloaded);
   commit_all();
-  CHECK(error_of(produce(batch_of(7, 0, 1)))
-        == ec::overloaded); // an unknown producer could begin anywhere, but not here
+  CHECK(error_of(produce(batch_of(7, 0, 1))) == ec::overloaded);
   auto again = produce(batch_of(7, 0, 0)), next = produce(batch_of(7, 0, 1));
   commit_all();
   CHECK(answer_of(again).base == offset{1});
@@ -105,7 +104,9 @@ PARTITION_TEST("refused batches with acks=0 are undone too, and nobody is made t
     commit_all();
     CHECK(answer_of(again) == produced{offset{0}, no_timestamp, offset{0}, false});
   }
-  SECTION("a client that goes on is served") { CHECK(error_of(produce(batch_of(7, 0, 1))) == ec::none); }
+  SECTION("a client that goes on is served") {
+    CHECK(appends.contains(produce(batch_of(7, 0, 1), acks::none)));
+  }
 }
 
 PARTITION_TEST("a repetition of a refused batch is refused with it, a timed out one is not answered again") {

@@ -947,3 +947,29 @@ TEST_CASE_METHOD(follower_fixture, "follower: a log that ends below a removed to
   note(follower->hear(data_at(1, 50), now));
   CHECK(did<write_batches>().purged_end == offset{50});
 }
+
+TEST_CASE_METHOD(replicated_fixture,
+                 "replication: full followers stop new records, and may finish the uncommitted ones",
+                 "[replication]") {
+  const auto waiting = produce(plain_batch());
+  commit_all();
+  partition.full = {node_id{2}};
+  note(leader->learn(partition, now));
+  ask(2, 0, -1);
+  CHECK_FALSE(follower_reads.back().may_use_reserve); // two replicas have space
+  note(leader->follower_read(node_id{2}, now));
+
+  partition.full = {node_id{2}, node_id{3}};
+  note(leader->learn(partition, now));
+  CHECK(error_of(produce(plain_batch(), acks::leader)) == ec::disk_full);
+  for (const int node : {2, 3}) {
+    ask(node, 0, -1);
+    CHECK(follower_reads.back().may_use_reserve);
+    report(node, 1);
+  }
+  CHECK(answer_of(waiting).base == offset{0});
+
+  partition.full = {node_id{3}};
+  note(leader->learn(partition, now));
+  CHECK(appends.contains(produce(plain_batch())));
+}

@@ -262,7 +262,7 @@ TEST_CASE("producer table: a damaged snapshot is refused, wherever the damage is
 
 TEST_CASE("producer table: a newer snapshot is told from a damaged one", "[schema][producer]") {
   auto newer = busy_table().encode();
-  store_le(newer.data() + 4, uint16_t{3});
+  store_le(newer.data() + 4, uint16_t{4});
   CHECK(verdict(newer) == ec::unsupported_version);
   CHECK(verdict(resealed(newer)) == ec::unsupported_version);
   store_le(newer.data() + 4, uint16_t{0});

@@ -63,7 +63,7 @@ public:
     ++generation_;
     return {};
   }
-  result<void> begin_anew(offset at, const transaction_table&) override {
+  result<void> begin_anew(offset at, const producer_table&) override {
     batches_.clear();
     epochs_.clear();
     producers_ = {};
