@@ -43,6 +43,26 @@ set_tests_properties("chaos: bank" PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_TRANSFER=$<TARGET_FILE:transfer>" TIMEOUT 1200 LABELS chaos)
 add_test(NAME "chaos: streams" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/stream_faults_test.py)
 set_tests_properties("chaos: streams" PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 1200 LABELS chaos)
+add_test(NAME "chaos: mixed judge" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_judge_test.py)
+set_tests_properties("chaos: mixed judge" PROPERTIES TIMEOUT 60 LABELS chaos)
+if(TARGET pessoa_python AND NOT PESSOA_SANITIZE) # an interpreter without the sanitizer's runtime cannot load the module
+  add_test(NAME "chaos: mixed" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py)
+  set_tests_properties("chaos: mixed" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS "chaos;long"
+    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_BINARY_DIR}/python/package")
+endif()
+
+# These have librdkafka, a package of Debian's own Python, in their process, and send Kafka requests of their own.
+set(producers abort_after_lost_answer abort_before_late_request retry_at_new_replica overtaken_first_batch coordinator_behind
+  topic_created_again end_at_marker)
+set(full_disks filled_by_transaction last_byte group_reads)
+set(path ${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/kafka:${CMAKE_SOURCE_DIR}/third_party/python)
+foreach(kind producers full_disks)
+  foreach(scenario ${${kind}})
+    add_test(NAME "chaos: ${kind} ${scenario}" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py ${scenario})
+    set_tests_properties("chaos: ${kind} ${scenario}" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos
+      ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${path}")
+  endforeach()
+endforeach()
 
 # Variants of faults that the short tier has in another form, and the longest operations.
 pessoa_long_tests(
@@ -51,4 +71,6 @@ pessoa_long_tests(
   "chaos: stale_disks one_stale_snapshot" "chaos: stale_disks stale_and_absent_voter" "chaos: damage stopped_leader_cut_short"
   "chaos: partial cut_from_controller" "chaos: stale_disks late_node_refuses" "chaos: stale_disks three_stale" "chaos: roll"
   "chaos: stale_disks offsets_removed" "chaos: fenced_disk" "chaos: scaling grow_and_shrink"
+  "chaos: producers coordinator_behind" "chaos: full_disks filled_by_transaction" "chaos: full_disks last_byte"
+  "chaos: full_disks group_reads" "chaos: producers abort_after_lost_answer" "chaos: producers abort_before_late_request"
   "chaos: backup other_sizes")

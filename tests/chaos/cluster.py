@@ -179,6 +179,7 @@ class Cluster:
     def __init__(self, root: str, places: Sequence[Place], extra: Sequence[str] = (), binary: str = BINARY) -> None:
         self.root = root
         self.client = BINARY
+        self.login: Sequence[str] = ()  # the flags with which commands log in to a secured cluster
         self.nodes: list[Node] = []
         try:
             for number, place in enumerate(places, 1):
@@ -194,7 +195,7 @@ class Cluster:
         return ",".join(node.address() for node in self.nodes)
 
     def command(self, *arguments: str) -> list[str]:
-        return [self.client, *arguments, "-b", self.bootstrap]
+        return [self.client, *arguments, "-b", self.bootstrap, *self.login]
 
     def ask(self, *arguments: str, stdin: str = "") -> tuple[int, str, str]:
         """Runs a command to its end: status, stdout, stderr."""

@@ -15,10 +15,13 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import network
+import small_disks
 from cluster import BINARY, PATIENCE, Cluster, Node, Trouble, environment, loopback_places, until
 from judge import judge
 from witness import Witness
@@ -355,13 +358,19 @@ class Scenario:
     nodes: int = 3
     variables: tuple[str, ...] = ()  # settings of the nodes, as NAME=VALUE
     binary: str = BINARY  # of the nodes, at their first start
+    own_disks: bool = False  # each node has a file system that the scenario can fill
 
 
 def play(scenario: Scenario) -> int:
     name = scenario.act.__name__
-    with tempfile.TemporaryDirectory(prefix="pessoa-chaos-") as root:
+    if scenario.own_disks and (obstacle := network.enter("mount")):
+        print(f"chaos: {name}: skipped: {obstacle}")
+        return 77
+    with tempfile.TemporaryDirectory(prefix="pessoa-chaos-") as root, ExitStack() as mounts:
         os.environ.update(HOME=root, TMPDIR=root, XDG_CONFIG_HOME=os.path.join(root, "config"))
         places = [replace(place, inside=("env", *scenario.variables)) for place in loopback_places(scenario.nodes)]
+        if scenario.own_disks:
+            places = small_disks.mount(root, places, mounts)
         cluster = Cluster(root, places, ["--offsets-partitions", "3", "--upkeep-interval", "200ms"], scenario.binary)
         try:
             run = Run(cluster)

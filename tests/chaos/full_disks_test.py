@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+"""Full disks end no node, and have a way out. One scenario per run."""
+from __future__ import annotations
+
+import json
+import sys
+import time
+
+from confluent_kafka import Consumer
+
+from disks import GROUP, TOPIC, Run, Scenario, expect, main
+from kafka_clients import settings, transact, transactional_producer
+from small_disks import MIB, RESERVE, fill, make_room
+
+LAST_BYTE_SECONDS = 6  # long enough for the nodes to sync their segments
+
+
+def filled_by_transaction(run: Run) -> None:
+    """One transaction fills the followers' disks before the leader's. Its abort completes, and retention frees the space."""
+    run.create("bulk", 1, 3, "segment.bytes=262144")
+    producer = transactional_producer(run, {"transaction.timeout.ms": 4000})
+    expect(transact(producer, "bulk", [0], "committed"), "a transaction fails in a healthy cluster")
+    for node in run.cluster.others(run.cluster.leader("bulk")):
+        fill(node, RESERVE + 2 * MIB)
+    producer.begin_transaction()
+    for _ in range(200):
+        producer.produce("bulk", bytes(100_000), partition=0)
+        if producer.flush(1):
+            break
+    expect(len(producer) > 0, "the transaction does not stall")
+    run.await_reason("is full")
+    producer.purge()
+    del producer
+    run.must("topic", "alter", "bulk", "-c", "retention.ms=1000")
+
+    def state() -> str:
+        return str(json.loads(run.must("txn", "describe", "ledger", "--output", "json"))["state"])
+
+    run.wait(lambda: state().lower().replace("_", "") in ("completeabort", "empty"), "the abort completes")
+    run.wait(lambda: run.health()["healthy"], "retention frees the space")
+    run.must("topic", "alter", "bulk", "-c", "retention.ms=3600000")
+    run.produce("bulk", [(0, None, "later")])
+    values = [record.value for record in run.served("bulk")]
+    expect(values in (["later"], ["committed", "later"]), f"{len(values)} records are read after the abort")
+
+
+def last_byte(run: Run) -> None:
+    """Another program takes the last byte of every disk, soon after the first records. Writing resumes when it gives them back."""
+    run.write(2)
+    deadline = time.monotonic() + LAST_BYTE_SECONDS
+    while time.monotonic() < deadline:
+        for node in run.nodes:
+            fill(node, 0)
+        time.sleep(0.5)
+        run.cluster.check_running()
+    for node in run.nodes:
+        make_room(node)
+    run.await_health()
+    run.write(2)
+    run.check_served()
+    expect(run.verify()["ok"], "the replicas differ")
+
+
+def group_reads(run: Run) -> None:
+    """With all disks below the reserve, a member joins its group, reads the rest and commits."""
+    run.write(10)
+    run.commit()
+    done = len(run.acknowledged[TOPIC])
+    run.write(10)
+    unread = {record.value for record in run.acknowledged[TOPIC][done:]}
+    for node in run.nodes:
+        fill(node, RESERVE // 2)
+    run.wait(lambda: all("disk_full" in node.complaints() for node in run.nodes), "all disks are full")
+    consumer = Consumer({**settings(run), "group.id": GROUP, "enable.auto.commit": False})
+    consumer.subscribe([TOPIC])
+    values: list[str] = []
+
+    def has_read() -> bool:
+        values.extend(message.value().decode() for message in consumer.consume(100, 0.1) if not message.error())
+        return len(values) >= len(unread)
+
+    run.wait(has_read, "the member reads")
+    expect(sorted(values) == sorted(map(str, unread)), f"the member has read {values}")
+    consumer.commit(asynchronous=False)
+    consumer.close()
+    run.committed = dict.fromkeys(run.committed, 20)
+    run.check_served()
+
+
+SCENARIOS = [Scenario(act, own_disks=True) for act in (filled_by_transaction, last_byte, group_reads)]
+
+if __name__ == "__main__":
+    sys.exit(main(SCENARIOS))

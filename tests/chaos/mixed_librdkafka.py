@@ -1,0 +1,122 @@
+"""librdkafka in the roles of mixed_test.py. See mixed_load.py."""
+from __future__ import annotations
+
+import signal
+import sys
+from typing import Any
+
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+
+import mixed_load as load
+from bank_librdkafka import commit, rewind
+from mixed_judge import LEDGER, PLAIN, key_of
+from mixed_load import note, paced
+
+Settings = dict[str, Any]
+MEMBER: Settings = {"auto.offset.reset": "earliest", "session.timeout.ms": 6000, "heartbeat.interval.ms": 1000}
+# send_offsets_to_transaction can wait for ever for a node that was replaced, and only a new producer helps.
+SEND_OFFSETS_SECONDS_MAX = 40
+
+
+def idempotent(common: Settings, session: str) -> None:
+    def report(error: Any, message: Any) -> None:
+        if error:
+            raise KafkaException(error)
+        note("commit", message.value().decode())
+
+    def report_fatal(error: Any) -> None:
+        if error.fatal():
+            raise KafkaException(error)
+
+    producer = Producer({**common, "error_cb": report_fatal, "enable.idempotence": True, "message.timeout.ms": 0})
+    for number in paced(load.RECORD_PAUSE):
+        value, [(topic, partition)] = load.begin_record(session, number)
+        producer.produce(topic, value, partition=partition, on_delivery=report)
+        producer.poll(0)
+    producer.flush()
+
+
+def transactional_producer(common: Settings, name: str) -> Any:
+    producer = Producer({**common, "transactional.id": name, "transaction.timeout.ms": load.TRANSACTION_TIMEOUT_MS})
+    producer.init_transactions()
+    return producer
+
+
+def transactional(common: Settings, session: str) -> None:
+    producer = transactional_producer(common, "librdkafka-writer")
+    for number in paced(load.TRANSACTION_PAUSE):
+        value, places = load.begin_transaction(session, number)
+        producer.begin_transaction()
+        try:
+            for topic, partition in places:
+                producer.produce(topic, value, key_of(value), partition=partition)
+            if not load.aborts(number):
+                commit(producer)
+                note("commit", value)
+                continue
+            producer.flush(0.2)  # during a fault, the abort comes before the answers
+        except KafkaException as failure:
+            if not failure.args[0].txn_requires_abort():
+                raise
+        producer.abort_transaction()
+        note("abort", value)
+
+
+def reader(common: Settings, _session: str) -> None:
+    consumer = Consumer({**common, **MEMBER, "group.id": "librdkafka-reader"})
+    consumer.subscribe([LEDGER])
+    for _ in paced(load.POLL_PAUSE):
+        while (record := consumer.poll(0)) is not None:
+            if record.error() is None:
+                note("read", record.topic(), record.partition(), record.offset(), record.value().decode())
+
+
+def copy(consumer: Any, producer: Any, records: list[Any], aborts: bool) -> bool:
+    """Whether it was committed."""
+    producer.begin_transaction()
+    try:
+        for record in records:
+            producer.produce("librdkafka-copy", record.value(), partition=record.partition())
+        ends = {record.partition(): record.offset() + 1 for record in records}
+        signal.alarm(SEND_OFFSETS_SECONDS_MAX)
+        try:
+            producer.send_offsets_to_transaction([TopicPartition(PLAIN, *end) for end in ends.items()], consumer.consumer_group_metadata())
+        finally:
+            signal.alarm(0)
+        if not aborts:
+            commit(producer)
+            return True
+        producer.flush(0.2)
+    except KafkaException as failure:
+        if not failure.args[0].txn_requires_abort():
+            raise
+    producer.abort_transaction()
+    return False
+
+
+def copier(common: Settings, _session: str) -> None:
+    producer = transactional_producer(common, "librdkafka-copier")
+    consumer = Consumer({**common, **MEMBER, "group.id": "librdkafka-copier", "enable.auto.commit": False})
+    records: list[Any] = []
+    consumer.subscribe([PLAIN], on_revoke=lambda *_: records.clear())
+    for number in paced(load.POLL_PAUSE):
+        while len(records) < 500 and (record := consumer.poll(0)) is not None:
+            if record.error() is None:
+                records.append(record)
+        if records and copy(consumer, producer, records, load.aborts(number)):
+            note("copied", len(records))
+        elif records:
+            rewind(consumer)
+        records.clear()
+
+
+def main() -> None:
+    role, session, bootstrap, directory = sys.argv[1:]
+    common = {"bootstrap.servers": bootstrap, "log_level": 2, "reconnect.backoff.max.ms": 1000, "security.protocol": "SASL_SSL",
+              "sasl.mechanism": "SCRAM-SHA-256", "sasl.username": load.USER, "sasl.password": load.PASSWORD,
+              "ssl.ca.location": f"{directory}/authority.pem"}
+    {act.__name__: act for act in (idempotent, transactional, reader, copier)}[role](common, session)
+
+
+if __name__ == "__main__":
+    main()

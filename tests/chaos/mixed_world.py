@@ -1,0 +1,181 @@
+"""The secured cluster of mixed_test.py, and its clients as child processes."""
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from contextlib import ExitStack
+from pathlib import Path
+
+import pessoa
+
+import network
+import small_disks
+from cluster import DIES_WITH_US, PATIENCE, Cluster, Trouble, environment, until
+from disks import expect
+from mixed_judge import COMPACTED, LEDGER, PLAIN, TRIMMED, Stored
+from mixed_load import PARTITIONS, PASSWORD, USER
+
+LIBRARIES = {"native": sys.executable, "librdkafka": "/usr/bin/python3"}
+ROLES = ("idempotent", "transactional", "reader", "copier")
+WRITTEN = (PLAIN, LEDGER, TRIMMED, COMPACTED)
+COPIES = tuple(f"{library}-copy" for library in LIBRARIES)
+TOPICS = (*WRITTEN, *COPIES)
+ATTEMPT_SECONDS = 5  # for an operation during a fault
+NODE_FLAGS = ("--offsets-partitions", str(PARTITIONS), "--upkeep-interval", "1s", "--coordinator-log-records", "300",
+              "--replica-lag-max", "3s", "--workers", "2")
+
+
+class Client:
+    def __init__(self, library: str, role: str, bootstrap: str, root: Path) -> None:
+        self.library, self.role, self.bootstrap, self.root = library, role, bootstrap, root
+        self.name = f"{library}-{role}"
+        self.history = root / f"{self.name}.history"
+        self.is_transactional = role in ("transactional", "copier")
+        self.sessions = 0
+        self.process = self.launch()
+
+    def launch(self) -> subprocess.Popen[bytes]:
+        self.sessions += 1
+        program = Path(__file__).with_name(f"mixed_{self.library}.py")
+        with self.history.open("ab") as history, (self.root / f"{self.name}.log").open("ab") as log:
+            return subprocess.Popen([*DIES_WITH_US, LIBRARIES[self.library], "-B", str(program), self.role, f"{self.name}-{self.sessions}",
+                                     self.bootstrap, str(self.root)], stdin=subprocess.DEVNULL, stdout=history, stderr=log,
+                                    env=environment())
+
+    def supervise(self) -> None:
+        """A transactional producer may be fenced when its transaction times out, and then starts again. No other client may end."""
+        if self.process.poll() is not None:
+            expect(self.is_transactional, f"{self.name} ended with status {self.process.returncode}")
+            self.process = self.launch()
+
+    def successes(self) -> int:
+        with self.history.open() as lines:
+            return sum(line.startswith(("commit ", "read ", "copied ")) for line in lines)
+
+    def finish(self) -> None:
+        self.process.terminate()
+        until(lambda: self.process.poll() is not None, f"{self.name} finishes its writes")
+        expect(self.process.returncode == 0, f"{self.name} ended with status {self.process.returncode}")
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+
+class World:
+    def __init__(self, root: Path, nodes: int, cleanup: ExitStack) -> None:
+        self.root = root
+        login = ("--secret-file", str(root / "secret"))
+        self.cluster = Cluster(str(root), small_disks.mount(str(root), network.places(nodes), cleanup), [*NODE_FLAGS, *login])
+        cleanup.callback(self.cluster.close)
+        self.cluster.login = login
+        self.nodes = self.cluster.nodes
+        self.clients: list[Client] = []
+        self.trimmed: set[Stored] = set()  # what was read of TRIMMED before DeleteRecords could remove it
+        self.removable: dict[int, int] = {}  # by partition, the offset up to which that is
+        self.prepare()
+        for library in LIBRARIES:
+            bootstrap = self.cluster.bootstrap if library == "native" else self.kafka_bootstrap
+            for role in ROLES:
+                self.clients.append(Client(library, role, bootstrap, root))
+                cleanup.callback(self.clients[-1].kill)
+
+    @property
+    def kafka_bootstrap(self) -> str:
+        return ",".join(node.address(3) for node in self.nodes)
+
+    def prepare(self) -> None:
+        for topic in TOPICS:
+            compaction = ("-c", "cleanup.policy=compact", "-c", "min.cleanable.dirty.ratio=0.01") if topic == COMPACTED else ()
+            self.insist("topic", "create", topic, "-p", str(self.partitions(topic)), "-r", "3", "-c",
+                        f"segment.bytes={16384 if compaction else 65536}", *compaction)
+        (self.root / "password").write_text(PASSWORD)
+        rights = [word for topic in TOPICS for word in ("--produce", topic, "--consume", topic)]
+        (self.root / "app.profile").write_text(self.insist("user", "create", USER, "--password-file", str(self.root / "password"), "--for",
+                                                           "profile", *rights, "--group", "*", "--transactional-id", "*"))
+        (self.root / "authority.pem").write_text(self.insist("security", "authority"))
+        self.settle()
+
+    @staticmethod
+    def partitions(topic: str) -> int:
+        """The internal topics have at least so many."""
+        return 1 if topic == COMPACTED else PARTITIONS
+
+    def watch(self) -> None:
+        self.cluster.check_running()
+        for client in self.clients:
+            client.supervise()
+
+    def wait(self, holds: Callable[[], object], what: str, patience: float = 2 * PATIENCE) -> None:
+        deadline = time.monotonic() + patience
+        while not holds():
+            expect(time.monotonic() < deadline, f"{what}: not within {patience:.0f} s")
+            self.watch()
+            time.sleep(0.5)
+
+    def idle(self, seconds: float) -> None:
+        end = time.monotonic() + seconds
+        self.wait(lambda: time.monotonic() >= end, "time passes")
+
+    def insist(self, *arguments: str) -> str:
+        """The output of a command that must succeed sooner or later."""
+        deadline = time.monotonic() + 2 * PATIENCE
+        while True:
+            status, out, err = self.cluster.ask(*arguments)
+            if status == 0:
+                return out
+            expect(time.monotonic() < deadline, f"pessoa {' '.join(arguments)} still ends with {status}: {out}{err}")
+            self.idle(0.5)
+
+    def attempt(self, *arguments: str) -> bool:
+        command = [*DIES_WITH_US, "timeout", "-s", "KILL", str(ATTEMPT_SECONDS), *self.cluster.command(*arguments)]
+        return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False, env=environment()).returncode == 0
+
+    def settle(self) -> None:
+        """Healthy, without moves, and without the ids of replaced nodes."""
+        ids = {node.id for node in self.nodes}
+        self.wait(lambda: {node["id"] for node in json.loads(self.insist("cluster", "info", "--output", "json"))["nodes"]} == ids,
+                  "replaced nodes are removed")
+        self.wait(lambda: not json.loads(self.insist("cluster", "moves", "--output", "json"))["moves"], "all moves end")
+        self.insist("cluster", "health")
+
+    def await_progress(self) -> None:
+        for client, before in [(client, client.successes()) for client in self.clients]:
+            self.wait(lambda: client.successes() > before, f"{client.name} makes progress")  # noqa: B023
+
+    def read(self, topic: str) -> list[Stored]:
+        return parse(topic, self.insist("consume", topic, "-e", "-f", "%p %o %v\n"))
+
+    def read_with_librdkafka(self, topic: str) -> list[Stored]:
+        settings = ("security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-256", f"sasl.username={USER}", f"sasl.password={PASSWORD}",
+                    f"ssl.ca.location={self.root / 'authority.pem'}", "isolation.level=read_committed", "fetch.wait.max.ms=20")
+        done = subprocess.run(["kcat", "-C", "-e", "-q", "-b", self.kafka_bootstrap, "-t", topic, "-f", "%p %o %s\n",
+                               *(word for setting in settings for word in ("-X", setting))],
+                              capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
+        if done.returncode != 0:
+            raise Trouble(f"kcat ended with {done.returncode}: {done.stderr}")
+        return parse(topic, done.stdout)
+
+    def remember_trimmed(self) -> None:
+        for record in self.read_with_librdkafka(TRIMMED):
+            self.trimmed.add(record)
+            self.removable[record.partition] = record.offset + 1
+
+    def trim(self) -> bool:
+        """Deletes the records that remember_trimmed() has read."""
+        settings = {"request.timeout.ms": 2000, "default.api.timeout.ms": ATTEMPT_SECONDS * 1000}
+        try:
+            with pessoa.connect(self.cluster.bootstrap, secret_file=self.root / "secret", settings=settings) as cluster:
+                for partition, offset in self.removable.items():
+                    cluster.admin().delete_records((TRIMMED, partition), offset)
+        except pessoa.Error as error:
+            print(f"chaos: DeleteRecords failed: {error.code}", flush=True)
+            return False
+        return bool(self.removable)
+
+
+def parse(topic: str, lines: str) -> list[Stored]:
+    return sorted(Stored(topic, int(partition), int(offset), value) for partition, offset, value in map(str.split, lines.splitlines()))

@@ -1,0 +1,50 @@
+"""A file system in memory for each node, which a test can fill. Requires: network.enter(), so that the machine sees no mount."""
+from __future__ import annotations
+
+import errno
+import os
+import shutil
+from collections.abc import Sequence
+from contextlib import ExitStack
+from dataclasses import replace
+from pathlib import Path
+
+import network
+from cluster import Node, Place
+
+MIB = 1 << 20
+SIZE = 512 * MIB
+RESERVE = 16 * MIB
+PAGE = 4096
+
+
+def mount(root: str, places: Sequence[Place], cleanup: ExitStack) -> list[Place]:
+    """The places, with their data on these disks and with RESERVE as their reserve."""
+    assert os.environ.get(network.MARK)
+    mounted = []
+    for number, place in enumerate(places, 1):
+        disk = os.path.join(root, f"disk-{number}")
+        os.mkdir(disk)
+        network.run("mount", "-t", "tmpfs", "-o", f"size={SIZE}", "pessoa-chaos", disk)
+        cleanup.callback(network.run, "umount", "--lazy", disk)
+        mounted.append(replace(place, data=os.path.join(disk, "data"), inside=(*place.inside, "env", f"PESSOA_DISK_RESERVE={RESERVE}")))
+    return mounted
+
+
+def fill(node: Node, free: int) -> None:
+    """Leaves so many bytes. The disk shrinks first, so that the file that fills it needs little memory."""
+    disk = Path(node.data).parent
+    network.run("mount", "-o", f"remount,size={shutil.disk_usage(disk).used + free + 4 * MIB}", str(disk))
+    with (disk / "filler").open("ab", buffering=0) as filler:
+        try:
+            while (excess := shutil.disk_usage(disk).free - free) > 0:
+                filler.write(bytes(max(PAGE, min(excess, MIB))))
+        except OSError as error:
+            if error.errno != errno.ENOSPC:
+                raise
+
+
+def make_room(node: Node) -> None:
+    disk = Path(node.data).parent
+    network.run("mount", "-o", f"remount,size={SIZE}", str(disk))
+    (disk / "filler").unlink()
