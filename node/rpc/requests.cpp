@@ -177,8 +177,8 @@ peer::write_origin read_origin(wire::Origin::Reader in) {
 }
 
 void write_origin(const peer::write_origin& origin, wire::Origin::Builder out) {
-  out.setPrincipal(text(origin.principal));
-  out.setHost(text(origin.host));
+  out.setPrincipal(capnp::Text::Reader{origin.principal.c_str(), origin.principal.size()});
+  out.setHost(capnp::Text::Reader{origin.host.c_str(), origin.host.size()});
 }
 
 produce_request read_produce_request(wire::ProduceRequest::Reader in) {

@@ -135,6 +135,8 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
     return refuse(checked.error());
   }
   if (auto checked = admit(producers_, header); !checked.ok()) {
+    // A later leader may have stored the batches in between, and librdkafka ends at this error.
+    if (auto leads = check_not_cut_off(); !leads.ok()) return refuse(leads.error());
     PESSOA_PROBE("out_of_order_refused");
     return refuse(checked.error());
   }

@@ -94,6 +94,7 @@ class Rpc(World):
         self.ok("topic", "create", "t", "-p", "3")
         admin = (await log_in(self.nodes[0])).admin().admin
         self.checked(await retried(lambda: admin.seekGroup("first", [{"at": {"topic": "t"}, "offset": 0}])))
+        self.ok("cluster", "moves", "--pause")  # so that the new node gets no partition
         entry = self.start(self.path("4"), "--peer-listen", "127.0.0.1:0", "--join", self.nodes[0].at["peer"], new=False)
         self.ok("cluster", "health", "-e")
         example = self.start_example(entry, "t", "g")

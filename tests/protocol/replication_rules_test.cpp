@@ -684,6 +684,14 @@ TEST_CASE_METHOD(cut_fixture,
   CHECK_FALSE(leader->cut_off());
 }
 
+TEST_CASE_METHOD(cut_fixture, "replication: a leader that is cut off does not report a gap in the sequences",
+                 "[protocol][replication]") {
+  join_all();
+  produce(batch_of(7, 0, 0));
+  note(leader->links_changed({{node_id{4}}, true, true}, true, now));
+  CHECK(error_of(produce(batch_of(7, 0, 5))) == ec::not_leader);
+}
+
 // -- the follower ---
 
 namespace {

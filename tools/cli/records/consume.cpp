@@ -176,7 +176,11 @@ private:
     current_.partition = r.partition;
     auto found = open_.find(current_);
     // A partition that is done may have had more in the same batch.
-    if (found == open_.end() || found->second.done_at(r.offset)) return true;
+    if (found == open_.end()) return true;
+    if (found->second.done_at(r.offset)) { // the last offsets before the end had no records
+      finish(found);
+      return true;
+    }
     if (enough()) return false;
     if (found->second.done_at(r.offset + 1)) finish(found);
     if (!o_.latest) return print(r);
