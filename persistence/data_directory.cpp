@@ -171,8 +171,9 @@ result<uint64_t> data_directory::count_start() {
   if (!data && data.error().code != ec::not_found && data.error().code != ec::corrupt_data)
     return data.error();
   auto starts = (data ? starts_in(*data) : 0) + 1;
+  // Recovery needs some space too.
+  if (const auto now = space(); now && now->free_bytes < ballast_bytes) (void)keep_ballast(false);
   auto written = replace_file(env_, path, as_bytes(starts_note(starts)));
-  // Recovery writes small files too.
   if (!written && written.error().code == ec::disk_full && env_.exists(path_ + "/ballast")
       && keep_ballast(false))
     written = replace_file(env_, path, as_bytes(starts_note(starts)));

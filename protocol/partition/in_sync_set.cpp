@@ -197,6 +197,7 @@ std::vector<node_id> in_sync_set::wanted(offset log_start, offset needed, offset
   auto& state = committed_.state;
   // A follower that lags already would have to leave again at once.
   auto joins = [&](node_id node) {
+    if (enough() && has(committed_.full, node)) return false; // the controller would take it out again
     return reaches(node) && admissible(node, log_start, needed) && !lags(node, own_end, lag_max, now);
   };
   // An isolated leader's proposal would arrive when the cut is over, and a successor needs the other members.

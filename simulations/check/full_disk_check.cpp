@@ -12,14 +12,14 @@ full_disk_check::full_disk_check(world& of, node_place& node) : world_(of), node
 }
 
 void full_disk_check::look() {
-  if (std::exchange(ends_, node_.own_ends()) != node_.own_ends() && was_ready_ && !had_io_error())
-    return world_.fail(name,
-                       node_.name() + " has ended without an I/O error: " + node_.last_end().value_or(""));
   if (std::exchange(life_, node_.lives()) != node_.lives()) {
     errors_before_ = node_.disk().faults().faults();
     was_ready_ = false;
     offline_since_.reset();
   }
+  if (std::exchange(ends_, node_.own_ends()) != node_.own_ends() && was_ready_ && !had_io_error())
+    return world_.fail(name,
+                       node_.name() + " has ended without an I/O error: " + node_.last_end().value_or(""));
   was_ready_ = was_ready_ || node_.ready();
   if (calm_) look_at_replicas();
 }

@@ -210,6 +210,9 @@ void clients::change_names() {
 
 void clients::calm() {
   calm_since_ = world_.now();
+  // A slow reader that rewinds would never reach the new records.
+  for (auto& one : readers_)
+    if (what_.expect.recovery_within) one->stop_rewinding();
   for (const auto& at : history_.places())
     ends_at_calm_[at] = history_.known_end(at);
 }

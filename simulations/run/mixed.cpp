@@ -93,6 +93,8 @@ void mix_settings(const mixed_draws& draws, scenario& into) {
                {"producers-max", "10000"},
                {"transaction-timeout-max", "1h"},
                {"upkeep-interval", "200ms"}};
+  // A group must catch up with all writers in time, which one record for each poll does not allow.
+  if (into.group_members > 0) into.client["max.poll.records"] = "500";
   if (draws.has("small_segments", 60)) into.topic["segment.bytes"] = "16384";
   if (!into.loses_copies()) return;
   into.node["scrub-interval"] = "5s";

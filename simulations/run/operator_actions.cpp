@@ -5,6 +5,7 @@
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace pessoa::sim {
 
@@ -31,6 +32,17 @@ std::optional<std::string> imbalance(const actors::routing_snapshot& routes) {
                     least->first, " has ", least->second.load.*count);
   }
   return std::nullopt;
+}
+
+// A node gets no leaderships for an hour after its disk was full. A restart ends that hour.
+void restart_low_nodes(world& of, const actors::routing_snapshot& routes, std::set<node_id>& restarted) {
+  for (auto& node : of.nodes()) {
+    const auto known = node.ready() ? routes.nodes.find(node.id()) : routes.nodes.end();
+    if (known == routes.nodes.end() || !known->second.marks.low || known->second.marks.full) continue;
+    if (!restarted.insert(node.id()).second) continue;
+    of.say(node.name() + " is told to stop, because its disk was full");
+    node.stop();
+  }
 }
 
 } // namespace
@@ -191,7 +203,9 @@ void operator_actions::check_settled() {
   metadata_index index{-1};
   world_time quiet_since = 0;
   std::optional<std::string> moving, uneven;
+  std::set<node_id> restarted;
   while (!world_.failed() && world_.now() < deadline) {
+    if (const auto routes = newest_routes()) restart_low_nodes(world_, *routes, restarted);
     world_.run_until(world_.now() + second);
     moving = unsettled();
     if (moving) continue;

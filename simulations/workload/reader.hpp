@@ -21,6 +21,7 @@ public:
 
   void start(); // inside the loop
   void stop() { stopped_ = true; }
+  void stop_rewinding() { options_.rewind_per_mille = 0; }
   // Where it stands, per partition; only partitions that it has read from or looked up.
   [[nodiscard]] const std::map<place, int64_t>& next() const { return next_; }
 

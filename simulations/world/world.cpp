@@ -61,6 +61,8 @@ void node_place::lend(world_time until) {
   options.settings = settings_;
   options.settings.begin_new = true;
   options.settings.join.clear();
+  options.settings.kafka_listen
+      .reset(); // Kafka's clients would believe it: they do not check the cluster's id
   stranger_ = std::make_unique<node_process>(world_.time(), on_, world_.net(), *strange_disk_,
                                              world_.random(), std::move(options));
   world_.add(*stranger_);

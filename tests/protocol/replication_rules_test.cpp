@@ -956,6 +956,17 @@ TEST_CASE_METHOD(follower_fixture, "follower: a log that ends below a removed to
   CHECK(did<write_batches>().purged_end == offset{50});
 }
 
+TEST_CASE_METHOD(replicated_fixture, "replication: a full follower is admitted only if the set needs it",
+                 "[replication]") {
+  partition.full = {node_id{3}};
+  partition.state.isr = {node_id{1}, node_id{2}};
+  partition.state.min_in_sync = GENERATE(2, 3);
+  begin(0);
+  ask(3, 0, -1);
+  report(3, 0);
+  CHECK(proposals.empty() == (partition.state.min_in_sync == 2));
+}
+
 TEST_CASE_METHOD(replicated_fixture,
                  "replication: full followers stop new records, and may finish the uncommitted ones",
                  "[replication]") {
