@@ -121,8 +121,14 @@ void replica_state::save_marks(bool with_high_watermark) {
 }
 
 void replica_state::lead(const role_command& role) {
-  leader_options options{env_,    replica_actor{self},      lend_log(),      roles_->epoch(),
-                         config_, {role.state, role.lives, role.full}, high_watermark_, roles_->roles_begun() > 1};
+  leader_options options{env_,
+                         replica_actor{self},
+                         lend_log(),
+                         roles_->epoch(),
+                         config_,
+                         {role.state, role.lives, role.full},
+                         high_watermark_,
+                         roles_->roles_begun() > 1};
   auto partition = self->spawn<caf::monitored>(leader, std::move(options));
   life_ = leading{partition};
   self->send(broker_,

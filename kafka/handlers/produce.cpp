@@ -198,7 +198,8 @@ answer open_produce::build() {
   }
   // The client goes on over a new connection, which is the newest then.
   for (size_t place = 0; place < std::max<size_t>(slots_.size(), 1); ++place)
-    if (auto& done = outcome_at(place); done && !*done && done->error().code == ec::disconnected)
+    if (auto& done = outcome_at(place);
+        slot_at(place).is_transactional && done && !*done && done->error().code == ec::disconnected)
       return closing(done->error());
   produce_response out;
   out.throttle_time_ms = throttle_ms(pause_);

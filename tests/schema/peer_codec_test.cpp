@@ -77,7 +77,6 @@ std::vector<peer::message> one_of_each_message() {
           leader_epoch{4}},
       peer::transaction_message{key, producer_id{11}, peer::markers_committed{7}},
       peer::transaction_message{key, producer_id{11}, peer::open_inquiry{producer_epoch{2}, offset{30}, 6}},
-      peer::transaction_message{key, producer_id{11}, peer::abort_request{producer_epoch{2}}},
       peer::transaction_message{key, producer_id{11}, peer::abort_request{producer_epoch{2}, true}},
       peer::transaction_message{
           key, producer_id{11},

@@ -88,7 +88,8 @@ TEST_CASE("scenario: keys in the wrong place are explained", "[scenario]") {
       {R"(fault = [ { kind = "kill", at = "10s" } ])", "'at' belongs to a step of 'timeline'"},
       {"fault = []\ntimeline = []", "remove 'fault' or 'timeline'"},
       {R"(timeline = [ { at = "1s", do = "cut_off", who = "all", for = "1s" } ])", "needs other nodes"},
-      {"expect = { lost = 0 }", "Valid are: write_pause_max, acknowledged_min, failed_max, doubled_max"},
+      {"expect = { lost = 0 }",
+       "Valid are: write_pause_max, recovery_within, acknowledged_min, failed_max, doubled_max"},
       {"cluster = { brokers = 3 }", "Valid are: nodes, joining"},
       {R"(topic = { retention.ms = 1, "retention.ms" = 2 })", "set twice"},
   }));

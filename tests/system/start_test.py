@@ -69,8 +69,7 @@ class Start(World):
         self.assertEqual(again.at["node"], "2")
 
     def test_a_directory_in_use_is_refused_untouched(self):
-        self.start()
-        self.until(lambda: os.path.exists(self.path("data", "ballast")))
+        self.start().until(lambda: os.path.exists(self.path("data", "ballast")))
         before = sorted(os.listdir(self.path("data")))
         self.fails(1, "(?i)in use|uses this", "start", "--data", self.path("data"), "--listen", "127.0.0.1:0",
                    "--kafka-listen", "off", "--http-listen", "off")
