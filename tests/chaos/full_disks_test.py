@@ -21,7 +21,7 @@ def filled_by_transaction(run: Run) -> None:
     producer = transactional_producer(run, {"transaction.timeout.ms": 4000})
     expect(transact(producer, "bulk", [0], "committed"), "a transaction fails in a healthy cluster")
     for node in run.cluster.others(run.cluster.leader("bulk")):
-        fill(node, RESERVE + 2 * MIB)
+        fill(node, RESERVE + 6 * MIB)  # a disk counts as full until an eighth more than the reserve is free
     producer.begin_transaction()
     for _ in range(200):
         producer.produce("bulk", bytes(100_000), partition=0)
