@@ -56,6 +56,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/progress.cpp
     check/quorum_checks.cpp
     check/replica_damage.cpp
+    check/reserve_check.cpp
     check/resources.cpp
     check/restore_checks.cpp
     check/snapshot_check.cpp

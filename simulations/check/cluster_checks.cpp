@@ -104,6 +104,7 @@ void cluster_checks::look_at_move(const partition_key& key, partition& known,
 // -- partitions ---
 
 bool cluster_checks::look_at(const protocol::partition_leader& leader, const node_place& of) {
+  if (saw_leader) saw_leader(leader);
   auto& all = partitions_[leader.key()];
   auto& known = all.epochs[leader.epoch()];
   if (known.by != nullptr && known.by != &of) {

@@ -29,6 +29,8 @@ public:
 
   // Hears of what has just happened to a node. May be empty.
   std::function<void(moment what, const node_place& where)> happened;
+  // Hears of a leader after each of its steps. May be empty.
+  std::function<void(const protocol::partition_leader&)> saw_leader;
 
   // All nodes that have applied the same metadata records have the same image, in every life.
   void look_at(const protocol::metadata_image& image, const node_place& of);

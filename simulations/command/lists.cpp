@@ -7,6 +7,7 @@
 #include "simulations/check/loss_check.hpp"
 #include "simulations/check/progress.hpp"
 #include "simulations/check/replica_damage.hpp"
+#include "simulations/check/reserve_check.hpp"
 #include "simulations/check/resources.hpp"
 #include "simulations/check/restore_checks.hpp"
 #include "simulations/check/snapshot_check.hpp"
@@ -55,6 +56,7 @@ const named_list& checkers() {
         {"clients_recover",
          "after the faults stop, every writer stores records again, and every reader reads them"},
         {full_disk_check::name, full_disk_check::about},
+        {reserve_check::name, reserve_check::about},
         {replica_damage::name, replica_damage::about},
         {compacted_topic::check, compacted_topic::about},
         {group_history::one_reader, group_history::one_reader_about},

@@ -7,6 +7,7 @@
 #include "simulations/check/full_disk_check.hpp"
 #include "simulations/check/node_checks.hpp"
 #include "simulations/check/progress.hpp"
+#include "simulations/check/reserve_check.hpp"
 #include "simulations/check/resources.hpp"
 #include "simulations/check/survival.hpp"
 #include "simulations/run/clients.hpp"
@@ -88,6 +89,7 @@ private:
   std::vector<std::unique_ptr<resources>> resources_;
   std::vector<std::unique_ptr<survival>> survivals_;
   std::map<const node_place*, full_disk_check> full_disk_checks_;
+  std::optional<reserve_check> reserve_;
   operations_watch operations_{world_};
   std::set<std::string> workloads_; // that took effect
   std::unique_ptr<faults> faults_;
@@ -124,6 +126,7 @@ void run::add_nodes() {
     return history_.any_damaged() ? history_.damage_of(to_string(key)) : damage::none;
   };
   together_ = std::make_unique<cluster_checks>(world_, damage_of);
+  if (what_.expect.recovery_within) reserve_.emplace(world_, *together_);
   for (auto& node : world_.nodes()) {
     checks_.push_back(std::make_unique<node_checks>(world_, node, *together_, damage_of));
     resources_.push_back(std::make_unique<resources>(world_, node));
@@ -215,6 +218,7 @@ void run::damaged(const std::string& path, damage how) {
 void run::come_to_rest() {
   if (what_.wants_faults()) world_.say_fault("calm: all faults are over");
   faults_->calm();
+  if (reserve_ && faults_->counts().contains("below_reserve")) reserve_->run(*what_.expect.recovery_within);
   load_seconds_ = static_cast<double>(what_.seconds);
   history_.calm([this] {
     return std::all_of(checks_.begin(), checks_.end(), [](auto& c) { return c->all_online(); });

@@ -18,7 +18,7 @@ searches_plants = unittest.skipIf(os.environ.get("PESSOA_SANITIZE"), "it tests t
 # Planted bugs that one of the first seeds finds, some in a scenario of theirs; --find-plants tells what finds the others.
 PLANTS = {"answer_before_sync": None, "skip_directory_sync": None, "no_epoch_bump": None, "no_dedup": None,
           "retry_as_new": None, "tick_still_awaited": None, "wall_clock_for_timeout": None,
-          "batch_from_its_start": "default", "clean_though_failed": "failing_disk", "failure_means_no": "failing_disk",
+          "batch_from_its_start": "restarts", "clean_though_failed": "failing_disk", "failure_means_no": "failing_disk",
           "open_while_stopping": "stop_during_create"}
 # Likewise of a cluster, in seconds; their texts name the scenario.
 CLUSTER_PLANTS = ["admit_who_lags", "fenced_stays_in_sync", "move_before_it_has_caught_up", "remember_the_eligible", "trust_a_start",
