@@ -142,7 +142,7 @@ void fetch_plan::forget(part& p) {
     p.reserved = 0;
   }
   p.failure.reset();
-  p.dead = false;
+  p.dead = p.wants_start = false;
   p.failures = 0;
   p.empty = 0;
   p.not_before = {};
@@ -257,7 +257,8 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
   lining_up after{*this, p};
   if (!answer.ok()) {
     if (answer.error().code == ec::offset_out_of_range) {
-      if (settings_.reset == offset_reset::none || !p.chunks.empty()) {
+      // If the start has moved since it was looked up, the reader still wants the start, whatever the reset policy.
+      if (!p.wants_start && (settings_.reset == offset_reset::none || !p.chunks.empty())) {
         // Records fetched before are still valid; the reset is asked for again when its turn comes.
         if (!p.chunks.empty()) {
           p.not_before = now + settings_.backoff.pause(1, random);
@@ -269,7 +270,7 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
       }
       PESSOA_PROBE("reader_reset");
       troubles_.add(to_string(at) + ": " + to_string(answer.error()));
-      auto place = reset_place();
+      auto place = p.wants_start ? at_start{} : reset_place();
       forget(p);
       p.position.reset();
       p.place = place;
@@ -280,6 +281,7 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
     return failed(p, at, answer.error(), now, random);
   }
   p.failures = 0;
+  p.wants_start = false;
   troubles_.clear();
   p.end = answer->readable_end;
   p.at_end_as_of.reset();
@@ -321,6 +323,7 @@ fetch_plan::effect fetch_plan::place_answered(uint64_t id, const result<std::opt
   lining_up after{*this, p};
   if (!answer.ok()) return failed(p, at, answer.error(), now, random);
   p.failures = 0;
+  p.wants_start = std::holds_alternative<at_start>(p.place);
   if (*answer)
     settle_at(p, **answer);
   else

@@ -145,6 +145,7 @@ private:
     place_to_find place = at_end{};
     int64_t fetch_next = 0;
     int32_t fetch_epoch = -1; // of the record before fetch_next
+    bool wants_start = false; // the position is the log's start, and no fetch has succeeded there yet
     bool paused = false;
     bool dead = false;  // told an error that ends reading here, until a seek
     uint64_t asked = 0; // the question under way

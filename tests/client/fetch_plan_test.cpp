@@ -134,6 +134,41 @@ TEST_CASE("fetch plan: a position that is out of range again and again is looked
   }
 }
 
+TEST_CASE("fetch plan: a start that moves before the first fetch is looked up again", "[client][consumer]") {
+  fetch_settings settings;
+  settings.reset = GENERATE(offset_reset::none, offset_reset::end);
+  fetch_plan plan{settings};
+  seeded_random random{1};
+  instant now{1s};
+  auto next_question = [&] {
+    const auto asked = plan.questions(now += 1min);
+    REQUIRE(asked.size() == 1);
+    return asked.front();
+  };
+  auto asks_for_start = [](const fetch_plan::question& asked) {
+    const auto* place = std::get_if<place_to_find>(&asked.what);
+    return place != nullptr && std::holds_alternative<at_start>(*place);
+  };
+  const error removed{ec::offset_out_of_range, "it was removed"};
+  plan.assign({{t0, topic_id{}}});
+  plan.seek(t0, at_start{});
+  (void)plan.place_answered(next_question().id, std::optional<int64_t>{0}, now, random);
+  (void)plan.fetch_answered(next_question().id, removed, now, random);
+  const auto again = next_question();
+  REQUIRE(asks_for_start(again));
+  (void)plan.place_answered(again.id, std::optional<int64_t>{5}, now, random);
+  CHECK(plan.position(t0) == 5);
+
+  // Once reading has begun, the reset policy decides.
+  fetched nothing;
+  nothing.next_offset = 5;
+  (void)plan.fetch_answered(next_question().id, nothing, now, random);
+  (void)plan.fetch_answered(next_question().id, removed, now, random);
+  const auto asked = plan.questions(now += 1min);
+  CHECK(asked.size() == (settings.reset == offset_reset::none ? 0 : 1));
+  CHECK(std::ranges::none_of(asked, asks_for_start));
+}
+
 TEST_CASE("fetch plan: partitions that share too little to be asked together do not wait for one another",
           "[client][consumer]") {
   fetch_settings s;

@@ -85,7 +85,9 @@ public:
         PESSOA_CHECK(consumer_.pause({all[i]}));
       else
         open_[all[i]] = s;
-      PESSOA_CHECK(consumer_.seek(all[i], s.begin));
+      // Retention may move the start before the first fetch.
+      PESSOA_CHECK(o_.range.from == place{} ? consumer_.seek_to_start(all[i])
+                                            : consumer_.seek(all[i], s.begin));
     }
     follows_ = std::any_of(open_.begin(), open_.end(), [](auto& s) { return !s.second.end; });
     return {};
