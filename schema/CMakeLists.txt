@@ -35,6 +35,7 @@ pessoa_library(pessoa_schema
     batch/record_batch_validate.cpp
     batch/record_page.cpp
     batch/stored_batches.cpp
+    batch/timestamps_checksum.cpp
     seams/process_posix.cpp
     seams/seams_posix.cpp
     setting_units.cpp

@@ -280,6 +280,8 @@ result<void> log_writer::save_transactions(const segment_entry& sealed) {
   if (log_.current_state().transactions_from >= sealed.facts.end) return {};
   auto table = log_.producers.transactions();
   if (recovering_ || table.aborted_from() > sealed.base()) return log_.transactions.remove(sealed.base());
+  if (!table.aborted().empty() && table.aborted().front().marker < sealed.base())
+    PESSOA_PROBE("earlier_aborts_left_out");
   table.forget_aborted_below(sealed.base()); // recovery may have begun this segment without a roll
   return log_.transactions.save(sealed, table);
 }

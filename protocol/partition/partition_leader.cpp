@@ -2,6 +2,7 @@
 
 #include "protocol/partition/append_checks.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/batch/timestamps_checksum.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -176,6 +177,10 @@ effects partition_leader::append(const produce_input& input, timestamp wall) {
     header.attributes =
         static_cast<int16_t>(stamp.append_time ? header.attributes | 0x08 : header.attributes & ~0x08);
   header.max_timestamp = stamp.append_time ? wall : input.facts.max_timestamp;
+  // The CRC that the stored batch will have, so that all replicas remember the same fingerprint.
+  if (header.transactional())
+    header.crc = batch_fingerprint(input.facts.header, input.facts.header.log_append_time())
+                 ^ timestamps_checksum(header, header.log_append_time());
 
   producers_.apply(header, wall);
   refused_.admitted(header);
@@ -199,6 +204,7 @@ effects partition_leader::append(const produce_input& input, timestamp wall) {
 effects partition_leader::repeat(const produce_input& input, const producer_batch& original) {
   PESSOA_PROBE("dedup_hit");
   if (original.last_offset < begin_) PESSOA_PROBE("dedup_hit_after_restart");
+  if (original.last_offset < std::min(begin_, log_start_)) PESSOA_PROBE("dedup_hit_removed");
   if (original.last_offset < high_watermark_
       || (input.level == acks::leader && original.last_offset < durable_end_)) {
     return {answer_produce{input.id, produced{original.first_offset, original.time, log_start_, true}}};
@@ -354,8 +360,10 @@ effects partition_leader::refused(const error& why, offset log_end, producer_tab
     if (item.level != acks::none) refused_.note(item.header, why.code, now_, settings_.producers_max);
     if (!item.answered) out.push_back(answer_produce{item.id, why});
     // A marker may use the disk reserve only in a commit without records.
-    if (item.header.control() && !settings_.config.may_use_reserve)
+    if (item.header.control() && !settings_.config.may_use_reserve) {
+      PESSOA_PROBE("marker_refused");
       markers_only_ = {now_ + markers_only_time, why};
+    }
   }
   log_end_ = log_end;
   appended_.undo(log_end);

@@ -56,11 +56,9 @@ result<void> check_sequences_unused(const producer_table& table, const batch_fac
   }
   const auto* open = table.transactions().find(header.producer);
   if (open == nullptr || !open->is_open() || original->first_offset < open->first) return reused();
-  // The checksum of the stored batch is another one if its largest timestamp was corrected.
-  const bool has_append_time = original->time != no_timestamp;
-  const bool is_comparable = keeps_epoch && original->fingerprint != 0
-                             && (has_append_time || header.max_timestamp == facts.max_timestamp);
-  if (is_comparable && original->fingerprint != batch_fingerprint(header, has_append_time)) return reused();
+  const bool is_comparable = keeps_epoch && original->fingerprint != 0;
+  if (is_comparable && original->fingerprint != batch_fingerprint(header, header.log_append_time()))
+    return reused();
   return {};
 }
 

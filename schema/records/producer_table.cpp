@@ -2,6 +2,7 @@
 
 #include "schema/base/crc32c.hpp"
 #include "schema/base/endian.hpp"
+#include "schema/batch/timestamps_checksum.hpp"
 
 #include <algorithm>
 
@@ -80,11 +81,7 @@ result<producer_entry> take_entry(byte_view& from, producer_id& id, bool with_fi
 } // namespace
 
 uint32_t batch_fingerprint(const batch_header& header, bool log_append_time) {
-  if (!log_append_time) return header.crc;
-  uint8_t fields[sizeof(int32_t) + sizeof(int64_t)];
-  store_le(fields, header.length);
-  store_le(fields + sizeof(int32_t), header.base_timestamp.value());
-  return crc32c(fields);
+  return header.crc ^ timestamps_checksum(header, log_append_time);
 }
 
 const producer_batch& producer_entry::newest() const {

@@ -26,8 +26,8 @@ struct producer_batch {
   friend bool operator==(const producer_batch&, const producer_batch&) = default;
 };
 
-// Tells batches with equal sequences apart: the checksum. Writing the append time changes that, so such a batch
-// is identified by its size and its first timestamp.
+// Tells batches with equal sequences apart: the checksum without the header's timestamps, which the leader may
+// overwrite and which KafkaJS sets anew for each retry.
 uint32_t batch_fingerprint(const batch_header& header, bool log_append_time);
 
 struct producer_entry {

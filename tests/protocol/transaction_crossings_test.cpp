@@ -109,6 +109,39 @@ TEST_CASE_METHOD(transaction_pair, "transactions: a batch with the sequences of 
   CHECK(write(batch(2)) == ec::none);
 }
 
+TEST_CASE_METHOD(transaction_pair, "transactions: a retry with new timestamps is a duplicate",
+                 "[protocol][transactions]") {
+  leader_settings settings;
+  const bool appends_time = GENERATE(false, true);
+  if (appends_time) settings.config.message_timestamp_type = timestamp_type::log_append_time;
+  leader->apply(settings);
+  const auto size = GENERATE(as<size_t>{}, 1, 1000, 70'000);
+  auto encode = [&](char content, timestamp time) {
+    batch_builder builder;
+    builder.add({time, std::nullopt, as_bytes(std::string(size, content)), {}});
+    return builder.finish({self.producer, self.epoch, 0, true});
+  };
+  auto send = [&](char content, timestamp time) {
+    auto input = batch(0);
+    input.facts.header = parse_batch_header(encode(content, time)).value();
+    input.facts.min_timestamp = input.facts.max_timestamp = time;
+    return write(input);
+  };
+  add();
+  REQUIRE(send('a', at.wall - 300) == ec::none);
+  CHECK(send('b', at.wall - 300) == ec::invalid_transaction_state);
+  REQUIRE(send('a', at.wall - 7) == ec::none);
+  CHECK(answers.at(last_request)->duplicate);
+
+  // A follower learns the same fingerprint from the stored bytes.
+  auto stored_batch = encode('a', at.wall - 300);
+  if (appends_time) stamp_append_time(stored_batch, at.wall);
+  producer_table follower;
+  follower.apply(parse_batch_header(stored_batch).value(), at.wall);
+  CHECK(follower.find(self.producer)->newest().fingerprint
+        == leader->producers().find(self.producer)->newest().fingerprint);
+}
+
 TEST_CASE_METHOD(transaction_pair, "transactions: a delayed batch does not pass for the one that replaces it",
                  "[protocol][transactions]") {
   leader_settings settings;
@@ -119,9 +152,7 @@ TEST_CASE_METHOD(transaction_pair, "transactions: a delayed batch does not pass 
   end(false, false);
   add();
   REQUIRE(write(batch(0, 1)) == ec::none);
-  auto replacement = batch(0, 2);
-  replacement.facts.header.base_timestamp += 1;
-  CHECK(write(replacement) == ec::invalid_transaction_state);
+  CHECK(write(batch(0, 2)) == ec::invalid_transaction_state);
   CHECK(write(batch(0, 1)) == ec::none);
   CHECK(answers.at(last_request)->duplicate);
   CHECK(producer_table::decode(leader->producers().encode()).value() == leader->producers());
