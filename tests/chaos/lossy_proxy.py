@@ -30,6 +30,7 @@ class LossyProxy:
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.has_broken = threading.Event()
+        self.has_reconnected = threading.Event()  # the client has noticed the break
         self.mended = False
         self.held = b""
         threading.Thread(target=self.accept, daemon=True).start()
@@ -47,6 +48,8 @@ class LossyProxy:
             receive(node)
 
     def serve(self, client: socket.socket) -> None:
+        if self.has_broken.is_set():
+            self.has_reconnected.set()
         with contextlib.suppress(OSError), client, socket.create_connection(self.target) as node:
             while True:
                 request = receive(client)

@@ -5,7 +5,7 @@ import signal
 import sys
 from typing import Any
 
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 import mixed_load as load
 from bank_librdkafka import commit, rewind
@@ -115,7 +115,12 @@ def main() -> None:
     common = {"bootstrap.servers": bootstrap, "log_level": 2, "reconnect.backoff.max.ms": 1000, "security.protocol": "SASL_SSL",
               "sasl.mechanism": "SCRAM-SHA-256", "sasl.username": load.USER, "sasl.password": load.PASSWORD,
               "ssl.ca.location": f"{directory}/authority.pem"}
-    {act.__name__: act for act in (idempotent, transactional, reader, copier)}[role](common, session)
+    try:
+        {act.__name__: act for act in (idempotent, transactional, reader, copier)}[role](common, session)
+    except KafkaException as failure:
+        if failure.args[0].code() != KafkaError._FENCED:
+            raise
+        sys.exit(load.FENCED)
 
 
 if __name__ == "__main__":

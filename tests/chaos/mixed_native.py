@@ -88,7 +88,12 @@ def copier(cluster: Any, _session: str) -> None:
 def main() -> None:
     role, session, bootstrap, directory = sys.argv[1:]
     with pessoa.connect(bootstrap, settings_file=f"{directory}/app.profile") as cluster:
-        {act.__name__: act for act in (idempotent, transactional, reader, copier)}[role](cluster, session)
+        try:
+            {act.__name__: act for act in (idempotent, transactional, reader, copier)}[role](cluster, session)
+        except pessoa.Error as error:
+            if error.code != "producer_fenced":
+                raise
+            sys.exit(load.FENCED)
 
 
 if __name__ == "__main__":

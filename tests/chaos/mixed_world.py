@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import json
+import signal
 import subprocess
 import sys
 import time
@@ -16,7 +17,7 @@ import small_disks
 from cluster import DIES_WITH_US, PATIENCE, Cluster, Trouble, environment, until
 from disks import expect
 from mixed_judge import COMPACTED, LEDGER, PLAIN, TRIMMED, Stored
-from mixed_load import PARTITIONS, PASSWORD, USER
+from mixed_load import FENCED, PARTITIONS, PASSWORD, USER
 
 LIBRARIES = {"native": sys.executable, "librdkafka": "/usr/bin/python3"}
 ROLES = ("idempotent", "transactional", "reader", "copier")
@@ -46,9 +47,9 @@ class Client:
                                     env=environment())
 
     def supervise(self) -> None:
-        """A transactional producer may be fenced when its transaction times out, and then starts again. No other client may end."""
-        if self.process.poll() is not None:
-            expect(self.is_transactional, f"{self.name} ended with status {self.process.returncode}")
+        """A producer starts again after it was fenced, or after librdkafka's endless wait in send_offsets_to_transaction."""
+        if (status := self.process.poll()) is not None:
+            expect(self.is_transactional and status in (FENCED, -signal.SIGALRM), f"{self.name} ended with status {status}")
             self.process = self.launch()
 
     def successes(self) -> int:

@@ -73,7 +73,7 @@ def abort_unanswered(run: Run, late: bool) -> None:
     producer.begin_transaction()
     producer.produce(TOPIC, "aborted", partition=0)
     expect(proxy.has_broken.wait(PATIENCE), "the producer has sent nothing")
-    time.sleep(0.3)  # the client notices the closed connection, and queues the batch for a retry
+    expect(proxy.has_reconnected.wait(PATIENCE), "the producer does not connect again")  # now the batch waits for its retry
     producer.abort_transaction(PATIENCE)
     proxy.mend()
     values = ["second"] if transact(producer, TOPIC, (0, 1), "second") else []

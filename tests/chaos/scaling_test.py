@@ -180,7 +180,7 @@ def replaced_volumes(run: Run) -> None:
         except urllib.error.HTTPError:
             return False
 
-    run.must("cluster", "moves", "--rate", "1MiB/s")
+    run.must("cluster", "moves", "--rate", "1MiB")
     run.produce(TOPIC, [(number % 2, None, f"{number} " + "x" * 100) for number in range(20_000)])
     for node in run.nodes:
         run.cluster.stop([node])
