@@ -55,6 +55,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/node_checks.cpp
     check/progress.cpp
     check/quorum_checks.cpp
+    check/recreation_check.cpp
     check/replica_damage.cpp
     check/reserve_check.cpp
     check/resources.cpp

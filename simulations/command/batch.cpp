@@ -37,8 +37,8 @@ namespace {
 constexpr uint64_t rerun_every = 50; // 2 % of the seeds run twice
 constexpr size_t probes_max = 256;
 constexpr uint64_t seeds_a_cluster = 10; // a seed of a cluster takes as long as ten of one node
-// The scenario of a seed for which none is given. Empty: it draws one of those that are not mixed.
-constexpr std::string_view default_scenario = {};
+// The other default seeds draw a focused scenario: those have the faults that `mixed` leaves out, and are much quicker.
+constexpr uint32_t mixed_seeds_percent = 50;
 
 // The shared state of a batch's processes.
 struct board {
@@ -191,10 +191,16 @@ std::vector<const scenario*> scenarios_where(bool (*fits)(const scenario&)) {
 
 } // namespace
 
+bool draws_mixed(const batch_options& options, uint64_t seed) {
+  if (options.what) return options.what->mixed;
+  constexpr uint64_t salt = 0x6d69786564;
+  seeded_random random{seed ^ salt};
+  return random.below(100) < mixed_seeds_percent;
+}
+
 scenario scenario_of(const batch_options& options, uint64_t seed) {
   if (options.what) return concrete_scenario(*options.what, seed);
-  if (!default_scenario.empty())
-    return concrete_scenario(find_scenario(std::string{default_scenario}).value(), seed);
+  if (draws_mixed(options, seed)) return concrete_scenario(find_scenario("mixed").value(), seed);
   static const auto alone = scenarios_where([](auto& known) { return known.nodes == 1; });
   static const auto together = scenarios_where([](auto& known) { return known.nodes > 1; });
   seeded_random random{seed ^ 0x5ca1ab1e};

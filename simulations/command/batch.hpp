@@ -41,6 +41,8 @@ struct judged {
 judged judge_seed(const batch_options& options, uint64_t seed);
 // JSON lines to stdout, stories to stderr.
 batch_result run_batch(const batch_options& options);
+// Whether the seed draws its workloads, operations and faults from all that there are.
+bool draws_mixed(const batch_options& options, uint64_t seed);
 // The scenario that a seed means: the given one, or the one that it draws. It is never mixed.
 scenario scenario_of(const batch_options& options, uint64_t seed);
 std::string replay_command(const batch_options& options, uint64_t seed);

@@ -61,6 +61,8 @@ void try_seeds(const batch_options& options, const std::string& plant, uint64_t 
   plants::active() = plant;
   for (auto seed = from; seed <= options.last; ++seed) {
     into.seed = seed;
+    // A plant that names no scenario is found much sooner in the focused ones.
+    if (!options.what && draws_mixed(options, seed)) continue;
     ::alarm(seed_seconds_max);
     auto out = judge_seed(options, seed);
     ++into.tried;

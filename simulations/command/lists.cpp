@@ -6,6 +6,7 @@
 #include "simulations/check/full_disk_check.hpp"
 #include "simulations/check/loss_check.hpp"
 #include "simulations/check/progress.hpp"
+#include "simulations/check/recreation_check.hpp"
 #include "simulations/check/replica_damage.hpp"
 #include "simulations/check/reserve_check.hpp"
 #include "simulations/check/resources.hpp"
@@ -57,6 +58,7 @@ const named_list& checkers() {
          "after the faults stop, every writer stores records again, and every reader reads them"},
         {full_disk_check::name, full_disk_check::about},
         {reserve_check::name, reserve_check::about},
+        {recreation_check::name, recreation_check::about},
         {replica_damage::name, replica_damage::about},
         {compacted_topic::check, compacted_topic::about},
         {group_history::one_reader, group_history::one_reader_about},

@@ -83,7 +83,7 @@ int run(const batch_options& options, bool probes, const std::string& pairs_file
                result.diverged > 0 ? ", and some did not go the same way twice" : "");
   if (result.ran >= batch_min) fmt::print(stderr, "{}", speed_report(result));
   if (probes && options.first != options.last) fmt::print(stderr, "{}", probe_report(result));
-  if (!pairs_file.empty() || (result.ran >= batch_min && scenario_of(options, options.first).name == "mixed"))
+  if (!pairs_file.empty() || (result.ran >= batch_min && (!options.what || options.what->mixed)))
     fmt::print(stderr, "{}", pairs_report(result.pairs));
   if (!pairs_file.empty() && !(std::ofstream{pairs_file} << pairs_json(result.pairs) << std::flush)) {
     fmt::print(stderr, "pessoa simulate: {} cannot be written\n", pairs_file);

@@ -152,7 +152,8 @@ void clients::add_administrator() {
   options.removes = what_.removers > 0;
   if (transactions_) options.trimmed = {trimmed_topic};
   // A new replica of an empty log has no batch from which to learn its producers.
-  if (what_.operators > 0) options.empties_until = world_.now() + what_.calm_begins();
+  if (what_.operators > 0 || what_.expect.recovery_within)
+    options.empties_until = world_.now() + what_.calm_begins();
   // The group's checkers need to know which records were removed.
   if (what_.has_group()) options.fixed_settings.emplace_back("retention.");
   if (what_.loses_copies()) options.fixed_settings.emplace_back("min.insync.replicas");

@@ -21,6 +21,7 @@ const std::vector<fault_kind>& fault_kinds() {
       {"second_start", "somebody starts a second process on a directory that is in use"},
       {"pause", "a node stands still, as after SIGSTOP"},
       {"client_pause", "a client stands still, as in a long garbage collection"},
+      {"client_cut", "some clients get no answers for seconds, and then their connections break", 0},
       {"slow_cpu", "each step of a node takes long"},
       {"late_down", "a node is killed and started again before the others' peer actors for it have exited",
        0},
@@ -263,6 +264,9 @@ void faults::arrange_cluster(const scenario& what) {
     });
   if (auto* random = on(what, "stranger"))
     repeat(*random, "stranger", 4, [this, random] {
+      // An empty node joins whichever cluster answers at its --join address.
+      auto is_empty = [](const auto& node) { return !node.retired() && node.id() < node_id{0}; };
+      if (std::ranges::any_of(world_.nodes(), is_empty)) return false;
       auto& node = any_node(*random);
       if (!node.powered()) return false;
       node.lend(world_.now() + between(*random, 200, 4000) * millisecond);
@@ -323,6 +327,8 @@ void faults::arrange_network(const scenario& what) {
       return report(true, joined(node.name(), " is cut off from nodes and clients for ",
                                  format_span(until - world_.now()), both ? "" : " (one way)"));
     });
+  if (auto* random = on(what, "client_cut"))
+    repeat(*random, "client_cut", 3, [this, random] { return cut_clients(*random); });
   if (auto* random = on(what, "latency"))
     repeat(*random, "latency", 2, [this, &net, random] {
       net.options().latency_mean = between(*random, 100, 50'000) * microsecond;
@@ -335,6 +341,24 @@ void faults::arrange_network(const scenario& what) {
       net.options().connect_refused_per_mille = static_cast<uint32_t>(between(*random, 10, 500));
       return report(true, "the network begins to refuse some connections");
     });
+}
+
+// Their requests still arrive. The other clients go on, so the retries meet a cluster that has changed.
+bool faults::cut_clients(random_source& random) {
+  const auto until = std::min(end_, world_.now() + between(random, 2000, 12'000) * millisecond);
+  std::set<std::string> addresses;
+  for (auto* client : world_.programs()) {
+    if (!chance(random, 35)) continue;
+    addresses.insert(client->on().address());
+    for (auto& node : world_.nodes())
+      world_.net().block(node.on().address(), client->on().address(), until + millisecond);
+    report(true, client->name() + " gets no answers for " + format_span(until - world_.now()));
+  }
+  world_.time().at(until, [this, addresses] {
+    for (auto* client : world_.programs())
+      if (addresses.contains(client->on().address())) world_.net().reset_all_of(client->loop());
+  });
+  return !addresses.empty();
 }
 
 void faults::calm() {

@@ -69,10 +69,12 @@ private:
   void arrange_disks(const scenario& what);
   void arrange_full_disks(const scenario& what);
   void fill_disks(random_source& random, bool to_last_byte);
+  void hover_at_reserve(node_place& node, random_source& random, world_time until);
   void arrange_damage(const scenario& what);
   void struck(const node_place& node, disk_operation op, disk_fault fault, const std::string& path);
   bool rot(node_place& node, random_source& random);
   void arrange_network(const scenario& what);
+  bool cut_clients(random_source& random);
   void arrange_cluster(const scenario& what);
   void arrange_clocks(const scenario& what);
   void arrange_restores(const scenario& what);

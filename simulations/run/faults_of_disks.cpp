@@ -122,8 +122,13 @@ void faults::fill_disks(random_source& random, bool to_last_byte) {
   const auto others_percent = static_cast<uint32_t>(50 * random.below(3));
   // The clients themselves may use up the last space above the reserve, on each node at another moment.
   const bool clients_fill = chance(random, 50);
+  const bool hovers = !to_last_byte && chance(random, 40);
   for (auto& node : world_.nodes()) {
     if (!chance(random, others_percent) && &node != first) continue;
+    if (hovers) {
+      hover_at_reserve(node, random, std::min(end_, world_.now() + span));
+      continue;
+    }
     const uint64_t reserve = node.settings().disk_reserve_bytes;
     const auto near_reserve = clients_fill ? reserve + random.below(100'000) : reserve / 2;
     apply({.action = fault_action::full_disk,
@@ -132,6 +137,19 @@ void faults::fill_disks(random_source& random, bool to_last_byte) {
            .free_bytes = to_last_byte ? 0 : near_reserve});
   }
   if (provoke) provoke();
+}
+
+// Another program's files come and go, so the disk crosses its reserve again and again while requests are under way.
+void faults::hover_at_reserve(node_place& node, random_source& random, world_time until) {
+  if (calm_ || world_.now() > until) return;
+  const auto full_for = between(random, 50, 400) * millisecond;
+  const auto free_for = between(random, 20, 300) * millisecond;
+  apply({.action = fault_action::full_disk,
+         .who = target_of(node),
+         .span = full_for,
+         .free_bytes = node.settings().disk_reserve_bytes / 2});
+  world_.time().after(full_for + free_for,
+                      [this, &node, &random, until] { hover_at_reserve(node, random, until); });
 }
 
 // Damage to the files of partitions; restores.hpp has that of the metadata log.

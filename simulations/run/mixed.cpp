@@ -46,7 +46,7 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
   into.writers = into.readers = 1;
   into.plain_writers = draws.count("plain_writers", 20);
   into.kafka_writers = draws.count("kafka_writers", 40, 2);
-  into.kafka_short_writers = draws.count("kafka_short_writers", 15);
+  into.kafka_short_writers = draws.count("kafka_short_writers", 25, 2);
   into.kafka_readers = draws.count("kafka_readers", 30);
   into.hostile = draws.count("hostile", 10);
   into.compacted_topics = draws.count("compacted_topics", 30);
@@ -54,7 +54,7 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
   into.connect_workers = draws.count("connect_workers", 15, 2);
   if (draws.has("transactions", 60)) {
     into.transactors = draws.count("transactors", 60);
-    into.kafka_old_transactors = draws.count("kafka_old_transactors", 60, 3);
+    into.kafka_old_transactors = draws.count("kafka_old_transactors", 60, 4);
     into.kafka_transactors = draws.count("kafka_transactors", 60, 2);
   }
   if (draws.has("groups", 40)) {
@@ -64,15 +64,17 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
     into.group_static_members = draws.count("group_static_members", 20);
     into.group_watchers = draws.count("group_watchers", 30);
   }
-  into.removers = draws.count("removers", 35);
+  into.removers = draws.count("removers", 40);
   into.churning_topics = draws.count("churning_topics", 25);
   into.administrators = into.removers + into.churning_topics > 0 ? 1 : 0;
 }
 
-// Kills and full disks are the most frequent, because most recovery code runs after them.
+// Kills, full disks and lost answers are the most frequent, because most recovery code runs after them.
 int32_t mixed_percent(const std::string& kind) {
   if (kind == "kill") return 60;
-  return kind == "below_reserve" || kind == "last_byte" || kind == "replica_damage" ? 25 : 12;
+  constexpr std::string_view frequent[] = {"below_reserve", "last_byte", "replica_damage", "client_cut",
+                                           "pause"};
+  return std::ranges::count(frequent, std::string_view{kind}) > 0 ? 25 : 12;
 }
 
 void mix_faults(const mixed_draws& draws, scenario& into) {
@@ -95,6 +97,9 @@ void mix_settings(const mixed_draws& draws, scenario& into) {
                {"upkeep-interval", "200ms"}};
   // A group must catch up with all writers in time, which one record for each poll does not allow.
   if (into.group_members > 0) into.client["max.poll.records"] = "500";
+  // Nor does one batch for each fetch, beside writers that send many small ones.
+  if (into.kafka_short_writers > 0)
+    into.client["fetch.max.bytes"] = into.client["max.partition.fetch.bytes"] = "1048576";
   if (draws.has("small_segments", 60)) into.topic["segment.bytes"] = "16384";
   if (!into.loses_copies()) return;
   into.node["scrub-interval"] = "5s";

@@ -7,6 +7,7 @@
 #include "simulations/check/full_disk_check.hpp"
 #include "simulations/check/node_checks.hpp"
 #include "simulations/check/progress.hpp"
+#include "simulations/check/recreation_check.hpp"
 #include "simulations/check/reserve_check.hpp"
 #include "simulations/check/resources.hpp"
 #include "simulations/check/survival.hpp"
@@ -90,6 +91,7 @@ private:
   std::vector<std::unique_ptr<survival>> survivals_;
   std::map<const node_place*, full_disk_check> full_disk_checks_;
   std::optional<reserve_check> reserve_;
+  recreation_check recreation_{world_};
   operations_watch operations_{world_};
   std::set<std::string> workloads_; // that took effect
   std::unique_ptr<faults> faults_;

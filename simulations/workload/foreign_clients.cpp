@@ -90,6 +90,9 @@ void foreign_clients::add_short_writers(int32_t count) {
     options.acks = -1;
     options.pause_mean = 40 * millisecond;
     options.session.backoff_mean = 5 * millisecond;
+    // It hears of a new leader while the old one still owes an answer, and before five batches are in flight.
+    if (draw_kafka_style(world_.seed(), in.name()) == kafka_style::java)
+      options.session.metadata_age = options.pause_mean = 300 * millisecond;
     start_writer(in, std::move(options));
   }
 }
