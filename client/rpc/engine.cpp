@@ -162,6 +162,7 @@ kj::Promise<engine::got_link> engine::control_link() {
     std::reverse(round_.begin(), round_.end());
     round_causes_.clear();
     hard_refusal_.reset();
+    round_had_outage_ = false;
     dial_next_control();
   }
   return kj::mv(pair.promise);
@@ -190,6 +191,9 @@ void engine::dial_next_control() {
   }
   error why{ec::disconnected, "no node could be reached"};
   why.category = error_category::refresh;
+  // Another cluster may get the address of a node that is down, and the other nodes may come back.
+  if (hard_refusal_ && hard_refusal_->code == ec::wrong_cluster && round_had_outage_ && !last_good_.empty())
+    hard_refusal_.reset();
   if (hard_refusal_) why = *hard_refusal_;
   why.last_causes = round_causes_.list();
   if (why.last_causes.size() == 1) {
@@ -215,6 +219,8 @@ void engine::control_changed(const std::shared_ptr<link>& l) {
   if (why.category == error_category::environment || why.category == error_category::request
       || why.category == error_category::fatal)
     hard_refusal_ = why;
+  else
+    round_had_outage_ = true;
   if (was_dialling)
     dial_next_control();
   else { // it was ready and broke: reconnect before the next request

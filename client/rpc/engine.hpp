@@ -324,6 +324,7 @@ private:
   std::string last_bad_;           // where it ended after that: asked last
   cause_list round_causes_;
   std::optional<error> hard_refusal_; // of this round: another cluster, another protocol
+  bool round_had_outage_ = false;     // a node of this round may only be down
   std::vector<kj::Own<kj::PromiseFulfiller<got_link>>> control_waiters_;
 
   // -- leaders ---

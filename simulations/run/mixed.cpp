@@ -90,16 +90,14 @@ void mix_settings(const mixed_draws& draws, scenario& into) {
   into.draw_node = draws.has("draw_node", 30) && into.operators + into.leaving == 0 && !into.loses_copies();
   into.draw_topics = draws.has("draw_topics", 30);
   into.draw_clients = draws.has("draw_clients", 40);
-  into.node = {{"offsets-partitions", "2"},
-               {"offsets-retention", "7d"},
-               {"producers-max", "10000"},
-               {"transaction-timeout-max", "1h"},
-               {"upkeep-interval", "200ms"}};
-  // A group must catch up with all writers in time, which one record for each poll does not allow.
-  if (into.group_members > 0) into.client["max.poll.records"] = "500";
-  // Nor does one batch for each fetch, beside writers that send many small ones.
-  if (into.kafka_short_writers > 0)
+  into.node = {{"connections-max", "1000"}, // the clients of one seed together exceed its tiny value
+               {"offsets-partitions", "2"},       {"offsets-retention", "7d"}, {"producers-max", "10000"},
+               {"transaction-timeout-max", "1h"}, {"upkeep-interval", "200ms"}};
+  // Readers must catch up in time, which one record for each poll or one batch for each fetch does not allow.
+  if (into.group_members + into.kafka_short_writers > 0) {
+    into.client["max.poll.records"] = "500";
     into.client["fetch.max.bytes"] = into.client["max.partition.fetch.bytes"] = "1048576";
+  }
   if (draws.has("small_segments", 60)) into.topic["segment.bytes"] = "16384";
   if (!into.loses_copies()) return;
   into.node["scrub-interval"] = "5s";

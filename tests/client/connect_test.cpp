@@ -169,6 +169,30 @@ TEST_CASE("connect: another cluster is refused, at the beginning and when coming
   }
 }
 
+TEST_CASE("connect: another cluster at one address is no reason to give up while other nodes are down",
+          "[client][rpc]") {
+  fake_cluster fake{2};
+  auto s = for_address(fake.bootstrap());
+  s.set("default.api.timeout.ms", "1000").value();
+  auto on = cluster::connect(s).value();
+  REQUIRE(on.info().ok());
+  auto swap_cluster = [](fake_world& w) { w.cluster_id[5] ^= 1; };
+  fake.stop(1);
+  fake.stop(2);
+  fake.on_loop(swap_cluster);
+  fake.start(1);
+  const auto info = on.info();
+  REQUIRE_FALSE(info.ok());
+  CHECK(info.error().code == ec::timed_out);
+  fake.stop(1);
+  fake.on_loop(swap_cluster);
+  fake.start(2);
+  auto again = on.info();
+  for (int i = 0; i < 30 && !again.ok(); ++i)
+    again = on.info();
+  CHECK(again.ok());
+}
+
 TEST_CASE("admin: topics are created, listed, described, changed and deleted", "[client][admin]") {
   fake_cluster fake;
   auto on = cluster::connect(for_address(fake.bootstrap())).value();
