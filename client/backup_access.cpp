@@ -4,6 +4,7 @@
 #include "client/rpc/group_calls.hpp"
 #include "client/rpc/place_questions.hpp"
 #include "schema/batch/batch_filter.hpp"
+#include "schema/batch/marker.hpp"
 #include "schema/limits.hpp"
 #include "schema/wire/convert.hpp"
 
@@ -25,7 +26,20 @@ struct batch_read {
   int64_t from = 0;
   uint32_t bytes_max = 0;
   batch_bytes data = {};
+  std::vector<aborted_range> aborted = {};
 };
+
+// A fetch leaves out the gaps before its first record.
+bool lacks_records(byte_view batches, int64_t from) {
+  for (offset next{from}; !batches.empty();) {
+    const auto header = parse_batch_header(batches);
+    if (!header || header->size() > batches.size()) break;
+    if (header->base_offset > next || header->record_count <= header->last_offset_delta) return true;
+    next = header->next_offset();
+    batches = batches.subspan(header->size());
+  }
+  return false;
+}
 
 // A backup holds no transactions: markers become gaps, and committed batches plain ones.
 batch_bytes without_transactions(byte_view batches) {
@@ -51,7 +65,7 @@ batch_bytes without_transactions(byte_view batches) {
 }
 
 // A batch that is larger than a reply comes in parts.
-kj::Promise<result<batch_bytes>> fetch_parts(link& at, const std::shared_ptr<batch_read>& read) {
+kj::Promise<result<batch_read>> fetch_parts(link& at, const std::shared_ptr<batch_read>& read) {
   auto call = at.consumer().fetchRequest();
   auto request = call.initRequest();
   auto position = request.initPosition();
@@ -62,19 +76,22 @@ kj::Promise<result<batch_bytes>> fetch_parts(link& at, const std::shared_ptr<bat
   request.setCommitted(true);
   request.setPartAt(static_cast<int64_t>(read->data.size()));
   return call.send().then(
-      [&at, read](capnp::Response<wire::Consumer::FetchResults>&& r) -> kj::Promise<result<batch_bytes>> {
-        if (r.hasError()) return result<batch_bytes>{error_of(r.getError())};
+      [&at, read](capnp::Response<wire::Consumer::FetchResults>&& r) -> kj::Promise<result<batch_read>> {
+        if (r.hasError()) return result<batch_read>{error_of(r.getError())};
         const auto part = r.getResult().getBatches();
         const size_t whole = r.getResult().getBatchBytes();
         if (part.size() == 0)
-          return result<batch_bytes>{ec::leader_not_available, "the leader has not confirmed its end yet"};
+          return result<batch_read>{ec::leader_not_available, "the leader has not confirmed its end yet"};
         if (whole > message_bytes_max)
-          return result<batch_bytes>{ec::malformed_message, "the node sent parts that do not form a batch"};
+          return result<batch_read>{ec::malformed_message, "the node sent parts that do not form a batch"};
         if (whole == 0) read->data.clear();
+        read->data.reserve(whole);
         read->data.insert(read->data.end(), part.begin(), part.end());
         if (read->data.size() < whole) return fetch_parts(at, read);
-        return result<batch_bytes>{
-            without_transactions(without_aborted(bytes::take(std::move(read->data)), r.getResult()))};
+        for (const auto in : r.getResult().getAborted())
+          read->aborted.push_back(
+              {producer_id{in.getProducerId()}, offset{in.getFirst()}, offset{in.getMarker()}});
+        return result<batch_read>{std::move(*read)};
       });
 }
 
@@ -99,36 +116,49 @@ void see_change(engine& core, int64_t index) {
 
 } // namespace
 
-result<std::vector<offset_range>> backup_access::ranges(const topic_info& topic) const {
-  auto find = [&](const place_to_find& place) {
-    std::vector<place_question> asked;
-    for (const auto& partition : topic.partitions)
-      asked.push_back({{topic.name, partition.index}, place, true});
-    return cluster_.internals()->wait<std::vector<place_found>>(
-        [asked](engine& core) { return find_places(core, asked); });
-  };
-  // Starts first, so that none is above its end.
-  PESSOA_TRY(const auto starts, find(at_start{}));
-  PESSOA_TRY(const auto ends, find(at_end{}));
-  PESSOA_TRY(const auto now, cluster_.topic(topic.name));
-  if (now.id != topic.id) return replaced(topic.name);
-  std::vector<offset_range> out;
-  for (size_t i = 0; i < starts.size(); ++i)
-    out.push_back({starts[i].offset.value_or(0), ends[i].offset.value_or(0)});
-  return out;
+result<std::vector<int64_t>> backup_access::offsets(const std::vector<partition_ref>& partitions,
+                                                    log_bound bound) const {
+  using found = result<std::vector<int64_t>>;
+  const auto place = bound == log_bound::start ? place_to_find{at_start{}} : place_to_find{at_end{}};
+  std::vector<place_question> asked;
+  std::map<std::string, std::string> ids;
+  for (const auto& [topic, index] : partitions) {
+    asked.push_back({{topic->name, index}, place, bound == log_bound::last_stable});
+    ids.emplace(topic->name, topic->id);
+  }
+  return cluster_.internals()->wait<std::vector<int64_t>>([asked, ids](engine& core) {
+    return find_places(core, asked)
+        .then([&core, ids](const result<std::vector<place_found>>& places) -> found {
+          PESSOA_CHECK(places);
+          // The questions went by name, and the metadata never goes back.
+          for (const auto& [name, id] : ids) {
+            const auto* known = core.metadata().topic(name);
+            if (known == nullptr)
+              return error{ec::unknown_topic, "topic " + name + " does not exist any more"};
+            if (known->info.id != id) return replaced(name);
+          }
+          std::vector<int64_t> out;
+          for (const auto& one : *places)
+            out.push_back(one.offset.value_or(0));
+          return out;
+        });
+  });
 }
 
-result<batch_bytes> backup_access::read(const topic_info& topic, int32_t partition, int64_t from,
-                                        uint32_t bytes_max) const {
+result<committed_batches> backup_access::read(const topic_info& topic, int32_t partition, int64_t from,
+                                              uint32_t bytes_max) const {
   auto ask = [id = topic.id, partition, from,
-              bytes_max](link& at, const known_topic& known) -> kj::Promise<result<batch_bytes>> {
-    if (known.info.id != id) return result<batch_bytes>{replaced(known.info.name)};
+              bytes_max](link& at, const known_topic& known) -> kj::Promise<result<batch_read>> {
+    if (known.info.id != id) return result<batch_read>{replaced(known.info.name)};
     return fetch_parts(at, std::make_shared<batch_read>(batch_read{known.id, partition, from, bytes_max}));
   };
-  return cluster_.internals()->wait<batch_bytes>(
-      [ask, at = topic_partition{topic.name, partition}](engine& core) {
-        return core.ask_leader<batch_bytes>("reading " + to_string(at), link_role::consume, at, ask);
-      });
+  auto fetch = [ask, at = topic_partition{topic.name, partition}](engine& core) {
+    return core.ask_leader<batch_read>("reading " + to_string(at), link_role::consume, at, ask);
+  };
+  PESSOA_TRY(auto got, cluster_.internals()->wait<batch_read>(fetch));
+  const bool compacted = lacks_records(got.data, from);
+  const auto committed = pessoa::without_aborted(bytes::take(std::move(got.data)), got.aborted);
+  return committed_batches{without_transactions(committed), compacted};
 }
 
 result<topic_info> backup_access::begin_restore(const new_topic& topic, uint64_t source) const {

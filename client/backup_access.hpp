@@ -10,16 +10,28 @@
 
 namespace pessoa::client {
 
+struct partition_ref {
+  const topic_info* topic = nullptr;
+  int32_t index = 0;
+};
+
+enum class log_bound : uint8_t { start, last_stable, high_watermark };
+
+struct committed_batches {
+  std::vector<uint8_t> data; // markers and aborted batches are gaps
+  bool compacted = false;    // the log itself lacks records in this range
+};
+
 class backup_access {
 public:
   explicit backup_access(cluster on) : cluster_(std::move(on)) {}
 
-  // By partition.
-  result<std::vector<offset_range>> ranges(const topic_info& topic) const;
-  // Whole committed batches from the one that has `from`: about `bytes_max`, and at least one. Requires: `from` is below a
-  // high watermark that ranges() has returned. Error also: offset_out_of_range.
-  result<std::vector<uint8_t>> read(const topic_info& topic, int32_t partition, int64_t from,
-                                    uint32_t bytes_max) const;
+  // In the order of `partitions`, whose leaders are asked in parallel.
+  result<std::vector<int64_t>> offsets(const std::vector<partition_ref>& partitions, log_bound bound) const;
+  // Whole batches from the one that has `from`: about `bytes_max`, and at least one. Requires: `from` is below a last stable
+  // offset that offsets() has returned. Error also: offset_out_of_range.
+  result<committed_batches> read(const topic_info& topic, int32_t partition, int64_t from,
+                                 uint32_t bytes_max) const;
 
   // Admin.beginRestore, restoreBatches and finishRestore of client.capnp.
   result<topic_info> begin_restore(const new_topic& topic, uint64_t source) const;

@@ -7,14 +7,6 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     access/security.cpp
     access/security_mode.cpp
     access/user.cpp
-    backup/backup.cpp
-    backup/backup_directory.cpp
-    backup/batch_file.cpp
-    backup/manifest.cpp
-    backup/partition_backup.cpp
-    backup/partition_restore.cpp
-    backup/report.cpp
-    backup/restore.cpp
     bench/bench.cpp
     bench/bench_consume.cpp
     bench/bench_end_to_end.cpp
@@ -62,7 +54,23 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_move.cpp
     txn/txn.cpp
     version.cpp
-  LINK pessoa_cli_reports pessoa_cli_dev pessoa_node)
+  LINK pessoa_cli_backup pessoa_cli_reports pessoa_cli_dev pessoa_node)
+
+# `pessoa backup` and `pessoa restore`.
+pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
+  SOURCES
+    backup/applications.cpp
+    backup/backup.cpp
+    backup/backup_directory.cpp
+    backup/backup_plan.cpp
+    backup/batch_file.cpp
+    backup/manifest.cpp
+    backup/open_transactions.cpp
+    backup/partition_backup.cpp
+    backup/partition_restore.cpp
+    backup/report.cpp
+    backup/restore.cpp
+  LINK pessoa_cli_reports)
 
 add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)

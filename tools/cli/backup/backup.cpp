@@ -1,23 +1,21 @@
-// pessoa backup DIR [--topic PATTERN]
-#include "schema/internal_topics.hpp"
-#include "schema/topic_config.hpp"
+// pessoa backup DIR [--topic PATTERN] [--timeout DURATION]
+#include "tools/cli/backup/applications.hpp"
+#include "tools/cli/backup/open_transactions.hpp"
 #include "tools/cli/backup/partition_backup.hpp"
 #include "tools/cli/backup/report.hpp"
+#include "tools/common/program/values.hpp"
 
+#include <algorithm>
 #include <chrono>
 
 namespace pessoa::cli {
 
 namespace {
 
-// A node of an earlier release tells only the values in force.
-std::map<std::string, std::string> explicit_settings(const client::topic_description& described) {
-  if (described.chosen_config) return *described.chosen_config;
-  auto out = described.topic.config;
-  for (const auto& [key, value] : topic_config{}.entries())
-    if (auto found = out.find(key); found != out.end() && found->second == value) out.erase(found);
-  return out;
-}
+struct save_options : backup_options {
+  // Longer than the default timeout of a transaction, after which that of a crashed producer is aborted.
+  std::chrono::milliseconds timeout = std::chrono::seconds{90};
+};
 
 // Half of the time for which tombstones stay, to leave room for the run itself.
 bool has_seen_all_tombstones(const saved_topic& earlier, const saved_topic& now) {
@@ -32,106 +30,118 @@ bool has_seen_all_tombstones(const saved_topic& earlier, const saved_topic& now)
 
 class backup_run {
 public:
-  backup_run(const client::cluster& cluster, const backup_directory& directory, transfer_report& report)
-      : admin_(cluster), access_(cluster), directory_(directory), report_(report),
-        next_(directory.finished().value_or(manifest{cluster.id(), {}})) {}
+  backup_run(const client::cluster& cluster, const backup_directory& directory, const save_options& options,
+             console& term, transfer_report& report)
+      : cluster_(cluster), admin_(cluster), access_(cluster), directory_(directory), options_(options),
+        term_(term), report_(report), next_(directory.finished().value_or(manifest{cluster.id(), {}})) {}
 
-  // Settings, then group offsets, then the ends of the logs: so no group is ahead of its records.
-  client::result<void> run(const std::vector<std::string>& patterns) {
-    PESSOA_CHECK(read_settings(patterns));
-    PESSOA_CHECK(read_groups());
-    for (auto& [name, one] : chosen_)
-      PESSOA_CHECK(copy_topic(one.topic, one.entry));
-    for (const auto& [name, kept] : next_.topics)
-      if (!chosen_.contains(name) && is_selected(patterns, name))
-        report_.note("topic " + name + " was not read from the cluster: its earlier backup stays");
-    for (auto& [name, one] : chosen_)
-      next_.topics.insert_or_assign(name, std::move(one.entry));
+  // Whatever says how far a reader has come is saved before the ends of the records are read. So after a restore, groups and
+  // connectors repeat records and skip none.
+  client::result<void> run() {
+    PESSOA_TRY(const auto topics, list_selected(admin_, options_.patterns));
+    std::vector<std::string> names;
+    std::ranges::transform(topics, std::back_inserter(names), &client::topic_info::name);
+    PESSOA_CHECK(check_patterns(options_.patterns, names, "the cluster"));
+    PESSOA_TRY(auto groups, admin_.list_groups());
+    if (std::ranges::count(groups, std::string{}, &client::group_info::id) > 0)
+      report_.note("the consumer group with an empty name is left out");
+    PESSOA_TRY(group_offsets_, read_group_offsets(admin_, groups, topics));
+    PESSOA_CHECK(save_topics(stage::positions));
+    PESSOA_CHECK(save_topics(stage::records));
+    PESSOA_TRY(const auto groups_after, admin_.list_groups());
+    groups.insert(groups.end(), groups_after.begin(), groups_after.end());
+    note_limits(groups);
+    for (auto& [name, entry] : saved_)
+      next_.topics.insert_or_assign(name, std::move(entry));
     PESSOA_CHECK(directory_.commit(next_));
     return {};
   }
 
 private:
-  struct chosen_topic {
-    client::topic_info topic;
-    saved_topic entry;
-  };
+  enum class stage : uint8_t { positions, records };
 
-  client::result<void> read_settings(const std::vector<std::string>& patterns) {
-    PESSOA_TRY(const auto all, admin_.list_topics());
-    std::vector<std::string> names;
-    for (const auto& topic : all)
-      if (!is_internal_topic(topic.name) && is_selected(patterns, topic.name)) names.push_back(topic.name);
-    PESSOA_CHECK(check_patterns(patterns, names, "the cluster"));
-    const auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
-    for (const auto& name : names) {
-      const auto described = admin_.describe_topic(name);
-      if (!described && described.error().code == ec::unknown_topic) continue;
-      PESSOA_CHECK(described);
-      const auto& topic = described->topic;
-      if (topic.restoring)
-        report_.note("topic " + name + " is being restored, and is left out");
-      else
-        chosen_[name] = {topic,
-                         {name, topic.id, now, topic.wanted_replicas, explicit_settings(*described), {}, {}}};
+  // Each stage lists the topics anew: the saved positions may cover records in a topic that a connector has just created.
+  client::result<void> save_topics(stage which) {
+    PESSOA_TRY(const auto topics, list_selected(admin_, options_.patterns));
+    backup_plan plan;
+    for (const auto& topic : topics) {
+      if (is_position_topic(topic.name) != (which == stage::positions)) continue;
+      PESSOA_TRY(auto planned, plan_topic(admin_, topic.name));
+      if (planned && planned->described.topic.restoring)
+        report_.note("topic " + topic.name + " is being restored, and is left out");
+      else if (planned)
+        plan.push_back(std::move(*planned));
     }
+    PESSOA_CHECK(plan_ranges(access_, plan));
+    PESSOA_CHECK(await_open_transactions(cluster_, plan, options_.timeout, term_));
+    for (auto& one : plan)
+      PESSOA_CHECK(copy_topic(one));
     return {};
   }
 
-  client::result<void> read_groups() {
-    PESSOA_TRY(const auto groups, admin_.list_groups());
-    for (const auto& group : groups) {
-      const auto described = admin_.describe_group(group.id);
-      if (!described && described.error().code == ec::not_found) continue;
-      PESSOA_CHECK(described);
-      for (const auto& [at, committed, metadata] : described->offsets) {
-        const auto found = chosen_.find(at.topic);
-        if (found == chosen_.end() || committed < 0
-            || static_cast<size_t>(at.partition) >= found->second.topic.partitions.size())
-          continue;
-        if (!group.id.empty())
-          found->second.entry.groups[group.id].push_back({at.partition, committed, metadata});
-      }
-      if (group.id.empty()) report_.note("the consumer group with an empty name is left out");
-    }
-    return {};
+  // Null unless the directory has an earlier backup of this very topic.
+  const saved_topic* find_earlier(const saved_topic& entry) {
+    const auto found = next_.topics.find(entry.name);
+    if (found == next_.topics.end()) return nullptr;
+    if (found->second.id == entry.id) return &found->second;
+    report_.note("topic " + entry.name
+                 + " was deleted and created again: the new one replaces it in the backup");
+    return nullptr;
   }
 
-  client::result<void> copy_topic(const client::topic_info& topic, saved_topic& entry) {
-    const auto found = next_.topics.find(topic.name);
-    const auto* earlier =
-        found != next_.topics.end() && found->second.id == topic.id ? &found->second : nullptr;
-    if (found != next_.topics.end() && earlier == nullptr)
-      report_.note("topic " + topic.name
-                   + " was deleted and created again: the new one replaces it in the backup");
+  client::result<void> copy_topic(planned_topic& planned) {
+    auto& entry = planned.entry;
+    const auto* earlier = find_earlier(entry);
     PESSOA_TRY(const auto settings, topic_config::from(entry.config));
-    PESSOA_TRY(const auto ranges, access_.ranges(topic));
-    for (size_t i = 0; i < ranges.size(); ++i) {
-      const partition_job job{topic,
+    for (size_t i = 0; i < planned.ranges.size(); ++i) {
+      const partition_job job{planned.described.topic,
                               entry,
                               static_cast<int32_t>(i),
-                              ranges[i],
+                              planned.ranges[i],
                               earlier != nullptr && i < earlier->partitions.size() ? &earlier->partitions[i]
                                                                                    : nullptr,
-                              settings.compacts(),
+                              settings,
                               earlier != nullptr && has_seen_all_tombstones(*earlier, entry),
-                              [&](uint64_t bytes) { report_.copied(topic.name, bytes); }};
-      PESSOA_TRY(const auto saved, back_up_partition(access_, directory_, job));
-      entry.partitions.push_back(saved);
+                              options_.timeout,
+                              [&](uint64_t bytes) { report_.copied(entry.name, bytes); }};
+      PESSOA_TRY(const auto copied, back_up_partition(access_, directory_, job));
+      entry.partitions.push_back(copied.saved);
+      report_.note(copied.notes);
     }
-    report_.finished(entry);
+    finish_topic(entry);
     return {};
   }
 
+  void finish_topic(saved_topic entry) {
+    entry.groups = std::move(group_offsets_[entry.id]);
+    report_.note(limit_group_offsets(entry));
+    report_.finished(entry);
+    const auto name = entry.name;
+    saved_.emplace(name, std::move(entry));
+  }
+
+  void note_limits(const std::vector<client::group_info>& groups) {
+    for (const auto& [name, kept] : next_.topics)
+      if (!saved_.contains(name) && is_selected(options_.patterns, name))
+        report_.note("topic " + name + " was not read from the cluster: its earlier backup stays");
+    report_.note(application_notes(saved_, groups));
+    report_.note("the backup is not one moment of the cluster: it can have part of a transaction that was "
+                 "committed while it ran");
+  }
+
+  const client::cluster& cluster_;
   const client::admin admin_;
   const client::backup_access access_;
   const backup_directory& directory_;
+  const save_options& options_;
+  console& term_;
   transfer_report& report_;
   manifest next_;
-  std::map<std::string, chosen_topic> chosen_;
+  std::map<std::string, saved_groups> group_offsets_; // by topic id
+  std::map<std::string, saved_topic> saved_;          // in this run, by name
 };
 
-client::result<void> back_up(console& term, const backup_options& o, transfer_report& report) {
+client::result<void> back_up(console& term, const save_options& o, transfer_report& report) {
   PESSOA_TRY(const auto cluster, connect(o.connection, term));
   PESSOA_TRY(const auto directory, backup_directory::open(o.directory, backup_directory::access::write));
   // After a disaster, a scheduled backup of the new and empty cluster must not replace the one that is needed.
@@ -140,7 +150,7 @@ client::result<void> back_up(console& term, const backup_options& o, transfer_re
                                              + pessoa::quoted(earlier->cluster) + ", and this is cluster "
                                              + cluster.id()},
                      "name another directory");
-  auto done = backup_run{cluster, directory, report}.run(o.patterns);
+  auto done = backup_run{cluster, directory, o, term, report}.run();
   if (!done && done.error().code == ec::disk_full)
     return with_hint(
         done.error(),
@@ -158,8 +168,10 @@ void add_backup(command root, invocation& inv) {
       "backup", "Copy topics, their settings and group offsets into a directory, while the cluster serves");
   app.footer(
       "Run it again with the same directory to add what is new, or to continue after an interruption.");
-  auto o = std::make_shared<backup_options>();
+  auto o = std::make_shared<save_options>();
   add_backup_options(app, *o);
+  app.add_parsed("--timeout", o->timeout, parse_duration,
+                 "How long to wait for open transactions, and to catch up with compaction (90s)");
   app.callback([&inv, o] {
     inv.run = [&term = inv.term, o] {
       transfer_report report{term};

@@ -122,6 +122,20 @@ uint64_t saved_topic::fingerprint() const {
   return (uint64_t{crc32c(as_bytes(text))} << 32 | static_cast<uint32_t>(murmur2(as_bytes(text)))) | 1;
 }
 
+std::vector<std::string> limit_group_offsets(saved_topic& topic) {
+  std::vector<std::string> out;
+  for (auto& [id, offsets] : topic.groups)
+    for (auto& one : offsets) {
+      const auto end = topic.partitions.at(static_cast<size_t>(one.partition)).end;
+      if (one.committed <= end) continue;
+      out.push_back(joined("group ", pessoa::quoted(id), " was at offset ", one.committed, " of ", topic.name,
+                           "[", one.partition, "], beyond the saved records: it continues at their end, ",
+                           end));
+      one.committed = end;
+    }
+  return out;
+}
+
 std::string encode_manifest(const manifest& backup) {
   json body{{"cluster", backup.cluster}, {"topics", json::array()}};
   for (const auto& [name, topic] : backup.topics)

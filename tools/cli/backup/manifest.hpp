@@ -37,6 +37,9 @@ struct saved_topic {
   [[nodiscard]] uint64_t fingerprint() const;
 };
 
+// Moves each offset that is beyond the end of its partition back to that end. Returns a sentence for each.
+std::vector<std::string> limit_group_offsets(saved_topic& topic);
+
 struct manifest {
   std::string cluster;
   std::map<std::string, saved_topic> topics; // by name

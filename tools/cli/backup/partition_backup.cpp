@@ -14,17 +14,46 @@ public:
   partition_copy(const client::backup_access& from, const backup_directory& to, const partition_job& job)
       : from_(from), to_(to), job_(job), range_(job.range) {}
 
-  client::result<saved_partition> run() {
+  client::result<copied_partition> run() {
     PESSOA_CHECK(choose_file());
-    while (position() < range_.end)
-      PESSOA_CHECK(copy_more());
+    PESSOA_CHECK(copy_all());
+    PESSOA_CHECK(fill_up_to(range_.start, no_epoch));
     PESSOA_CHECK(file_->sync());
-    return saved_partition{generation_, range_.start, position(), file_->extent().bytes,
-                           file_->extent().crc32c};
+    return copied_partition{
+        {generation_, range_.start, position(), file_->extent().bytes, file_->extent().crc32c}, notes()};
   }
 
 private:
-  // The next offset to copy.
+  using steady_clock = std::chrono::steady_clock;
+
+  static std::chrono::milliseconds since(steady_clock::time_point then) {
+    return std::chrono::duration_cast<std::chrono::milliseconds>(steady_clock::now() - then);
+  }
+
+  [[nodiscard]] std::string name() const { return joined(job_.topic.name, "[", job_.index, "]"); }
+
+  [[nodiscard]] std::vector<std::string> notes() const {
+    std::vector<std::string> out;
+    if (range_.start > job_.range.start)
+      out.push_back(joined("offsets ", job_.range.start, " to ", range_.start - 1, " of ", name(),
+                           " are missing: retention or DeleteRecords removed them during the backup"));
+    if (may_lack_tombstones_)
+      out.push_back(
+          name()
+          + " took more than half of its delete.retention.ms to copy: keys that were deleted shortly "
+            "before or during the backup can return after a restore");
+    return out;
+  }
+
+  [[nodiscard]] client::result<int64_t> find(client::log_bound bound) const {
+    PESSOA_TRY(const auto found, from_.offsets({{&job_.topic, job_.index}}, bound));
+    return found.at(0);
+  }
+
+  // The log start may have overtaken the file, and may lie within a batch.
+  [[nodiscard]] int64_t next_to_read() const { return std::max(position(), range_.start); }
+
+  // The offset after the file's last batch.
   [[nodiscard]] int64_t position() const {
     const auto& last = file_->extent().last;
     return last ? last->next_offset().value() : range_.start;
@@ -40,7 +69,7 @@ private:
       ++generation_;
     }
     // An interrupted run may have begun this file, at a time that is not known.
-    if (!job_.compacted) {
+    if (!job_.settings.compacts()) {
       PESSOA_TRY(const bool continues, resume({}));
       if (continues) return {};
     }
@@ -84,21 +113,50 @@ private:
     const auto data = from_.read(job_.topic, job_.index, end - 1, 1);
     if (!data)
       return data.error().code == ec::offset_out_of_range ? client::result<bool>{false} : data.error();
-    PESSOA_TRY(const auto there, parse_batch_header(*data));
+    PESSOA_TRY(const auto there, parse_batch_header(data->data));
     return there.epoch == last.epoch
-           && (job_.compacted || (there.base_offset == last.base_offset && there.crc == last.crc));
+           && (job_.settings.compacts() || (there.base_offset == last.base_offset && there.crc == last.crc));
+  }
+
+  // Compaction stays below the last stable offset. So a record that it has removed from one pass has its successor below the
+  // last stable offset after that pass, and the copy is complete after a pass from which nothing was removed.
+  client::result<void> copy_all() {
+    PESSOA_CHECK(copy_range());
+    const auto began = steady_clock::now();
+    for (auto previous = INT64_MAX; std::exchange(met_compaction_, false);) {
+      PESSOA_TRY(const auto stable, find(client::log_bound::last_stable));
+      const auto backlog = stable - next_to_read();
+      if (backlog >= std::exchange(previous, backlog) && since(began) >= job_.timeout)
+        return with_hint({ec::timed_out, name()
+                                             + " is written and compacted faster than it is copied, so the "
+                                               "backup would lack keys"},
+                         "raise the topic's min.compaction.lag.ms above the duration of a backup, or pause "
+                         "its producers; an earlier backup in the directory is unchanged");
+      range_.end = std::max(range_.end, stable);
+      PESSOA_CHECK(copy_range());
+    }
+    return {};
+  }
+
+  client::result<void> copy_range() {
+    while (next_to_read() < range_.end)
+      PESSOA_CHECK(copy_more());
+    return {};
   }
 
   client::result<void> copy_more() {
-    const auto data = from_.read(job_.topic, job_.index, position(), fetch_bytes_max);
-    if (!data)
-      return data.error().code == ec::offset_out_of_range ? skip_removed(data.error()) : data.error();
-    PESSOA_TRY(const auto batches, split_stored_batches(*data));
+    const auto got = from_.read(job_.topic, job_.index, next_to_read(), fetch_bytes_max);
+    if (!got) return got.error().code == ec::offset_out_of_range ? skip_removed(got.error()) : got.error();
+    met_compaction_ |= got->compacted;
+    // The file may have a value whose tombstone has expired since.
+    may_lack_tombstones_ |= got->compacted && job_.settings.compacts() && file_->extent().last
+                            && since(began_).count() >= job_.settings.delete_retention_ms / 2;
+    PESSOA_TRY(const auto batches, split_stored_batches(got->data));
     for (const auto& batch : batches) {
       if (position() >= range_.end) break;
       PESSOA_CHECK(take(batch));
     }
-    job_.copied(data->size());
+    job_.copied(got->data.size());
     return {};
   }
 
@@ -114,20 +172,18 @@ private:
     // Compaction has joined gaps since the last batch was copied.
     if (is_gap(header) && header.base_offset < next && next < header.next_offset())
       return fill_up_to(header.next_offset().value(), header.epoch);
-    return with_hint(
-        {ec::corrupt_message, joined(job_.topic.name, "[", job_.index, "] has changed: a batch at offset ",
-                                     next, " was expected, and one at ", header.base_offset, " came")},
-        "run the backup again");
+    return with_hint({ec::corrupt_message, joined(name(), " has changed: a batch at offset ", next,
+                                                  " was expected, and one at ", header.base_offset, " came")},
+                     "run the backup again");
   }
 
   // Retention or a deletion has overtaken the copy.
   client::result<void> skip_removed(const client::error& why) {
-    PESSOA_TRY(const auto ranges, from_.ranges(job_.topic));
-    const auto start = ranges.at(static_cast<size_t>(job_.index)).start;
-    if (start <= position())
+    PESSOA_TRY(const auto start, find(client::log_bound::start));
+    if (start <= next_to_read())
       return with_hint(why, "the log has lost records meanwhile: run the backup again");
     range_.start = start;
-    return fill_up_to(start, no_epoch);
+    return {};
   }
 
   client::result<void> fill_up_to(int64_t end, leader_epoch epoch) {
@@ -145,12 +201,15 @@ private:
   client::offset_range range_;
   uint32_t generation_ = 0;
   std::optional<batch_file> file_;
+  const steady_clock::time_point began_ = steady_clock::now();
+  bool met_compaction_ = false; // in this pass
+  bool may_lack_tombstones_ = false;
 };
 
 } // namespace
 
-client::result<saved_partition> back_up_partition(const client::backup_access& from,
-                                                  const backup_directory& to, const partition_job& job) {
+client::result<copied_partition> back_up_partition(const client::backup_access& from,
+                                                   const backup_directory& to, const partition_job& job) {
   return partition_copy{from, to, job}.run();
 }
 

@@ -1,10 +1,14 @@
 // Copies one partition into its file, and keeps what earlier runs have copied if that is still a part of the log.
 //
 // Bytes that the present manifest names are never changed: a log that must be copied anew gets a file of the next generation.
+// Where compaction has removed records, the copy goes beyond its range until it has the records that replaced them.
 #pragma once
 
 #include "client/backup_access.hpp"
+#include "schema/topic_config.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
+
+#include <chrono>
 
 namespace pessoa::cli {
 
@@ -14,14 +18,21 @@ struct partition_job {
   int32_t index = 0;
   client::offset_range range;
   const saved_partition* earlier = nullptr; // in the present manifest
-  bool compacted = false;
+  topic_config settings;
   // False if compaction may have removed a tombstone that the earlier copy lacks: a restore would bring its key back.
   bool earlier_is_recent = true;
+  std::chrono::milliseconds timeout{}; // after it, a copy that does not gain on compaction fails
   std::function<void(uint64_t bytes)> copied;
 };
 
-// The file is synced when this returns.
-client::result<saved_partition> back_up_partition(const client::backup_access& from,
-                                                  const backup_directory& to, const partition_job& job);
+struct copied_partition {
+  saved_partition saved;
+  std::vector<std::string> notes; // on what the copy lacks
+};
+
+// The file is synced when this returns. Requires: the last stable offset has reached the end of the range.
+// Error also: timed_out.
+client::result<copied_partition> back_up_partition(const client::backup_access& from,
+                                                   const backup_directory& to, const partition_job& job);
 
 } // namespace pessoa::cli

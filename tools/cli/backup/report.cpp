@@ -34,6 +34,11 @@ void transfer_report::note(const std::string& text) {
   notes_.push_back(text);
 }
 
+void transfer_report::note(const std::vector<std::string>& texts) {
+  for (const auto& text : texts)
+    note(text);
+}
+
 int transfer_report::end(const client::result<void>& outcome, const std::string& verb, bool as_json) {
   term_.end_progress();
   if (!outcome) return fail(term_, outcome.error());

@@ -23,6 +23,7 @@ public:
   void copied(const std::string& topic, uint64_t bytes);
   void finished(const saved_topic& topic);
   void note(const std::string& text);
+  void note(const std::vector<std::string>& texts);
   // Prints the totals after `verb`, or the error. Returns the exit status.
   int end(const client::result<void>& outcome, const std::string& verb, bool as_json);
 

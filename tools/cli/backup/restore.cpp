@@ -87,7 +87,9 @@ private:
     return {};
   }
 
-  client::result<void> restore_groups(const saved_topic& saved) const {
+  client::result<void> restore_groups(saved_topic saved) {
+    // An earlier release may have saved fewer records than a group had read.
+    report_.note(limit_group_offsets(saved));
     for (const auto& [group, offsets] : saved.groups) {
       std::vector<client::group_offset> wanted;
       for (const auto& one : offsets)

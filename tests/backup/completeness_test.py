@@ -1,0 +1,137 @@
+"""A backup that ends with status 0 has what was acknowledged before it began, or names what it lacks."""
+import json
+import select
+import shutil
+import time
+import unittest
+from pathlib import Path
+
+from backup_world import BUSY_COMPACTION, BackupWorld
+from kafka_batch import crc32c
+from kafka_wire import Connection
+from tier import long_test
+from world import BINARY, PATIENCE
+
+KEYS = [f"key-{number}" for number in range(2000)]
+
+
+def versions(name):
+    return [(key, name.ljust(1000, ".")) for key in KEYS]
+
+
+class Completeness(BackupWorld):
+    def test_an_open_transaction_is_awaited_or_named(self):
+        self.ok("topic", "create", "orders", "-p", "1")
+        self.produce("orders", ["before"] * 10)
+        self.open_transaction("crashed", "orders")
+        self.produce("orders", ["after"] * 500)
+        self.fails(3, r"offsets 10 to 510 of orders\[0\], held back by transaction 'crashed'", "backup", self.directory, "--timeout", "0s")
+        self.assertEqual(list(self.directory.iterdir()), [])
+        waiting = self.begin_backup()
+        self.assertTrue(select.select([waiting.stderr], [], [], PATIENCE)[0])
+        self.assertIn(b"waiting for open transactions", waiting.stderr.readline())
+        self.ok("txn", "abort", "crashed", "--yes")
+        self.assert_note(self.finish(waiting), "not one moment")
+        self.restore_elsewhere()
+        self.assertEqual(self.lines("orders"), ["before"] * 10 + ["after"] * 500)
+
+    def test_no_group_is_ahead_of_its_records(self):
+        self.ok("topic", "create", "orders", "-p", "1")
+        self.produce("orders", ["record"] * 10)
+        self.commit("billing", "orders", 900)
+        self.assert_note(self.back_up(), r"group 'billing' was at offset 900 of orders\[0\]")
+        file = self.manifest()
+        offset, = file["backup"]["topics"][0]["groups"][0]["offsets"]
+        self.assertEqual(offset["committed"], 10)
+        offset["committed"] = 900  # as an earlier release saved it
+        file["crc32c"] = crc32c(json.dumps(file["backup"], separators=(",", ":")).encode())
+        (self.directory / "manifest.json").write_text(json.dumps(file))
+        self.assert_note(self.restore_elsewhere(), "group 'billing' was at offset 900")
+        self.assertEqual(self.committed("billing"), [10])
+
+    def hold_during_compaction(self, replacements, *settings):
+        self.ok("topic", "create", "prices", "-p", "1", *BUSY_COMPACTION, *settings)
+        self.write("prices", versions("old"))
+        held = self.hold_backup("prices")
+        self.write("prices", replacements)
+        self.until(lambda: not any(value.startswith("old") for value in self.lines("prices")), "compaction has removed the old values")
+        return held
+
+    def test_keys_that_are_replaced_during_the_copy_have_a_value(self):
+        self.finish(self.hold_during_compaction(versions("new")))
+        self.restore_elsewhere()
+        self.assertEqual(len(set(self.lines("prices", "%k"))), len(KEYS))
+
+    @long_test
+    def test_tombstones_that_may_have_expired_during_the_copy_are_noted(self):
+        held = self.hold_during_compaction([(key, None) for key in KEYS], "-c", "delete.retention.ms=1")
+        self.assert_note(self.finish(held), r"prices\[0\] took more than half of its delete.retention.ms")
+
+    @long_test
+    def test_a_copy_that_stays_behind_compaction_fails(self):
+        self.ok("topic", "create", "prices", "-p", "1", *BUSY_COMPACTION)
+        self.write("prices", versions("old")[:300])
+        self.ok("quota", "set", "--client-id", "*", "--consume", "100kB")
+        for _ in range(10):  # a backup rightly succeeds if compaction pauses
+            shutil.rmtree(self.directory, ignore_errors=True)
+            slow = self.begin_backup("--timeout", "0s")
+            deadline = time.monotonic() + PATIENCE
+            while slow.poll() is None and time.monotonic() < deadline:
+                self.write("prices", versions("new")[:300])
+            if (ended := self.end_of(slow)).status != 0:
+                break
+        self.assertEqual(ended.status, 3, ended)
+        self.assertIn(b"prices[0] is written and compacted faster than it is copied", ended.err)
+        self.assertFalse((self.directory / "manifest.json").exists())
+
+    def test_records_that_are_deleted_during_the_copy_are_named(self):
+        self.ok("topic", "create", "orders", "-p", "1")
+        self.write("orders", versions("old"))
+        held = self.hold_backup("orders")
+        with Connection(self.node.kafka) as connection:
+            self.assertEqual(connection.ask("delete_records", 1, name="orders", offset=1900, timeout_ms=30_000)["low_watermark"], [1900])
+        self.assert_note(self.finish(held), r"offsets 0 to 1899 of orders\[0\] are missing")
+        self.restore_elsewhere()
+        self.assertEqual(self.lines("orders", "%k"), KEYS[1900:])
+
+    def file_source(self, log):
+        definition = Path(self.path("web.toml"))
+        definition.write_text(f'[source.web]\ntype = "file"\npaths = ["{log}"]\ntopic = "access"\n')
+        return self.spawn([BINARY, "connect", "run", definition])
+
+    def test_a_running_source_skips_nothing_after_a_restore(self):
+        log = Path(self.path("access.log"))
+        log.write_text("first\n")
+        self.ok("topic", "create", "bulk", "-p", "1")
+        self.write("bulk", versions("old"))
+        source = self.file_source(log)
+        self.read("access", 1)
+        held = self.hold_backup("bulk")
+        with log.open("a") as file:
+            file.write("second\n")
+        self.read("access", 2)
+        report = self.finish(held)
+        self.assertEqual(source.stop(), 0)
+        self.restore_elsewhere()
+        with log.open("a") as file:
+            file.write("third\n")
+        self.file_source(log)
+        self.until(lambda: "third" in self.lines("access"), "the source goes on")
+        self.assertEqual(set(self.lines("access")), {"first", "second", "third"})
+        self.assert_note(report, "connector web was running")
+
+    @long_test
+    def test_stream_applications_are_named(self):
+        self.ok("topic", "create", "clicks", "-p", "1")
+        self.produce("clicks", [{"page": 1}], "-k", "home")
+        worker = self.worker("tally", "--from", "clicks", "--to", "totals", "--count", "n")
+        self.read("totals", 1)
+        self.assert_note(self.back_up(), "stream application tally was running")
+        self.assertEqual(worker.stop(), 0)
+        notes = "\n".join(self.back_up()["notes"])
+        self.assertNotIn("was running", notes)
+        self.assertIn("stream application tally does not start after a restore", notes)
+
+
+if __name__ == "__main__":
+    unittest.main()
