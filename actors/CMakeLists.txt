@@ -34,6 +34,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     leader/leader_state_invariants.cpp
     leader/leader_transactions.cpp
     leader/newest_record.cpp
+    leader/restore_checks.cpp
     leader/tail_cache.cpp
     member/member.cpp
     member/member_monitor.cpp

@@ -4,6 +4,7 @@
 #include "actors/leader/consumer_read.hpp"
 #include "actors/leader/failed_read.hpp"
 #include "actors/leader/newest_record.hpp"
+#include "actors/leader/restore_checks.hpp"
 #include "actors/log_status.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/probes.hpp"
@@ -281,6 +282,17 @@ void leader_state::perform(answer_produce& answer) {
     counters.duplicates.fetch_add(1, std::memory_order_relaxed);
   if (answer.outcome && !std::exchange(acknowledged_any_, true))
     record_leadership(*env_, event_kind::first_ack, leader_->key(), leader_->epoch());
+  if (command->restored && answer.outcome && answer.outcome->duplicate) {
+    used_since_upkeep_ = files_open_ = true;
+    env_->reads->post([log = log_, repeated = command, outcome = answer.outcome,
+                       compacted = config_.compacts(), env = env_, replica = replica_] {
+      const auto same = check_repeated_batch(*log, repeated->facts.header, compacted);
+      if (same) return repeated->reply->answer(outcome);
+      repeated->reply->answer(after_failed_read(same.error(), log->key(), *env, replica));
+    });
+    open_.erase(found);
+    return;
+  }
   // With acks=0 the answer may come before the batch is handed on: then append_batch closes the request.
   bool still_needed = command->level == acks::none && answer.outcome && !answer.outcome->duplicate
                       && command->batch != nullptr;

@@ -1,12 +1,15 @@
 // The leader's part in transactions: messages of and to coordinators, and markers.
 #include "actors/leader/leader_state.hpp"
 
+#include "actors/leader/restore_checks.hpp"
 #include "actors/transaction/delivery.hpp"
 #include "actors/type_ids.hpp"
 
 namespace pessoa::actors {
 
 void leader_state::receive(const transaction_message& message) {
+  // A marker would take the offset of a restored record. Its coordinator repeats it until the restore has finished.
+  if (is_being_restored(*env_, leader_->key().topic)) return;
   carry_out(leader_->receive(message, env_->time->now(), env_->time->wall()));
 }
 

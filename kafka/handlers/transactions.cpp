@@ -49,7 +49,7 @@ kj::Promise<answer> add_partitions_to_txn_handler::handle(exchange x, add_partit
       told.partition_index = index;
       if (denied != 0)
         told.error_code = denied;
-      else if (!key)
+      else if (!key || route->restore.running) // clients retry it, and no marker becomes due
         told.error_code = +number::unknown_topic_or_partition;
       else if (is_internal_topic(topic.name))
         told.error_code = describe(ec::invalid_topic_name).kafka_number;

@@ -1,5 +1,6 @@
 // The replica, its partitions and the loan between them, stepped message by message.
 #include "actors/replica/replica.hpp"
+#include "actors/routing.hpp"
 #include "actors/type_ids.hpp"
 #include "tests/support/answers.hpp"
 #include "tests/support/deterministic_system.hpp"
@@ -21,6 +22,7 @@ using test::listen;
 struct replica_fixture : test::deterministic_system {
   test::manual_commits commits;
   actor_counters counters;
+  routing_table routes;
   environment env;
   partition_key key{topic_id{topic_id::bytes_type{1}}, partition_id{0}};
   int logs_alive = 0;
@@ -594,4 +596,22 @@ TEST_CASE_METHOD(replica_fixture,
   settle();
   REQUIRE(heard->size() == 1);
   CHECK(heard->front().error().code == ec::corrupt_data);
+}
+
+TEST_CASE_METHOD(replica_fixture, "replica: the leader appends a marker only after its topic's restore",
+                 "[actors][partition]") {
+  env.routes = &routes;
+  lead(0);
+  for (const bool running : {true, false}) {
+    auto topic = std::make_shared<topic_route>();
+    topic->restore = {7, running};
+    auto snapshot = std::make_shared<routing_snapshot>();
+    snapshot->topics.insert_or_assign(key.topic, topic);
+    routes.publish(snapshot);
+    const peer::write_markers abort{{{producer_id{5}, producer_epoch{0}, 1, false}}};
+    caf::anon_send(leader(),
+                   std::make_shared<transaction_message>(transaction_message{key, producer_id{5}, abort}));
+    settle();
+    CHECK(commits.waiting.size() == (running ? 0 : 1));
+  }
 }

@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/batch/batch_filter.hpp"
+#include "tools/cli/backup/backup_directory.hpp"
 #include "tools/cli/backup/batch_file.hpp"
 
 namespace pessoa::cli {
@@ -52,7 +53,10 @@ public:
     if (count_ == 0) return {};
     const auto size = pending_.size();
     count_ = 0;
-    PESSOA_CHECK(to_.restore_batches(job_.topic, job_.index, bytes::take(std::exchange(pending_, {}))));
+    const auto sent = to_.restore_batches(job_.topic, job_.index, bytes::take(std::exchange(pending_, {})));
+    if (!sent && sent.error().code == ec::invalid_record)
+      return with_hint(sent.error(), "delete topic " + job_.topic.name + ", and restore it again");
+    PESSOA_CHECK(sent);
     job_.copied(size);
     return {};
   }
@@ -60,7 +64,8 @@ public:
 private:
   client::result<void> push(byte_view batch, int64_t end) {
     end_ = end;
-    if (end <= job_.committed_end) return {};
+    // The last batch of an earlier run is sent again, so that the leader compares it with the end of its log.
+    if (end < job_.committed_end) return {};
     if (count_ == restored_batches_max || pending_.size() + batch.size() > restore_request_bytes)
       PESSOA_CHECK(flush());
     pending_.insert(pending_.end(), batch.begin(), batch.end());
