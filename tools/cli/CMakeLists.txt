@@ -70,6 +70,8 @@ pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
     backup/partition_restore.cpp
     backup/report.cpp
     backup/restore.cpp
+    backup/tombstone_samples.cpp
+    backup/transfers.cpp
   LINK pessoa_cli_reports)
 
 add_executable(pessoa main.cpp)

@@ -74,9 +74,7 @@ private:
     }
     PESSOA_CHECK(plan_ranges(access_, plan));
     PESSOA_CHECK(await_open_transactions(cluster_, plan, options_.timeout, term_));
-    for (auto& one : plan)
-      PESSOA_CHECK(copy_topic(one));
-    return {};
+    return copy(plan);
   }
 
   // Null unless the directory has an earlier backup of this very topic.
@@ -89,26 +87,43 @@ private:
     return nullptr;
   }
 
-  client::result<void> copy_topic(planned_topic& planned) {
-    auto& entry = planned.entry;
+  client::result<void> copy(const backup_plan& plan) {
+    std::vector<partition_job> jobs;
+    for (const auto& planned : plan)
+      PESSOA_CHECK(add_jobs(planned, jobs));
+    std::vector<copied_partition> copies(jobs.size());
+    std::vector<transfer> transfers;
+    for (size_t i = 0; i < jobs.size(); ++i)
+      transfers.push_back({jobs[i].log_bytes.value_or(0), jobs[i].settings.max_message_bytes,
+                           [&, i](transfer_progress& progress) -> client::result<void> {
+                             PESSOA_TRY(copies[i], back_up_partition(access_, directory_, jobs[i], progress));
+                             return {};
+                           }});
+    PESSOA_CHECK(run_transfers(transfers, "backing up", report_));
+    auto next = copies.begin();
+    for (const auto& planned : plan) {
+      auto entry = planned.entry;
+      for (; entry.partitions.size() < planned.ranges.size(); ++next) {
+        entry.partitions.push_back(next->saved);
+        report_.note(next->notes);
+      }
+      finish_topic(std::move(entry));
+    }
+    return {};
+  }
+
+  result<void> add_jobs(const planned_topic& planned, std::vector<partition_job>& jobs) {
+    const auto& [described, entry, ranges] = planned;
     const auto* earlier = find_earlier(entry);
     PESSOA_TRY(const auto settings, topic_config::from(entry.config));
-    for (size_t i = 0; i < planned.ranges.size(); ++i) {
-      const partition_job job{planned.described.topic,
-                              entry,
-                              static_cast<int32_t>(i),
-                              planned.ranges[i],
-                              earlier != nullptr && i < earlier->partitions.size() ? &earlier->partitions[i]
-                                                                                   : nullptr,
-                              settings,
-                              earlier != nullptr && has_seen_all_tombstones(*earlier, entry),
-                              options_.timeout,
-                              [&](uint64_t bytes) { report_.copied(entry.name, bytes); }};
-      PESSOA_TRY(const auto copied, back_up_partition(access_, directory_, job));
-      entry.partitions.push_back(copied.saved);
-      report_.note(copied.notes);
+    const bool is_recent = earlier != nullptr && has_seen_all_tombstones(*earlier, entry);
+    for (size_t i = 0; i < ranges.size(); ++i) {
+      const bool was_saved = earlier != nullptr && i < earlier->partitions.size();
+      const bool has_size = i < described.partitions.size() && !described.partitions[i].error;
+      jobs.push_back({described.topic, entry, static_cast<int32_t>(i), ranges[i],
+                      was_saved ? &earlier->partitions[i] : nullptr, settings, is_recent, options_.timeout,
+                      has_size ? std::optional{described.partitions[i].bytes} : std::nullopt});
     }
-    finish_topic(entry);
     return {};
   }
 

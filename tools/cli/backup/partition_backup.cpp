@@ -4,6 +4,7 @@
 #include "schema/batch/batch_filter.hpp"
 #include "schema/limits.hpp"
 #include "tools/cli/backup/batch_file.hpp"
+#include "tools/cli/backup/tombstone_samples.hpp"
 
 namespace pessoa::cli {
 
@@ -11,12 +12,20 @@ namespace {
 
 class partition_copy {
 public:
-  partition_copy(const client::backup_access& from, const backup_directory& to, const partition_job& job)
-      : from_(from), to_(to), job_(job), range_(job.range) {}
+  partition_copy(const client::backup_access& from, const backup_directory& to, const partition_job& job,
+                 transfer_progress& progress)
+      : from_(from), to_(to), job_(job), progress_(progress), range_(job.range) {}
 
   client::result<copied_partition> run() {
     PESSOA_CHECK(choose_file());
+    const bool continues_compacted = job_.settings.compacts() && file_->extent().last;
     PESSOA_CHECK(copy_all());
+    // Compaction has passed a new tombstone, so the earlier part of the file may have values that the log has dropped.
+    if (continues_compacted && met_delete_horizon_) {
+      ++generation_;
+      PESSOA_CHECK(open_empty());
+      PESSOA_CHECK(copy_all());
+    }
     PESSOA_CHECK(fill_up_to(range_.start, no_epoch));
     PESSOA_CHECK(file_->sync());
     return copied_partition{
@@ -62,7 +71,7 @@ private:
   client::result<void> choose_file() {
     if (job_.earlier != nullptr) {
       generation_ = job_.earlier->generation;
-      if (job_.earlier_is_recent) {
+      if (job_.earlier_is_recent && !has_outgrown_log(*job_.earlier)) {
         PESSOA_TRY(const bool continues, resume(*job_.earlier));
         if (continues) return {};
       }
@@ -73,9 +82,18 @@ private:
       PESSOA_TRY(const bool continues, resume({}));
       if (continues) return {};
     }
-    PESSOA_CHECK(open());
-    PESSOA_CHECK(file_->truncate({}));
+    PESSOA_CHECK(open_empty());
     return {};
+  }
+
+  // Compaction has removed most of its records from the log, and the file would grow for ever.
+  [[nodiscard]] bool has_outgrown_log(const saved_partition& earlier) const {
+    return job_.settings.compacts() && job_.log_bytes && earlier.bytes / 2 > *job_.log_bytes;
+  }
+
+  result<void> open_empty() {
+    PESSOA_CHECK(open());
+    return file_->truncate({});
   }
 
   result<void> open() {
@@ -88,10 +106,13 @@ private:
   client::result<bool> resume(const saved_partition& listed) {
     PESSOA_CHECK(open());
     bool has_listed = listed.bytes == 0;
+    tombstone_samples tombstones;
     for (;;) {
       const auto batch = file_->next();
       if (!batch && batch.error().code != ec::corrupt_data) return batch.error();
       if (!batch || !*batch) break;
+      if (job_.settings.compacts()) tombstones.add(**batch);
+      PESSOA_CHECK(advance(0));
       if (file_->extent().bytes == listed.bytes) has_listed = file_->extent().crc32c == listed.crc32c;
     }
     if (!has_listed) return false;
@@ -99,6 +120,8 @@ private:
     if (intact.last) {
       PESSOA_TRY(const bool same, is_part_of_log(intact));
       if (!same) return false;
+      PESSOA_TRY(const bool outdated, tombstones.have_changed(from_, {&job_.topic, job_.index}));
+      if (outdated) return false;
     }
     PESSOA_CHECK(file_->truncate(intact));
     return true;
@@ -156,12 +179,17 @@ private:
       if (position() >= range_.end) break;
       PESSOA_CHECK(take(batch));
     }
-    job_.copied(got->data.size());
+    PESSOA_CHECK(advance(got->data.size()));
     return {};
+  }
+
+  result<void> advance(uint64_t copied) {
+    return progress_.advance(copied, position() - range_.start, range_.end - range_.start);
   }
 
   client::result<void> take(const stored_batch& batch) {
     const auto& header = batch.header;
+    met_delete_horizon_ |= delete_horizon(header).has_value();
     // A fetch leaves out the gaps before its first record.
     PESSOA_CHECK(fill_up_to(header.base_offset.value(), header.epoch));
     const offset next{position()};
@@ -198,19 +226,22 @@ private:
   const client::backup_access& from_;
   const backup_directory& to_;
   const partition_job& job_;
+  transfer_progress& progress_;
   client::offset_range range_;
   uint32_t generation_ = 0;
   std::optional<batch_file> file_;
   const steady_clock::time_point began_ = steady_clock::now();
   bool met_compaction_ = false; // in this pass
+  bool met_delete_horizon_ = false;
   bool may_lack_tombstones_ = false;
 };
 
 } // namespace
 
 client::result<copied_partition> back_up_partition(const client::backup_access& from,
-                                                   const backup_directory& to, const partition_job& job) {
-  return partition_copy{from, to, job}.run();
+                                                   const backup_directory& to, const partition_job& job,
+                                                   transfer_progress& progress) {
+  return partition_copy{from, to, job, progress}.run();
 }
 
 } // namespace pessoa::cli

@@ -7,6 +7,7 @@
 #include "client/backup_access.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
+#include "tools/cli/backup/transfers.hpp"
 
 #include <chrono>
 
@@ -22,7 +23,7 @@ struct partition_job {
   // False if compaction may have removed a tombstone that the earlier copy lacks: a restore would bring its key back.
   bool earlier_is_recent = true;
   std::chrono::milliseconds timeout{}; // after it, a copy that does not gain on compaction fails
-  std::function<void(uint64_t bytes)> copied;
+  std::optional<uint64_t> log_bytes;   // on the leader's disk, if it has answered
 };
 
 struct copied_partition {
@@ -33,6 +34,7 @@ struct copied_partition {
 // The file is synced when this returns. Requires: the last stable offset has reached the end of the range.
 // Error also: timed_out.
 client::result<copied_partition> back_up_partition(const client::backup_access& from,
-                                                   const backup_directory& to, const partition_job& job);
+                                                   const backup_directory& to, const partition_job& job,
+                                                   transfer_progress& progress);
 
 } // namespace pessoa::cli

@@ -33,7 +33,8 @@ Result read_partition_file(const std::string& path, const saved_partition& saved
 // Collects batches into requests. The same backup always gives the same batches, so a second run can skip those of the first.
 class batch_sender {
 public:
-  batch_sender(const client::backup_access& to, const restore_job& job) : to_(to), job_(job) {}
+  batch_sender(const client::backup_access& to, const restore_job& job, transfer_progress& progress)
+      : to_(to), job_(job), progress_(progress) {}
 
   client::result<void> add(const stored_batch& batch) {
     PESSOA_CHECK(fill_up_to(batch.header.base_offset.value()));
@@ -57,7 +58,7 @@ public:
     if (!sent && sent.error().code == ec::invalid_record)
       return with_hint(sent.error(), "delete topic " + job_.topic.name + ", and restore it again");
     PESSOA_CHECK(sent);
-    job_.copied(size);
+    PESSOA_CHECK(progress_.advance(size, end_ - job_.saved.start, job_.saved.end - job_.saved.start));
     return {};
   }
 
@@ -75,6 +76,7 @@ private:
 
   const client::backup_access& to_;
   const restore_job& job_;
+  transfer_progress& progress_;
   std::vector<uint8_t> pending_;
   size_t count_ = 0;
   int64_t end_ = 0;
@@ -82,12 +84,16 @@ private:
 
 } // namespace
 
-result<void> verify_partition_file(const std::string& path, const saved_partition& saved) {
-  return read_partition_file<result<void>>(path, saved, [](const stored_batch&) { return result<void>{}; });
+result<void> verify_partition_file(const std::string& path, const saved_partition& saved,
+                                   transfer_progress& progress) {
+  return read_partition_file<result<void>>(path, saved, [&](const stored_batch& batch) {
+    return progress.advance(0, batch.header.next_offset().value() - saved.start, saved.end - saved.start);
+  });
 }
 
-client::result<void> restore_partition(const client::backup_access& to, const restore_job& job) {
-  batch_sender sender{to, job};
+client::result<void> restore_partition(const client::backup_access& to, const restore_job& job,
+                                       transfer_progress& progress) {
+  batch_sender sender{to, job, progress};
   PESSOA_CHECK(read_partition_file<client::result<void>>(job.path, job.saved, [&](const stored_batch& batch) {
     return batch.header.next_offset().value() <= job.saved.start ? client::result<void>{} : sender.add(batch);
   }));

@@ -3,13 +3,13 @@
 
 #include "client/backup_access.hpp"
 #include "tools/cli/backup/manifest.hpp"
-
-#include <functional>
+#include "tools/cli/backup/transfers.hpp"
 
 namespace pessoa::cli {
 
 // Reads the whole file. Errors: corrupt_data, and those of batch_file.
-result<void> verify_partition_file(const std::string& path, const saved_partition& saved);
+result<void> verify_partition_file(const std::string& path, const saved_partition& saved,
+                                   transfer_progress& progress);
 
 struct restore_job {
   const client::topic_info& topic; // as begin_restore() has returned it
@@ -17,10 +17,10 @@ struct restore_job {
   const saved_partition& saved;
   std::string path;
   int64_t committed_end = 0; // that an earlier run has reached
-  std::function<void(uint64_t bytes)> copied;
 };
 
 // The log then ends where the saved one did. Its start is left to the caller.
-client::result<void> restore_partition(const client::backup_access& to, const restore_job& job);
+client::result<void> restore_partition(const client::backup_access& to, const restore_job& job,
+                                       transfer_progress& progress);
 
 } // namespace pessoa::cli

@@ -14,9 +14,15 @@ void add_backup_options(command app, backup_options& options) {
   add_connection(app, options.connection);
 }
 
-void transfer_report::copied(const std::string& topic, uint64_t bytes) {
-  copied_ += bytes;
-  term_.progress(format_bytes(static_cast<double>(copied_)) + " copied, now " + topic);
+void transfer_report::show_progress(const std::string& activity, uint64_t done, uint64_t all,
+                                    uint64_t copied) {
+  constexpr uint64_t width = 30;
+  copied_ += copied;
+  const uint64_t percent = done < all ? done * 100 / all : 100;
+  auto bar = std::string(percent * width / 100, '#');
+  bar.resize(width, '.');
+  const auto amount = copied_ == 0 ? "" : ", " + format_bytes(static_cast<double>(copied_)) + " copied";
+  term_.progress(joined(activity, " [", bar, "] ", percent, "%", amount));
 }
 
 void transfer_report::finished(const saved_topic& topic) {

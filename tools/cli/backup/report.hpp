@@ -20,7 +20,9 @@ class transfer_report {
 public:
   explicit transfer_report(console& term) : term_(term) {}
 
-  void copied(const std::string& topic, uint64_t bytes);
+  // Adds `copied` to the bytes that were copied, and draws a bar if stderr is a terminal.
+  void show_progress(const std::string& activity, uint64_t done, uint64_t all, uint64_t copied);
+  void end_progress() { term_.end_progress(); }
   void finished(const saved_topic& topic);
   void note(const std::string& text);
   void note(const std::vector<std::string>& texts);

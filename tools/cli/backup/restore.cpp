@@ -1,4 +1,5 @@
 // pessoa restore DIR [--topic PATTERN]
+#include "schema/topic_config.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 #include "tools/cli/backup/partition_restore.hpp"
 #include "tools/cli/backup/report.hpp"
@@ -6,6 +7,12 @@
 namespace pessoa::cli {
 
 namespace {
+
+// Settings that this release cannot read are left to the cluster, which reports them.
+int64_t batch_bytes_max_of(const saved_topic& saved) {
+  const auto settings = topic_config::from(saved.config);
+  return (settings ? *settings : topic_config{}).max_message_bytes;
+}
 
 class restore_run {
 public:
@@ -15,8 +22,7 @@ public:
   // Nothing is created unless every topic can be.
   client::result<void> run(const std::vector<const saved_topic*>& topics) {
     PESSOA_CHECK(check_names_are_free(topics));
-    for (const auto* saved : topics)
-      PESSOA_CHECK(verify_files(*saved));
+    PESSOA_CHECK(verify_files(topics));
     // All are marked first, so that no client creates one of the later names meanwhile.
     std::vector<client::topic_info> created;
     for (const auto* saved : topics) {
@@ -25,8 +31,10 @@ public:
       PESSOA_TRY(auto topic, access_.begin_restore(wanted, saved->fingerprint()));
       created.push_back(std::move(topic));
     }
+    std::vector<transfer> transfers;
     for (size_t i = 0; i < topics.size(); ++i)
-      if (created[i].restoring) PESSOA_CHECK(restore_records(*topics[i], created[i]));
+      if (created[i].restoring) PESSOA_CHECK(add_transfers(*topics[i], created[i], transfers));
+    PESSOA_CHECK(run_transfers(transfers, "restoring", report_));
     // A group that reads several topics gets all its offsets before it can read any of them.
     for (size_t i = 0; i < topics.size(); ++i)
       if (created[i].restoring) PESSOA_CHECK(restore_groups(*topics[i]));
@@ -60,30 +68,47 @@ private:
     return {};
   }
 
-  client::result<void> verify_files(const saved_topic& saved) const {
-    for (size_t i = 0; i < saved.partitions.size(); ++i)
-      if (auto intact = verify_partition_file(file_of(saved, i), saved.partitions[i]); !intact)
-        return with_hint({intact.error().code,
-                          "topic " + saved.name + ": " + intact.error().message + "; nothing was restored"},
-                         "use another copy of the backup, run 'pessoa backup' again, or choose the other "
-                         "topics with --topic");
+  client::result<void> verify_files(const std::vector<const saved_topic*>& topics) {
+    std::vector<transfer> checks;
+    for (const auto* saved : topics) {
+      const auto batch_bytes_max = batch_bytes_max_of(*saved);
+      for (size_t i = 0; i < saved->partitions.size(); ++i)
+        checks.push_back(
+            {saved->partitions[i].bytes, batch_bytes_max,
+             [this, saved, i](transfer_progress& progress) { return verify_file(*saved, i, progress); }});
+    }
+    return run_transfers(checks, "checking", report_);
+  }
+
+  client::result<void> verify_file(const saved_topic& saved, size_t partition,
+                                   transfer_progress& progress) const {
+    const auto intact =
+        verify_partition_file(file_of(saved, partition), saved.partitions[partition], progress);
+    if (intact) return {};
+    return with_hint(
+        {intact.error().code,
+         "topic " + saved.name + ": " + intact.error().message + "; nothing was restored"},
+        "use another copy of the backup, run 'pessoa backup' again, or choose the other topics with --topic");
+  }
+
+  client::result<void> add_transfers(const saved_topic& saved, const client::topic_info& topic,
+                                     std::vector<transfer>& transfers) const {
+    PESSOA_TRY(const auto now, admin_.describe_topic(topic.name));
+    const auto batch_bytes_max = batch_bytes_max_of(saved);
+    for (size_t i = 0; i < saved.partitions.size(); ++i) {
+      const restore_job job{topic, static_cast<int32_t>(i), saved.partitions[i], file_of(saved, i),
+                            i < now.partitions.size() ? now.partitions[i].high_watermark : 0};
+      transfers.push_back({job.saved.bytes, batch_bytes_max, [this, job](transfer_progress& progress) {
+                             return restore_records(job, progress);
+                           }});
+    }
     return {};
   }
 
-  client::result<void> restore_records(const saved_topic& saved, const client::topic_info& topic) {
-    PESSOA_TRY(const auto now, admin_.describe_topic(topic.name));
-    for (size_t i = 0; i < saved.partitions.size(); ++i) {
-      const auto index = static_cast<int32_t>(i);
-      const auto& partition = saved.partitions[i];
-      const restore_job job{topic,
-                            index,
-                            partition,
-                            file_of(saved, i),
-                            i < now.partitions.size() ? now.partitions[i].high_watermark : 0,
-                            [&](uint64_t bytes) { report_.copied(topic.name, bytes); }};
-      PESSOA_CHECK(restore_partition(access_, job));
-      if (partition.start > 0) PESSOA_CHECK(admin_.delete_records({topic.name, index}, partition.start));
-    }
+  client::result<void> restore_records(const restore_job& job, transfer_progress& progress) const {
+    PESSOA_CHECK(restore_partition(access_, job, progress));
+    if (job.saved.start > 0)
+      PESSOA_CHECK(admin_.delete_records({job.topic.name, job.index}, job.saved.start));
     return {};
   }
 
