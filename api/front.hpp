@@ -173,8 +173,8 @@ public:
   // The same with a promise, which costs more.
   kj::Promise<result<protocol::produced>> produce(produce_request request);
   // Appends batches from a backup at their own offsets; those that are there already are skipped. Returns the end of the last,
-  // once all are committed. Errors also: denied (the topic is not being restored), offset_out_of_range (a hole), those of
-  // schema/batch/stored_batches.hpp.
+  // once all are committed. Requires: they have passed split_stored_batches() and prepare_for_restore(). Errors also: denied
+  // (the topic is not being restored), offset_out_of_range (a hole), invalid_record (the log has another batch there).
   kj::Promise<result<offset>> restore_batches(const partition_key& to, byte_view batches,
                                               std::shared_ptr<void> charge, instant deadline);
   // Dropping it abandons a parked fetch.

@@ -2,7 +2,6 @@
 #include "api/front.hpp"
 
 #include "api/bridge.hpp"
-#include "schema/batch/stored_batches.hpp"
 
 namespace pessoa::api {
 
@@ -11,14 +10,17 @@ namespace {
 using restore_commands = std::vector<std::shared_ptr<actors::produce_command>>;
 
 result<restore_commands> make_restore_commands(byte_view batches) {
-  PESSOA_TRY(auto stored, split_stored_batches(batches, restored_batches_max));
-  if (stored.empty()) return error{ec::invalid_record, "there is no record batch"};
+  if (batches.empty()) return error{ec::invalid_record, "there is no record batch"};
   restore_commands out;
-  for (const auto& batch : stored) {
+  while (!batches.empty()) {
+    PESSOA_TRY(const auto header, parse_batch_header(batches));
+    PESSOA_ASSERT(header.size() <= batches.size(), header.size(), batches.size());
     auto command = std::make_shared<actors::produce_command>();
-    command->batch = std::shared_ptr<uint8_t[]>(new uint8_t[batch.data.size()]);
-    std::ranges::copy(batch.data, command->batch.get());
-    PESSOA_TRY(command->facts, prepare_for_restore({command->batch.get(), batch.data.size()}));
+    command->batch = std::shared_ptr<uint8_t[]>(new uint8_t[header.size()]);
+    std::ranges::copy(batches.first(header.size()), command->batch.get());
+    batches = batches.subspan(header.size());
+    command->facts.header = header;
+    command->facts.max_timestamp = header.max_timestamp;
     command->restored = true;
     out.push_back(std::move(command));
   }

@@ -547,9 +547,12 @@ void running_node::serve_rpc() {
     auto to = std::make_unique<front>(services_, connection->loop(),
                                       caller_of(api::client_protocol::rpc, connection->origin(), security),
                                       byte_budget::make(connection_bytes_budget, services_.replies));
-    return make_bootstrap(
-        std::make_shared<rpc_caller>(rpc_node{services_.cluster, services_.version, services_.elsewhere},
-                                     std::move(connection), std::move(to)));
+    auto post = [this](std::function<void()> work) {
+      if (services_.env != nullptr) services_.env->reads->post(std::move(work));
+    };
+    return make_bootstrap(std::make_shared<rpc_caller>(
+        rpc_node{services_.cluster, services_.version, services_.elsewhere, post}, std::move(connection),
+        std::move(to)));
   };
   rpc_ = rpc_listener::start(std::move(rpc_socket_), loops_, budget_, std::move(factory), std::move(options),
                              std::move(hooks));

@@ -7,6 +7,7 @@
 #include "node/rpc/remote_nodes.hpp"
 #include "node/rpc/rpc_connection.hpp"
 
+#include <functional>
 #include <string>
 
 namespace pessoa::node {
@@ -16,6 +17,7 @@ struct rpc_node {
   cluster_id cluster;
   std::string version;
   std::shared_ptr<elsewhere_by_loop> elsewhere;
+  std::function<void(std::function<void()>)> post_to_storage_thread; // drops the work while the node stops
 };
 
 // Answers that may wait in one connection before further fetches are refused.
@@ -35,6 +37,8 @@ public:
   remote_nodes others;
   produce_queue held_batches;
   bool follows_leaders = false; // as its login said
+  // Settles when the newest restoreBatches has passed its batches on, or has ended.
+  kj::Promise<void> last_restore = kj::READY_NOW;
 
   // The node to ask instead of this one about a partition; null when this one answers, even if with an error.
   // Clients that follow leaders do so for their records, and administer through any node.

@@ -1,7 +1,9 @@
 #include "node/rpc/restore.hpp"
 
+#include "api/bridge.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
+#include "schema/batch/stored_batches.hpp"
 
 namespace pessoa::node {
 
@@ -29,6 +31,26 @@ kj::Promise<void> forward_batches(rpc_caller& caller, const std::shared_ptr<othe
                                       ec::unknown_result, send);
 }
 
+result<bytes> prepare_batches(std::vector<uint8_t> data) {
+  PESSOA_TRY(const auto batches, split_stored_batches(data, restored_batches_max));
+  std::span rest{data};
+  for (const auto& batch : batches) {
+    PESSOA_CHECK(prepare_for_restore(rest.first(batch.data.size())));
+    rest = rest.subspan(batch.data.size());
+  }
+  return bytes::take(std::move(data));
+}
+
+// The check decompresses every record, which would hold up the other connections of this loop.
+kj::Promise<result<bytes>> prepare_off_loop(rpc_caller& caller, capnp::Data::Reader data,
+                                            const std::shared_ptr<void>& charge) {
+  auto made = api::bridge<bytes>(caller.to.loop(), {ec::shutting_down, "the node is stopping"});
+  caller.node.post_to_storage_thread(
+      [copy = std::vector<uint8_t>(data.begin(), data.end()), charge,
+       reply = std::move(made.reply)]() mutable { reply->answer(prepare_batches(std::move(copy))); });
+  return kj::mv(made.promise);
+}
+
 kj::Promise<void> append_batches(rpc_caller& caller, restore_context context) {
   auto in = context.getParams();
   const partition_key to{wire::read<topic_id>(in.getTopic()), partition_id{in.getPartition()}};
@@ -36,9 +58,19 @@ kj::Promise<void> append_batches(rpc_caller& caller, restore_context context) {
     return forward_batches(caller, leader, context);
   const auto data = in.getBatches();
   auto charge = std::make_shared<byte_budget::ticket>(caller.connection->budget()->take(data.size()));
-  auto stored = caller.to.restore_batches(to, {data.begin(), data.size()}, std::move(charge),
-                                          caller.to.deadline_in(restore_timeout_ms));
+  auto prepared = prepare_off_loop(caller, data, charge);
   context.releaseParams();
+  // The calls of a connection keep their order, or a later one would find a hole.
+  auto turn = kj::newPromiseAndFulfiller<void>();
+  auto stored = std::exchange(caller.last_restore, turn.promise.catch_([](kj::Exception&& /*cancelled*/) {}))
+                    .then([prepared = kj::mv(prepared)]() mutable { return kj::mv(prepared); })
+                    .then([&caller, to, charge, deadline = caller.to.deadline_in(restore_timeout_ms),
+                           next = kj::mv(turn.fulfiller)](
+                              const result<bytes>& batches) mutable -> kj::Promise<result<offset>> {
+                      next->fulfill();
+                      if (!batches) return result<offset>{batches.error()};
+                      return caller.to.restore_batches(to, *batches, std::move(charge), deadline);
+                    });
   return stored.then([context](result<offset> end) mutable {
     if (!end) return refuse(context, end.error());
     context.getResults().setEnd(end->value());
