@@ -6,6 +6,7 @@
 #include "schema/batch/batch_filter.hpp"
 #include "schema/batch/marker.hpp"
 #include "schema/limits.hpp"
+#include "schema/wire/access_codec.hpp"
 #include "schema/wire/convert.hpp"
 
 namespace pessoa::client {
@@ -159,6 +160,16 @@ result<committed_batches> backup_access::read(const topic_info& topic, int32_t p
   const bool compacted = lacks_records(got.data, from);
   const auto committed = pessoa::without_aborted(bytes::take(std::move(got.data)), got.aborted);
   return committed_batches{without_transactions(committed), compacted};
+}
+
+result<access_changed> backup_access::export_access() const {
+  return call_admin<access_changed>(
+      *cluster_.internals(), "reading users and rules", engine::repeat::always,
+      [](wire::Admin::Client& to) { return to.exportAccessRequest(); },
+      [](engine& /*core*/, auto& answer) -> result<access_changed> {
+        PESSOA_TRY(auto all, wire::read_access_change(answer.getAll()));
+        return all;
+      });
 }
 
 result<topic_info> backup_access::begin_restore(const new_topic& topic, uint64_t source) const {

@@ -6,6 +6,7 @@
 
 #include "pessoa/admin.hpp"
 #include "pessoa/consumer.hpp"
+#include "schema/access/access_records.hpp"
 #include "schema/base/bytes.hpp"
 
 namespace pessoa::client {
@@ -32,6 +33,9 @@ public:
   // offset that offsets() has returned. Error also: offset_out_of_range.
   result<committed_batches> read(const topic_info& topic, int32_t partition, int64_t from,
                                  uint32_t bytes_max) const;
+
+  // The users with their verifiers, and the rules. Errors also: denied, unsupported_version.
+  result<access_changed> export_access() const;
 
   // Admin.beginRestore, restoreBatches and finishRestore of client.capnp.
   result<topic_info> begin_restore(const new_topic& topic, uint64_t source) const;

@@ -76,6 +76,21 @@ list_access(const api::front& to,
 }
 
 kj::Promise<void>
+export_access(const api::front& to,
+              capnp::CallContext<wire::Admin::ExportAccessParams, wire::Admin::ExportAccessResults> context) {
+  // Unlike permit(), this check is not waived on a permissive cluster.
+  if (auto allowed = to.permit_access_change({}); !allowed) return fail(context, allowed.error());
+  const auto state = to.routes()->access;
+  access_changed all{{}, {state->rules.begin(), state->rules.end()}};
+  for (const auto& [name, account] : state->users)
+    all.users.push_back(
+        {name, user_change::action::create, account.admin, {account.verifiers[0], account.verifiers[1]}});
+  to.audit({"access", api::audit_event::verdict::allowed, "export", "the users' password verifiers"});
+  wire::write_access_change(all, context.getResults().initAll());
+  return kj::READY_NOW;
+}
+
+kj::Promise<void>
 change_access(api::front& to,
               capnp::CallContext<wire::Admin::ChangeAccessParams, wire::Admin::ChangeAccessResults> context) {
   auto change = wire::read_access_change(context.getParams().getChange());

@@ -10,6 +10,9 @@ kj::Promise<void>
 list_access(const api::front& to,
             capnp::CallContext<wire::Admin::AccessParams, wire::Admin::AccessResults> context);
 kj::Promise<void>
+export_access(const api::front& to,
+              capnp::CallContext<wire::Admin::ExportAccessParams, wire::Admin::ExportAccessResults> context);
+kj::Promise<void>
 change_access(api::front& to,
               capnp::CallContext<wire::Admin::ChangeAccessParams, wire::Admin::ChangeAccessResults> context);
 kj::Promise<void>

@@ -195,6 +195,9 @@ public:
   kj::Promise<void> removeNodes(RemoveNodesContext context) override { return operate(context); }
 
   kj::Promise<void> access(AccessContext context) override { return list_access(caller_->to, context); }
+  kj::Promise<void> exportAccess(ExportAccessContext context) override {
+    return export_access(caller_->to, context);
+  }
   kj::Promise<void> changeAccess(ChangeAccessContext context) override {
     return change_access(caller_->to, context);
   }

@@ -92,6 +92,7 @@ rights_table make_rights_table() {
       {"Admin.abortTransaction", {transaction(write)}},
       {"Admin.access", {sees_cluster}},
       {"Admin.changeAccess", by_front},
+      {"Admin.exportAccess", by_front},
       {"Admin.checkAccess", {sees_cluster}},
       {"Admin.securityStatus", {sees_cluster}},
       {"Admin.quotas", {{describe_configs, resource_kind::cluster, scope::cluster}}},

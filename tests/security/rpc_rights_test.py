@@ -27,7 +27,7 @@ ROWS = {
               "securityStatus": "describe C", "quotas": "describe-configs C",
               **dict.fromkeys(("health", "events", "actors", "replicaStatuses", "moves", "canStop", "access", "checkAccess"), "describe C"),
               **dict.fromkeys(("acknowledgeRecovery", "movePartition", "configureMoves", "electLeader", "drainNode", "removeNodes",
-                               "finishRestore", "changeAccess"), "alter C"), "deleteTopic": "delete T"},
+                               "finishRestore", "changeAccess", "exportAccess"), "alter C"), "deleteTopic": "delete T"},
 }
 
 

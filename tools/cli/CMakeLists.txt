@@ -59,11 +59,14 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
 # `pessoa backup` and `pessoa restore`.
 pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
   SOURCES
+    backup/access_backup.cpp
+    backup/access_file.cpp
     backup/applications.cpp
     backup/backup.cpp
     backup/backup_directory.cpp
     backup/backup_plan.cpp
     backup/batch_file.cpp
+    backup/checked_json.cpp
     backup/manifest.cpp
     backup/open_transactions.cpp
     backup/partition_backup.cpp

@@ -1,4 +1,5 @@
 // pessoa backup DIR [--topic PATTERN] [--timeout DURATION]
+#include "tools/cli/backup/access_backup.hpp"
 #include "tools/cli/backup/applications.hpp"
 #include "tools/cli/backup/open_transactions.hpp"
 #include "tools/cli/backup/partition_backup.hpp"
@@ -54,6 +55,8 @@ public:
     for (auto& [name, entry] : saved_)
       next_.topics.insert_or_assign(name, std::move(entry));
     PESSOA_CHECK(directory_.commit(next_));
+    if (options_.patterns.empty()) return back_up_access(cluster_, directory_, report_);
+    report_.note("users, access rules and quotas are left out because of --topic");
     return {};
   }
 
@@ -180,7 +183,7 @@ client::result<void> back_up(console& term, const save_options& o, transfer_repo
 
 void add_backup(command root, invocation& inv) {
   auto app = root.add_subcommand(
-      "backup", "Copy topics, their settings and group offsets into a directory, while the cluster serves");
+      "backup", "Copy topics, group offsets, users and quotas into a directory, while the cluster serves");
   app.footer(
       "Run it again with the same directory to add what is new, or to continue after an interruption.");
   auto o = std::make_shared<save_options>();

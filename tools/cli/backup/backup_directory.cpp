@@ -1,6 +1,7 @@
 #include "tools/cli/backup/backup_directory.hpp"
 
 #include "schema/topic_config.hpp"
+#include "tools/cli/backup/access_file.hpp"
 #include "tools/common/program/files.hpp"
 
 #include <algorithm>
@@ -17,10 +18,18 @@ namespace pessoa::cli {
 namespace {
 
 constexpr const char* manifest_name = "manifest.json";
+constexpr const char* access_file_name = "access.json";
 
 bool is_backup_file(const std::string& name) {
   return ::fnmatch("??????????????????????.[0-9]*.[0-9]*.batches", name.c_str(), 0) == 0
-         || name.starts_with("manifest.json.new.");
+         || name.starts_with("manifest.json.new.") || name.starts_with("access.json.new.");
+}
+
+client::error unusable_file(const std::string& path, const error& why) {
+  return with_hint({why.code, path + " cannot be used: " + why.message},
+                   why.code == ec::unsupported_version
+                       ? "use a newer release"
+                       : "use another copy of the backup, or back up into an empty directory");
 }
 
 std::vector<std::string> file_names_in(const std::string& directory) {
@@ -68,12 +77,7 @@ client::result<void> backup_directory::read_manifest(access how) {
     return with_hint(text.error(), "check the permissions and the disk");
   if (text) {
     auto decoded = decode_manifest(*text);
-    if (!decoded)
-      return with_hint(
-          {decoded.error().code, path_of(manifest_name) + " cannot be used: " + decoded.error().message},
-          decoded.error().code == ec::unsupported_version
-              ? "use a newer release"
-              : "use another copy of the backup, or back up into an empty directory");
+    if (!decoded) return unusable_file(path_of(manifest_name), decoded.error());
     finished_ = std::move(*decoded);
     return {};
   }
@@ -98,6 +102,23 @@ result<void> backup_directory::commit(const manifest& backup) const {
   for (const auto& name : file_names_in(path_))
     if (is_backup_file(name) && !named.contains(name)) ::unlink(path_of(name).c_str());
   return {};
+}
+
+bool backup_directory::has_access_file() const {
+  return ::access(path_of(access_file_name).c_str(), F_OK) == 0;
+}
+
+client::result<std::optional<access_changed>> backup_directory::read_access_file() const {
+  const auto text = read_file(path_of(access_file_name));
+  if (!text && text.error().code == ec::not_found) return std::optional<access_changed>{};
+  if (!text) return with_hint(text.error(), "only the owner of the backup may read it");
+  auto decoded = decode_access_file(*text);
+  if (!decoded) return unusable_file(path_of(access_file_name), decoded.error());
+  return std::optional{std::move(*decoded)};
+}
+
+result<void> backup_directory::write_access_file(const access_changed& all) const {
+  return write_file(path_of(access_file_name), encode_access_file(all));
 }
 
 bool is_selected(const std::vector<std::string>& patterns, const std::string& name) {

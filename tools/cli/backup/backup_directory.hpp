@@ -1,6 +1,7 @@
 // The directory of a backup, locked for as long as this lives: by one backup, or by any number of restores.
 #pragma once
 
+#include "schema/access/access_records.hpp"
 #include "tools/cli/backup/manifest.hpp"
 #include "tools/common/program/connection.hpp"
 
@@ -20,6 +21,11 @@ public:
   [[nodiscard]] std::string path_of(const std::string& file_name) const { return path_ + "/" + file_name; }
   // Renames the manifest into place, and then removes the files that it does not name. Requires: those are synced.
   result<void> commit(const manifest& backup) const;
+
+  [[nodiscard]] bool has_access_file() const;
+  // Nullopt: there is no such file.
+  [[nodiscard]] client::result<std::optional<access_changed>> read_access_file() const;
+  result<void> write_access_file(const access_changed& all) const;
 
 private:
   backup_directory(std::string path, int descriptor);

@@ -3,10 +3,9 @@
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/murmur2.hpp"
-#include "schema/base/text.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/json.hpp"
+#include "tools/cli/backup/checked_json.hpp"
 
 #include <fmt/format.h>
 
@@ -15,17 +14,6 @@
 namespace pessoa::cli {
 
 namespace {
-
-constexpr int manifest_format = 1;
-
-// Group ids and offset metadata may be any bytes, and JSON holds only UTF-8.
-std::string to_manifest_text(std::string_view bytes) {
-  return percent_encode(bytes, R"( !"#$&'()*+,/:;<=>?@[\]^`{|})"); // all printable ASCII but '%'
-}
-
-std::string from_manifest_text(std::string_view text) {
-  return percent_decode(text, bad_escape::keep).value_or("");
-}
 
 json topic_to_json(const saved_topic& topic) {
   auto config = json::object(), partitions = json::array(), groups = json::array();
@@ -93,13 +81,7 @@ bool is_plausible(const saved_topic& topic) {
             });
 }
 
-result<manifest> manifest_from_json(const json& file) {
-  if (const auto format = file.at("format").get<int64_t>(); format != manifest_format)
-    return error{ec::unsupported_version,
-                 joined("it has format ", format, ", and this release reads format ", manifest_format)};
-  const auto& body = file.at("backup");
-  if (crc32c(as_bytes(print(body))) != file.at("crc32c").get<uint32_t>())
-    return error{ec::corrupt_data, "it does not match its checksum"};
+result<manifest> manifest_from_json(const json& body) {
   manifest out{body.at("cluster").get<std::string>(), {}};
   for (const auto& entry : body.at("topics")) {
     auto topic = topic_from_json(entry);
@@ -140,22 +122,16 @@ std::string encode_manifest(const manifest& backup) {
   json body{{"cluster", backup.cluster}, {"topics", json::array()}};
   for (const auto& [name, topic] : backup.topics)
     body["topics"].push_back(topic_to_json(topic));
-  return json{{"format", manifest_format}, {"crc32c", crc32c(as_bytes(print(body)))}, {"backup", body}}.dump(
-             1)
-         + "\n";
+  return encode_checked_json(body);
 }
 
 result<manifest> decode_manifest(std::string_view text) {
-  constexpr int depth_max = 16; // printing recurses
-  bool too_deep = false;
-  const auto file = json::parse(
-      text, [&](int depth, json::parse_event_t, json&) { return !(too_deep |= depth > depth_max); }, false);
-  if (file.is_discarded() || too_deep) return error{ec::corrupt_data, "it is cut short, or is no JSON"};
-  try {
-    return manifest_from_json(file);
-  } catch (const json::exception& e) {
-    return error{ec::corrupt_data, std::string{"a field is missing or has a wrong type: "} + e.what()};
-  }
+  manifest out;
+  PESSOA_CHECK(decode_checked_json(text, [&](const json& body) -> result<void> {
+    PESSOA_TRY(out, manifest_from_json(body));
+    return {};
+  }));
+  return out;
 }
 
 } // namespace pessoa::cli

@@ -14,6 +14,10 @@ void add_backup_options(command app, backup_options& options) {
   add_connection(app, options.connection);
 }
 
+std::string counted(uint64_t count, const char* noun) {
+  return joined(count, " ", noun, count == 1 ? "" : "s");
+}
+
 void transfer_report::show_progress(const std::string& activity, uint64_t done, uint64_t all,
                                     uint64_t copied) {
   constexpr uint64_t width = 30;
@@ -48,9 +52,6 @@ void transfer_report::note(const std::vector<std::string>& texts) {
 int transfer_report::end(const client::result<void>& outcome, const std::string& verb, bool as_json) {
   term_.end_progress();
   if (!outcome) return fail(term_, outcome.error());
-  auto counted = [](uint64_t count, const char* noun) {
-    return joined(count, " ", noun, count == 1 ? "" : "s");
-  };
   if (as_json)
     term_.line(print({{"topics", topics_},
                       {"partitions", partitions_},

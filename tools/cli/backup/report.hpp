@@ -16,6 +16,9 @@ struct backup_options {
 };
 void add_backup_options(command app, backup_options& options);
 
+// "1 topic", "2 topics".
+std::string counted(uint64_t count, const char* noun);
+
 class transfer_report {
 public:
   explicit transfer_report(console& term) : term_(term) {}

@@ -1,12 +1,16 @@
-// pessoa restore DIR [--topic PATTERN]
+// pessoa restore DIR [--topic PATTERN] [--access]
 #include "schema/topic_config.hpp"
-#include "tools/cli/backup/backup_directory.hpp"
+#include "tools/cli/backup/access_backup.hpp"
 #include "tools/cli/backup/partition_restore.hpp"
 #include "tools/cli/backup/report.hpp"
 
 namespace pessoa::cli {
 
 namespace {
+
+struct restore_options : backup_options {
+  bool with_access = false;
+};
 
 // Settings that this release cannot read are left to the cluster, which reports them.
 int64_t batch_bytes_max_of(const saved_topic& saved) {
@@ -134,7 +138,7 @@ private:
   transfer_report& report_;
 };
 
-client::result<void> restore_backup(console& term, const backup_options& o, transfer_report& report) {
+client::result<void> restore_backup(console& term, const restore_options& o, transfer_report& report) {
   PESSOA_TRY(const auto directory, backup_directory::open(o.directory, backup_directory::access::read));
   std::vector<const saved_topic*> topics;
   std::vector<std::string> names;
@@ -146,7 +150,17 @@ client::result<void> restore_backup(console& term, const backup_options& o, tran
   PESSOA_CHECK(check_patterns(o.patterns, names, "the backup"));
   PESSOA_TRY(const auto cluster, connect(o.connection, term));
   announce(term, cluster);
-  return restore_run{cluster, directory, report}.run(topics);
+  access_changed missing;
+  if (o.with_access) {
+    PESSOA_TRY(missing, find_missing_access(cluster, directory, report));
+  }
+  restore_run run{cluster, directory, report};
+  PESSOA_CHECK(run.run(topics));
+  // After the topics, so that no restored rule or quota gets in their way.
+  if (o.with_access) return restore_access(cluster, std::move(missing), report);
+  if (directory.has_access_file())
+    report.note("the saved users, access rules and quotas are left out: --access restores them");
+  return {};
 }
 
 } // namespace
@@ -157,8 +171,10 @@ void add_restore(command root, invocation& inv) {
   app.footer("No topic is overwritten. Run it again to continue after an interruption; until it has "
              "finished, its topics\n"
              "refuse other clients.");
-  auto o = std::make_shared<backup_options>();
+  auto o = std::make_shared<restore_options>();
   add_backup_options(app, *o);
+  app.add_flag("--access", o->with_access,
+               "Also add the saved users, access rules and quotas that the cluster lacks");
   app.callback([&inv, o] {
     inv.run = [&term = inv.term, o] {
       transfer_report report{term};
