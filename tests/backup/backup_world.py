@@ -32,15 +32,18 @@ class BackupWorld(StreamWorld):
         return json.loads((self.directory / "manifest.json").read_text())
 
     def begin_backup(self, *flags):
-        process = subprocess.Popen([BINARY, "backup", self.directory, "--output", "json", *flags], stdin=subprocess.DEVNULL,
-                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=self.env, bufsize=0)
+        return self.begin("backup", self.directory, "--output", "json", *flags)
+
+    def begin(self, *arguments):
+        process = subprocess.Popen([BINARY, *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                                   env=self.env, bufsize=0)
         self.addCleanup(process.__exit__, None, None, None)
         self.addCleanup(process.kill)
         return process
 
     def hold_backup(self, topic):
         """A backup that is stopped after its first bytes of the topic, which needs about 2 MB."""
-        self.ok("quota", "set", "--client-id", "*", "--consume", "30kB")
+        self.ok("quota", "set", "--client-id", "*", "--consume", "30k")
         process = self.begin_backup()
         self.until(lambda: self.saved_bytes(topic), "the backup has begun to copy")
         process.send_signal(signal.SIGSTOP)

@@ -2,6 +2,7 @@
 import json
 import select
 import shutil
+import signal
 import time
 import unittest
 from pathlib import Path
@@ -62,6 +63,20 @@ class Completeness(BackupWorld):
         self.restore_elsewhere()
         self.assertEqual(len(set(self.lines("prices", "%k"))), len(KEYS))
 
+    def test_latest_has_the_keys_that_are_replaced_while_it_reads(self):
+        self.ok("topic", "create", "prices", "-p", "1", *BUSY_COMPACTION)
+        self.write("prices", versions("old"))
+        self.ok("quota", "set", "--client-id", "*", "--consume", "30k")
+        reader = self.begin("consume", "prices", "--latest", "-f", "%k\n")
+        self.until(lambda: self.node.metric("pessoa_bytes_out_total") > 0, "the command has begun to read")
+        reader.send_signal(signal.SIGSTOP)
+        self.ok("quota", "remove", "--client-id", "*")
+        self.write("prices", versions("new"))
+        self.until(lambda: not any(value.startswith("old") for value in self.lines("prices")), "compaction has removed the old values")
+        ended = self.end_of(reader)
+        self.assertEqual(ended.status, 0, ended)
+        self.assertEqual(sorted(ended.out.decode().split()), sorted(KEYS))
+
     @long_test
     def test_tombstones_that_may_have_expired_during_the_copy_are_noted(self):
         held = self.hold_during_compaction([(key, None) for key in KEYS], "-c", "delete.retention.ms=1")
@@ -71,7 +86,7 @@ class Completeness(BackupWorld):
     def test_a_copy_that_stays_behind_compaction_fails(self):
         self.ok("topic", "create", "prices", "-p", "1", *BUSY_COMPACTION)
         self.write("prices", versions("old")[:300])
-        self.ok("quota", "set", "--client-id", "*", "--consume", "100kB")
+        self.ok("quota", "set", "--client-id", "*", "--consume", "100k")
         for _ in range(10):  # a backup rightly succeeds if compaction pauses
             shutil.rmtree(self.directory, ignore_errors=True)
             slow = self.begin_backup("--timeout", "0s")

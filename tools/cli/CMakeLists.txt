@@ -30,6 +30,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     profile_command.cpp
     records/assignment_wait.cpp
     records/atomic_write.cpp
+    records/compaction_catch_up.cpp
     records/consume.cpp
     records/consume_command.cpp
     records/consume_group.cpp

@@ -1,5 +1,6 @@
 // pessoa consume TOPIC...: prints records. Follows, unless -e, -n or an end in -o says where to stop.
 #include "tools/cli/records/consume.hpp"
+#include "tools/cli/records/compaction_catch_up.hpp"
 #include "tools/cli/records/growth_watch.hpp"
 #include "tools/cli/records/latest_records.hpp"
 #include "tools/common/program/interrupt.hpp"
@@ -112,8 +113,29 @@ public:
         if (!take(record)) return {};
       }
     }
+    return {};
+  }
+
+  // Reads to the end, and further while compaction may have removed the only record of a key in the range.
+  client::result<void> print_latest(compaction_catch_up catch_up) {
+    while (!open_.empty() && !stopped_) {
+      compaction_catch_up::ranges read;
+      for (const auto& [at, part] : open_)
+        read[at] = {part.begin, part.end.value_or(part.begin)};
+      PESSOA_CHECK(print_all(nullptr));
+      if (o_.range.to || !open_.empty()) break;
+      PESSOA_TRY(const auto more, catch_up.next_ranges(read));
+      for (const auto& [at, range] : more) {
+        open_[at] = {range.start, range.end};
+        PESSOA_CHECK(consumer_.seek(at, range.start));
+        PESSOA_CHECK(consumer_.resume({at}));
+      }
+    }
     // After an interruption the values that were found may not be the newest.
-    if (o_.latest && !stopped_) print_latest();
+    if (stopped_) return {};
+    latest_.for_each([this](const client::received& r) { return print(r) && !enough() && !stopped_; });
+    if (auto count = latest_.without_key(); count > 0)
+      term_.warn("--latest leaves out records without a key: " + format_count(count));
     return {};
   }
 
@@ -197,12 +219,6 @@ private:
     return term_.settle();
   }
 
-  void print_latest() {
-    latest_.for_each([this](const client::received& r) { return print(r) && !enough() && !stopped_; });
-    if (auto count = latest_.without_key(); count > 0)
-      term_.warn("--latest leaves out records without a key: " + format_count(count));
-  }
-
   std::map<client::topic_partition, share>::iterator
   finish(std::map<client::topic_partition, share>::iterator at) {
     // The partition is done; a failure here only means that some more is fetched and ignored.
@@ -260,6 +276,7 @@ int consume_alone(console& term, const consume_options& o) {
   if (run.grows()) growth.emplace(opened->cluster, o.topics);
   auto ended = [&] {
     end_watch watch{signals, term.output(), [&run] { run.stop(); }};
+    if (o.latest) return run.print_latest({opened->cluster, opened->topics});
     return run.print_all(growth ? &*growth : nullptr);
   }();
   if (growth) growth->stop();
