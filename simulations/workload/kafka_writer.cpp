@@ -27,10 +27,6 @@ size_t kafka_writer::open() const {
   return out;
 }
 
-bool kafka_writer::any_in_flight() const {
-  return std::ranges::any_of(queues_, [](const auto& entry) { return entry.second.in_flight() > 0; });
-}
-
 void kafka_writer::start() {
   cluster_.begin();
   look();
@@ -88,9 +84,8 @@ std::vector<uint8_t> kafka_writer::build(const std::vector<std::string>& names) 
 void kafka_writer::pump() {
   if (cluster_.any() == nullptr) return;
   if (options_.queue.idempotent) {
-    // Java goes on sending while an earlier batch has no answer.
-    const bool closes =
-        options_.short_lived && (options_.queue.style != kafka_style::java || !any_in_flight());
+    // Java goes on sending while an earlier batch has no answer, and flushes before it closes.
+    const bool closes = options_.short_lived && (options_.queue.style != kafka_style::java || open() == 0);
     const bool ended = std::any_of(queues_.begin(), queues_.end(), [closes](auto& q) {
       return q.second.has_hole() || (closes && q.second.has_stored());
     });
@@ -177,7 +172,7 @@ bool kafka_writer::bumps_epoch() const {
 }
 
 void kafka_writer::want_identity() {
-  const bool busy = any_in_flight();
+  bool busy = std::any_of(queues_.begin(), queues_.end(), [](auto& q) { return q.second.in_flight() > 0; });
   if (!busy && bumps_epoch()) {
     identity_.epoch = producer_epoch{static_cast<int16_t>(identity_.epoch.value() + 1)};
     for (auto& [at, queue] : queues_)

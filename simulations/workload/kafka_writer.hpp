@@ -51,7 +51,6 @@ private:
             const result<kafka::produce_response>& got);
   [[nodiscard]] const kafka::produce_response::topic::partition*
   entry_for(const place& at, const kafka::produce_response& got) const;
-  [[nodiscard]] bool any_in_flight() const;
   [[nodiscard]] bool bumps_epoch() const;
   void want_identity();
   [[nodiscard]] world_time now() const { return program_.of().now(); }
