@@ -150,6 +150,8 @@ void clients::add_administrator() {
   options.partitions = what_.partitions;
   options.resizes = what_.resizers > 0;
   options.removes = what_.removers > 0;
+  // As in Kafka, the successor of a static group leader does not assign partitions that its predecessor has missed.
+  options.adds_partitions = what_.group_static_members == 0;
   if (transactions_) options.trimmed = {trimmed_topic};
   // A new replica of an empty log has no batch from which to learn its producers.
   if (what_.operators > 0 || what_.expect.recovery_within)

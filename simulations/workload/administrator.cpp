@@ -103,7 +103,7 @@ void administrator::drop(const std::string& name) {
 
 void administrator::grow(const std::string& name) {
   auto& topic = topics_[name];
-  if (topic.partitions >= 2 * options_.partitions) return;
+  if (!options_.adds_partitions || topic.partitions >= 2 * options_.partitions) return;
   client::topic_change change;
   change.name = name;
   change.partitions = topic.partitions + 1;

@@ -16,6 +16,7 @@ struct administrator_options {
   std::vector<std::string> kept;     // topics that exist and stay
   std::vector<std::string> churning; // topics that come and go
   int32_t partitions = 3;            // of each, at first
+  bool adds_partitions = true;
   world_time pause_mean = 700 * millisecond;
   bool resizes = false, removes = false; // changes what a batch may weigh, removes records: again and again
   world_time resize_mean = 300 * millisecond, remove_mean = 150 * millisecond;

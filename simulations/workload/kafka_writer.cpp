@@ -89,7 +89,7 @@ void kafka_writer::pump() {
     const bool ended = std::any_of(queues_.begin(), queues_.end(), [closes](auto& q) {
       return q.second.has_hole() || (closes && q.second.has_stored());
     });
-    if (ended || identity_.producer == no_producer) return want_identity();
+    if (ended || asking_identity_ || identity_.producer == no_producer) return want_identity();
   }
   struct share {
     std::vector<sent> first_ones; // in one request, before those that follow them
