@@ -1,5 +1,7 @@
 #include "simulations/run/clients.hpp"
 
+#include "actors/environment.hpp"
+#include "actors/routing.hpp"
 #include "client/rpc/admin_calls.hpp"
 #include "schema/base/crc32c.hpp"
 #include "simulations/check/group_checks.hpp"
@@ -36,9 +38,7 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
     options.topic = to_create_.emplace_back("k" + std::to_string(i));
     compacted_.push_back(std::make_unique<compacted_topic>(world_, history_, options));
   }
-  auto worker_settings = [this](const std::string& name) {
-    return knobs_.of_client(name, bootstrap_of(name));
-  };
+  auto worker_settings = [this](const std::string& name) { return settings_of(name); };
   if (what_.connect_workers > 0) {
     connectors_.emplace(world_, worker_settings, what_.connect_workers, what_.partitions);
     to_create_.push_back(connect_application::topic());
@@ -70,9 +70,16 @@ std::string clients::bootstrap_of(const std::string& name) const {
   return out;
 }
 
+// A client that starts while a stranger has a node's address would take that cluster for its own.
+std::map<std::string, std::string> clients::settings_of(const std::string& name) const {
+  auto out = knobs_.of_client(name, bootstrap_of(name));
+  if (!cluster_id_.empty()) out["cluster.id"] = cluster_id_;
+  return out;
+}
+
 // `more` stands above what is drawn.
 client_process& clients::add(const std::string& name, std::map<std::string, std::string> more) {
-  more.merge(knobs_.of_client(name, bootstrap_of(name)));
+  more.merge(settings_of(name));
   auto& on = world_.add_machine("10.0.1." + std::to_string(++ever_));
   processes_.push_back(std::make_unique<client_process>(world_, on, name, more));
   return *processes_.back();
@@ -158,7 +165,7 @@ void clients::add_administrator() {
     options.empties_until = world_.now() + what_.calm_begins();
   // The group's checkers need to know which records were removed.
   if (what_.has_group()) options.fixed_settings.emplace_back("retention.");
-  if (what_.loses_copies()) options.fixed_settings.emplace_back("min.insync.replicas");
+  if (what_.loses_copies() || what_.leaving > 0) options.fixed_settings.emplace_back("min.insync.replicas");
   options.come_by_writing = std::any_of(world_.nodes().begin(), world_.nodes().end(),
                                         [](auto& node) { return node.settings().auto_create; });
   auto& in = add("administrator");
@@ -176,7 +183,7 @@ void clients::add_group() {
   options.stale_committers = what_.group_stale_committers;
   options.watchers = what_.group_watchers;
   if (!what_.has_group()) return;
-  auto settings = [this](const std::string& name) { return knobs_.of_client(name, bootstrap_of(name)); };
+  auto settings = [this](const std::string& name) { return settings_of(name); };
   group_ = std::make_unique<group_churn>(world_, history_, settings, std::move(options));
   check_groups(world_);
   check_tables(world_);
@@ -184,6 +191,8 @@ void clients::add_group() {
 }
 
 void clients::work() {
+  if (std::ranges::count(what_.faults, "stranger", &fault_choice::kind) > 0)
+    cluster_id_ = to_string(world_.nodes().front().environment()->routes->load()->cluster);
   for (int32_t i = 1; i <= what_.writers; ++i)
     add_writer("writer" + std::to_string(i), topics_, true);
   for (int32_t i = 1; i <= what_.plain_writers; ++i)
@@ -230,8 +239,12 @@ std::optional<std::string> clients::stalled() const {
     const auto end = ends_at_calm_.find(next.first);
     return end == ends_at_calm_.end() || next.second > end->second;
   };
+  // After a jump of a clock, every record may be refused for its timestamp.
+  const bool has_news = std::ranges::any_of(history_.places(), [&](const place& at) {
+    return !history_.is_loose(at.topic) && is_newer(std::pair{at, history_.acknowledged_end(at)});
+  });
   // The reader of the topics that come and go is behind these in the list.
-  for (size_t i = 0; writers > 0 && std::cmp_less(i, what_.readers); ++i)
+  for (size_t i = 0; has_news && std::cmp_less(i, what_.readers); ++i)
     if (std::ranges::none_of(readers_[i]->next(), is_newer))
       return "reader" + std::to_string(i + 1) + " has read no new record";
   return std::nullopt;

@@ -64,6 +64,7 @@ public:
 
 private:
   [[nodiscard]] std::string bootstrap_of(const std::string& name) const;
+  [[nodiscard]] std::map<std::string, std::string> settings_of(const std::string& name) const;
   client_process& add(const std::string& name, std::map<std::string, std::string> more = {});
   void create_topic(size_t index);
   void write_compacted();
@@ -92,6 +93,7 @@ private:
   std::optional<stream_application> streams_;
   std::optional<connect_application> connectors_;
   std::vector<std::string> to_create_;
+  std::string cluster_id_; // that clients insist on; empty: any
   world_time calm_since_ = 0;
   std::map<place, int64_t> ends_at_calm_;
   bool created_ = false, looked_ = false;

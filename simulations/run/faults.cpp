@@ -2,6 +2,7 @@
 
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
+#include "simulations/run/operator_actions.hpp"
 #include "simulations/run/targets.hpp"
 
 #include <algorithm>
@@ -265,8 +266,7 @@ void faults::arrange_cluster(const scenario& what) {
   if (auto* random = on(what, "stranger"))
     repeat(*random, "stranger", 4, [this, random] {
       // An empty node joins whichever cluster answers at its --join address.
-      auto is_empty = [](const auto& node) { return !node.retired() && node.id() < node_id{0}; };
-      if (std::ranges::any_of(world_.nodes(), is_empty)) return false;
+      if (has_empty_node(world_)) return false;
       auto& node = any_node(*random);
       if (!node.powered()) return false;
       node.lend(world_.now() + between(*random, 200, 4000) * millisecond);

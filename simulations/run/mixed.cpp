@@ -99,9 +99,9 @@ void mix_settings(const mixed_draws& draws, scenario& into) {
     into.client["fetch.max.bytes"] = into.client["max.partition.fetch.bytes"] = "1048576";
   }
   if (draws.has("small_segments", 60)) into.topic["segment.bytes"] = "16384";
-  if (!into.loses_copies()) return;
-  into.node["scrub-interval"] = "5s";
-  into.topic["min.insync.replicas"] = "2";
+  if (into.loses_copies()) into.node["scrub-interval"] = "5s";
+  // A node that is lost for good must not be the only one in sync.
+  if (into.loses_copies() || into.leaving > 0) into.topic["min.insync.replicas"] = "2";
 }
 
 } // namespace

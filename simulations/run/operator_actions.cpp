@@ -47,6 +47,11 @@ void restart_low_nodes(world& of, const actors::routing_snapshot& routes, std::s
 
 } // namespace
 
+bool has_empty_node(world& of) {
+  return std::ranges::any_of(of.nodes(),
+                             [](const auto& node) { return !node.retired() && node.id() < node_id{0}; });
+}
+
 bool takes_requests(const node_place& node) {
   return node.ready() && !node.life()->paused() && node.environment()->ask_controller;
 }
@@ -118,6 +123,8 @@ void operator_actions::act_at_random(const actors::routing_snapshot& routes) {
 void operator_actions::remove_nodes(const actors::routing_snapshot& routes) {
   std::vector<node_id> unmarked;
   for (auto* node : leaving_) {
+    // The first node is the --join address of the others.
+    if (node == &world_.nodes().front() && !node->retired() && has_empty_node(world_)) continue;
     const auto known = routes.nodes.find(node->id());
     if (known != routes.nodes.end() && !known->second.marks.leaving) unmarked.push_back(node->id());
     if (node->retired()) continue;

@@ -9,6 +9,8 @@
 
 namespace pessoa::sim {
 
+// Some node has yet to join the cluster.
+bool has_empty_node(world& of);
 // The node is up, and its controller actor runs.
 bool takes_requests(const node_place& node);
 // The answer is dropped. Requires: takes_requests(node).

@@ -1,6 +1,7 @@
 // A stream application in a run: its input, its workers, and the comparison of its committed results with a batch computation.
 #pragma once
 
+#include "client/rpc/consumer_engine.hpp"
 #include "client/rpc/producer_engine.hpp"
 #include "simulations/workload/stream_model.hpp"
 #include "simulations/workload/worker_hosts.hpp"

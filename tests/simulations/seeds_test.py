@@ -28,7 +28,8 @@ CLUSTER_PLANTS = ["admit_who_lags", "fenced_stays_in_sync", "move_before_it_has_
                   "stale_marker_written", "unstable_offsets", "aborted_keys_replace", "transactions_not_synced",
                   "second_commit_not_synced", "idle_partition_stays_idle", "state_before_commit", "offsets_before_fencing",
                   "event_time_forgotten", "marks_ignored", "bundles_split", "idle_by_timer", "gap_after_a_refusal",
-                  "wait_for_abandoned_batch", "skip_a_refused_first_batch", "epoch_file_needs_space", "reused_sequences_repeat"]
+                  "wait_for_abandoned_batch", "skip_a_refused_first_batch", "epoch_file_needs_space", "reused_sequences_repeat",
+                  "recreated_topic_at_epoch_zero"]
 
 
 def sim(*arguments):
