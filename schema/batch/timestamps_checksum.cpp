@@ -23,7 +23,7 @@ uint32_t multiply_polynomials(uint32_t left, uint32_t right) {
   return product;
 }
 
-// What a difference between two CRCs becomes when the same `bytes` more bytes are added to both.
+// The difference between two CRCs after the same `bytes` more bytes were added to both.
 uint32_t extend_difference(uint32_t difference, size_t bytes) {
   constexpr uint32_t one_byte = 1U << 23U; // x^8
   for (uint32_t power = one_byte; bytes != 0; bytes >>= 1U) {

@@ -9,7 +9,7 @@ namespace pessoa::cli {
 // Whether a connector may keep there how far it has read.
 [[nodiscard]] bool is_position_topic(const std::string& name);
 
-// What a restore of these topics means for each connector and stream application. One counts as running if its group has
+// The effects of a restore of these topics on each connector and stream application. One counts as running if its group has
 // members in one of the entries of `groups`.
 std::vector<std::string> application_notes(const std::map<std::string, saved_topic>& topics,
                                            const std::vector<client::group_info>& groups);

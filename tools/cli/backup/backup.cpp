@@ -36,7 +36,7 @@ public:
       : cluster_(cluster), admin_(cluster), access_(cluster), directory_(directory), options_(options),
         term_(term), report_(report), next_(directory.finished().value_or(manifest{cluster.id(), {}})) {}
 
-  // Whatever says how far a reader has come is saved before the ends of the records are read. So after a restore, groups and
+  // The positions of groups and connectors are saved before the ends of the records are read. So after a restore, groups and
   // connectors repeat records and skip none.
   client::result<void> run() {
     PESSOA_TRY(const auto topics, list_selected(admin_, options_.patterns));
