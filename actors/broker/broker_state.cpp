@@ -500,6 +500,17 @@ void broker_state::leave(const ptr<broker_leave>& command) {
         wait->deadline = instant::max(); // until the broker ends
         wait->reply = reply;
         caf::anon_send(me, std::move(wait));
+        // The entry never comes if the other nodes stop first, and waits expire only with the upkeep, which may be rare.
+        // So a second wait, which the broker answers as soon as it arrives, ends the first.
+        constexpr std::chrono::seconds timeout{5};
+        auto give_up = [pending = std::weak_ptr{reply}](const result<metadata_index>& /*any*/) {
+          if (const auto waiting = pending.lock())
+            waiting->answer(error{ec::timed_out, "this node has not heard of its successors"});
+        };
+        caf::delayed_anon_send(
+            me, timeout,
+            std::make_shared<index_wait>(
+                index_wait{.index = metadata_index{-1}, .reply = make_responder<metadata_index>(give_up)}));
       });
   env_->ask_controller(std::move(request));
 }
