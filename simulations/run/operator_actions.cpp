@@ -129,9 +129,11 @@ void operator_actions::remove_nodes(const actors::routing_snapshot& routes) {
     if (known != routes.nodes.end() && !known->second.marks.leaving) unmarked.push_back(node->id());
     if (node->retired()) continue;
     // In half of the seeds the first dies for good, if the others keep a majority and a copy of everything.
+    // A voter with a damaged metadata log does not count until it has caught up.
     const bool dies = node == leaving_.front() && world_.seed() % 2 == 0 && what_.joining == 0
                       && !what_.loses_copies() && what_.nodes - what_.leaving >= usual_replicas
-                      && routes.voters.size() >= 3;
+                      && routes.voters.size() >= 3
+                      && std::ranges::count(what_.faults, "metadata_damage", &fault_choice::kind) == 0;
     if (!dies && !(protocol::contains(routes.removed_nodes, node->id()) && random_.below(4) == 0)) continue;
     world_.say_fault(node->name() + " is switched off for good");
     node->retire();

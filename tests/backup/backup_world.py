@@ -36,7 +36,7 @@ class BackupWorld(StreamWorld):
 
     def begin(self, *arguments):
         process = subprocess.Popen([BINARY, *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                   env=self.env, bufsize=0)
+                                   env=self.env, bufsize=0, start_new_session=True)  # a stopped member can make a group get SIGHUP
         self.addCleanup(process.__exit__, None, None, None)
         self.addCleanup(process.kill)
         return process

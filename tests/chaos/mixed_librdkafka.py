@@ -42,6 +42,16 @@ def transactional_producer(common: Settings, name: str) -> Any:
     return producer
 
 
+def abort(producer: Any) -> None:
+    try:
+        producer.abort_transaction()
+    except KafkaException as failure:
+        # librdkafka may abort before the coordinator has any partition of the transaction, and takes the refusal for fatal.
+        if failure.args[0].code() != KafkaError.INVALID_TXN_STATE:
+            raise
+        sys.exit(load.NEEDS_NEW_PRODUCER)
+
+
 def transactional(common: Settings, session: str) -> None:
     producer = transactional_producer(common, "librdkafka-writer")
     for number in paced(load.TRANSACTION_PAUSE):
@@ -58,7 +68,7 @@ def transactional(common: Settings, session: str) -> None:
         except KafkaException as failure:
             if not failure.args[0].txn_requires_abort():
                 raise
-        producer.abort_transaction()
+        abort(producer)
         note("abort", value)
 
 
@@ -90,7 +100,7 @@ def copy(consumer: Any, producer: Any, records: list[Any], aborts: bool) -> bool
     except KafkaException as failure:
         if not failure.args[0].txn_requires_abort():
             raise
-    producer.abort_transaction()
+    abort(producer)
     return False
 
 
@@ -120,7 +130,7 @@ def main() -> None:
     except KafkaException as failure:
         if failure.args[0].code() != KafkaError._FENCED:
             raise
-        sys.exit(load.FENCED)
+        sys.exit(load.NEEDS_NEW_PRODUCER)
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ from mixed_judge import COMPACTED, LEDGER, PLAIN, TRIMMED
 PARTITIONS = 3
 RECORD_PAUSE, TRANSACTION_PAUSE, POLL_PAUSE = 0.1, 0.3, 0.4  # seconds
 TRANSACTION_TIMEOUT_MS = 15_000
-FENCED = 90  # the exit status of a transactional producer whose transaction has timed out
+NEEDS_NEW_PRODUCER = 90  # the exit status of a transactional producer that is fenced, or meets a known defect of librdkafka
 USER, PASSWORD = "app", "password-of-app"
 
 

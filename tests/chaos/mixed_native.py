@@ -93,7 +93,7 @@ def main() -> None:
         except pessoa.Error as error:
             if error.code != "producer_fenced":
                 raise
-            sys.exit(load.FENCED)
+            sys.exit(load.NEEDS_NEW_PRODUCER)
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ import small_disks
 from cluster import DIES_WITH_US, PATIENCE, Cluster, Trouble, environment, until
 from disks import expect
 from mixed_judge import COMPACTED, LEDGER, PLAIN, TRIMMED, Stored
-from mixed_load import FENCED, PARTITIONS, PASSWORD, USER
+from mixed_load import NEEDS_NEW_PRODUCER, PARTITIONS, PASSWORD, USER
 
 LIBRARIES = {"native": sys.executable, "librdkafka": "/usr/bin/python3"}
 ROLES = ("idempotent", "transactional", "reader", "copier")
@@ -47,9 +47,10 @@ class Client:
                                     env=environment())
 
     def supervise(self) -> None:
-        """A producer starts again after it was fenced, or after librdkafka's endless wait in send_offsets_to_transaction."""
+        """A producer starts again after it was fenced or killed, or has met a known defect of librdkafka."""
         if (status := self.process.poll()) is not None:
-            expect(self.is_transactional and status in (FENCED, -signal.SIGALRM), f"{self.name} ended with status {status}")
+            expect(self.is_transactional and status in (NEEDS_NEW_PRODUCER, -signal.SIGALRM, -signal.SIGKILL),
+                   f"{self.name} ended with status {status}")
             self.process = self.launch()
 
     def successes(self) -> int:
