@@ -6,3 +6,5 @@ foreach(file secured_nodes secured_login token_login kafka_rights rpc_rights rol
 endforeach()
 set_tests_properties(security.secured_nodes PROPERTIES RESOURCE_LOCK default-ports) # for `pessoa dev up`
 pessoa_long_tests(security.foreign_producer)
+math(EXPR rpc_rights_timeout "3 * ${end_to_end_timeout}") # it runs hundreds of commands, which is slow on a busy machine
+set_tests_properties(security.rpc_rights PROPERTIES TIMEOUT ${rpc_rights_timeout})

@@ -16,7 +16,7 @@ PATIENCE = int(os.environ.get("PESSOA_PATIENCE", "280"))  # seconds for a whole 
 searches_plants = unittest.skipIf(os.environ.get("PESSOA_SANITIZE"), "it tests the checkers, which needs no sanitizer")
 
 # Planted bugs that one of the first seeds finds, some in a scenario of theirs; --find-plants tells what finds the others.
-PLANTS = {"answer_before_sync": None, "skip_directory_sync": None, "no_epoch_bump": None, "no_dedup": None,
+PLANTS = {"answer_before_sync": None, "skip_directory_sync": None, "no_epoch_bump": "default", "no_dedup": None,
           "retry_as_new": None, "tick_still_awaited": None, "wall_clock_for_timeout": None,
           "batch_from_its_start": "restarts", "clean_though_failed": "failing_disk", "failure_means_no": "failing_disk",
           "open_while_stopping": "stop_during_create"}
