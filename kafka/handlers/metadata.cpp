@@ -107,8 +107,10 @@ public:
   metadata_response build() {
     metadata_response out;
     auto listed = brokers_;
+    // Its replacement may have its address. librdkafka keeps one broker per address, and would switch between the two ids.
     for (auto& broker : departing_brokers(exchange_, q_, *routes_))
-      listed.push_back(std::move(broker));
+      if (std::ranges::count(listed, broker.at, &broker_address::at) == 0)
+        listed.push_back(std::move(broker));
     for (auto& broker : listed) {
       auto& entry = out.brokers.emplace_back();
       entry.node_id = broker.node.value();

@@ -2,6 +2,8 @@
 """Kafka's producers meet lost answers, moves, restored snapshots and topics that are created again. One scenario per run."""
 from __future__ import annotations
 
+import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -192,11 +194,27 @@ def end_at_marker(run: Run) -> None:
         expect(first + reader.stdout.read() == "first\n", "consume -e has not printed exactly the first record")
 
 
+def replaced_at_same_address(run: Run) -> None:
+    """No list of brokers has a killed node beside the new one that has taken its address."""
+    asked, _, node = run.nodes
+    node.end(signal.SIGKILL)
+    shutil.rmtree(node.data)
+    node.id, node.join = 0, asked.address(1)
+    node.start()
+
+    def lists_new_node() -> bool:
+        answer = ask(asked, "metadata", 8, name=TOPIC)
+        expect(len(set(answer["port"])) == len(answer["port"]), f"brokers {answer['node_id']} have the ports {answer['port']}")
+        return 4 in answer["node_id"]
+
+    run.wait(lists_new_node, "the new node is listed")
+
+
 UNBALANCED = ("PESSOA_BALANCE=off",)
 SCENARIOS = [Scenario(abort_after_lost_answer, nodes=1), Scenario(abort_before_late_request, nodes=1),
              Scenario(retry_at_new_replica, nodes=2, variables=UNBALANCED), Scenario(overtaken_first_batch, nodes=1),
              Scenario(coordinator_behind, variables=UNBALANCED), Scenario(topic_created_again, variables=UNBALANCED),
-             Scenario(end_at_marker, nodes=1)]
+             Scenario(end_at_marker, nodes=1), Scenario(replaced_at_same_address)]
 
 if __name__ == "__main__":
     sys.exit(main(SCENARIOS))
