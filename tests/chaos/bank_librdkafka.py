@@ -3,25 +3,44 @@ from __future__ import annotations
 
 import itertools
 import sys
+import time
+from collections.abc import Callable
 from typing import Any
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+
+
+def committed(consumer: Any) -> Any:
+    """librdkafka leaves it to the caller to ask again when the coordinator moves."""
+    moving = (KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS)
+    assigned = consumer.assignment()
+    for _ in range(300):
+        try:
+            return consumer.committed(assigned) if assigned else []
+        except KafkaException as failure:
+            if failure.args[0].code() not in moving:
+                raise
+        time.sleep(0.1)
+    return consumer.committed(assigned)
 
 
 def rewind(consumer: Any) -> None:
-    assigned = consumer.assignment()
-    for position in consumer.committed(assigned) if assigned else []:
+    for position in committed(consumer):
         consumer.seek(TopicPartition(position.topic, position.partition, position.offset if position.offset >= 0 else OFFSET_BEGINNING))
 
 
-def commit(producer: Any) -> None:
+def with_retries(call: Callable[..., object], *arguments: Any) -> None:
     while True:
         try:
-            producer.commit_transaction()
+            call(*arguments)
             return
         except KafkaException as failure:
             if not failure.args[0].retriable():
                 raise
+
+
+def commit(producer: Any) -> None:
+    with_retries(producer.commit_transaction)
 
 
 def book(consumer: Any, producer: Any, ledger: str, transfers: list[Any], aborts: bool) -> bool:
@@ -33,7 +52,8 @@ def book(consumer: Any, producer: Any, ledger: str, transfers: list[Any], aborts
             producer.produce(ledger, f"-{amount}", payer)
             producer.produce(ledger, amount, payee)
         ends = {(transfer.topic(), transfer.partition()): transfer.offset() + 1 for transfer in transfers}
-        producer.send_offsets_to_transaction([TopicPartition(*at, end) for at, end in ends.items()], consumer.consumer_group_metadata())
+        with_retries(producer.send_offsets_to_transaction, [TopicPartition(*at, end) for at, end in ends.items()],
+                     consumer.consumer_group_metadata())
         if not aborts:
             commit(producer)
             return True

@@ -8,7 +8,7 @@ from typing import Any
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 import mixed_load as load
-from bank_librdkafka import commit, rewind
+from bank_librdkafka import commit, rewind, with_retries
 from mixed_judge import LEDGER, PLAIN, key_of
 from mixed_load import note, paced
 
@@ -90,7 +90,8 @@ def copy(consumer: Any, producer: Any, records: list[Any], aborts: bool) -> bool
         ends = {record.partition(): record.offset() + 1 for record in records}
         signal.alarm(SEND_OFFSETS_SECONDS_MAX)
         try:
-            producer.send_offsets_to_transaction([TopicPartition(PLAIN, *end) for end in ends.items()], consumer.consumer_group_metadata())
+            with_retries(producer.send_offsets_to_transaction, [TopicPartition(PLAIN, *end) for end in ends.items()],
+                         consumer.consumer_group_metadata())
         finally:
             signal.alarm(0)
         if not aborts:

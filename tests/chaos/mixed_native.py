@@ -87,7 +87,7 @@ def copier(cluster: Any, _session: str) -> None:
 
 def main() -> None:
     role, session, bootstrap, directory = sys.argv[1:]
-    with pessoa.connect(bootstrap, settings_file=f"{directory}/app.profile") as cluster:
+    with pessoa.connect(bootstrap, settings={"bootstrap.wait.ms": 120_000}, settings_file=f"{directory}/app.profile") as cluster:
         try:
             {act.__name__: act for act in (idempotent, transactional, reader, copier)}[role](cluster, session)
         except pessoa.Error as error:
