@@ -293,6 +293,8 @@ void faults::arrange_cluster(const scenario& what) {
 }
 
 void faults::arrange_restores(const scenario& what) {
+  const auto is_other = [](const auto& each) { return std::ranges::count(restores::kinds, each.first) == 0; };
+  if (std::ranges::any_of(choices_, is_other)) restores_.expect_other_faults();
   for (std::string kind : restores::kinds)
     if (auto* random = on(what, kind))
       restores_.add(kind, *random, between(*random, 1, choices_.at(kind).times.value_or(3)));

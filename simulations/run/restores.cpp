@@ -62,6 +62,7 @@ void restores::directory_goes_back() {
     case 1:
       return cluster_ends();
     default: // one intact node misses the last records
+      if (has_other_faults_) return cluster_ends();
       return end({all_[1]}, false, [this, cluster_ends] { world_.time().after(2 * second, cluster_ends); });
     }
   });

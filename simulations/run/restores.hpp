@@ -25,6 +25,8 @@ public:
 
   // Requires: at least three nodes.
   void add(const std::string& kind, random_source& random, int64_t times);
+  // They may keep the node with the newest logs away for longer than the others wait for it.
+  void expect_other_faults() { has_other_faults_ = true; }
   // Faults that have not ended their nodes yet are given up.
   void calm() { calm_ = true; }
   // Records may be lost, and nodes may end: the run cannot be judged as usual.
@@ -75,7 +77,7 @@ private:
   nodes all_; // in the order drawn for the current fault
   std::map<node_place*, sim_disk::backup> backups_;
   bool taking_copy_ = false, took_copy_ = false;
-  bool calm_ = false, majority_went_back_ = false;
+  bool has_other_faults_ = false, calm_ = false, majority_went_back_ = false;
 };
 
 } // namespace pessoa::sim
