@@ -40,7 +40,7 @@ struct fetched {
   std::shared_ptr<void> charge;            // the batches' place in a budget; let go of with them
   persistence::stored_extent there;        // what lay there to be read
   offset last_stable = no_offset;          // -1: the high watermark
-  std::vector<aborted_range> aborted = {}; // of a committed fetch: those that overlap the batches
+  std::vector<aborted_range> aborted = {}; // if asked for: those that overlap the batches
   bool cold = false;                       // read from behind the page cache's budget
 
   [[nodiscard]] offset stable_end() const { return last_stable == no_offset ? high_watermark : last_stable; }
@@ -61,6 +61,9 @@ struct fetch_command {
   responder_ptr<fetched> reply;
   protocol::request_id id = 0; // the partition's own
   bool committed = false;      // reads below the last stable offset only
+  bool with_aborted = false;   // lists the aborted ranges, as a committed fetch does
+
+  [[nodiscard]] bool lists_aborted() const { return committed || with_aborted; }
 };
 // INTERNAL: the answer to a fetch, which the leader sends when it is due (protocol::cold_read_pacer).
 struct paced_fetch {
@@ -105,12 +108,14 @@ struct partition_status {
   offset copied_end = no_offset;     // from a leader: the durable end of the replica that a move adds
   int64_t lag = 0;                   // from a follower: the committed records that it lacks
   std::shared_ptr<const producer_table> producers = nullptr; // from a leader, if asked for
+  std::optional<protocol::partition_cut> cut = {};           // likewise, if the followers have confirmed it
 };
 struct status_query {
   responder_ptr<partition_status> reply;
   std::vector<offset> unread = {}; // also answers when the batches with these offsets begin; -1: not known
   bool confirmed = false;          // the high watermark is -1 unless the followers confirm the leader
   bool with_producers = false;
+  bool with_cut = false; // requires `confirmed`
 };
 
 struct delete_records_command {

@@ -6,6 +6,7 @@ pessoa_library(pessoa_api
     caller.cpp
     front.cpp
     front_access.cpp
+    front_backup.cpp
     front_quota.cpp
     front_restore.cpp
     groups.cpp

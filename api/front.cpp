@@ -273,7 +273,9 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
   if (auto allowed = permit_creation(request.name); !allowed)
     return result<controller_outcome>{allowed.error()};
   if (request.restore_source != 0) { // with all the settings that the topic had, Kafka's too
-    if (auto level = check_upgraded(*routes()); !level) return result<controller_outcome>{level.error()};
+    if (auto level = check_upgraded(*routes(), request.origins.empty() ? feature_level_2 : feature_level_3);
+        !level)
+      return result<controller_outcome>{level.error()};
     auto action = "began to restore topic " + pessoa::quoted(request.name);
     return logged(action, send_to_controller(std::move(request)));
   }

@@ -240,6 +240,17 @@ public:
   // Asks the producer's coordinator to abort what is open in that partition. There is no answer.
   void request_abort(const partition_key& key, const producer_identity& producer);
 
+  // -- the cut of a backup (front_backup.cpp). Each asks for its rights ---
+  // Errors: those of protocol::change_hold(). Needs alter on the cluster, as the next two do.
+  kj::Promise<result<controller_outcome>> change_hold(change_hold_request request);
+  // pause_commits or resume_commits, for one partition of the transactions topic. Errors also: not_leader.
+  kj::Promise<result<protocol::transaction_answer>> change_pause(partition_id partition,
+                                                                 protocol::transaction_request request);
+  // Of one partition of the offsets topic, without hidden topics. Errors: as groups_of(), and group_denied.
+  kj::Promise<result<protocol::offsets_listed>> list_offsets(partition_id partition, std::string from);
+  // Of a partition that this node leads. Its leader knows every hold that routes() knows.
+  kj::Promise<result<protocol::partition_cut>> cut_partition(const partition_key& key);
+
   // -- the cluster ---
   // Decided by the controller and applied on this node. Errors: the controller's; unknown_result when it was, or may have
   // been, decided and is not applied here.
@@ -284,6 +295,10 @@ private:
                                                                     protocol::group_request request) = 0;
   virtual kj::Promise<result<protocol::transaction_answer>>
   send_to_transactions(partition_id partition, protocol::transaction_request request) = 0;
+  // For a request about all groups in one partition of the offsets topic.
+  virtual kj::Promise<result<protocol::group_answer>> send_to_groups(partition_id partition,
+                                                                     protocol::group_request request) = 0;
+  virtual kj::Promise<result<actors::partition_status>> send_cut_query(const partition_key& key) = 0;
   virtual void send_abort(const partition_key& key, const producer_identity& producer) = 0;
   virtual kj::Promise<result<controller_outcome>> send_to_controller(controller_request request) = 0;
 

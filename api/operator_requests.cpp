@@ -43,11 +43,11 @@ std::string describe_change(const operator_request& request) {
   return std::visit(change_describer{}, request);
 }
 
-result<void> check_upgraded(const actors::routing_snapshot& routes) {
-  if (routes.feature_level >= feature_level_2) return {};
+result<void> check_upgraded(const actors::routing_snapshot& routes, int32_t level) {
+  if (routes.feature_level >= level) return {};
   std::vector<node_id> older;
   for (const auto& [id, node] : routes.nodes)
-    if (node.registration.feature_level < feature_level_2) older.push_back(id);
+    if (node.registration.feature_level < level) older.push_back(id);
   if (older.empty())
     return error{ec::leader_not_available, "the controller has not finished the upgrade yet"};
   return error{ec::unsupported_version,

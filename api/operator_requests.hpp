@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/routing.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/records/controller_requests.hpp"
 
 namespace pessoa::api {
@@ -15,6 +16,6 @@ using operator_request =
 
 // A controller of an earlier release would close its link at such a request, or ignore a new field.
 // Error: unsupported_version, with the nodes to upgrade.
-result<void> check_upgraded(const actors::routing_snapshot& routes);
+result<void> check_upgraded(const actors::routing_snapshot& routes, int32_t level = feature_level_2);
 
 } // namespace pessoa::api

@@ -4,6 +4,10 @@ pessoa_library(pessoa_client PLANTED
     access_control.cpp
     admin.cpp
     admin_operations.cpp
+    backup/backup_hold.cpp
+    backup/batch_calls.cpp
+    backup/cut_calls.cpp
+    backup/cut_taking.cpp
     backup_access.cpp
     cluster.cpp
     consumer.cpp

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "client/cluster_state.hpp"
-#include "client/rpc/wire_words.hpp"
+#include "client/rpc/admin_request.hpp"
 
 namespace pessoa::client {
 
@@ -12,19 +12,7 @@ result<T> call_admin(const cluster::state& state, const std::string& what, engin
                      Read read) {
   return state.wait<T>([=](engine& core) {
     return core.ask<T>(what, mode, [=, &core](link& at) -> kj::Promise<result<T>> {
-      if (at.admin_refused()) return result<T>{*at.admin_refused()};
-      return build(at.admin())
-          .send()
-          .then(
-              [read, &core](auto&& answer) -> kj::Promise<result<T>> {
-                if (answer.hasError()) return result<T>{error_of(answer.getError())};
-                return result<T>{read(core, answer)};
-              },
-              [](kj::Exception&& e) -> kj::Promise<result<T>> {
-                if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) return kj::mv(e);
-                return result<T>{ec::unsupported_version,
-                                 "the node runs a release that does not know this request"};
-              });
+      return request_admin<T>(at, build, [read, &core](auto& answer) { return read(core, answer); });
     });
   });
 }

@@ -45,6 +45,7 @@ pessoa_library(pessoa_node_rpc
     rpc/access_calls.cpp
     rpc/actors.cpp
     rpc/admin.cpp
+    rpc/backup_cut.cpp
     rpc/bootstrap.cpp
     rpc/call_rights.cpp
     rpc/consumer.cpp

@@ -224,6 +224,19 @@ kj::Promise<result<partition_status>> front::copy_status(const actors::partition
   return kj::mv(made.promise);
 }
 
+// The query takes the way of the settings, through the replica, so that it cannot overtake a hold.
+kj::Promise<result<partition_status>> front::send_cut_query(const partition_key& key) {
+  const auto snapshot = routes();
+  const auto* topic = snapshot->find(key.topic);
+  if (topic == nullptr) return result<partition_status>{api::no_topic_with_id(key.topic)};
+  if (auto leader = local_leader(*topic, key.index); !leader) return result<partition_status>{leader.error()};
+  auto made = bridge<partition_status>(loop_, leader_ended);
+  caf::anon_send(topic->find(key.index)->hosted->actor,
+                 std::make_shared<actors::status_query>(
+                     actors::status_query{.reply = made.reply, .confirmed = true, .with_cut = true}));
+  return kj::mv(made.promise);
+}
+
 kj::Promise<result<actors::verified_log>> front::verify_replica(const partition_key& key, offset from,
                                                                 offset end) {
   using outcome = result<actors::verified_log>;
@@ -317,25 +330,32 @@ std::unique_ptr<api::front> front::for_member(api::caller member) const {
                                  static_cast<uint64_t>(time().now().time_since_epoch().count()));
 }
 
-kj::Promise<result<protocol::groups_listed>> front::groups_of(partition_id partition) {
-  using listed = result<protocol::groups_listed>;
+kj::Promise<result<protocol::group_answer>> front::send_to_groups(partition_id partition,
+                                                                  protocol::group_request request) {
+  using outcome = result<protocol::group_answer>;
   auto routes = node_.env->routes->load();
   auto* topic = routes->find(offsets_topic);
   if (topic == nullptr || partition.value() < 0
       || static_cast<size_t>(partition.value()) >= topic->partitions.size())
-    return listed{
+    return outcome{
         error{ec::unknown_partition, "there is no such partition of " + std::string{offsets_topic}}};
   auto& coordinator = topic->partitions[static_cast<size_t>(partition.value())].coordinator;
-  if (coordinator == nullptr) return listed{not_coordinator};
+  if (coordinator == nullptr) return outcome{not_coordinator};
   auto made = bridge<protocol::group_answer>(loop_, not_coordinator);
   auto command = std::make_shared<actors::group_command>();
-  command->what = protocol::list_groups{};
+  command->what = std::move(request);
   command->reply = made.reply;
   caf::anon_send(coordinator->actor, std::move(command));
-  return made.promise.then([](result<protocol::group_answer> done) -> listed {
-    if (!done) return done.error();
-    return std::get<protocol::groups_listed>(std::move(*done));
-  });
+  return kj::mv(made.promise);
+}
+
+kj::Promise<result<protocol::groups_listed>> front::groups_of(partition_id partition) {
+  using listed = result<protocol::groups_listed>;
+  return send_to_groups(partition, protocol::list_groups{})
+      .then([](result<protocol::group_answer> done) -> listed {
+        if (!done) return done.error();
+        return std::get<protocol::groups_listed>(std::move(*done));
+      });
 }
 
 // -- changes of the metadata ---

@@ -87,6 +87,9 @@ private:
                                                             protocol::group_request request) override;
   kj::Promise<result<protocol::transaction_answer>>
   send_to_transactions(partition_id partition, protocol::transaction_request request) override;
+  kj::Promise<result<protocol::group_answer>> send_to_groups(partition_id partition,
+                                                             protocol::group_request request) override;
+  kj::Promise<result<actors::partition_status>> send_cut_query(const partition_key& key) override;
   void send_abort(const partition_key& key, const producer_identity& producer) override;
   kj::Promise<result<controller_outcome>> send_to_controller(controller_request request) override;
 

@@ -434,6 +434,7 @@ void running_node::link_peers(bool lacks_addresses) {
   setup.loop = peer_loop_;
   auto& identity = directory_->identity();
   setup.self = {identity.cluster, identity.node, identity.directory, process_, peer_advertised_};
+  if (seams_.feature_level < feature_level_3) setup.self.version_max = 3;
   if (seams_.feature_level < feature_level_2) setup.self.version_max = 2;
   if (seams_.feature_level < feature_level_1) setup.self.version_max = 1;
   setup.time = seams_.time;

@@ -43,6 +43,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/operator_decision.cpp
     metadata/replica_balance.cpp
     metadata/feature_rules.cpp
+    metadata/hold_rules.cpp
     metadata/in_sync_rules.cpp
     metadata/metadata_image.cpp
     metadata/metadata_image_invariants.cpp
@@ -68,6 +69,7 @@ pessoa_library(pessoa_protocol PLANTED
     partition/parked_fetches.cpp
     partition/partition_follower.cpp
     partition/partition_leader.cpp
+    partition/partition_leader_backup.cpp
     partition/partition_leader_followers.cpp
     partition/partition_leader_invariants.cpp
     partition/partition_leader_restore.cpp
@@ -87,6 +89,7 @@ pessoa_library(pessoa_protocol PLANTED
     transaction/participant.cpp
     transaction/transaction_coordinator.cpp
     transaction/transaction_coordinator_markers.cpp
+    transaction/transaction_coordinator_pauses.cpp
     transaction/transaction_coordinator_requests.cpp
     transaction/transaction_state.cpp
   LINK pessoa_schema

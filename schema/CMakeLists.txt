@@ -60,6 +60,7 @@ pessoa_library(pessoa_wire
     tls/tls_endpoint_posix.cpp
     tls/tls_stream.cpp
     wire/access_codec.cpp
+    wire/backup_codec.cpp
     wire/convert.cpp
     wire/metadata_codec.cpp
     wire/metadata_snapshot.cpp

@@ -51,6 +51,8 @@ std::ostream& operator<<(std::ostream& out, const uuid_of<Tag>& id) {
 
 using topic_id = uuid_of<struct topic_id_tag>;
 using cluster_id = uuid_of<struct cluster_id_tag>;
+// Of the moment of a cluster that a backup has saved.
+using cut_id = uuid_of<struct cut_id_tag>;
 // one per data directory, for as long as its contents live
 using directory_id = uuid_of<struct directory_id_tag>;
 

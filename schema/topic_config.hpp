@@ -41,6 +41,8 @@ struct topic_config {
   int64_t delete_retention_ms = 24ll * 3600 * 1000;
   // Not a setting. Transactions must end on a full disk, because retention waits for them.
   bool may_use_reserve = false;
+  // Not a setting. A backup is still to copy the topic, so compaction and DeleteRecords wait.
+  bool held_for_backup = false;
 
   [[nodiscard]] bool compacts() const {
     return cleanup == cleanup_policy::compact || cleanup == cleanup_policy::compact_and_remove;

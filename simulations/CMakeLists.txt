@@ -42,6 +42,7 @@ pessoa_library(pessoa_sim_core PLANTED PRECOMPILED pessoa_actor_headers
 # Clients, drawn faults and checkers in that world. Planted libraries as above.
 pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
   SOURCES
+    check/backup_check.cpp
     check/client_checks.cpp
     check/cluster_checks.cpp
     check/copies.cpp
@@ -77,8 +78,10 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     storage/storage_checkers.cpp
     storage/storage_run.cpp
     workload/administrator.cpp
+    workload/backup_client.cpp
     workload/compacted_topic.cpp
     workload/connect_application.cpp
+    workload/disturbed_restore.cpp
     workload/foreign_clients.cpp
     workload/group_churn.cpp
     workload/group_history.cpp
@@ -98,6 +101,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/kafka_style.cpp
     workload/kafka_transactions.cpp
     workload/kafka_writer.cpp
+    workload/log_copy.cpp
     workload/memory_connectors.cpp
     workload/native_transactions.cpp
     workload/reader.cpp
@@ -106,6 +110,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/transaction_clients.cpp
     workload/transaction_history.cpp
     workload/transaction_writer.cpp
+    workload/trimmed_log.cpp
     workload/worker_hosts.cpp
     workload/writer.cpp
     world/client_process.cpp

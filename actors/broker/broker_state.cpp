@@ -64,6 +64,9 @@ bool broker_state::begin_from(const protocol::metadata_image& state, protocol::m
   for (auto* image : {&std::as_const(image_), &state})
     for (auto& [id, topic] : image->topics())
       changes.topics.insert(id);
+  for (const auto& [id, topic] : state.topics())
+    if (const auto* before = image_.find(id); before != nullptr && before->settings != topic.settings)
+      changes.settings.insert(id);
   image_ = state;
   auto* node = image_.find_node(env_->self);
   return node != nullptr && env_->process != 0 && node->registration.process == env_->process;
@@ -88,6 +91,10 @@ bool broker_state::apply(const metadata_record& record, metadata_index index,
 void broker_state::carry_out(const protocol::hosting_effects& effects) {
   for (auto& key : effects.open)
     open(key);
+  // Before the roles: a new leader must not begin without a backup's hold.
+  for (auto& key : effects.configure)
+    self->send(local_.at(key).replica,
+               std::make_shared<settings_change>(settings_change{image_.find(key.topic)->settings}));
   for (auto& role : effects.tell) {
     auto& local = local_.at(role.key);
     if (local.coordinates != no_epoch && local.coordinates != role.state.epoch) end_coordinator(role.key);
@@ -96,9 +103,6 @@ void broker_state::carry_out(const protocol::hosting_effects& effects) {
     self->send(local.replica,
                std::make_shared<role_command>(role_command{role.state, role.lives, has_table, role.full}));
   }
-  for (auto& key : effects.configure)
-    self->send(local_.at(key).replica,
-               std::make_shared<settings_change>(settings_change{image_.find(key.topic)->settings}));
   for (auto& key : effects.close)
     end_replica(key, false);
   for (auto& key : effects.remove)

@@ -140,6 +140,8 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
   auto& env = *options_.env;
   auto& log = *options_.log;
   if (!config.compacts() || log.failed() || (not_before_ && env.time->now() < *not_before_)) return;
+  // A round that is under way goes on: it knows only records from before the hold.
+  if (config.held_for_backup) return;
   auto wall = env.time->wall();
   // A follower may lack a marker that its leader has committed.
   last_stable = std::min(last_stable, log.oldest_open_transaction().value_or(last_stable));

@@ -23,6 +23,7 @@ bool may_be_repeated(const controller_request& what) {
          || std::holds_alternative<check_stop_request>(what)
          || std::holds_alternative<drain_node_request>(what)
          || std::holds_alternative<configure_moves_request>(what)
+         || std::holds_alternative<change_hold_request>(what)
          || std::holds_alternative<describe_controller_request>(what);
 }
 

@@ -27,6 +27,7 @@ void controller_state::begin_term() {
   leases_->forget_progress();
   candidates_ = {};
   timers_ = {};
+  hold_leases_ = {};
   // The record with the cluster's id comes first.
   if (raft().log_end() == offset{0}) return propose({first_}, {});
   propose({term_began{env_->self, env_->random->next()}}, {});
@@ -175,6 +176,7 @@ controller_state::records controller_state::own_work() {
     return {term_began{env_->self, env_->random->next()}};
   if (env_->peers != nullptr)
     if (auto out = fence_and_unfence(); !out.empty()) return out;
+  if (auto out = hold_leases_.expire(image_, now()); !out.empty()) return out;
   bool due = env_->peers != nullptr && now() >= next_look_;
   if (!due && !look_after_) return {};
   if (due) next_look_ = now() + look_interval;

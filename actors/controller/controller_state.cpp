@@ -300,6 +300,7 @@ std::optional<instant> controller_state::next_deadline() const {
   if (raft().leads()) {
     // Work that is overdue because of a proposal under way is done when that is committed.
     if (env_->peers != nullptr && (next_look_ > now() || may_decide())) also(next_look_);
+    if (const auto due = hold_leases_.next_deadline(); due && (*due > now() || may_decide())) also(*due);
   } else if (!waiting_.empty() && hand_on_from_ > now()) {
     also(hand_on_from_);
   }

@@ -13,6 +13,7 @@
 #include "actors/peer/peer_monitor.hpp"
 #include "protocol/liveness/node_leases.hpp"
 #include "protocol/metadata/candidates.hpp"
+#include "protocol/metadata/hold_rules.hpp"
 #include "protocol/metadata/node_timers.hpp"
 #include "protocol/metadata/reconnect_waits.hpp"
 
@@ -198,6 +199,7 @@ private:
   protocol::candidates candidates_; // for partitions without a leader
   std::set<node_id> removed_;       // by a recovery, committed or not; or by a committed node_removed
   protocol::node_timers timers_;
+  protocol::hold_leases hold_leases_;
   protocol::reconnect_waits reconnect_waits_; // also kept while another node leads
   struct balanced {
     metadata_index index;

@@ -23,8 +23,8 @@ result<fetched> read_segment(const persistence::partition_log& log, const protoc
   if (command.reserve && !(out.charge = command.reserve(bytes_max)))
     return error{ec::overloaded, "unsent responses have used up the memory for requests"};
   const auto from = there.begin.value_or(read.from);
-  PESSOA_TRY(auto data, command.committed ? log.read_with_aborted(from, read.limit, bytes_max)
-                                          : log.read(from, read.limit, bytes_max));
+  PESSOA_TRY(auto data, command.lists_aborted() ? log.read_with_aborted(from, read.limit, bytes_max)
+                                                : log.read(from, read.limit, bytes_max));
   out.aborted = std::move(data.aborted);
   out.batches = std::move(data.data);
   out.next = data.next;

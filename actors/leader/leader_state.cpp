@@ -201,30 +201,33 @@ void leader_state::answer(const ptr<status_query>& query, const result<void>& co
   auto high_watermark =
       confirmed && leader_->serves() && !leader_->hands_over() ? leader_->high_watermark() : no_offset;
   if (!query->unread.empty()) used_since_upkeep_ = files_open_ = true;
-  answer_status(query,
-                partition_status{leader_->key(),
-                                 leader_->epoch(),
-                                 leader_->log_start(),
-                                 high_watermark,
-                                 leader_->log_end(),
-                                 log_->size_bytes(),
-                                 log_->segment_count(),
-                                 log_->failed(),
-                                 {},
-                                 copied_end(),
-                                 0,
-                                 query->with_producers
-                                     ? std::make_shared<const producer_table>(leader_->producers())
-                                     : nullptr},
-                log_, *env_->reads);
+  answer_status(
+      query,
+      partition_status{
+          leader_->key(),
+          leader_->epoch(),
+          leader_->log_start(),
+          high_watermark,
+          leader_->log_end(),
+          log_->size_bytes(),
+          log_->segment_count(),
+          log_->failed(),
+          {},
+          copied_end(),
+          0,
+          query->with_producers ? std::make_shared<const producer_table>(leader_->producers()) : nullptr,
+          query->with_cut && high_watermark != no_offset ? std::optional{leader_->cut()} : std::nullopt},
+      log_, *env_->reads);
 }
 
 void leader_state::apply(const topic_config& config) {
   leader_->apply(settings(config));
   const bool synced_before = !config_.syncs_later();
+  const bool released = config_.held_for_backup && !config.held_for_backup;
   new_config_ = config_ = config;
   if (synced_before) tell_of_late_syncs();
-  carry_out({});
+  carry_out(released ? leader_->tick(env_->time->now(), env_->time->wall()) : protocol::effects{});
+  if (released) compact();
 }
 
 // -- effects ---
@@ -302,7 +305,7 @@ void leader_state::perform(answer_produce& answer) {
 
 bool leader_state::answer_from_tail(const read_log& read, fetch_command& command) {
   // Only the log knows the aborted ranges.
-  if (command.committed && !leader_->transactions().entries().empty()) return false;
+  if (command.lists_aborted() && !leader_->transactions().entries().empty()) return false;
   auto cached = tail_.read(read.from, read.limit, read.bytes_max);
   if (!cached) return false;
   auto size = cached->data.size();
@@ -517,10 +520,9 @@ void leader_state::delete_records(const ptr<delete_records_command>& command) {
   carry_out({});
 }
 
-// The log start never passes an open transaction.
 void leader_state::announce_deletions() {
   for (auto& waiting : waiting_deletes_)
-    if (waiting.before <= leader_->last_stable() && !std::exchange(waiting.announced, true))
+    if (leader_->may_delete_before(waiting.before) && !std::exchange(waiting.announced, true))
       perform(leader_->remove_before(waiting.before, env_->time->now()));
 }
 
@@ -534,7 +536,9 @@ void leader_state::delete_waiting() {
       move_start(before, command->reply);
     else if (deadline <= env_->time->now() && !announced)
       command->reply->answer(
-          error{ec::timed_out, "an open transaction begins below that offset, so nothing was deleted"});
+          error{ec::timed_out, config_.held_for_backup
+                                   ? "a running backup is still to copy these records, so nothing was deleted"
+                                   : "an open transaction begins below that offset, so nothing was deleted"});
     else if (deadline <= env_->time->now())
       command->reply->answer(error{ec::timed_out,
                                    "not every in-sync replica has removed the records in time; "

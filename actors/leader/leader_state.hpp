@@ -102,7 +102,7 @@ private:
     ptr<delete_records_command> command;
     offset before;
     instant deadline;
-    bool announced = false; // to the followers: the last stable offset has reached it
+    bool announced = false; // to the followers
   };
 
   [[nodiscard]] std::vector<protocol::epoch_begin> lineage() const;

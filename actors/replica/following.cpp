@@ -112,8 +112,9 @@ void following::compacted(const compaction_done& done) {
 }
 
 void following::apply(const topic_config& config) {
+  const bool released = options_.config.held_for_backup && !config.held_for_backup;
   new_config_ = options_.config = config;
-  next_job();
+  released ? compact() : next_job();
   if (running_ == job::none) late_sync_.look(options_.env->time->now());
 }
 

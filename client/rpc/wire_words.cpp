@@ -90,6 +90,15 @@ known_topic read_topic(wire::Topic::Reader in) {
   out.info.wanted_replicas = in.getWantedReplicas();
   out.info.restore_source = in.getRestoreSource();
   out.info.restoring = in.getRestoring();
+  for (const auto origin : in.getOrigins()) {
+    auto& added = out.info.origins.emplace_back();
+    added.id = pessoa::to_string(wire::read<topic_id>(origin.getTopic()));
+    added.cut = pessoa::to_string(wire::read<cut_id>(origin.getCut()));
+    for (const auto end : origin.getEnds())
+      added.ends.push_back(end);
+    for (const auto end : origin.getStableEnds())
+      added.stable_ends.push_back(end);
+  }
   // Partition i lies at place i, whatever the order on the wire; one the node left out has no leader.
   for (auto partition : in.getPartitions()) {
     auto read = read_partition(partition);

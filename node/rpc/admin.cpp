@@ -4,6 +4,7 @@
 #include "api/verification.hpp"
 #include "node/rpc/access_calls.hpp"
 #include "node/rpc/actors.hpp"
+#include "node/rpc/backup_cut.hpp"
 #include "node/rpc/call_rights.hpp"
 #include "node/rpc/events.hpp"
 #include "node/rpc/groups.hpp"
@@ -12,6 +13,7 @@
 #include "node/rpc/restore.hpp"
 #include "node/rpc/transactions.hpp"
 #include "node/rpc/translate.hpp"
+#include "schema/wire/backup_codec.hpp"
 
 namespace pessoa::node {
 
@@ -27,13 +29,29 @@ public:
 
   kj::Promise<void> beginRestore(BeginRestoreContext context) override {
     auto source = read_restore_source(context.getParams().getSource());
-    return source ? create(context, *source) : fail(context, source.error());
+    if (!source) return fail(context, source.error());
+    auto origins = wire::read_origins(context.getParams().getOrigins());
+    return origins ? create(context, *source, std::move(*origins)) : fail(context, origins.error());
   }
   kj::Promise<void> restoreBatches(RestoreBatchesContext context) override {
     return restore_batches(*caller_, context);
   }
   kj::Promise<void> finishRestore(FinishRestoreContext context) override {
     return finish_restore(*caller_, context);
+  }
+
+  kj::Promise<void> changeHold(ChangeHoldContext context) override { return change_hold(*caller_, context); }
+  kj::Promise<void> pauseCommits(PauseCommitsContext context) override {
+    return pause_commits(*caller_, context);
+  }
+  kj::Promise<void> resumeCommits(ResumeCommitsContext context) override {
+    return resume_commits(*caller_, context);
+  }
+  kj::Promise<void> listGroupOffsets(ListGroupOffsetsContext context) override {
+    return list_group_offsets(*caller_, context);
+  }
+  kj::Promise<void> cutPartition(CutPartitionContext context) override {
+    return cut_partition(*caller_, context);
   }
 
   kj::Promise<void> deleteTopic(DeleteTopicContext context) override {
@@ -211,10 +229,11 @@ public:
 
 private:
   template <class Context>
-  kj::Promise<void> create(Context context, uint64_t restore_source) {
+  kj::Promise<void> create(Context context, uint64_t restore_source, std::vector<topic_origin> origins = {}) {
     auto asked = read_create_topic_request(context.getParams().getRequest());
     if (!asked) return fail(context, asked.error());
     asked->restore_source = restore_source;
+    asked->origins = std::move(origins);
     return caller_->to.create_topic(std::move(*asked))
         .then([this, context](result<controller_outcome> done) mutable {
           if (!done) return fail(context, done.error());

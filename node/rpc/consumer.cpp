@@ -232,6 +232,7 @@ private:
                              : request.bytes_min;
     command->deadline = caller_->to.deadline_in(request.wait_ms);
     command->committed = request.committed;
+    command->with_aborted = request.with_aborted;
     return command;
   }
   static duration relay_timeout(const fetch_request& request) {

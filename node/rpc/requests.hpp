@@ -87,6 +87,7 @@ struct fetch_request {
   uint32_t wait_ms = 0;
   std::optional<size_t> part_at; // in a batch too large for one answer; nullopt: the client wants no parts
   bool committed = false;
+  bool with_aborted = false;
 };
 // Errors: unsupported_version (a lineage).
 result<fetch_request> read_fetch_request(wire::FetchRequest::Reader in);

@@ -2,6 +2,7 @@
 
 #include "api/health.hpp"
 #include "schema/topic_config.hpp"
+#include "schema/wire/backup_codec.hpp"
 
 namespace pessoa::node {
 
@@ -44,15 +45,19 @@ void write_topic(const actors::topic_route& topic, wire::Topic::Builder out) {
   write_settings(entries, out.initConfig(static_cast<unsigned>(entries.size())));
   out.setRestoreSource(topic.restore.source);
   out.setRestoring(topic.restore.running);
+  if (const auto& origins = topic.restore.origins; !origins.empty())
+    wire::write_origins(origins, out.initOrigins(static_cast<unsigned>(origins.size())));
 }
 
 size_t wire_bytes(const actors::topic_route& topic) {
-  constexpr size_t topic_bytes = 144, setting_bytes = 32, partition_bytes = 48, word = 8;
+  constexpr size_t topic_bytes = 152, origin_bytes = 72, setting_bytes = 32, partition_bytes = 48, word = 8;
   size_t bytes = topic_bytes + topic.name.size();
   for (auto& [key, value] : topic.config.entries())
     bytes += setting_bytes + key.size() + value.size();
   for (auto& partition : topic.partitions)
     bytes += partition_bytes + word * (partition.replicas.size() / 2 + partition.isr.size() / 2 + 2);
+  for (const auto& origin : topic.restore.origins)
+    bytes += origin_bytes + 2 * word * origin.ends.size();
   return bytes;
 }
 

@@ -82,7 +82,11 @@ std::optional<groups_query> group_coordinator::next_query() {
     }
   out.list = !waiting_lists_.empty();
   if (std::exchange(wants_survey_, false)) out.survey = deleted_topics_;
-  reading_ = !out.names.empty() || out.list || out.survey;
+  if (!waiting_pages_.empty()) {
+    out.page = std::move(waiting_pages_.front());
+    waiting_pages_.pop_front();
+  }
+  reading_ = !out.names.empty() || out.list || out.survey || out.page;
   if (!reading_) return std::nullopt;
   return out;
 }
@@ -93,6 +97,8 @@ void group_coordinator::on_read(const stored_groups& found, instant now, timesta
     restore(found.query.names[i], found.records[i], now, wall);
   if (found.query.survey) idle_.on_survey(found, groups_, retention_cutoff(wall));
   if (found.query.list) answer_lists(found.summaries);
+  // A successor may have later offsets.
+  if (found.query.page) decisions_.answer_proven(found.query.page->first, found.page);
 }
 
 void group_coordinator::restore(const std::string& name, const std::vector<group_record>& records,
@@ -368,6 +374,12 @@ void group_coordinator::perform(request_id id, const describe_group& asked, cons
 
 void group_coordinator::perform(request_id id, const list_groups&, const consumer_group::context&) {
   waiting_lists_.push_back(id);
+}
+
+// The table has every committed offset, also of the groups that are in memory.
+void group_coordinator::perform(request_id id, const list_offsets& asked,
+                                const consumer_group::context& /*at*/) {
+  waiting_pages_.emplace_back(id, asked);
 }
 
 void group_coordinator::perform(request_id id, const delete_group& asked, const consumer_group::context&) {

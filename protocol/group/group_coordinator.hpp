@@ -131,6 +131,7 @@ private:
   void perform(request_id id, const delete_offsets& asked, const consumer_group::context& at);
   void perform(request_id id, const describe_group& asked, const consumer_group::context& at);
   void perform(request_id id, const list_groups& asked, const consumer_group::context& at);
+  void perform(request_id id, const list_offsets& asked, const consumer_group::context& at);
   void perform(request_id id, const delete_group& asked, const consumer_group::context& at);
 
   member_ids& ids_;
@@ -148,6 +149,7 @@ private:
   std::map<std::string, waiting_input> waiting_;
   std::deque<std::string> to_read_; // of `waiting_`, in order of arrival
   std::vector<request_id> waiting_lists_;
+  std::deque<std::pair<request_id, list_offsets>> waiting_pages_;
   bool reading_ = false, wants_survey_ = false;
   std::set<topic_id> deleted_topics_; // as of the last clean-up
   std::set<std::string> cleaning_;    // being read for their clean-up

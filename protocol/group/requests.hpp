@@ -233,6 +233,21 @@ struct groups_listed {
   std::vector<group> groups;
 };
 
+// The committed offsets of all groups, page by page, with a proof of the epoch.
+struct list_offsets {
+  std::string from; // `next` of the page before; empty: the first page
+};
+struct offsets_listed {
+  struct entry {
+    std::string group;
+    partition_key partition;
+    offset next{0};
+    std::string metadata;
+  };
+  std::vector<entry> offsets;
+  std::string next; // empty: this is the last page
+};
+
 struct delete_group {
   std::string group;
 };
@@ -241,11 +256,11 @@ struct group_acknowledged { // the answer to heartbeats and deletions
   group_error error = group_error::none;
 };
 
-using group_request =
-    std::variant<join_group, sync_group, group_heartbeat, leave_group, consumer_group_heartbeat,
-                 commit_offsets, fetch_offsets, delete_offsets, describe_group, list_groups, delete_group>;
-using group_answer =
-    std::variant<group_acknowledged, group_joined, group_synced, group_left, consumer_group_heard,
-                 offsets_committed, offsets_fetched, offsets_deleted, group_description, groups_listed>;
+using group_request = std::variant<join_group, sync_group, group_heartbeat, leave_group,
+                                   consumer_group_heartbeat, commit_offsets, fetch_offsets, delete_offsets,
+                                   describe_group, list_groups, delete_group, list_offsets>;
+using group_answer = std::variant<group_acknowledged, group_joined, group_synced, group_left,
+                                  consumer_group_heard, offsets_committed, offsets_fetched, offsets_deleted,
+                                  group_description, groups_listed, offsets_listed>;
 
 } // namespace pessoa::protocol

@@ -79,6 +79,32 @@ result<void> summarize(table_view& table, stored_groups& out) {
   return scan(table, group_key_prefix(kind::offset), add_offset, is_listed);
 }
 
+result<offsets_listed> read_offsets_page(table_view& table, const std::string& from) {
+  constexpr size_t page_bytes = 1U << 20U, entry_bytes = 96;
+  offsets_listed out;
+  size_t bytes = 0;
+  result<void> decoded;
+  PESSOA_CHECK(
+      table.scan(group_key_prefix(kind::offset), from, [&](std::string_view key, std::string_view value) {
+        if (bytes >= page_bytes) {
+          out.next = key;
+          return false;
+        }
+        auto record = decode_group_record(as_bytes(key), as_bytes(value));
+        if (!record) {
+          decoded = record.error();
+          return false;
+        }
+        auto& stored = std::get<offset_committed>(*record);
+        bytes += entry_bytes + stored.group.size() + stored.metadata.size();
+        out.offsets.push_back(
+            {std::move(stored.group), stored.partition, stored.next, std::move(stored.metadata)});
+        return true;
+      }));
+  PESSOA_CHECK(decoded);
+  return out;
+}
+
 } // namespace
 
 result<std::vector<group_record>> read_active_groups(table_view& table) {
@@ -104,6 +130,9 @@ result<stored_groups> read_groups(table_view& table, groups_query query) {
   for (auto& name : out.query.names)
     PESSOA_CHECK(collect_group(table, name, out.records.emplace_back()));
   if (out.query.list || out.query.survey) PESSOA_CHECK(summarize(table, out));
+  if (out.query.page) {
+    PESSOA_TRY(out.page, read_offsets_page(table, out.query.page->second.from));
+  }
   return out;
 }
 

@@ -25,6 +25,7 @@ struct groups_query {
   bool list = false;              // summarize all groups
   // Summarize all groups with their offsets, and look for offsets in these topics.
   std::optional<std::set<topic_id>> survey;
+  std::optional<std::pair<request_id, list_offsets>> page;
 };
 
 struct group_summary {
@@ -39,6 +40,7 @@ struct stored_groups {
   std::vector<std::vector<group_record>> records; // for each of the names; empty: no such group
   std::map<std::string, group_summary> summaries;
   std::set<topic_id> topics; // of a survey: all in which a group has an offset
+  offsets_listed page;
 };
 
 result<stored_groups> read_groups(table_view& table, groups_query query);

@@ -2,6 +2,7 @@
 
 #include "protocol/metadata/election_rules.hpp"
 #include "protocol/metadata/feature_rules.hpp"
+#include "protocol/metadata/hold_rules.hpp"
 #include "protocol/metadata/maintenance_rules.hpp"
 #include "protocol/metadata/move_planner.hpp"
 #include "protocol/metadata/move_rules.hpp"
@@ -61,6 +62,7 @@ struct decider {
     return of(drain_node(request, image, view.quorum, view.wall));
   }
   decision operator()(const remove_nodes_request& request) const { return of(remove_nodes(request, image)); }
+  decision operator()(const change_hold_request& request) const { return of(change_hold(request, image)); }
   decision operator()(const access_changed& change) const {
     const auto checked = check_access_change(change, image);
     return checked ? decision{{change}, {}, {}} : decision{{}, {}, checked.error()};

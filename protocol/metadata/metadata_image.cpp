@@ -212,6 +212,23 @@ result<void> metadata_image::take(const access_changed& r, metadata_index) {
   return {};
 }
 
+result<void> metadata_image::take(const hold_changed& r, metadata_index /*index*/) {
+  for (const auto* ids : {&r.added, &r.released})
+    for (const auto& id : *ids)
+      if (find(id) == nullptr) return wrong("topic ", id, " is in a hold and does not exist");
+  auto& hold = holds_[r.hold];
+  hold.renewals = r.renewals;
+  hold.topics.insert(r.added.begin(), r.added.end());
+  for (const auto& id : r.released)
+    hold.topics.erase(id);
+  if (r.ended) holds_.erase(r.hold);
+  for (const auto* ids : {&r.added, &r.released})
+    for (const auto& id : *ids)
+      topics_.at(id).settings.held_for_backup =
+          std::ranges::any_of(holds_, [&](const auto& each) { return each.second.topics.contains(id); });
+  return {};
+}
+
 result<void> metadata_image::take(const topic_replicas_changed& r, metadata_index) {
   auto found = topics_.find(r.topic);
   if (found == topics_.end()) return wrong("topic ", r.topic, " gets replicas and does not exist");
@@ -396,6 +413,8 @@ result<void> metadata_image::take(const topic_deleted& r, metadata_index) {
   const auto newest = std::ranges::max_element(found->second.partitions, {}, &partition_state::epoch);
   remember_deleted({r.topic, hash_of_name(found->second.name), newest->epoch});
   topics_.erase(found);
+  for (auto& [id, hold] : holds_)
+    hold.topics.erase(r.topic);
   std::erase_if(losses_, [&](auto& loss) { return loss.key.topic == r.topic; });
   return {};
 }
@@ -422,6 +441,7 @@ result<void> metadata_image::take(const topic_config_changed& r, metadata_index)
   auto found = topics_.find(r.topic);
   if (found == topics_.end()) return wrong("topic ", r.topic, " is configured and does not exist");
   PESSOA_TRY(auto settings, settings_in_force(found->second.name, r.config));
+  settings.held_for_backup = found->second.settings.held_for_backup;
   found->second.config = r.config;
   found->second.settings = settings;
   return {};
@@ -532,6 +552,10 @@ uint64_t metadata_image::digest() const {
       out.add(static_cast<int64_t>(topic.restore.source));
       out.add(topic.restore.running ? 1 : 0);
     }
+    for (const auto& origin : topic.restore.origins) {
+      out.add(origin.topic);
+      out.add(origin.cut);
+    }
     out.add(static_cast<int64_t>(topic.config.size()));
     for (auto& [key, value] : topic.config) {
       out.add(key);
@@ -575,6 +599,11 @@ uint64_t metadata_image::digest() const {
   if (move_settings_ != moves_configured{}) {
     out.add(move_settings_.paused ? 1 : 0);
     out.add(static_cast<int64_t>(move_settings_.bytes_per_second));
+  }
+  for (const auto& [id, hold] : holds_) {
+    out.add(id.value());
+    for (const auto& topic : hold.topics)
+      out.add(topic);
   }
   for (auto& term : history_.terms()) {
     out.add(term.index.value());

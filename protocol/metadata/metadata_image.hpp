@@ -18,6 +18,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -84,6 +85,12 @@ struct node_state {
   friend bool operator==(const node_state&, const node_state&) = default;
 };
 
+struct backup_hold {
+  int64_t renewals = 0;
+  std::set<topic_id> topics;
+  friend bool operator==(const backup_hold&, const backup_hold&) = default;
+};
+
 // The replicas and leaders on a node.
 struct node_load {
   size_t leaders = 0;
@@ -130,6 +137,8 @@ public:
   // By `pessoa node remove`; those that a recovery gave up are in recovery().
   [[nodiscard]] const std::vector<node_id>& removed_nodes() const { return removed_nodes_; }
   [[nodiscard]] const moves_configured& move_settings() const { return move_settings_; }
+  // By the index of the record that began each.
+  [[nodiscard]] const std::map<metadata_index, backup_hold>& holds() const { return holds_; }
   // Another object after each change; never null.
   [[nodiscard]] const std::shared_ptr<const access_state>& access() const { return access_.state; }
   // Not acknowledged yet; at most losses_max.
@@ -179,6 +188,7 @@ private:
   result<void> take(const node_removed& r, metadata_index index);
   result<void> take(const moves_configured& r, metadata_index index);
   result<void> take(const access_changed& r, metadata_index index);
+  result<void> take(const hold_changed& r, metadata_index index);
   result<node_state*> present_life(node_id node, incarnation life);
   void count(const std::vector<partition_state>& partitions, bool come);
   void remember_deleted(const topic_deleted& deleted);
@@ -202,6 +212,7 @@ private:
   cluster_recovered recovery_;
   std::vector<node_id> removed_nodes_;
   moves_configured move_settings_;
+  std::map<metadata_index, backup_hold> holds_;
   struct shared_access {
     std::shared_ptr<const access_state> state = std::make_shared<access_state>();
     friend bool operator==(const shared_access& a, const shared_access& b) { return *a.state == *b.state; }

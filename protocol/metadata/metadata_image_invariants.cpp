@@ -4,6 +4,7 @@
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
 
+#include <algorithm>
 #include <set>
 
 namespace pessoa::protocol {
@@ -30,6 +31,9 @@ std::optional<std::string> metadata_image::check_invariants() const {
     if (topic.id != id || name == names_.end() || name->second != id)
       return joined("topic ", id, " is not found by its name, ", quoted(topic.name));
     auto settings = settings_in_force(topic.name, topic.config);
+    if (settings)
+      settings->held_for_backup = std::ranges::any_of(
+          holds_, [&](const auto& each) { return each.second.topics.contains(topic.id); });
     if (!settings || *settings != topic.settings)
       return joined("topic ", quoted(topic.name), " has other settings than those that were made for it");
     if (topic.partitions.empty() || topic.partitions.size() > static_cast<size_t>(partitions_per_topic_max))

@@ -53,6 +53,8 @@ metadata_records metadata_image::summary() const {
   out.insert(out.end(), deleted_.begin(), deleted_.end());
   for (auto& [id, topic] : topics_)
     add_topic(topic, out);
+  for (const auto& [id, hold] : holds_)
+    out.emplace_back(hold_changed{id, hold.renewals, {hold.topics.begin(), hold.topics.end()}});
   out.insert(out.end(), losses_.begin(), losses_.end());
   for (auto& term : history_.terms())
     out.emplace_back(term_began{node_id{-1}, term.nonce, term.index});

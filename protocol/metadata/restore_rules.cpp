@@ -19,6 +19,20 @@ result<void> check_source(const topic_state& topic, uint64_t source) {
                joined("topic ", quoted(topic.name), " exists, and is not from this backup")};
 }
 
+result<void> check_origins(const create_topic_request& request, const metadata_image& image) {
+  if (request.origins.empty()) return {};
+  PESSOA_CHECK(check_level(feature_level_3, "a restored topic can keep its former id", image));
+  for (const auto& [topic, cut, ends, stable_ends] : request.origins)
+    if (topic.is_nil() || cut.is_nil() || std::ssize(ends) > request.partitions
+        || !std::ranges::equal(stable_ends, ends, [](offset stable, offset end) {
+             return offset{0} <= stable && stable <= end;
+           }))
+      return error{
+          ec::invalid_argument,
+          "an origin needs a topic id, a cut, and a stable end up to the end for each of its partitions"};
+  return {};
+}
+
 } // namespace
 
 result<metadata_records> begin_restore(const create_topic_request& request, const metadata_image& image,
@@ -30,13 +44,14 @@ result<metadata_records> begin_restore(const create_topic_request& request, cons
     PESSOA_CHECK(check_source(*topic, request.restore_source));
     return metadata_records{};
   }
+  PESSOA_CHECK(check_origins(request, image));
   const auto wanted = std::min(request.replicas, static_cast<int32_t>(replicas_per_partition_max));
   auto fitting = request;
   fitting.replicas = std::min(wanted, static_cast<int32_t>(staying_nodes(image)));
   PESSOA_TRY(auto out, create_topic(fitting, image, random));
   auto& created = std::get<topic_created>(out.front());
   if (wanted > 0) created.wanted_replicas = static_cast<int16_t>(wanted);
-  created.restore = {request.restore_source, true};
+  created.restore = {request.restore_source, true, request.origins};
   return out;
 }
 

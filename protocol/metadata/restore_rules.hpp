@@ -6,7 +6,8 @@
 namespace pessoa::protocol {
 
 // Creates the topic with its mark, and with fewer replicas than wanted while the cluster has fewer nodes.
-// Errors: topic_exists (it has another source, or none), denied (an internal topic), unsupported_version, those of create_topic().
+// Errors: topic_exists (it has another source, or none), denied (an internal topic), unsupported_version, invalid_argument
+// (an origin), those of create_topic().
 result<metadata_records> begin_restore(const create_topic_request& request, const metadata_image& image,
                                        random_source& random);
 

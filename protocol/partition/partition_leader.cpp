@@ -179,8 +179,8 @@ effects partition_leader::append(const produce_input& input, timestamp wall) {
   header.max_timestamp = stamp.append_time ? wall : input.facts.max_timestamp;
   // The CRC that the stored batch will have, so that all replicas remember the same fingerprint.
   if (header.transactional())
-    header.crc = batch_fingerprint(input.facts.header, input.facts.header.log_append_time())
-                 ^ timestamps_checksum(header, header.log_append_time());
+    header.crc =
+        batch_fingerprint(input.facts.header) ^ timestamps_checksum(header, header.log_append_time());
 
   producers_.apply(header, wall);
   refused_.admitted(header);
@@ -336,7 +336,7 @@ void partition_leader::advance(effects& out) {
   for (auto& item : waiting_.take_committed(high_watermark_)) {
     if (!item.answered) answer(out, item);
   }
-  std::erase_if(closing_, [this](auto& each) { return each.second < high_watermark_; });
+  std::erase_if(closing_, [this](auto& each) { return each.second.marker < high_watermark_; });
   tell_coordinators(out);
   if (!serves()) return; // nothing of this epoch is committed, and consumers are told nothing
   auto position = appended_.position(high_watermark_);
@@ -370,7 +370,7 @@ effects partition_leader::refused(const error& why, offset log_end, producer_tab
   producers_ = std::move(producers);
   producers_.crop(settings_.producers_max);
   producers_.transactions().forget_aborted_below(log_end_);
-  std::erase_if(closing_, [log_end](auto& each) { return each.second >= log_end; });
+  std::erase_if(closing_, [log_end](auto& each) { return each.second.marker >= log_end; });
   participant_.forget_markers();
   participant_.watch(transactions(), now_);
   if (ended_) return out;

@@ -182,6 +182,13 @@ using effect =
                  tell_follower, propose_in_sync, append_marker, peer::transaction_message>;
 using effects = std::vector<effect>;
 
+// The committed part of a log at one moment.
+struct partition_cut {
+  offset start{0}; // after the deletions that are under way
+  offset end{0};
+  std::vector<aborted_range> open = {}; // the transactions without a marker below `end`, as if aborted there
+};
+
 class partition_leader {
 public:
   explicit partition_leader(leader_start start);
@@ -282,9 +289,13 @@ public:
   [[nodiscard]] const producer_table& producers() const { return producers_; }
   [[nodiscard]] offset durable_end() const { return durable_end_; } // here
   // Committed, and compacted on every replica: tombstones below it may go.
-  [[nodiscard]] offset cleaned_by_all() const {
-    return in_sync_.cleaned_by_all(std::min(high_watermark_, compacted_end_));
-  }
+  [[nodiscard]] offset cleaned_by_all() const;
+  // Followers may compact below it. Like cleaned_by_all(), it is 0 during a backup's hold, which a follower may not know of yet.
+  [[nodiscard]] offset compactable_end() const;
+  // Whether DeleteRecords may pass this offset to remove_before() now.
+  [[nodiscard]] bool may_delete_before(offset start) const;
+  // Requires: serves().
+  [[nodiscard]] partition_cut cut() const;
   // Whether consumers may be told offsets and records: only once the high watermark has reached the beginning
   // of the epoch. Otherwise it could go back for consumers of an earlier leader.
   [[nodiscard]] bool serves() const { return high_watermark_ >= begin_; }
@@ -405,8 +416,12 @@ private:
   size_t held_bytes_ = 0;
   std::map<producer_id, uint64_t> connections_; // the newest of each open transaction of the old protocol
   std::optional<std::pair<instant, error>> markers_only_; // until then, because this disk has refused one
-  std::map<offset, offset> closing_; // by first offset: the uncommitted marker of that transaction
-  offset acknowledged_end_{0};       // the highest end that was acknowledged
+  struct closing_transaction {
+    producer_id producer;
+    offset marker; // not committed yet
+  };
+  std::map<offset, closing_transaction> closing_; // by first offset
+  offset acknowledged_end_{0};                    // the highest end that was acknowledged
   // Batches that were admitted under a higher bound may exceed the present one for a while.
   size_t waiting_bytes_allowed_ = 0;
   size_t parked_fetches_allowed_ = 0;

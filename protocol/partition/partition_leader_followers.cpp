@@ -177,7 +177,7 @@ void partition_leader::feed(effects& out) {
       const bool may_use_reserve = due.fetch.from >= high_watermark_ && in_sync_.is_short_of_space();
       out.push_back(read_for_follower{due.follower, due.fetch, durable_end_,
                                       std::min<size_t>(due.fetch.bytes_max, settings_.follower_bytes_max),
-                                      high_watermark_, wanted_start_, cleaned_by_all(), last_stable(),
+                                      high_watermark_, wanted_start_, cleaned_by_all(), compactable_end(),
                                       may_use_reserve});
       continue;
     }
@@ -190,7 +190,7 @@ void partition_leader::feed(effects& out) {
     news.high_watermark = high_watermark_;
     news.log_start = wanted_start_;
     news.cleaned_by_all = cleaned_by_all();
-    news.last_stable = last_stable();
+    news.last_stable = compactable_end();
     out.push_back(tell_follower{due.follower, news});
   }
 }

@@ -88,7 +88,7 @@ void partition_leader::write_marker(effects& out, const transaction_marker& mark
   stamp_batch(batch.data(), log_end_, epoch_);
   const auto header = parse_batch_header(batch).value();
   if (const auto* entry = transactions().find(marker.producer); entry != nullptr && entry->is_open())
-    closing_.emplace(entry->first, log_end_);
+    closing_.emplace(entry->first, closing_transaction{marker.producer, log_end_});
   producers_.apply(header, wall, marker);
   connections_.erase(marker.producer);
   if (log_end_ == durable_end_) disk_waits_since_ = now_;

@@ -57,8 +57,7 @@ result<void> check_sequences_unused(const producer_table& table, const batch_fac
   const auto* open = table.transactions().find(header.producer);
   if (open == nullptr || !open->is_open() || original->first_offset < open->first) return reused();
   const bool is_comparable = keeps_epoch && original->fingerprint != 0;
-  if (is_comparable && original->fingerprint != batch_fingerprint(header, header.log_append_time()))
-    return reused();
+  if (is_comparable && original->fingerprint != batch_fingerprint(header)) return reused();
   return {};
 }
 

@@ -45,8 +45,26 @@ struct describe_transaction {
 };
 struct list_transactions {};
 
-using transaction_request = std::variant<init_transactions, add_participants, end_transaction, force_abort,
-                                         describe_transaction, list_transactions>;
+// Of a backup: no commit is decided until resume_commits, or until the lease is over. Answered when all earlier commits have
+// their markers. While one that an earlier pause has waited for in vain is missing, it is refused at once; a lease of 0 checks
+// only that.
+struct pause_commits {
+  static constexpr duration lease_max = std::chrono::seconds{8};
+  duration lease{};
+};
+// The coordinator names each pause, so that a delayed request cannot begin one again that has ended.
+struct commit_pause {
+  leader_epoch epoch = no_epoch;
+  uint64_t number = 0;
+};
+// Succeeds only if the pause has lasted until now.
+struct resume_commits {
+  commit_pause pause;
+};
+
+using transaction_request =
+    std::variant<init_transactions, add_participants, end_transaction, force_abort, describe_transaction,
+                 list_transactions, pause_commits, resume_commits>;
 
 struct transaction_description {
   std::string id;
@@ -59,10 +77,11 @@ struct transaction_description {
 
 struct transaction_answer {
   producer_identity producer = {};                  // to go on with
-  std::vector<transaction_description> listed = {}; // of the last two requests
+  std::vector<transaction_description> listed = {}; // of describe_transaction and list_transactions
+  commit_pause pause = {};
 };
 
-// Null for a list.
+// Null for a request about the whole coordinator.
 inline const std::string* transactional_id_of(const transaction_request& request) {
   return std::visit(
       [](const auto& asked) -> const std::string* {

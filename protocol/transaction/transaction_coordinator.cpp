@@ -1,5 +1,6 @@
 // The life of transactional ids: loading, deciding, writing, and time. Requests of clients are in
-// transaction_coordinator_requests.cpp, messages of participants in transaction_coordinator_markers.cpp.
+// transaction_coordinator_requests.cpp, messages of participants in transaction_coordinator_markers.cpp, those of backups in
+// transaction_coordinator_pauses.cpp.
 #include "protocol/transaction/transaction_coordinator.hpp"
 
 #include "schema/probes.hpp"
@@ -216,18 +217,21 @@ void transaction_coordinator::tick(entry& of, const context& at) {
 }
 
 void transaction_coordinator::tick(const context& at) {
+  expire_pauses(at);
   while (!due_.empty() && due_.begin()->first <= at.now)
     tick(entries_.at(due_.begin()->second), at);
   for (; !waiting_.empty() && waiting_.front().deadline <= at.now; waiting_.pop_front())
-    answer_now(
-        waiting_.front().id,
-        {ec::overloaded, "the coordinator waits for producer ids, or for earlier transactions to end"});
+    answer_now(waiting_.front().id,
+               {ec::overloaded,
+                "the coordinator waits for producer ids, for earlier transactions, or for a backup"});
 }
 
 std::optional<instant> transaction_coordinator::next_deadline() const {
   std::optional<instant> first;
   if (!due_.empty()) first = due_.begin()->first;
   if (!waiting_.empty()) first = std::min(first.value_or(instant::max()), waiting_.front().deadline);
+  for (const auto& [id, pause] : pauses_)
+    first = std::min(first.value_or(instant::max()), pause.deadline());
   return first;
 }
 

@@ -105,7 +105,13 @@ private:
     duration backoff{};
   };
 
-  // False: it has to wait for producer ids or for earlier markers.
+  struct running_pause {
+    instant ends;
+    std::optional<instant> answer_by; // while it waits for markers
+    [[nodiscard]] instant deadline() const { return answer_by.value_or(ends); }
+  };
+
+  // False: it has to wait for producer ids, for earlier markers, or for the end of a pause.
   bool try_request(const waiting_request& asked, const context& at);
   bool perform(const waiting_request& from, const init_transactions& asked, const context& at);
   bool perform(const waiting_request& from, const add_participants& asked, const context& at);
@@ -113,6 +119,15 @@ private:
   bool perform(const waiting_request& from, const force_abort& asked, const context& at);
   bool perform(const waiting_request& from, const describe_transaction& asked, const context& at);
   bool perform(const waiting_request& from, const list_transactions& asked, const context& at);
+  bool perform(const waiting_request& from, const pause_commits& asked, const context& at);
+  bool perform(const waiting_request& from, const resume_commits& asked, const context& at);
+  // True: commits are paused, and the transaction does not time out while this one waits.
+  bool defers_commit(const waiting_request& from, entry& of) const;
+  // Answers the pauses that wait, if no commit lacks a marker.
+  void confirm_pauses();
+  void note_stuck_commits();
+  std::optional<error> find_stuck_commit();
+  void expire_pauses(const context& at);
   [[nodiscard]] result<void> check_init(const init_transactions& asked) const;
   void repeat_end(request_id id, const entry& of, const end_transaction& asked);
   // False: the request was answered, because a newer connection has overtaken it.
@@ -160,6 +175,9 @@ private:
   std::set<std::string> owing_;          // ids with unacknowledged markers
   std::deque<waiting_request> waiting_;  // by deadline
   std::multimap<uint64_t, output> told_; // by the decision that it waits for
+  std::map<request_id, running_pause> pauses_;
+  std::map<std::string, transaction_marker>
+      stuck_commits_; // by id: those that a pause has waited for in vain
   std::deque<producer_id> free_ids_;
   bool wants_ids_ = false;
   uint32_t losses_handled_ = 0;

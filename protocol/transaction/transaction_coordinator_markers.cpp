@@ -139,6 +139,7 @@ void transaction_coordinator::settle(entry& of) {
     tell(of, reply{wait.id, transaction_answer{wait.answer}});
     return true;
   });
+  confirm_pauses();
   if (!of.state.record().owed.empty()) return;
   of.resend_at.reset();
   owing_.erase(of.state.record().id);

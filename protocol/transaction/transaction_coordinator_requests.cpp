@@ -148,6 +148,7 @@ bool transaction_coordinator::perform(const waiting_request& from, const end_tra
     repeat_end(from.id, *of, asked);
     return true;
   }
+  if (asked.commit && defers_commit(from, *of)) return false;
   const bool raises_epoch = asked.version_2 || !record.old_protocol;
   if (raises_epoch && lacks_producer_id(*of)) return false;
   of->state.touch(at.wall);

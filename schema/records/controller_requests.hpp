@@ -20,7 +20,8 @@ struct create_topic_request {
   std::map<std::string, std::string> config;
   bool validate_only = false;                        // decided, but not committed
   std::vector<partition_assignment> assignment = {}; // instead of the two numbers; it is pinned
-  uint64_t restore_source = 0; // not 0: begins a restore, or finds it begun (restore_mark)
+  uint64_t restore_source = 0;            // not 0: begins a restore, or finds it begun (restore_mark)
+  std::vector<topic_origin> origins = {}; // of a restore; they need feature level 3
   friend bool operator==(const create_topic_request&, const create_topic_request&) = default;
 };
 
@@ -186,13 +187,22 @@ struct describe_controller_request {
   friend bool operator==(const describe_controller_request&, const describe_controller_request&) = default;
 };
 
+// Of a backup; it needs feature level 3. Every action but `end` renews the lease. The outcome's index names a new hold.
+struct change_hold_request {
+  enum class action : uint8_t { begin, add_new_topics, renew, end };
+  action what = action::begin;
+  metadata_index hold{-1};             // of all but `begin`
+  std::vector<topic_id> released = {}; // of `renew`
+  friend bool operator==(const change_hold_request&, const change_hold_request&) = default;
+};
+
 using controller_request =
     std::variant<create_topic_request, alter_topic_request, delete_topic_request, register_node_request,
                  allocate_producer_ids_request, reserve_node_id_request, change_in_sync_request,
                  replica_failed_request, leave_request, acknowledge_recovery_request, mark_disk_request,
                  mark_diverged_request, record_loss_request, move_partition_request, configure_moves_request,
                  elect_leader_request, check_stop_request, drain_node_request, remove_nodes_request,
-                 describe_controller_request, access_changed>;
+                 describe_controller_request, access_changed, change_hold_request>;
 
 // How far a node has stored the metadata log.
 struct quorum_member {

@@ -46,10 +46,23 @@ struct partition_assignment {
   friend bool operator==(const partition_assignment&, const partition_assignment&) = default;
 };
 
+// A topic whose records a restore has copied, at the same offsets.
+struct topic_origin {
+  topic_id topic;
+  cut_id cut;
+  std::vector<offset> ends; // by partition; later offsets are other records than that topic had
+  // Likewise. From there on the records of transactions that were open at the cut are missing.
+  std::vector<offset> stable_ends;
+  friend bool operator==(const topic_origin&, const topic_origin&) = default;
+};
+inline constexpr size_t topic_origins_max = 4;
+
 // Of a topic that a restore has created.
 struct restore_mark {
   uint64_t source = 0;  // identifies the topic's content in the backup; 0: the topic was not restored
   bool running = false; // clients are refused
+  // The topic that was saved, then the one from which that was restored, and so on. Empty unless the backup was a cut.
+  std::vector<topic_origin> origins = {};
   friend bool operator==(const restore_mark&, const restore_mark&) = default;
 };
 
@@ -231,11 +244,20 @@ struct losses_acknowledged {
   friend bool operator==(const losses_acknowledged&, const losses_acknowledged&) = default;
 };
 
+// A backup holds topics that it is still to copy (topic_config::held_for_backup).
+struct hold_changed {
+  metadata_index hold{-1}; // the index of the record that began it
+  int64_t renewals = 0;
+  std::vector<topic_id> added = {}, released = {};
+  bool ended = false; // then all its topics are in `released`
+  friend bool operator==(const hold_changed&, const hold_changed&) = default;
+};
+
 using metadata_record =
     std::variant<cluster_created, node_registered, topic_created, topic_deleted, topic_config_changed,
                  partitions_added, partition_changed, producer_ids_allocated, feature_level_raised,
                  term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
                  node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
-                 moves_configured, topic_restored, access_changed>;
+                 moves_configured, topic_restored, access_changed, hold_changed>;
 
 } // namespace pessoa

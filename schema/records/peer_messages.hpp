@@ -20,8 +20,8 @@
 namespace pessoa::peer {
 
 // Versions of this protocol. Two nodes speak the highest that both know: 2 has snapshots of the metadata,
-// 3 the history of terms, and transactions.
-inline constexpr uint16_t version_min = 1, version_max = 3, version_with_snapshots = 2,
+// 3 the history of terms, and transactions; 4 the holds of backups.
+inline constexpr uint16_t version_min = 1, version_max = 4, version_with_snapshots = 2,
                           version_with_history = 3;
 
 // A higher term or epoch in a message is refused: counting on from it could overflow.

@@ -80,8 +80,8 @@ result<producer_entry> take_entry(byte_view& from, producer_id& id, bool with_fi
 
 } // namespace
 
-uint32_t batch_fingerprint(const batch_header& header, bool log_append_time) {
-  return header.crc ^ timestamps_checksum(header, log_append_time);
+uint32_t batch_fingerprint(const batch_header& header) {
+  return header.crc ^ timestamps_checksum(header, header.log_append_time());
 }
 
 const producer_batch& producer_entry::newest() const {
@@ -114,8 +114,7 @@ void producer_table::apply(const batch_header& header, timestamp now,
                                   header.base_offset,
                                   header.last_offset(),
                                   header.log_append_time() ? header.max_timestamp : no_timestamp,
-                                  header.transactional() ? batch_fingerprint(header, header.log_append_time())
-                                                         : 0};
+                                  header.transactional() ? batch_fingerprint(header) : 0};
   entry.last_used = now;
 }
 

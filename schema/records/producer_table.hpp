@@ -28,7 +28,7 @@ struct producer_batch {
 
 // Tells batches with equal sequences apart: the checksum without the header's timestamps, which the leader may
 // overwrite and which KafkaJS sets anew for each retry.
-uint32_t batch_fingerprint(const batch_header& header, bool log_append_time);
+uint32_t batch_fingerprint(const batch_header& header);
 
 struct producer_entry {
   static constexpr size_t batches_max = 5;

@@ -33,6 +33,7 @@ struct MetadataRecord {
     movesConfigured @21 :MovesConfigured;
     topicRestored @22 :Client.Uuid;
     accessChanged @23 :Client.AccessChange;
+    holdChanged @24 :HoldChanged;
   }
 }
 
@@ -62,6 +63,7 @@ struct TopicCreated {
   partitions @4 :List(Assignment);
   restoreSource @5 :UInt64;
   restoring @6 :Bool;
+  origins @7 :List(Client.TopicOrigin);
 }
 struct TopicDeleted {
   topic @0 :Client.Uuid;
@@ -111,3 +113,4 @@ struct NodeRemoved { node @0 :Int32; }
 struct TopicReplicasChanged { topic @0 :Client.Uuid; wantedReplicas @1 :Int16; }
 struct MovesConfigured { paused @0 :Bool; bytesPerSecond @1 :UInt64; }
 struct RecordsLost { topic @0 :Client.Uuid; partition @1 :Int32; from @2 :Int64; end @3 :Int64; keptBy @4 :Int32; }
+struct HoldChanged { hold @0 :Int64; renewals @1 :Int64; added @2 :List(Client.Uuid); released @3 :List(Client.Uuid); ended @4 :Bool; }

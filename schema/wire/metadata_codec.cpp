@@ -2,6 +2,7 @@
 
 #include "schema/limits.hpp"
 #include "schema/wire/access_codec.hpp"
+#include "schema/wire/backup_codec.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/metadata.capnp.h"
 
@@ -88,6 +89,8 @@ struct writer {
     auto b = out.initTopicCreated();
     b.setRestoreSource(r.restore.source);
     b.setRestoring(r.restore.running);
+    if (const auto& origins = r.restore.origins; !origins.empty())
+      write_origins(origins, b.initOrigins(static_cast<unsigned>(origins.size())));
     write(r.topic, b.initTopic());
     b.setName(text(r.name));
     b.setWantedReplicas(r.wanted_replicas);
@@ -142,6 +145,14 @@ struct writer {
     auto b = out.initMovesConfigured();
     b.setPaused(r.paused);
     b.setBytesPerSecond(r.bytes_per_second);
+  }
+  void operator()(const hold_changed& r) {
+    auto b = out.initHoldChanged();
+    b.setHold(r.hold.value());
+    b.setRenewals(r.renewals);
+    write_topic_ids(r.added, b.initAdded(static_cast<unsigned>(r.added.size())));
+    write_topic_ids(r.released, b.initReleased(static_cast<unsigned>(r.released.size())));
+    b.setEnded(r.ended);
   }
   void operator()(const producer_ids_allocated& r) {
     auto b = out.initProducerIdsAllocated();
@@ -236,10 +247,20 @@ result<metadata_record> read_topic_created(TopicCreated::Reader in) {
   r.topic = read<topic_id>(in.getTopic());
   r.name = to_text(in.getName());
   r.wanted_replicas = in.getWantedReplicas();
-  r.restore = {in.getRestoreSource(), in.getRestoring()};
+  auto origins = read_origins(in.getOrigins());
+  if (!origins) return out_of_range("origin list");
+  r.restore = {in.getRestoreSource(), in.getRestoring(), std::move(*origins)};
   PESSOA_TRY(r.config, read_config(in.getConfig()));
   PESSOA_TRY(r.partitions, read_assignments(in.getPartitions()));
   return metadata_record{std::move(r)};
+}
+
+result<metadata_record> read_hold_changed(HoldChanged::Reader in) {
+  auto added = read_topic_ids(in.getAdded());
+  auto released = read_topic_ids(in.getReleased());
+  if (!added || !released) return out_of_range("topic list");
+  return metadata_record{hold_changed{metadata_index{in.getHold()}, in.getRenewals(), std::move(*added),
+                                      std::move(*released), in.getEnded()}};
 }
 
 result<metadata_record> read_partition_changed(PartitionChanged::Reader in) {
@@ -366,6 +387,8 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
     auto r = in.getMovesConfigured();
     return metadata_record{moves_configured{r.getPaused(), r.getBytesPerSecond()}};
   }
+  case MetadataRecord::HOLD_CHANGED:
+    return read_hold_changed(in.getHoldChanged());
   case MetadataRecord::RECORDS_LOST: {
     auto r = in.getRecordsLost();
     partition_key key{read<topic_id>(r.getTopic()), partition_id{r.getPartition()}};

@@ -133,6 +133,7 @@ struct AskController {
     removeNodes @19 :RemoveNodes;
     describeController @20 :Void;
     changeAccess @21 :Client.AccessChange;
+    changeHold @22 :ChangeHold;
   }
 }
 struct CreateTopic {
@@ -143,6 +144,7 @@ struct CreateTopic {
   validateOnly @4 :Bool;
   assignment @5 :List(List(Int32));
   restoreSource @6 :UInt64;
+  origins @7 :List(Client.TopicOrigin);
 }
 struct AlterTopic {
   name @0 :Text;
@@ -161,6 +163,7 @@ struct MovePartition {
   target @3 :List(Int32);
   keepSize @4 :Bool;
 }
+struct ChangeHold { action @0 :Client.HoldAction; hold @1 :Int64; released @2 :List(Client.Uuid); }
 struct ConfigureMoves { pause @0 :Bool; resume @1 :Bool; bytesPerSecond @2 :UInt64; }
 struct ElectLeader { topic @0 :Text; partition @1 :Int32; unclean @2 :Bool; node @3 :Int32; validateOnly @4 :Bool; }
 struct DrainNode { node @0 :Int32; drain @1 :Bool; force @2 :Bool; keepMs @3 :Int64; }

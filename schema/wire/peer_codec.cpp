@@ -3,6 +3,7 @@
 
 #include "schema/limits.hpp"
 #include "schema/wire/access_codec.hpp"
+#include "schema/wire/backup_codec.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/metadata_codec.hpp"
 #include "schema/wire/peer.capnp.h"
@@ -59,8 +60,9 @@ struct request_writer {
   AskController::What::Builder out;
 
   void operator()(const create_topic_request& r) {
-    auto& [name, partitions, replicas, config, validate_only, assignment, restore_source] = r;
+    auto& [name, partitions, replicas, config, validate_only, assignment, restore_source, origins] = r;
     auto b = out.initCreateTopic();
+    if (!origins.empty()) write_origins(origins, b.initOrigins(length(origins)));
     b.setRestoreSource(restore_source);
     if (!assignment.empty()) write(assignment, b.initAssignment(length(assignment)));
     b.setName(to_wire(name));
@@ -156,6 +158,13 @@ struct request_writer {
     b.setPause(paused == true);
     b.setResume(paused == false);
     b.setBytesPerSecond(bytes_per_second);
+  }
+  void operator()(const change_hold_request& r) {
+    const auto& [what, hold, released] = r;
+    auto b = out.initChangeHold();
+    b.setAction(static_cast<HoldAction>(what));
+    b.setHold(hold.value());
+    write_topic_ids(released, b.initReleased(length(released)));
   }
   void operator()(const elect_leader_request& r) {
     auto& [topic, partition, unclean, node, validate_only] = r;
@@ -423,9 +432,10 @@ result<std::vector<std::string>> read_lines(capnp::List<capnp::Text>::Reader in)
 result<controller_request> read_create_topic(CreateTopic::Reader in) {
   PESSOA_TRY(auto config, read_config(in.getConfig()));
   PESSOA_TRY(auto assignment, read_assignment(in.getAssignment()));
-  return controller_request{create_topic_request{from_wire(in.getName()), in.getPartitions(),
-                                                 in.getReplicas(), std::move(config), in.getValidateOnly(),
-                                                 std::move(assignment), in.getRestoreSource()}};
+  PESSOA_TRY(auto origins, read_origins(in.getOrigins()));
+  return controller_request{create_topic_request{
+      from_wire(in.getName()), in.getPartitions(), in.getReplicas(), std::move(config), in.getValidateOnly(),
+      std::move(assignment), in.getRestoreSource(), std::move(origins)}};
 }
 
 result<controller_request> read_move_partition(MovePartition::Reader in) {
@@ -492,6 +502,11 @@ result<controller_request> read_request(AskController::What::Reader in) {
     auto r = in.getRemoveNodes();
     PESSOA_TRY(auto nodes, read_node_ids(r.getNodes()));
     return controller_request{remove_nodes_request{std::move(nodes), r.getLowerReplicas(), r.getCancel()}};
+  }
+  case what::CHANGE_HOLD: {
+    const auto r = in.getChangeHold();
+    PESSOA_TRY(auto request, read_hold_request(r.getAction(), r.getHold(), r.getReleased()));
+    return controller_request{std::move(request)};
   }
   case what::CHANGE_ACCESS: {
     PESSOA_TRY(auto change, read_access_change(in.getChangeAccess()));

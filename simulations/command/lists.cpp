@@ -1,5 +1,6 @@
 #include "simulations/command/lists.hpp"
 
+#include "simulations/check/backup_check.hpp"
 #include "simulations/check/cut_check.hpp"
 #include "simulations/check/durability.hpp"
 #include "simulations/check/expectations.hpp"
@@ -67,6 +68,9 @@ const named_list& checkers() {
         {transaction_history::atomicity, transaction_history::atomicity_about},
         {transaction_history::isolation, transaction_history::isolation_about},
         {transaction_history::progress, transaction_history::progress_about},
+        {backup_check::one_cut, backup_check::one_cut_about},
+        {backup_check::readable, backup_check::readable_about},
+        {backup_check::exclusive, backup_check::exclusive_about},
         {stream_application::exact, stream_application::exact_about},
         {stream_application::complete, stream_application::complete_about},
         {stream_application::keep_running, stream_application::keep_running_about},

@@ -111,6 +111,15 @@ const named_list& probes() {
       {"transaction_index_rebuilt", "a segment's transaction table was rebuilt"},
       {"transaction_timed_out", "a coordinator aborted a transaction at its timeout"},
       {"unknown_transaction_aborted", "a participant aborted a transaction that its coordinator had lost"},
+      // -- backups ---
+      {"backup_abandoned", "a backup ended as by a crash while it made its cut"},
+      {"backup_hold_expired", "the controller ended a hold that was not renewed"},
+      {"commit_pause_expired", "a coordinator ended a pause of commits by itself"},
+      {"commit_waits_for_backup", "a commit came during a pause"},
+      {"cut_begun_again", "a backup made another attempt at its cut"},
+      {"deletion_waits_for_backup", "DeleteRecords came during a hold"},
+      {"open_transaction_at_cut", "a backup read past a transaction that was open at its cut"},
+      {"restore_compared", "a restored topic was read, and compared with its backup"},
       // -- the world ---
       {"kafka_incremental_fetch", "a Kafka client continued a fetch session"},
       {"idle_partition_woken", "an idle partition of a fetch session became active"},

@@ -49,6 +49,7 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
   }
   if (!what_.has_transactions()) return;
   to_create_.insert(to_create_.end(), {kept_topic, compacted_transactions_topic, trimmed_topic});
+  if (what_.backups > 0) to_create_.emplace_back(trimmed_log::topic);
   auto add_process = [this](const std::string& name,
                             std::map<std::string, std::string> settings) -> client_process& {
     return add(name, std::move(settings));
@@ -108,6 +109,7 @@ void clients::create_topic(size_t index) {
   if (topic.name == kept_topic || topic.name == compacted_transactions_topic || topic.name == trimmed_topic)
     for (const auto* key : {"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"})
       topic.config[key] = std::to_string(INT64_MAX);
+  if (topic.name == trimmed_log::topic) topic.config["retention.ms"] = "-1";
   if (auto own = streams_ ? stream_application::topic_settings(topic.name) : std::nullopt)
     topic.config = *own;
   if (connectors_ && topic.name == connect_application::topic())
@@ -212,6 +214,11 @@ void clients::work() {
   foreign_->add_hostile(what_.hostile);
   add_group();
   if (transactions_) transactions_->start();
+  if (what_.backups > 0) {
+    auto& in = add("backup");
+    backups_.emplace(in, history_, transactions_->transactions());
+    in.connect([this] { backups_->start(); });
+  }
   if (streams_) streams_->start();
   if (connectors_) connectors_->start();
 }
@@ -254,6 +261,7 @@ std::set<std::string> clients::features() const {
   auto out = transactions_ ? transactions_->kinds_that_committed() : std::set<std::string>{};
   for (const auto& [name, sent_at] : history_.served())
     if (name.starts_with("kafka") && sent_at > 0) out.insert("kafka_writers");
+  if (backups_ && backups_->has_completed()) out.insert("backups");
   if (group_ && group_->has_committed()) out.insert("groups");
   if (streams_ && streams_->committed_records() > 0) out.insert("streams");
   if (connectors_ && connectors_->committed_records() > 0) out.insert("connectors");
@@ -270,12 +278,14 @@ void clients::stop() {
     one->stop();
   if (group_) group_->settle();
   if (transactions_) transactions_->stop();
+  if (backups_) backups_->stop();
   if (streams_) streams_->stop();
   if (connectors_) connectors_->stop();
 }
 
 std::optional<std::string> clients::open() const {
   if (auto producer = transactions_ ? transactions_->open() : std::nullopt) return producer;
+  if (backups_ && !backups_->finished()) return "no backup has completed since the faults";
   if (auto application = streams_ ? streams_->open() : std::nullopt) return application;
   if (auto moving = connectors_ ? connectors_->open() : std::nullopt) return moving;
   size_t records = foreign_->open();
@@ -298,6 +308,7 @@ void clients::end() {
   foreign_.reset();
   for (auto& process : processes_)
     process->end();
+  backups_.reset();
   if (transactions_) transactions_->end();
   readers_.clear();
   writers_.clear();

@@ -5,6 +5,7 @@
 #include "simulations/run/knobs.hpp"
 #include "simulations/run/scenario.hpp"
 #include "simulations/workload/administrator.hpp"
+#include "simulations/workload/backup_client.hpp"
 #include "simulations/workload/compacted_topic.hpp"
 #include "simulations/workload/connect_application.hpp"
 #include "simulations/workload/foreign_clients.hpp"
@@ -90,6 +91,7 @@ private:
   std::unique_ptr<group_churn> group_;
   std::vector<std::unique_ptr<compacted_topic>> compacted_;
   std::optional<transaction_clients> transactions_;
+  std::optional<backup_client> backups_;
   std::optional<stream_application> streams_;
   std::optional<connect_application> connectors_;
   std::vector<std::string> to_create_;

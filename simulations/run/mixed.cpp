@@ -56,6 +56,7 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
     into.transactors = draws.count("transactors", 60);
     into.kafka_old_transactors = draws.count("kafka_old_transactors", 60, 4);
     into.kafka_transactors = draws.count("kafka_transactors", 60, 2);
+    into.backups = draws.count("backups", 25);
   }
   if (draws.has("groups", 40)) {
     into.group_members = draws.count("group_members", 50, 2);

@@ -151,7 +151,7 @@ void run::set_up() {
   auto first = what_.nodes - what_.joining;
   auto older = what_.older;
   for (auto& node : world_.nodes())
-    if (older-- > 0) node.install(newest_feature_level - 1);
+    if (older-- > 0) node.install(feature_level_1);
   for (auto& node : world_.nodes())
     if (first-- > 0) begin_life(node);
   if (what_.nodes > 1 && what_.joining == 0) become_whole("peace_is_served", "after the nodes were started");
@@ -287,6 +287,7 @@ void run::rest() {
                           what_.has_transactions() || what_.stream_workers + what_.connect_workers > 0
                               ? transaction_clients::open_max
                               : 0);
+  if (!world_.failed() && what_.backups > 0) backup_client::await_end_of_holds(world_);
   // Only what was acknowledged in the last moment may be on no disk (flush.ms).
   if (!world_.failed() && what_.topic.count("flush.messages") > 0) world_.run_until(world_.now() + second);
 }

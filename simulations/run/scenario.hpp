@@ -63,6 +63,7 @@ struct scenario {
   int32_t compacted_topics = 0;       // with a writer of their own each
   // Transactional producers: ours, and Kafka's with the old protocol and with version 2.
   int32_t transactors = 0, kafka_old_transactors = 0, kafka_transactors = 0;
+  int32_t backups = 0;         // a client that backs up their topics
   int32_t stream_workers = 0;  // of one application, with topics of its own
   int32_t connect_workers = 0; // each with a source and two sinks
   // Data directories that are driven alone, one after the other; then there is nothing else of all this.
@@ -83,7 +84,7 @@ struct scenario {
     return all_faults || !faults.empty() || (timeline && !timeline->empty());
   }
   [[nodiscard]] bool has_transactions() const {
-    return transactors + kafka_old_transactors + kafka_transactors > 0;
+    return transactors + kafka_old_transactors + kafka_transactors + backups > 0;
   }
   [[nodiscard]] bool has_group() const {
     return group_members + group_kafka_members + group_newer_members + group_static_members

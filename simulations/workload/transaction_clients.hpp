@@ -29,6 +29,7 @@ public:
   [[nodiscard]] std::optional<std::string> open() const;
   void end();
   [[nodiscard]] uint64_t committed_records() const { return history_.committed_records(); }
+  [[nodiscard]] transaction_history& transactions() { return history_; }
   // The kinds of producers that have committed, by their names in a scenario. Before end().
   [[nodiscard]] std::set<std::string> kinds_that_committed() const;
   // Inside the loop of `in`, which ends before end() is called again.

@@ -76,15 +76,21 @@ std::optional<transaction_history::record_ref> transaction_history::find(const s
   return record_ref{&all_[number], index};
 }
 
+const planned_transaction* transaction_history::read_one(const place& at, const read_record& record) {
+  const auto found = find(record.value);
+  if (!found) {
+    world_.fail("nothing_invented", "nobody has written " + record_name(at, record.offset));
+    return nullptr;
+  }
+  stored(*found->of, found->index, record.offset);
+  committed(*found->of, record_name(at, record.offset) + " was read");
+  return found->of;
+}
+
 void transaction_history::read(const place& at, int64_t from, int64_t end,
                                const std::vector<read_record>& records) {
-  for (const auto& record : records) {
-    const auto found = find(record.value);
-    if (!found)
-      return world_.fail("nothing_invented", "nobody has written " + record_name(at, record.offset));
-    stored(*found->of, found->index, record.offset);
-    committed(*found->of, record_name(at, record.offset) + " was read");
-  }
+  for (const auto& record : records)
+    if (read_one(at, record) == nullptr) return;
   if (at.topic != kept_topic) return;
   const auto& known = stored_[at];
   for (auto each = known.lower_bound(from); each != known.end() && each->first < end; ++each)

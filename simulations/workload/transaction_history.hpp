@@ -65,6 +65,9 @@ public:
   void aborted(planned_transaction& which, const std::string& because);
   [[nodiscard]] uint64_t committed_records() const { return committed_records_; }
 
+  [[nodiscard]] const std::deque<planned_transaction>& all() const { return all_; }
+  // A reader has got this record. Null if nobody has written it.
+  const planned_transaction* read_one(const place& at, const read_record& record);
   // A reader has moved over [from, end) and got exactly these records.
   void read(const place& at, int64_t from, int64_t end, const std::vector<read_record>& records);
   // The highest counter that is known to be committed.

@@ -9,20 +9,32 @@ from stream_world import StreamWorld
 from world import BINARY, PATIENCE, Ended
 
 BUSY_COMPACTION = ("-c", "cleanup.policy=compact", "-c", "segment.bytes=65536", "-c", "min.cleanable.dirty.ratio=0", "-c", "segment.ms=200")
+KEYS = [f"key-{number}" for number in range(2000)]
+
+
+def versions(name):
+    return [(key, name.ljust(1000, ".")) for key in KEYS]
 
 
 class BackupWorld(StreamWorld):
+    backup_flags: tuple[str, ...] = ()
+
     def setUp(self):
         super().setUp()
         self.directory = Path(self.path("backup"))
 
     def back_up(self, *flags):
-        return self.ok("backup", self.directory, "--output", "json", *flags).json()
+        return self.ok("backup", self.directory, "--output", "json", *self.backup_flags, *flags).json()
 
-    def restore_elsewhere(self):
+    def restore_in_place(self, *topics):
+        for topic in topics:
+            self.ok("topic", "delete", topic, "--yes")
+        return self.ok("restore", self.directory, "--output", "json", *(f"--topic={topic}" for topic in topics)).json()
+
+    def restore_elsewhere(self, *flags):
         """Commands go to the new cluster from then on."""
         self.node = self.start(self.path(f"data-{len(self.nodes)}"))
-        return self.ok("restore", self.directory, "--output", "json").json()
+        return self.ok("restore", self.directory, "--output", "json", *flags).json()
 
     def saved_bytes(self, topic):
         identifier = self.ok("topic", "describe", topic, "--output", "json").json()["id"]
@@ -32,7 +44,7 @@ class BackupWorld(StreamWorld):
         return json.loads((self.directory / "manifest.json").read_text())
 
     def begin_backup(self, *flags):
-        return self.begin("backup", self.directory, "--output", "json", *flags)
+        return self.begin("backup", self.directory, "--output", "json", *self.backup_flags, *flags)
 
     def begin(self, *arguments):
         process = subprocess.Popen([BINARY, *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
@@ -41,13 +53,21 @@ class BackupWorld(StreamWorld):
         self.addCleanup(process.kill)
         return process
 
-    def hold_backup(self, topic):
-        """A backup that is stopped after its first bytes of the topic, which needs about 2 MB."""
+    def slow_backup(self, topic):
+        """A backup that has its first bytes of the topic, which needs about 2 MB. It is slow until lift_quota()."""
         self.ok("quota", "set", "--client-id", "*", "--consume", "30k")
         process = self.begin_backup()
         self.until(lambda: self.saved_bytes(topic), "the backup has begun to copy")
-        process.send_signal(signal.SIGSTOP)
+        return process
+
+    def lift_quota(self):
         self.ok("quota", "remove", "--client-id", "*")
+
+    def hold_backup(self, topic):
+        """As slow_backup(), but it is stopped."""
+        process = self.slow_backup(topic)
+        process.send_signal(signal.SIGSTOP)
+        self.lift_quota()
         self.assertIsNone(process.poll())
         return process
 

@@ -1,4 +1,4 @@
-"""A backup that ends with status 0 has what was acknowledged before it began, or names what it lacks."""
+"""A backup without a cut that ends with status 0 has what was acknowledged before it began, or names what it lacks."""
 import json
 import select
 import shutil
@@ -7,26 +7,23 @@ import time
 import unittest
 from pathlib import Path
 
-from backup_world import BUSY_COMPACTION, BackupWorld
+from backup_world import BUSY_COMPACTION, KEYS, BackupWorld, versions
 from kafka_batch import crc32c
 from kafka_wire import Connection
 from tier import long_test
 from world import BINARY, PATIENCE
 
-KEYS = [f"key-{number}" for number in range(2000)]
-
-
-def versions(name):
-    return [(key, name.ljust(1000, ".")) for key in KEYS]
-
 
 class Completeness(BackupWorld):
+    backup_flags = ("--no-cut",)
+
     def test_an_open_transaction_is_awaited_or_named(self):
         self.ok("topic", "create", "orders", "-p", "1")
         self.produce("orders", ["before"] * 10)
         self.open_transaction("crashed", "orders")
         self.produce("orders", ["after"] * 500)
-        self.fails(3, r"offsets 10 to 510 of orders\[0\], held back by transaction 'crashed'", "backup", self.directory, "--timeout", "0s")
+        self.fails(3, r"offsets 10 to 510 of orders\[0\], held back by transaction 'crashed'", "backup", self.directory, "--no-cut",
+                   "--timeout", "0s")
         self.assertEqual(list(self.directory.iterdir()), [])
         waiting = self.begin_backup()
         self.assertTrue(select.select([waiting.stderr], [], [], PATIENCE)[0])

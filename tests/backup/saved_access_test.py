@@ -64,6 +64,16 @@ class SavedAccess(SecuredWorld):
         self.assertIn("users are left out, and their earlier backup stays", self.notes("backup", env=as_app))
         self.assertEqual(self.file.read_bytes(), saved)
 
+    def test_a_user_who_cannot_see_the_internal_topics_gets_a_cut_with_offsets(self):
+        self.fill_cluster()
+        self.ok("group", "seek", "billing", "--topic", "orders", "--to", "end")
+        self.ok("acl", "add", "app", "read", "--group", "billing")
+        self.ok("acl", "add", "app", "describe-configs", "--topic", "orders")
+        self.ok("acl", "add", "app", "alter", "--cluster")
+        as_app = {"PESSOA_SECRET_FILE": "", "PESSOA_CLIENT_SETTINGS": self.path("app.profile")}
+        report = self.ok("backup", self.directory, "--output", "json", env=as_app).json()
+        self.assertEqual((report["groups"], report["cut"] is None), (1, False))
+
     def test_a_permissive_cluster_keeps_the_verifiers_from_a_caller_without_a_login(self):
         self.fill_cluster()
         self.ok("security", "relax")

@@ -59,7 +59,10 @@ class Transfers(BackupWorld):
             self.ok("topic", "create", topic, "-p", "1")
         self.write("large", STEADY * 20)
         self.write("small", [("key", "value")])
-        self.finish(self.hold_backup("small"))
+        slow = self.slow_backup("small")
+        self.assertIsNone(slow.poll())
+        self.lift_quota()
+        self.finish(slow)
         self.restore_elsewhere()
         self.assertEqual((len(self.lines("large", "%k")), self.lines("small")), (2000, ["value"]))
 

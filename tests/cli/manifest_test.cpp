@@ -9,7 +9,7 @@ namespace {
 
 manifest example_manifest() {
   saved_topic topic{
-      "orders", "AAAAAAAAAAAAAAAAAAAAAQ", 1234, 3, {{"retention.ms", "-1"}}, {{1, 5, 9, 100, 77}, {}}, {}};
+      "orders", "AAAAAAAAAAAAAAAAAAAAAQ", 1234, 3, {{"retention.ms", "-1"}}, {{{1, 5, 9, 100, 77}}, {}}, {}};
   topic.groups[std::string{"100%41 \"\xff\0", 10}] = {{1, 7, "\xc3\x28%"}};
   return {"cluster", {{topic.name, topic}}};
 }
@@ -48,6 +48,6 @@ TEST_CASE("manifest: the fingerprint follows the content, not the time", "[cli][
   const auto before = topic.fingerprint();
   ++topic.saved_at_ms;
   CHECK(topic.fingerprint() == before);
-  ++topic.partitions[0].end;
+  ++topic.partitions[0].stable.end;
   CHECK(topic.fingerprint() != before);
 }

@@ -94,7 +94,7 @@ class Transactions(World):
         self.assertEqual((self.read("--uncommitted"), self.kcat("read_uncommitted")), (everything, everything))
         self.eventually(lambda: (self.metric("committed_total"), self.metric("aborted_total")), (2, 1))
         self.ok("cluster", "verify")
-        self.fails(3, "held back by transaction 'app'", "backup", self.path("backup"), "--timeout", "0s")
+        self.fails(3, "held back by transaction 'app'", "backup", self.path("backup"), "--timeout", "0s", "--no-cut")
         producer.commit_transaction(PATIENCE)
         self.eventually(self.read, ["a", "b", "behind", "c", "open"])
         self.ok("backup", self.path("backup"))

@@ -10,6 +10,7 @@ pessoa_test(protocol
     feature_rules_test.cpp
     forming_test.cpp
     recovery_rules_test.cpp
+    hold_rules_test.cpp
     restore_rules_test.cpp
     group_member_test.cpp
     group_members_test.cpp

@@ -80,6 +80,12 @@ struct any_records : metadata_fixture {
             {{{"u" + std::to_string(draw(3)), ""}, static_cast<double>(draw(3))}},
             draw(2) == 0 ? security_mode::none : security_mode::permissive};
   }
+  hold_changed any_hold() {
+    hold_changed r{metadata_index{small(3)}, small(9), {known_topic()}, {known_topic()}, draw(4) == 0};
+    if (const auto found = image.holds().find(r.hold); r.ended && found != image.holds().end())
+      r.released.assign(found->second.topics.begin(), found->second.topics.end());
+    return r;
+  }
   incarnation life_of(node_id node) {
     auto* known = image.find_node(node);
     return known == nullptr ? incarnation{0} : known->life;
@@ -87,7 +93,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(24)) {
+    switch (draw(25)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test", small(6)};
     case 1:
@@ -136,6 +142,8 @@ struct any_records : metadata_fixture {
       return topic_restored{known_topic()};
     case 22:
       return any_access();
+    case 23:
+      return any_hold();
     default:
       return any_change();
     }

@@ -36,3 +36,19 @@ TEST_CASE("restore: a topic is created with its mark, and only its own source co
   CHECK(begin("log", 7).refused.code == ec::topic_exists);
   CHECK(begin(std::string{offsets_topic}, 7).refused.code == ec::denied);
 }
+
+TEST_CASE("restore: a topic keeps origins that fit it", "[protocol][restore]") {
+  moves_fixture cluster{1};
+  const topic_origin origin{topic_id{{1}}, cut_id{{2}}, {offset{9}}, {offset{5}}};
+  const auto begin = [&](const topic_origin& from) {
+    return cluster.operate(create_topic_request{
+        .name = "orders", .partitions = 1, .config = {}, .restore_source = 7, .origins = {from}});
+  };
+  auto wrong = origin;
+  SECTION("without a cut") { wrong.cut = {}; }
+  SECTION("stable beyond its end") { wrong.stable_ends = {offset{10}}; }
+  SECTION("with more partitions") { wrong.ends = wrong.stable_ends = {offset{0}, offset{0}}; }
+  CHECK(begin(wrong).refused.code == ec::invalid_argument);
+  begin(origin);
+  CHECK(cluster.image.find("orders")->restore.origins == std::vector{origin});
+}

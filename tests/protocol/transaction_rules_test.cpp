@@ -329,3 +329,100 @@ TEST_CASE("transaction rules: a marker is compacted when it is old, superseded, 
   CHECK_FALSE(is_removed(1101, 0, 0));
   CHECK_FALSE(is_removed(1101, 2, 1));
 }
+
+// -- the cut of a backup ---
+
+TEST_CASE_METHOD(coordinator_fixture,
+                 "transaction rules: a pause waits for markers, and holds commits but no aborts",
+                 "[protocol][transactions]") {
+  auto first = init();
+  const auto second = init("second"), third = init("third");
+  for (const auto& self : {first, second, third})
+    write(self);
+  first = ask(end_transaction{"app", first, true, true}).value().producer;
+  const auto owed = last_marker().number;
+  const auto pausing = begin(pause_commits{2s});
+  const auto committing = begin(end_transaction{"second", second, true, true});
+  CHECK(ask(end_transaction{"third", third, false, true}).ok());
+  CHECK_FALSE(replies.contains(pausing));
+  hear(first, peer::markers_committed{owed});
+  const auto pause = replies.at(pausing).value().pause;
+  CHECK_FALSE(replies.contains(committing));
+
+  const auto resuming = begin(resume_commits{pause});
+  CHECK_FALSE(replies.contains(resuming)); // a deposed coordinator commits nothing
+  commit();
+  CHECK((replies.at(resuming).ok() && replies.at(committing).ok()));
+  CHECK(ask(resume_commits{pause}).error().code == ec::not_found);
+}
+
+TEST_CASE_METHOD(coordinator_fixture, "transaction rules: a pause that has not lasted cannot be resumed",
+                 "[protocol][transactions]") {
+  const auto self = ask(init_transactions{"app", 1000}).value().producer;
+  write(self);
+  auto pause = ask(pause_commits{2s}).value().pause;
+  SECTION("its lease is over, and the commit that waited has not timed out") {
+    const auto committing = begin(end_transaction{"app", self, true, true});
+    pass(1500ms);
+    pass(500ms);
+    CHECK(replies.at(committing).ok());
+  }
+  SECTION("the state was loaded again") { load(); }
+  SECTION("it is of another epoch") { pause.epoch = leader_epoch{1}; }
+  CHECK(ask(resume_commits{pause}).error().code == ec::not_found);
+}
+
+TEST_CASE_METHOD(coordinator_fixture,
+                 "transaction rules: a pause gives up on a missing marker after a second",
+                 "[protocol][transactions]") {
+  CHECK(ask(pause_commits{9s}).error().code == ec::invalid_argument);
+  auto self = init();
+  write(self);
+  self = ask(end_transaction{"app", self, true, true}).value().producer;
+  const auto owed = last_marker().number;
+  write(self);
+  CHECK(ask(pause_commits{0s}).ok());
+  const auto pausing = begin(pause_commits{8s});
+  const auto committing = begin(end_transaction{"app", self, true, true});
+  pass(1s);
+  CHECK(replies.at(pausing).error().message
+        == "a partition lacks the commit marker of transactional id 'app'");
+  CHECK(replies.at(committing).ok());
+  for (const auto lease : {0s, 8s})
+    CHECK(ask(pause_commits{lease}).error().code == ec::not_found);
+  hear(self, peer::markers_committed{owed});
+  CHECK(ask(pause_commits{0s}).ok());
+}
+
+TEST_CASE_METHOD(participant_fixture,
+                 "transaction rules: a cut names a transaction until its marker is committed",
+                 "[protocol][transactions]") {
+  write(0);
+  grant(1);
+  CHECK(leader.cut().open.empty());
+  leader.committed(offset{1});
+  const std::vector<aborted_range> open{{producer_id{7}, offset{0}, offset{1}}};
+  CHECK(leader.cut().open == open);
+  hear(peer::write_markers{{marker(1)}});
+  CHECK(leader.cut().open == open);
+  leader.committed(offset{2});
+  CHECK((leader.cut().open.empty() && leader.cut().end == offset{2}));
+}
+
+TEST_CASE_METHOD(participant_fixture,
+                 "transaction rules: during a hold nothing more may be compacted or deleted",
+                 "[protocol][transactions]") {
+  write(0);
+  grant(1);
+  hear(peer::write_markers{{marker(1)}});
+  leader.committed(offset{2});
+  leader.compacted(offset{2});
+  leader.remove_before(offset{1}, instant{});
+  CHECK((leader.compactable_end() == offset{2} && leader.cleaned_by_all() == offset{2}));
+  leader_settings held;
+  held.config.held_for_backup = true;
+  leader.apply(held);
+  CHECK((leader.compactable_end() == offset{0} && leader.cleaned_by_all() == offset{0}));
+  CHECK((leader.may_delete_before(offset{1}) && !leader.may_delete_before(offset{2})));
+  CHECK(leader.cut().start == offset{1});
+}

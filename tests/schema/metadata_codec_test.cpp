@@ -68,6 +68,7 @@ std::vector<metadata_record> one_of_each() {
       node_removed{node_id{4}},
       moves_configured{true, 1U << 20U},
       topic_restored{topic},
+      hold_changed{metadata_index{12}, 3, {topic}, {topic, topic}, true},
       access_changed{
           {{"app",
             user_change::action::alter,
@@ -79,6 +80,13 @@ std::vector<metadata_record> one_of_each() {
 }
 
 } // namespace
+
+TEST_CASE("metadata codec: a restored topic keeps its origins", "[schema][metadata]") {
+  const topic_origin origin{topic_id{{1}}, cut_id{{2}}, {offset{9}}, {offset{5}}};
+  const metadata_record record =
+      topic_created{topic_id{{3}}, "restored", 3, {}, {{{node_id{1}}}}, {7, true, {origin}}};
+  CHECK(wire::decode_metadata(wire::encode_metadata(record)).value() == record);
+}
 
 TEST_CASE("metadata codec: every kind of record survives its bytes", "[schema][metadata]") {
   auto records = one_of_each();

@@ -19,7 +19,14 @@ std::vector<controller_request> one_of_each_request() {
   node_registered registration{
       node_id{4}, directory_id{topic.raw()}, "h:1", "h:2", "h:3", "h:4", "rack", "1.2.3", 77, true, 5, 12};
   return {
-      create_topic_request{"orders", 12, 3, {{"retention.ms", "-1"}}, true, {{{node_id{2}, node_id{1}}}}, 98},
+      create_topic_request{"orders",
+                           12,
+                           3,
+                           {{"retention.ms", "-1"}},
+                           true,
+                           {{{node_id{2}, node_id{1}}}},
+                           98,
+                           {{key.topic, cut_id{{2}}, {offset{9}}, {offset{5}}}}},
       alter_topic_request{"orders",
                           24,
                           {{"retention.ms", ""}, {"segment.bytes", "1048576"}},
@@ -42,6 +49,7 @@ std::vector<controller_request> one_of_each_request() {
       move_partition_request{
           "orders", partition_id{3}, move_partition_request::action::unpin, {node_id{4}}, true},
       configure_moves_request{false, 1U << 20U},
+      change_hold_request{change_hold_request::action::renew, metadata_index{12}, {key.topic}},
       elect_leader_request{"orders", partition_id{3}, true, node_id{2}, true},
       check_stop_request{{node_id{2}, node_id{5}}},
       drain_node_request{node_id{2}, false, true, 60'000},

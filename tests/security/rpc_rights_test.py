@@ -27,7 +27,8 @@ ROWS = {
               "securityStatus": "describe C", "quotas": "describe-configs C",
               **dict.fromkeys(("health", "events", "actors", "replicaStatuses", "moves", "canStop", "access", "checkAccess"), "describe C"),
               **dict.fromkeys(("acknowledgeRecovery", "movePartition", "configureMoves", "electLeader", "drainNode", "removeNodes",
-                               "finishRestore", "changeAccess", "exportAccess"), "alter C"), "deleteTopic": "delete T"},
+                               "finishRestore", "changeAccess", "exportAccess", "changeHold", "pauseCommits", "resumeCommits",
+                               "listGroupOffsets"), "alter C"), "cutPartition": "describe T", "deleteTopic": "delete T"},
 }
 
 
@@ -47,7 +48,7 @@ def parameters(method, topic):
         **dict.fromkeys(("createTopic", "alterTopic"), {"request": {"name": "orders"}}),
         **dict.fromkeys(("describeTopic", "deleteTopic"), {"name": "orders"}),
         **dict.fromkeys(("deleteRecords", "verifyPartition"), named),
-        **dict.fromkeys(("verifyReplica", "restoreBatches"), {"topic": topic}),
+        **dict.fromkeys(("verifyReplica", "restoreBatches", "cutPartition"), {"topic": topic}), "changeHold": {"action": "renew"},
     }.get(method, {})
 
 

@@ -21,7 +21,9 @@ PLANTS = {"answer_before_sync": None, "skip_directory_sync": None, "no_epoch_bum
           "batch_from_its_start": "restarts", "clean_though_failed": "failing_disk", "failure_means_no": "failing_disk",
           "open_while_stopping": "stop_during_create"}
 # Likewise of a cluster, in seconds; their texts name the scenario.
-CLUSTER_PLANTS = ["admit_who_lags", "fenced_stays_in_sync", "move_before_it_has_caught_up", "remember_the_eligible", "trust_a_start",
+CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactions_saved", "compaction_during_hold", "deletion_during_hold",
+                  "hold_never_expires", "marker_during_restore", "restored_batch_not_compared",
+                  "admit_who_lags", "fenced_stays_in_sync", "move_before_it_has_caught_up", "remember_the_eligible", "trust_a_start",
                   "ignore_the_start_count", "elect_the_first_witness", "truncate_without_setting_aside", "first_election_by_majority",
                   "follow_any_history", "late_down_hits_next_process", "store_a_moved_commit", "found_by_majority",
                   "found_without_listening", "serve_before_formed", "trust_stored_addresses", "end_answered_early",

@@ -149,6 +149,12 @@ public:
                ? s->on_transaction(request)
                : result<protocol::transaction_answer>{ec::not_leader, "there is no coordinator"};
   }
+  later<protocol::group_answer> send_to_groups(partition_id, protocol::group_request) override {
+    return result<protocol::group_answer>{ec::not_leader, "there is no coordinator"};
+  }
+  later<actors::partition_status> send_cut_query(const partition_key&) override {
+    return result<actors::partition_status>{ec::not_leader, "there is no leader"};
+  }
   void send_abort(const partition_key&, const producer_identity& producer) override {
     s->aborts_requested.push_back(producer);
   }

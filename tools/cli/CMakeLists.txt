@@ -67,6 +67,7 @@ pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
     backup/backup_directory.cpp
     backup/backup_plan.cpp
     backup/batch_file.cpp
+    backup/changed_topics.cpp
     backup/checked_json.cpp
     backup/manifest.cpp
     backup/open_transactions.cpp

@@ -65,6 +65,15 @@ struct partition_info {
   bool pinned = false; // an operator has chosen the replicas, and balancing leaves them
 };
 
+// A topic whose records a restore has copied from a cut, at the same offsets.
+struct topic_origin {
+  std::string id;
+  std::string cut;           // topics with the same cut were saved at one moment
+  std::vector<int64_t> ends; // by partition; later offsets are other records than that topic had
+  // Likewise. From there on the records of transactions that were open at the cut are missing.
+  std::vector<int64_t> stable_ends;
+};
+
 struct topic_info {
   std::string name;
   std::string id; // 22 characters
@@ -73,6 +82,8 @@ struct topic_info {
   std::map<std::string, std::string> config; // every key with its value in force
   uint64_t restore_source = 0;               // identifies the backup that it was restored from; 0: none
   bool restoring = false;                    // it refuses clients until that restore has finished
+  // The topic that it was restored from, then the origins of that one; four at most. Empty unless the backup was a cut.
+  std::vector<topic_origin> origins = {};
 };
 
 class cluster {

@@ -1,6 +1,7 @@
 #include "tools/cli/backup/applications.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace pessoa::cli {
 
@@ -45,6 +46,22 @@ std::vector<std::string> application_notes(const std::map<std::string, saved_top
                     + " does not start after a restore until 'pessoa streams reset' discards its state, "
                       "because its internal topics get new ids");
   }
+  return out;
+}
+
+std::vector<std::string> missing_state_notes(const manifest& backup,
+                                             const std::vector<const saved_topic*>& restored,
+                                             const std::vector<client::topic_info>& present) {
+  std::set<std::string> groups;
+  for (const auto* topic : restored)
+    for (const auto& [id, offsets] : topic->groups)
+      groups.insert(id);
+  std::vector<std::string> out;
+  for (const auto& id : groups)
+    if (has_internal_topics(backup.topics, id)
+        && std::ranges::count(present, id + std::string{topology_suffix}, &client::topic_info::name) == 0)
+      out.push_back("stream application " + id + " gets its offsets without its state: also restore --topic '"
+                    + id + ".*'");
   return out;
 }
 

@@ -14,4 +14,9 @@ namespace pessoa::cli {
 std::vector<std::string> application_notes(const std::map<std::string, saved_topic>& topics,
                                            const std::vector<client::group_info>& groups);
 
+// A note for each stream application whose offsets come back with `restored`, and whose own topics are not `present`.
+std::vector<std::string> missing_state_notes(const manifest& backup,
+                                             const std::vector<const saved_topic*>& restored,
+                                             const std::vector<client::topic_info>& present);
+
 } // namespace pessoa::cli

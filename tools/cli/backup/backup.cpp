@@ -1,4 +1,4 @@
-// pessoa backup DIR [--topic PATTERN] [--timeout DURATION]
+// pessoa backup DIR [--topic PATTERN] [--timeout DURATION] [--no-cut]
 #include "tools/cli/backup/access_backup.hpp"
 #include "tools/cli/backup/applications.hpp"
 #include "tools/cli/backup/open_transactions.hpp"
@@ -16,6 +16,7 @@ namespace {
 struct save_options : backup_options {
   // Longer than the default timeout of a transaction, after which that of a crashed producer is aborted.
   std::chrono::milliseconds timeout = std::chrono::seconds{90};
+  bool without_cut = false;
 };
 
 // Half of the time for which tombstones stay, to leave room for the run itself.
@@ -36,22 +37,15 @@ public:
       : cluster_(cluster), admin_(cluster), access_(cluster), directory_(directory), options_(options),
         term_(term), report_(report), next_(directory.finished().value_or(manifest{cluster.id(), {}})) {}
 
-  // The positions of groups and connectors are saved before the ends of the records are read. So after a restore, groups and
-  // connectors repeat records and skip none.
   client::result<void> run() {
     PESSOA_TRY(const auto topics, list_selected(admin_, options_.patterns));
     std::vector<std::string> names;
     std::ranges::transform(topics, std::back_inserter(names), &client::topic_info::name);
     PESSOA_CHECK(check_patterns(options_.patterns, names, "the cluster"));
-    PESSOA_TRY(auto groups, admin_.list_groups());
-    if (std::ranges::count(groups, std::string{}, &client::group_info::id) > 0)
-      report_.note("the consumer group with an empty name is left out");
-    PESSOA_TRY(group_offsets_, read_group_offsets(admin_, groups, topics));
-    PESSOA_CHECK(save_topics(stage::positions));
-    PESSOA_CHECK(save_topics(stage::records));
-    PESSOA_TRY(const auto groups_after, admin_.list_groups());
-    groups.insert(groups.end(), groups_after.begin(), groups_after.end());
-    note_limits(groups);
+    PESSOA_CHECK(save(topics));
+    for (const auto& [name, kept] : next_.topics)
+      if (!saved_.contains(name) && is_selected(options_.patterns, name))
+        report_.note("topic " + name + " was not read from the cluster: its earlier backup stays");
     for (auto& [name, entry] : saved_)
       next_.topics.insert_or_assign(name, std::move(entry));
     PESSOA_CHECK(directory_.commit(next_));
@@ -62,6 +56,72 @@ public:
 
 private:
   enum class stage : uint8_t { positions, records };
+  static constexpr const char* unnamed_group_note = "the consumer group with an empty name is left out";
+
+  static std::string restoring_note(const std::string& topic) {
+    return "topic " + topic + " is being restored, and is left out";
+  }
+
+  static client::error hold_lost() {
+    return with_hint(
+        {ec::timed_out, "the backup's hold has expired, so compaction or DeleteRecords may have removed "
+                        "records that it needs"},
+        "the command was stopped, or could not reach the cluster, for several seconds: run it again; an "
+        "earlier backup in the directory is unchanged");
+  }
+
+  client::result<void> save(const std::vector<client::topic_info>& topics) {
+    std::string reason = "--no-cut";
+    if (!options_.without_cut) {
+      const auto held = client::held_cluster::begin(cluster_);
+      if (held) return save_cut(**held);
+      if (held.error().code != ec::denied && held.error().code != ec::unsupported_version)
+        return held.error();
+      reason = held.error().message;
+    }
+    PESSOA_CHECK(save_without_cut(topics));
+    report_.note("the backup is not one moment of the cluster: it can have part of a transaction that was "
+                 "committed while it ran ("
+                 + reason + ")");
+    return {};
+  }
+
+  client::result<void> save_cut(const client::held_cluster& held) {
+    auto cut = held.take_cut(
+        [patterns = options_.patterns](const std::string& name) { return is_selected(patterns, name); },
+        options_.timeout);
+    if (!cut && cut.error().code == ec::timed_out)
+      return with_hint(
+          cut.error(),
+          "run the command again when 'pessoa cluster health' finds a leader for every partition, or save "
+          "the topics that have one with --no-cut; an earlier backup in the directory is unchanged");
+    PESSOA_CHECK(cut);
+    for (const auto& name : cut->restoring)
+      report_.note(restoring_note(name));
+    size_t unnamed = 0;
+    for (auto& topic : cut->topics)
+      unnamed += topic.groups.erase("");
+    if (unnamed > 0) report_.note(unnamed_group_note);
+    PESSOA_TRY(const auto plan, plan_cut(admin_, std::move(*cut)));
+    PESSOA_CHECK(copy(plan, &held));
+    const auto lasted = held.confirm();
+    return held.is_lost() ? hold_lost() : lasted;
+  }
+
+  // The positions of groups and connectors are saved before the ends of the records are read. So after a restore, groups and
+  // connectors repeat records and skip none.
+  client::result<void> save_without_cut(const std::vector<client::topic_info>& topics) {
+    PESSOA_TRY(auto groups, admin_.list_groups());
+    if (std::ranges::count(groups, std::string{}, &client::group_info::id) > 0)
+      report_.note(unnamed_group_note);
+    PESSOA_TRY(group_offsets_, read_group_offsets(admin_, groups, topics));
+    PESSOA_CHECK(save_topics(stage::positions));
+    PESSOA_CHECK(save_topics(stage::records));
+    PESSOA_TRY(const auto groups_after, admin_.list_groups());
+    groups.insert(groups.end(), groups_after.begin(), groups_after.end());
+    report_.note(application_notes(saved_, groups));
+    return {};
+  }
 
   // Each stage lists the topics anew: the saved positions may cover records in a topic that a connector has just created.
   client::result<void> save_topics(stage which) {
@@ -70,14 +130,16 @@ private:
     for (const auto& topic : topics) {
       if (is_position_topic(topic.name) != (which == stage::positions)) continue;
       PESSOA_TRY(auto planned, plan_topic(admin_, topic.name));
-      if (planned && planned->described.topic.restoring)
-        report_.note("topic " + topic.name + " is being restored, and is left out");
-      else if (planned)
+      if (!planned) continue;
+      planned->entry.groups = std::move(group_offsets_[planned->entry.id]);
+      if (planned->described.topic.restoring)
+        report_.note(restoring_note(topic.name));
+      else
         plan.push_back(std::move(*planned));
     }
     PESSOA_CHECK(plan_ranges(access_, plan));
     PESSOA_CHECK(await_open_transactions(cluster_, plan, options_.timeout, term_));
-    return copy(plan);
+    return copy(plan, nullptr);
   }
 
   // Null unless the directory has an earlier backup of this very topic.
@@ -90,16 +152,23 @@ private:
     return nullptr;
   }
 
-  client::result<void> copy(const backup_plan& plan) {
+  // `held` is null without a cut.
+  client::result<void> copy(const backup_plan& plan, const client::held_cluster* held) {
     std::vector<partition_job> jobs;
     for (const auto& planned : plan)
       PESSOA_CHECK(add_jobs(planned, jobs));
     std::vector<copied_partition> copies(jobs.size());
+    std::map<const client::topic_info*, std::atomic<size_t>> partitions_left;
+    for (const auto& job : jobs)
+      ++partitions_left[&job.topic];
     std::vector<transfer> transfers;
     for (size_t i = 0; i < jobs.size(); ++i)
       transfers.push_back({jobs[i].log_bytes.value_or(0), jobs[i].settings.max_message_bytes,
                            [&, i](transfer_progress& progress) -> client::result<void> {
+                             if (held != nullptr && held->is_lost()) return hold_lost();
                              PESSOA_TRY(copies[i], back_up_partition(access_, directory_, jobs[i], progress));
+                             if (held != nullptr && --partitions_left.at(&jobs[i].topic) == 0)
+                               held->release(jobs[i].topic);
                              return {};
                            }});
     PESSOA_CHECK(run_transfers(transfers, "backing up", report_));
@@ -116,7 +185,7 @@ private:
   }
 
   result<void> add_jobs(const planned_topic& planned, std::vector<partition_job>& jobs) {
-    const auto& [described, entry, ranges] = planned;
+    const auto& [described, entry, ranges, cuts] = planned;
     const auto* earlier = find_earlier(entry);
     PESSOA_TRY(const auto settings, topic_config::from(entry.config));
     const bool is_recent = earlier != nullptr && has_seen_all_tombstones(*earlier, entry);
@@ -125,26 +194,17 @@ private:
       const bool has_size = i < described.partitions.size() && !described.partitions[i].error;
       jobs.push_back({described.topic, entry, static_cast<int32_t>(i), ranges[i],
                       was_saved ? &earlier->partitions[i] : nullptr, settings, is_recent, options_.timeout,
-                      has_size ? std::optional{described.partitions[i].bytes} : std::nullopt});
+                      has_size ? std::optional{described.partitions[i].bytes} : std::nullopt,
+                      cuts.empty() ? nullptr : &cuts[i]});
     }
     return {};
   }
 
   void finish_topic(saved_topic entry) {
-    entry.groups = std::move(group_offsets_[entry.id]);
     report_.note(limit_group_offsets(entry));
     report_.finished(entry);
     const auto name = entry.name;
     saved_.emplace(name, std::move(entry));
-  }
-
-  void note_limits(const std::vector<client::group_info>& groups) {
-    for (const auto& [name, kept] : next_.topics)
-      if (!saved_.contains(name) && is_selected(options_.patterns, name))
-        report_.note("topic " + name + " was not read from the cluster: its earlier backup stays");
-    report_.note(application_notes(saved_, groups));
-    report_.note("the backup is not one moment of the cluster: it can have part of a transaction that was "
-                 "committed while it ran");
   }
 
   const client::cluster& cluster_;
@@ -188,8 +248,11 @@ void add_backup(command root, invocation& inv) {
       "Run it again with the same directory to add what is new, or to continue after an interruption.");
   auto o = std::make_shared<save_options>();
   add_backup_options(app, *o);
-  app.add_parsed("--timeout", o->timeout, parse_duration,
-                 "How long to wait for open transactions, and to catch up with compaction (90s)");
+  app.add_parsed(
+      "--timeout", o->timeout, parse_duration,
+      "How long to try for a cut; without one, to wait for open transactions and compaction (90s)");
+  app.add_flag("--no-cut", o->without_cut,
+               "Neither pause commits nor hold compaction; the backup is then not one moment of the cluster");
   app.callback([&inv, o] {
     inv.run = [&term = inv.term, o] {
       transfer_report report{term};

@@ -96,8 +96,11 @@ result<void> backup_directory::commit(const manifest& backup) const {
   PESSOA_CHECK(write_file(path_of(manifest_name), encode_manifest(backup)));
   std::set<std::string> named;
   for (const auto& [name, topic] : backup.topics)
-    for (size_t i = 0; i < topic.partitions.size(); ++i)
-      named.insert(topic.file_name(i, topic.partitions[i].generation));
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      const auto& [stable, tail] = topic.partitions[i];
+      named.insert(topic.file_name(i, stable.generation, file_kind::stable));
+      if (tail) named.insert(topic.file_name(i, tail->generation, file_kind::tail));
+    }
   // A file that cannot be removed only takes space, and the next run tries again.
   for (const auto& name : file_names_in(path_))
     if (is_backup_file(name) && !named.contains(name)) ::unlink(path_of(name).c_str());

@@ -4,6 +4,7 @@
 #include "schema/topic_config.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 
+#include <algorithm>
 #include <chrono>
 
 namespace pessoa::cli {
@@ -60,6 +61,32 @@ client::result<std::optional<planned_topic>> plan_topic(const client::admin& adm
   const auto& topic = described->topic;
   saved_topic entry{name, topic.id, now, topic.wanted_replicas, explicit_settings(*described), {}, {}};
   return std::optional{planned_topic{*described, std::move(entry), {}}};
+}
+
+client::result<backup_plan> plan_cut(const client::admin& admin, client::cluster_cut cut) {
+  backup_plan out;
+  for (auto& topic : cut.topics) {
+    PESSOA_TRY(auto planned, plan_topic(admin, topic.info.name));
+    if (!planned || planned->entry.id != topic.info.id)
+      return error{ec::unknown_topic, "topic " + topic.info.name + " does not exist any more"};
+    planned->entry.cut = cut.id;
+    planned->entry.origins = topic.info.origins;
+    for (const auto& partition : topic.partitions)
+      planned->ranges.push_back({partition.start, partition.end});
+    planned->cuts = std::move(topic.partitions);
+    for (const auto& [group, offsets] : topic.groups) {
+      auto& saved = planned->entry.groups[group];
+      for (const auto& [at, committed, metadata] : offsets)
+        saved.push_back({at.partition, committed, metadata});
+      std::ranges::sort(saved, {}, &saved_offset::partition);
+    }
+    out.push_back(std::move(*planned));
+  }
+  std::ranges::stable_partition(out, [](const planned_topic& one) {
+    const auto settings = topic_config::from(one.entry.config);
+    return settings && settings->compacts();
+  });
+  return out;
 }
 
 client::result<void> plan_ranges(const client::backup_access& from, backup_plan& plan) {

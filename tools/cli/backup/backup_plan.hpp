@@ -10,8 +10,9 @@ namespace pessoa::cli {
 
 struct planned_topic {
   client::topic_description described;
-  saved_topic entry;                        // without partitions and groups
-  std::vector<client::offset_range> ranges; // by partition
+  saved_topic entry;                            // without partitions
+  std::vector<client::offset_range> ranges;     // by partition
+  std::vector<client::cut_partition> cuts = {}; // likewise; empty: the backup makes no cut
 };
 using backup_plan = std::vector<planned_topic>;
 
@@ -26,6 +27,10 @@ read_group_offsets(const client::admin& admin, const std::vector<client::group_i
 
 // A topic with its settings, and without ranges. Nullopt: it was deleted.
 client::result<std::optional<planned_topic>> plan_topic(const client::admin& admin, const std::string& name);
+
+// The topics of a cut with their ranges and groups, the compacted ones first so that their hold ends soon.
+// Error also: unknown_topic, for a topic that was deleted since.
+client::result<backup_plan> plan_cut(const client::admin& admin, client::cluster_cut cut);
 
 // Each range ends at the partition's present high watermark.
 client::result<void> plan_ranges(const client::backup_access& from, backup_plan& plan);

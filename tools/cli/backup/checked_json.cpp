@@ -8,12 +8,11 @@ namespace pessoa::cli {
 
 namespace {
 
-constexpr int backup_format = 1;
-
 result<void> check_envelope(const json& file) {
-  if (const auto format = file.at("format").get<int64_t>(); format != backup_format)
+  constexpr auto newest = static_cast<int64_t>(backup_format::with_tails);
+  if (const auto format = file.at("format").get<int64_t>(); format < 1 || format > newest)
     return error{ec::unsupported_version,
-                 joined("it has format ", format, ", and this release reads format ", backup_format)};
+                 joined("it has format ", format, ", and this release reads formats 1 to ", newest)};
   if (crc32c(as_bytes(print(file.at("backup")))) != file.at("crc32c").get<uint32_t>())
     return error{ec::corrupt_data, "it does not match its checksum"};
   return {};
@@ -29,8 +28,9 @@ std::string from_manifest_text(std::string_view text) {
   return percent_decode(text, bad_escape::keep).value_or("");
 }
 
-std::string encode_checked_json(const json& body) {
-  const json file{{"format", backup_format}, {"crc32c", crc32c(as_bytes(print(body)))}, {"backup", body}};
+std::string encode_checked_json(const json& body, backup_format format) {
+  const json file{
+      {"format", static_cast<int>(format)}, {"crc32c", crc32c(as_bytes(print(body)))}, {"backup", body}};
   return file.dump(1) + "\n";
 }
 

@@ -12,7 +12,10 @@ namespace pessoa::cli {
 std::string to_manifest_text(std::string_view bytes);
 std::string from_manifest_text(std::string_view text);
 
-std::string encode_checked_json(const json& body);
+// The lowest that can hold the content, because a release would ignore a tail that it does not know.
+enum class backup_format : uint8_t { without_tails = 1, with_tails = 2 };
+
+std::string encode_checked_json(const json& body, backup_format format = backup_format::without_tails);
 // `read` gets the body, and may throw json::exception for a missing field or a wrong type. Errors: corrupt_data,
 // unsupported_version, and those of `read`.
 result<void> decode_checked_json(std::string_view text, const std::function<result<void>(const json&)>& read);

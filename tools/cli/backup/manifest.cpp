@@ -4,6 +4,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/murmur2.hpp"
 #include "schema/limits.hpp"
+#include "schema/records/metadata_records.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/backup/checked_json.hpp"
 
@@ -15,16 +16,27 @@ namespace pessoa::cli {
 
 namespace {
 
+json file_to_json(const saved_file& file) {
+  return {{"generation", file.generation},
+          {"start", file.start},
+          {"end", file.end},
+          {"bytes", file.bytes},
+          {"crc32c", file.crc32c}};
+}
+
+saved_file file_from_json(const json& in) {
+  return {in.at("generation").get<uint32_t>(), in.at("start").get<int64_t>(), in.at("end").get<int64_t>(),
+          in.at("bytes").get<uint64_t>(), in.at("crc32c").get<uint32_t>()};
+}
+
 json topic_to_json(const saved_topic& topic) {
   auto config = json::object(), partitions = json::array(), groups = json::array();
   for (const auto& [key, value] : topic.config)
     config[key] = to_manifest_text(value);
-  for (const auto& p : topic.partitions)
-    partitions.push_back({{"generation", p.generation},
-                          {"start", p.start},
-                          {"end", p.end},
-                          {"bytes", p.bytes},
-                          {"crc32c", p.crc32c}});
+  for (const auto& p : topic.partitions) {
+    partitions.push_back(file_to_json(p.stable));
+    if (p.tail) partitions.back()["tail"] = file_to_json(*p.tail);
+  }
   for (const auto& [id, offsets] : topic.groups) {
     auto list = json::array();
     for (const auto& o : offsets)
@@ -33,13 +45,17 @@ json topic_to_json(const saved_topic& topic) {
                       {"metadata", to_manifest_text(o.metadata)}});
     groups.push_back({{"id", to_manifest_text(id)}, {"offsets", std::move(list)}});
   }
-  return {{"name", topic.name},
-          {"id", topic.id},
-          {"savedAtMs", topic.saved_at_ms},
-          {"replicas", topic.replicas},
-          {"config", std::move(config)},
-          {"partitions", std::move(partitions)},
-          {"groups", std::move(groups)}};
+  json out{{"name", topic.name},
+           {"id", topic.id},
+           {"savedAtMs", topic.saved_at_ms},
+           {"replicas", topic.replicas},
+           {"config", std::move(config)},
+           {"partitions", std::move(partitions)},
+           {"groups", std::move(groups)}};
+  if (!topic.cut.empty()) out["cut"] = topic.cut;
+  for (const auto& [id, cut, ends, stable_ends] : topic.origins)
+    out["origins"].push_back({{"id", id}, {"cut", cut}, {"ends", ends}, {"stableEnds", stable_ends}});
+  return out;
 }
 
 // Throws json::exception for a missing field or a wrong type.
@@ -52,9 +68,13 @@ saved_topic topic_from_json(const json& in) {
   for (const auto& [key, value] : in.at("config").items())
     out.config[key] = from_manifest_text(value.get<std::string>());
   for (const auto& p : in.at("partitions"))
-    out.partitions.push_back({p.at("generation").get<uint32_t>(), p.at("start").get<int64_t>(),
-                              p.at("end").get<int64_t>(), p.at("bytes").get<uint64_t>(),
-                              p.at("crc32c").get<uint32_t>()});
+    out.partitions.push_back(
+        {file_from_json(p), p.contains("tail") ? std::optional{file_from_json(p.at("tail"))} : std::nullopt});
+  out.cut = in.value("cut", "");
+  for (const auto& origin : in.value("origins", json::array()))
+    out.origins.push_back({origin.at("id").get<std::string>(), origin.at("cut").get<std::string>(),
+                           origin.at("ends").get<std::vector<int64_t>>(),
+                           origin.at("stableEnds").get<std::vector<int64_t>>()});
   for (const auto& group : in.at("groups")) {
     auto& offsets = out.groups[from_manifest_text(group.at("id").get<std::string>())];
     for (const auto& o : group.at("offsets"))
@@ -68,7 +88,8 @@ saved_topic topic_from_json(const json& in) {
 bool is_plausible(const saved_topic& topic) {
   const auto count = static_cast<int64_t>(topic.partitions.size());
   auto has_range = [](const saved_partition& p) {
-    return 0 <= p.start && p.start <= p.end && p.end <= INT64_MAX / 2;
+    return 0 <= p.stable.start && p.stable.start <= p.stable.end && p.end() <= INT64_MAX / 2
+           && (!p.tail || (p.stable.end <= p.tail->start && p.tail->start <= p.tail->end));
   };
   auto has_partition = [count](const saved_offset& o) {
     return o.partition >= 0 && o.partition < count && o.committed >= 0;
@@ -93,13 +114,26 @@ result<manifest> manifest_from_json(const json& body) {
 
 } // namespace
 
-std::string saved_topic::file_name(size_t partition, uint32_t generation) const {
-  return joined(id, ".", partition, ".", generation, ".batches");
+std::string saved_topic::file_name(size_t partition, uint32_t generation, file_kind kind) const {
+  return joined(id, ".", partition, ".", generation, kind == file_kind::tail ? ".tail" : "", ".batches");
+}
+
+std::vector<client::topic_origin> saved_topic::restored_origins() const {
+  if (cut.empty()) return {};
+  std::vector<client::topic_origin> out{{id, cut, {}, {}}};
+  for (const auto& partition : partitions) {
+    out.front().ends.push_back(partition.end());
+    out.front().stable_ends.push_back(partition.stable.end);
+  }
+  out.insert(out.end(), origins.begin(), origins.end());
+  out.resize(std::min(out.size(), topic_origins_max));
+  return out;
 }
 
 uint64_t saved_topic::fingerprint() const {
   auto content = topic_to_json(*this);
   content.erase("savedAtMs");
+  content.erase("cut");
   const auto text = print(content);
   return (uint64_t{crc32c(as_bytes(text))} << 32 | static_cast<uint32_t>(murmur2(as_bytes(text)))) | 1;
 }
@@ -108,7 +142,7 @@ std::vector<std::string> limit_group_offsets(saved_topic& topic) {
   std::vector<std::string> out;
   for (auto& [id, offsets] : topic.groups)
     for (auto& one : offsets) {
-      const auto end = topic.partitions.at(static_cast<size_t>(one.partition)).end;
+      const auto end = topic.partitions.at(static_cast<size_t>(one.partition)).end();
       if (one.committed <= end) continue;
       out.push_back(joined("group ", pessoa::quoted(id), " was at offset ", one.committed, " of ", topic.name,
                            "[", one.partition, "], beyond the saved records: it continues at their end, ",
@@ -120,9 +154,13 @@ std::vector<std::string> limit_group_offsets(saved_topic& topic) {
 
 std::string encode_manifest(const manifest& backup) {
   json body{{"cluster", backup.cluster}, {"topics", json::array()}};
-  for (const auto& [name, topic] : backup.topics)
+  auto format = backup_format::without_tails;
+  for (const auto& [name, topic] : backup.topics) {
     body["topics"].push_back(topic_to_json(topic));
-  return encode_checked_json(body);
+    if (std::ranges::any_of(topic.partitions, [](const saved_partition& p) { return p.tail.has_value(); }))
+      format = backup_format::with_tails;
+  }
+  return encode_checked_json(body, format);
 }
 
 result<manifest> decode_manifest(std::string_view text) {

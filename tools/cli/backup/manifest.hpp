@@ -1,21 +1,37 @@
 // The file manifest.json of a backup: the topics, and which part of which file belongs to them. docs/internals/formats/backup.md.
 #pragma once
 
+#include "pessoa/cluster.hpp"
 #include "schema/base/result.hpp"
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 namespace pessoa::cli {
 
-struct saved_partition {
+struct saved_file {
   uint32_t generation = 0; // of its file; rises when the log is copied anew
   int64_t start = 0, end = 0;
   uint64_t bytes = 0; // of the file that belong to this backup; an interrupted run may have written more
   uint32_t crc32c = 0;
 };
+
+struct saved_partition {
+  saved_file stable; // up to the first transaction that was open at the cut; a later run continues it
+  std::optional<saved_file> tail = {}; // from there on; each run copies it anew
+
+  // Retention may have passed the beginning of the tail during the copy, and a log has no holes.
+  [[nodiscard]] int64_t start() const {
+    return tail && tail->start > stable.end ? tail->start : stable.start;
+  }
+  [[nodiscard]] int64_t end() const { return tail ? tail->end : stable.end; }
+  [[nodiscard]] uint64_t bytes() const { return stable.bytes + (tail ? tail->bytes : 0); }
+};
+
+enum class file_kind : uint8_t { stable, tail };
 
 struct saved_offset {
   int32_t partition = 0;
@@ -31,8 +47,12 @@ struct saved_topic {
   std::map<std::string, std::string> config;
   std::vector<saved_partition> partitions;
   saved_groups groups;
+  std::string cut = {};                           // empty: the backup was not one moment
+  std::vector<client::topic_origin> origins = {}; // that the topic had itself
 
-  [[nodiscard]] std::string file_name(size_t partition, uint32_t generation) const;
+  [[nodiscard]] std::string file_name(size_t partition, uint32_t generation, file_kind kind) const;
+  // For a topic that is restored from it.
+  [[nodiscard]] std::vector<client::topic_origin> restored_origins() const;
   // Not 0. The same for two backups in which the topic has the same content.
   [[nodiscard]] uint64_t fingerprint() const;
 };

@@ -13,10 +13,12 @@ namespace {
 class partition_copy {
 public:
   partition_copy(const client::backup_access& from, const backup_directory& to, const partition_job& job,
-                 transfer_progress& progress)
-      : from_(from), to_(to), job_(job), progress_(progress), range_(job.range) {}
+                 transfer_progress& progress, file_kind kind, client::offset_range range)
+      : from_(from), to_(to), job_(job), progress_(progress), kind_(kind), planned_start_(range.start),
+        range_(range) {}
 
-  client::result<copied_partition> run() {
+  // Adds to `notes`.
+  client::result<saved_file> run(std::vector<std::string>& notes) {
     PESSOA_CHECK(choose_file());
     const bool continues_compacted = job_.settings.compacts() && file_->extent().last;
     PESSOA_CHECK(copy_all());
@@ -28,8 +30,8 @@ public:
     }
     PESSOA_CHECK(fill_up_to(range_.start, no_epoch));
     PESSOA_CHECK(file_->sync());
-    return copied_partition{
-        {generation_, range_.start, position(), file_->extent().bytes, file_->extent().crc32c}, notes()};
+    add_notes(notes);
+    return saved_file{generation_, range_.start, position(), file_->extent().bytes, file_->extent().crc32c};
   }
 
 private:
@@ -41,9 +43,8 @@ private:
 
   [[nodiscard]] std::string name() const { return joined(job_.topic.name, "[", job_.index, "]"); }
 
-  [[nodiscard]] std::vector<std::string> notes() const {
-    std::vector<std::string> out;
-    if (range_.start > job_.range.start)
+  void add_notes(std::vector<std::string>& out) const {
+    if (range_.start > planned_start_)
       out.push_back(joined("offsets ", job_.range.start, " to ", range_.start - 1, " of ", name(),
                            " are missing: retention or DeleteRecords removed them during the backup"));
     if (may_lack_tombstones_)
@@ -51,7 +52,6 @@ private:
           name()
           + " took more than half of its delete.retention.ms to copy: keys that were deleted shortly "
             "before or during the backup can return after a restore");
-    return out;
   }
 
   [[nodiscard]] client::result<int64_t> find(client::log_bound bound) const {
@@ -69,10 +69,15 @@ private:
   }
 
   client::result<void> choose_file() {
+    if (kind_ == file_kind::tail) {
+      if (job_.earlier != nullptr && job_.earlier->tail) generation_ = job_.earlier->tail->generation + 1;
+      PESSOA_CHECK(open_empty());
+      return {};
+    }
     if (job_.earlier != nullptr) {
-      generation_ = job_.earlier->generation;
-      if (job_.earlier_is_recent && !has_outgrown_log(*job_.earlier)) {
-        PESSOA_TRY(const bool continues, resume(*job_.earlier));
+      generation_ = job_.earlier->stable.generation;
+      if (job_.earlier_is_recent && !has_outgrown_log(job_.earlier->stable)) {
+        PESSOA_TRY(const bool continues, resume(job_.earlier->stable));
         if (continues) return {};
       }
       ++generation_;
@@ -87,7 +92,7 @@ private:
   }
 
   // Compaction has removed most of its records from the log, and the file would grow for ever.
-  [[nodiscard]] bool has_outgrown_log(const saved_partition& earlier) const {
+  [[nodiscard]] bool has_outgrown_log(const saved_file& earlier) const {
     return job_.settings.compacts() && job_.log_bytes && earlier.bytes / 2 > *job_.log_bytes;
   }
 
@@ -97,13 +102,13 @@ private:
   }
 
   result<void> open() {
-    const auto name = job_.entry.file_name(static_cast<size_t>(job_.index), generation_);
+    const auto name = job_.entry.file_name(static_cast<size_t>(job_.index), generation_, kind_);
     PESSOA_TRY(file_, batch_file::open(to_.path_of(name), batch_file::mode::update));
     return {};
   }
 
   // Reads the file as far as it is intact, and goes on there if that includes `listed` and is a part of the log.
-  client::result<bool> resume(const saved_partition& listed) {
+  client::result<bool> resume(const saved_file& listed) {
     PESSOA_CHECK(open());
     bool has_listed = listed.bytes == 0;
     tombstone_samples tombstones;
@@ -168,11 +173,15 @@ private:
   }
 
   client::result<void> copy_more() {
-    const auto got = from_.read(job_.topic, job_.index, next_to_read(), fetch_bytes_max);
+    const auto got = job_.cut != nullptr
+                         ? from_.read(job_.topic, job_.index, next_to_read(), fetch_bytes_max, job_.cut->open)
+                         : from_.read(job_.topic, job_.index, next_to_read(), fetch_bytes_max);
     if (!got) return got.error().code == ec::offset_out_of_range ? skip_removed(got.error()) : got.error();
-    met_compaction_ |= got->compacted;
+    // During a hold, compaction removes nothing in favour of a record beyond the cut.
+    const bool may_be_overtaken = got->compacted && job_.cut == nullptr;
+    met_compaction_ |= may_be_overtaken;
     // The file may have a value whose tombstone has expired since.
-    may_lack_tombstones_ |= got->compacted && job_.settings.compacts() && file_->extent().last
+    may_lack_tombstones_ |= may_be_overtaken && job_.settings.compacts() && file_->extent().last
                             && since(began_).count() >= job_.settings.delete_retention_ms / 2;
     PESSOA_TRY(const auto batches, split_stored_batches(got->data));
     for (const auto& batch : batches) {
@@ -184,13 +193,16 @@ private:
   }
 
   result<void> advance(uint64_t copied) {
-    return progress_.advance(copied, position() - range_.start, range_.end - range_.start);
+    return progress_.advance(copied, position() - job_.range.start,
+                             std::max(range_.end, job_.range.end) - job_.range.start);
   }
 
   client::result<void> take(const stored_batch& batch) {
     const auto& header = batch.header;
-    met_delete_horizon_ |= delete_horizon(header).has_value();
     // A fetch leaves out the gaps before its first record.
+    if (job_.cut != nullptr && header.base_offset.value() >= range_.end)
+      return fill_up_to(range_.end, header.epoch);
+    met_delete_horizon_ |= delete_horizon(header).has_value();
     PESSOA_CHECK(fill_up_to(header.base_offset.value(), header.epoch));
     const offset next{position()};
     if (header.base_offset == next || (header.base_offset < next && !file_->extent().last)) {
@@ -227,6 +239,8 @@ private:
   const backup_directory& to_;
   const partition_job& job_;
   transfer_progress& progress_;
+  const file_kind kind_;
+  const int64_t planned_start_;
   client::offset_range range_;
   uint32_t generation_ = 0;
   std::optional<batch_file> file_;
@@ -241,7 +255,16 @@ private:
 client::result<copied_partition> back_up_partition(const client::backup_access& from,
                                                    const backup_directory& to, const partition_job& job,
                                                    transfer_progress& progress) {
-  return partition_copy{from, to, job, progress}.run();
+  copied_partition out;
+  const auto copy = [&](file_kind kind, int64_t start, int64_t end) {
+    return partition_copy{from, to, job, progress, kind, {start, end}}.run(out.notes);
+  };
+  const auto stable_end = job.cut != nullptr ? job.cut->stable_end() : job.range.end;
+  PESSOA_TRY(out.saved.stable, copy(file_kind::stable, job.range.start, stable_end));
+  if (out.saved.stable.end < job.range.end) {
+    PESSOA_TRY(out.saved.tail, copy(file_kind::tail, out.saved.stable.end, job.range.end));
+  }
+  return out;
 }
 
 } // namespace pessoa::cli

@@ -1,7 +1,7 @@
 // Copies one partition into its file, and keeps what earlier runs have copied if that is still a part of the log.
 //
 // Bytes that the present manifest names are never changed: a log that must be copied anew gets a file of the next generation.
-// Where compaction has removed records, the copy goes beyond its range until it has the records that replaced them.
+// Without a cut, where compaction has removed records, the copy goes beyond its range until it has the records that replaced them.
 #pragma once
 
 #include "client/backup_access.hpp"
@@ -22,8 +22,9 @@ struct partition_job {
   topic_config settings;
   // False if compaction may have removed a tombstone that the earlier copy lacks: a restore would bring its key back.
   bool earlier_is_recent = true;
-  std::chrono::milliseconds timeout{}; // after it, a copy that does not gain on compaction fails
-  std::optional<uint64_t> log_bytes;   // on the leader's disk, if it has answered
+  std::chrono::milliseconds timeout{};        // after it, a copy that does not gain on compaction fails
+  std::optional<uint64_t> log_bytes;          // on the leader's disk, if it has answered
+  const client::cut_partition* cut = nullptr; // it has the same range; null: the backup makes no cut
 };
 
 struct copied_partition {
@@ -31,7 +32,7 @@ struct copied_partition {
   std::vector<std::string> notes; // on what the copy lacks
 };
 
-// The file is synced when this returns. Requires: the last stable offset has reached the end of the range.
+// The files are synced when this returns. Requires: a cut, or the last stable offset has reached the end of the range.
 // Error also: timed_out.
 client::result<copied_partition> back_up_partition(const client::backup_access& from,
                                                    const backup_directory& to, const partition_job& job,

@@ -13,7 +13,7 @@ constexpr size_t restore_request_bytes = 4u << 20;
 
 // Gives `take` the batches of the file that the manifest names, and then compares checksum and offsets with it.
 template <class Result, class Take>
-Result read_partition_file(const std::string& path, const saved_partition& saved, Take take) {
+Result read_partition_file(const std::string& path, const saved_file& saved, Take take) {
   PESSOA_TRY(auto file, batch_file::open(path, batch_file::mode::read));
   const auto& read = file.extent();
   while (read.bytes < saved.bytes) {
@@ -58,7 +58,8 @@ public:
     if (!sent && sent.error().code == ec::invalid_record)
       return with_hint(sent.error(), "delete topic " + job_.topic.name + ", and restore it again");
     PESSOA_CHECK(sent);
-    PESSOA_CHECK(progress_.advance(size, end_ - job_.saved.start, job_.saved.end - job_.saved.start));
+    PESSOA_CHECK(
+        progress_.advance(size, end_ - job_.saved.stable.start, job_.saved.end() - job_.saved.stable.start));
     return {};
   }
 
@@ -84,9 +85,9 @@ private:
 
 } // namespace
 
-result<void> verify_partition_file(const std::string& path, const saved_partition& saved,
-                                   transfer_progress& progress) {
-  return read_partition_file<result<void>>(path, saved, [&](const stored_batch& batch) {
+result<void> verify_partition_file(const partition_file& file, transfer_progress& progress) {
+  const auto& saved = file.saved;
+  return read_partition_file<result<void>>(file.path, saved, [&](const stored_batch& batch) {
     return progress.advance(0, batch.header.next_offset().value() - saved.start, saved.end - saved.start);
   });
 }
@@ -94,10 +95,13 @@ result<void> verify_partition_file(const std::string& path, const saved_partitio
 client::result<void> restore_partition(const client::backup_access& to, const restore_job& job,
                                        transfer_progress& progress) {
   batch_sender sender{to, job, progress};
-  PESSOA_CHECK(read_partition_file<client::result<void>>(job.path, job.saved, [&](const stored_batch& batch) {
-    return batch.header.next_offset().value() <= job.saved.start ? client::result<void>{} : sender.add(batch);
-  }));
-  PESSOA_CHECK(sender.fill_up_to(job.saved.end));
+  for (const auto& file : job.files)
+    PESSOA_CHECK(
+        read_partition_file<client::result<void>>(file.path, file.saved, [&](const stored_batch& batch) {
+          return batch.header.next_offset().value() <= file.saved.start ? client::result<void>{}
+                                                                        : sender.add(batch);
+        }));
+  PESSOA_CHECK(sender.fill_up_to(job.saved.end()));
   return sender.flush();
 }
 

@@ -1,4 +1,4 @@
-// The file of one partition in a backup: checks it, and sends it to a cluster.
+// The files of one partition in a backup: checks them, and sends them to a cluster.
 #pragma once
 
 #include "client/backup_access.hpp"
@@ -7,16 +7,20 @@
 
 namespace pessoa::cli {
 
+struct partition_file {
+  std::string path;
+  saved_file saved;
+};
+
 // Reads the whole file. Errors: corrupt_data, and those of batch_file.
-result<void> verify_partition_file(const std::string& path, const saved_partition& saved,
-                                   transfer_progress& progress);
+result<void> verify_partition_file(const partition_file& file, transfer_progress& progress);
 
 struct restore_job {
   const client::topic_info& topic; // as begin_restore() has returned it
   int32_t index = 0;
   const saved_partition& saved;
-  std::string path;
-  int64_t committed_end = 0; // that an earlier run has reached
+  std::vector<partition_file> files; // in the order of their offsets
+  int64_t committed_end = 0;         // that an earlier run has reached
 };
 
 // The log then ends where the saved one did. Its start is left to the caller.

@@ -31,9 +31,11 @@ void transfer_report::show_progress(const std::string& activity, uint64_t done, 
 
 void transfer_report::finished(const saved_topic& topic) {
   ++topics_;
+  if (topics_ == 1) cut_ = topic.cut;
+  if (cut_ != topic.cut) cut_.clear();
   partitions_ += topic.partitions.size();
   for (const auto& partition : topic.partitions)
-    bytes_ += partition.bytes;
+    bytes_ += partition.bytes();
   for (const auto& [id, offsets] : topic.groups)
     groups_.insert(id);
 }
@@ -58,6 +60,7 @@ int transfer_report::end(const client::result<void>& outcome, const std::string&
                       {"groups", groups_.size()},
                       {"bytes", bytes_},
                       {"bytesCopied", copied_},
+                      {"cut", cut_.empty() ? json{} : json(cut_)},
                       {"notes", notes_}}));
   else
     term_.line(joined(verb, " ", counted(topics_, "topic"), " with ", counted(partitions_, "partition"),

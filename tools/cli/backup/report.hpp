@@ -35,6 +35,7 @@ public:
 private:
   console& term_;
   uint64_t topics_ = 0, partitions_ = 0, bytes_ = 0, copied_ = 0;
+  std::string cut_; // that all topics have; else empty
   std::set<std::string> groups_;
   std::vector<std::string> notes_;
 };

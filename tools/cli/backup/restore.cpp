@@ -1,6 +1,8 @@
 // pessoa restore DIR [--topic PATTERN] [--access]
 #include "schema/topic_config.hpp"
 #include "tools/cli/backup/access_backup.hpp"
+#include "tools/cli/backup/applications.hpp"
+#include "tools/cli/backup/changed_topics.hpp"
 #include "tools/cli/backup/partition_restore.hpp"
 #include "tools/cli/backup/report.hpp"
 
@@ -27,14 +29,14 @@ public:
   client::result<void> run(const std::vector<const saved_topic*>& topics) {
     PESSOA_CHECK(check_names_are_free(topics));
     PESSOA_CHECK(verify_files(topics));
+    PESSOA_TRY(changed_, find_changed_topics(admin_, *directory_.finished()));
     // All are marked first, so that no client creates one of the later names meanwhile.
     std::vector<client::topic_info> created;
     for (const auto* saved : topics) {
-      const client::new_topic wanted{saved->name, static_cast<int32_t>(saved->partitions.size()),
-                                     saved->replicas, saved->config};
-      PESSOA_TRY(auto topic, access_.begin_restore(wanted, saved->fingerprint()));
+      PESSOA_TRY(auto topic, create(*saved));
       created.push_back(std::move(topic));
     }
+    PESSOA_CHECK(note_limits(topics, created));
     std::vector<transfer> transfers;
     for (size_t i = 0; i < topics.size(); ++i)
       if (created[i].restoring) PESSOA_CHECK(add_transfers(*topics[i], created[i], transfers));
@@ -53,8 +55,47 @@ public:
   }
 
 private:
-  [[nodiscard]] std::string file_of(const saved_topic& saved, size_t partition) const {
-    return directory_.path_of(saved.file_name(partition, saved.partitions[partition].generation));
+  [[nodiscard]] std::vector<partition_file> files_of(const saved_topic& saved, size_t partition) const {
+    const auto file = [&](const saved_file& one, file_kind kind) {
+      return partition_file{directory_.path_of(saved.file_name(partition, one.generation, kind)), one};
+    };
+    const auto& [stable, tail] = saved.partitions[partition];
+    std::vector out{file(stable, file_kind::stable)};
+    if (tail) out.push_back(file(*tail, file_kind::tail));
+    return out;
+  }
+
+  [[nodiscard]] client::result<client::topic_info> create(const saved_topic& saved) const {
+    const client::new_topic wanted{saved.name, static_cast<int32_t>(saved.partitions.size()), saved.replicas,
+                                   saved.config};
+    auto origins = saved.restored_origins();
+    if (!origins.empty()) origins.front().cut = cut_beside(changed_, saved.cut);
+    auto created = access_.begin_restore(wanted, saved.fingerprint(), origins);
+    if (created || created.error().code != ec::unsupported_version) return created;
+    return access_.begin_restore(wanted, saved.fingerprint(), {});
+  }
+
+  client::result<void> note_limits(const std::vector<const saved_topic*>& topics,
+                                   const std::vector<client::topic_info>& created) {
+    std::set<std::string> cuts;
+    bool lacks_origins = false;
+    for (size_t i = 0; i < topics.size(); ++i) {
+      cuts.insert(topics[i]->cut);
+      lacks_origins |= !topics[i]->cut.empty() && created[i].origins.empty();
+    }
+    if (lacks_origins)
+      report_.note(
+          "nodes of an earlier release cannot keep the topics' former ids: stream applications with state "
+          "and connectors may not go on");
+    if (cuts.size() > 1)
+      report_.note("the topics were saved by different runs, so they are not one moment of the cluster");
+    if (!changed_.empty() && std::ranges::any_of(created, &client::topic_info::restoring))
+      report_.note(
+          "topic " + changed_.front().name
+          + " has been used since it was restored, so the topics of this run are not one moment with it");
+    PESSOA_TRY(const auto present, admin_.list_topics());
+    report_.note(missing_state_notes(*directory_.finished(), topics, present));
+    return {};
   }
 
   client::result<void> check_names_are_free(const std::vector<const saved_topic*>& topics) const {
@@ -77,17 +118,17 @@ private:
     for (const auto* saved : topics) {
       const auto batch_bytes_max = batch_bytes_max_of(*saved);
       for (size_t i = 0; i < saved->partitions.size(); ++i)
-        checks.push_back(
-            {saved->partitions[i].bytes, batch_bytes_max,
-             [this, saved, i](transfer_progress& progress) { return verify_file(*saved, i, progress); }});
+        for (const auto& file : files_of(*saved, i))
+          checks.push_back({file.saved.bytes, batch_bytes_max, [saved, file](transfer_progress& progress) {
+                              return verify_file(*saved, file, progress);
+                            }});
     }
     return run_transfers(checks, "checking", report_);
   }
 
-  client::result<void> verify_file(const saved_topic& saved, size_t partition,
-                                   transfer_progress& progress) const {
-    const auto intact =
-        verify_partition_file(file_of(saved, partition), saved.partitions[partition], progress);
+  static client::result<void> verify_file(const saved_topic& saved, const partition_file& file,
+                                          transfer_progress& progress) {
+    const auto intact = verify_partition_file(file, progress);
     if (intact) return {};
     return with_hint(
         {intact.error().code,
@@ -100,9 +141,9 @@ private:
     PESSOA_TRY(const auto now, admin_.describe_topic(topic.name));
     const auto batch_bytes_max = batch_bytes_max_of(saved);
     for (size_t i = 0; i < saved.partitions.size(); ++i) {
-      const restore_job job{topic, static_cast<int32_t>(i), saved.partitions[i], file_of(saved, i),
+      const restore_job job{topic, static_cast<int32_t>(i), saved.partitions[i], files_of(saved, i),
                             i < now.partitions.size() ? now.partitions[i].high_watermark : 0};
-      transfers.push_back({job.saved.bytes, batch_bytes_max, [this, job](transfer_progress& progress) {
+      transfers.push_back({job.saved.bytes(), batch_bytes_max, [this, job](transfer_progress& progress) {
                              return restore_records(job, progress);
                            }});
     }
@@ -111,8 +152,8 @@ private:
 
   client::result<void> restore_records(const restore_job& job, transfer_progress& progress) const {
     PESSOA_CHECK(restore_partition(access_, job, progress));
-    if (job.saved.start > 0)
-      PESSOA_CHECK(admin_.delete_records({job.topic.name, job.index}, job.saved.start));
+    if (job.saved.start() > 0)
+      PESSOA_CHECK(admin_.delete_records({job.topic.name, job.index}, job.saved.start()));
     return {};
   }
 
@@ -136,6 +177,7 @@ private:
   const client::backup_access access_;
   const backup_directory& directory_;
   transfer_report& report_;
+  std::vector<client::topic_info> changed_;
 };
 
 client::result<void> restore_backup(console& term, const restore_options& o, transfer_report& report) {

@@ -19,6 +19,8 @@ struct describe_options {
 void print_table(console& term, const client::topic_description& found) {
   term.line("name      " + found.topic.name);
   term.line("id        " + found.topic.id);
+  for (const auto& origin : found.topic.origins)
+    term.line("origin    " + origin.id + ", restored from cut " + origin.cut);
   term.line("replicas  " + std::to_string(replicas_of(found.topic)) + " of "
             + std::to_string(found.topic.wanted_replicas) + " wanted");
   term.line("");

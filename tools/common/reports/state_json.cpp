@@ -117,8 +117,12 @@ json topic_as_json(const client::topic_description& found) {
   json config = json::object();
   for (auto& entry : found.topic.config)
     config[entry.first] = entry.second;
+  json origins = json::array();
+  for (const auto& [id, cut, ends, stable_ends] : found.topic.origins)
+    origins.push_back({{"id", id}, {"cut", cut}, {"ends", ends}, {"stableEnds", stable_ends}});
   return {{"name", found.topic.name},
           {"id", found.topic.id},
+          {"origins", origins},
           {"config", config},
           {"wantedReplicas", found.topic.wanted_replicas},
           {"partitions", partitions}};
