@@ -4,6 +4,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
   SOURCES
     runtime/connector.cpp
     runtime/context.cpp
+    runtime/restored_topics.cpp
     runtime/setup.cpp
     runtime/sink_runner.cpp
     runtime/source_runner.cpp

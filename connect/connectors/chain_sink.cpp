@@ -7,16 +7,23 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <set>
+
 namespace pessoa::connect {
 
 namespace {
 
 constexpr size_t offset_digits = 20;
 constexpr const char* probe_name = ".pessoa-probe";
+constexpr const char* restores_directory =
+    "_restored-as/"; // has an empty object for each new id of the topic
 
-std::string topic_directory(const client::topic_info& topic) { return topic.name + '/' + topic.id + '/'; }
-std::string partition_directory(const sink_partition& of) {
-  return joined(topic_directory(of.topic), of.index, '/');
+std::string topic_directory(const client::topic_info& topic, const std::string& id) {
+  return topic.name + '/' + id + '/';
+}
+std::string partition_directory(const sink_partition& of, const std::string& id) {
+  return joined(topic_directory(of.topic, id), of.index, '/');
 }
 
 class chain_sink final : public sink {
@@ -38,7 +45,73 @@ public:
   result<std::optional<int64_t>> open(const sink_partition& partition) override {
     PESSOA_CHECK(probe());
     PESSOA_CHECK(describe(partition.topic));
-    const auto directory = partition_directory(partition);
+    const auto stored_for = [&](const std::string& id) {
+      return find_end(partition_directory(partition, id));
+    };
+    if (auto stored = stored_for(partition.topic.id); !stored || *stored) return stored;
+    for (const auto& origin : partition.topic.origins) {
+      PESSOA_CHECK(check_other_restores(partition, origin.id));
+      if (partition.index == 0) PESSOA_CHECK(check_added_partitions(partition.topic, origin.id));
+    }
+    return find_former_offset(partition, stored_for, [&](const std::string& id, int64_t offset) {
+      return joined("move the object that covers offset ", offset, " and all later ones out of ",
+                    partition_directory(partition, id), ", or choose a new prefix or directory");
+    });
+  }
+
+  result<rejections> write(const sink_batch& batch) override {
+    std::string lines;
+    if (auto refused = append_lines(lines, batch, format_); !refused.empty()) return refused;
+    std::vector<uint8_t> compressed;
+    if (compresses_) zstd_codec.compress(as_bytes(lines), 0, compressed);
+    const auto name = fmt::format("{}{:0{}}.jsonl{}", partition_directory(batch.of, batch.of.topic.id),
+                                  batch.from, offset_digits, compresses_ ? ".zst" : "");
+    PESSOA_TRY(const bool created,
+               store_->create(name, compresses_ ? as_text(compressed) : lines, batch.next));
+    if (!created) return unavailable("another worker has written " + name);
+    return rejections{};
+  }
+
+private:
+  result<std::set<std::string>> first_names_in(const std::string& directory) {
+    std::set<std::string> out;
+    PESSOA_CHECK(store_->list(
+        directory, [&out](std::string_view name) { out.emplace(name.substr(0, name.find('/'))); }));
+    return out;
+  }
+
+  // The same topic may have been restored before, as in a rehearsal.
+  result<void> check_other_restores(const sink_partition& partition, const std::string& former_id) {
+    const auto& topic = partition.topic;
+    PESSOA_TRY(const auto ids, first_names_in(topic_directory(topic, former_id) + restores_directory));
+    for (const auto& id : ids) {
+      if (id == topic.id || std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0) continue;
+      PESSOA_TRY(const auto end, find_end(partition_directory(partition, id)));
+      if (end)
+        return blocked(
+            "the destination is ahead of the restored cluster: it has records from another restore of topic "
+                + topic.name,
+            "move " + topic_directory(topic, id) + " away, or choose a new prefix or directory");
+    }
+    return {};
+  }
+
+  result<void> check_added_partitions(const client::topic_info& topic, const std::string& former_id) {
+    PESSOA_TRY(const auto names, first_names_in(topic_directory(topic, former_id)));
+    for (const auto& name : names) {
+      if (parse_offset(name).value_or(0) < std::ssize(topic.partitions)) continue;
+      const auto directory = topic_directory(topic, former_id) + name + '/';
+      PESSOA_TRY(const auto end, find_end(directory));
+      if (end)
+        return blocked("the destination is ahead of the restored cluster: it has partition " + name
+                           + " of topic " + topic.name + ", which was added after the backup",
+                       "move " + directory + " away, or choose a new prefix or directory");
+    }
+    return {};
+  }
+
+  // The offset behind the last object.
+  result<std::optional<int64_t>> find_end(const std::string& directory) {
     std::string last;
     PESSOA_CHECK(store_->list(directory, [&last](std::string_view name) {
       if (chain_offset(name) && name > last) last = name;
@@ -50,20 +123,6 @@ public:
                    "copy objects with their metadata, or choose a new prefix or directory");
   }
 
-  result<rejections> write(const sink_batch& batch) override {
-    std::string lines;
-    if (auto refused = append_lines(lines, batch, format_); !refused.empty()) return refused;
-    std::vector<uint8_t> compressed;
-    if (compresses_) zstd_codec.compress(as_bytes(lines), 0, compressed);
-    const auto name = fmt::format("{}{:0{}}.jsonl{}", partition_directory(batch.of), batch.from,
-                                  offset_digits, compresses_ ? ".zst" : "");
-    PESSOA_TRY(const bool created,
-               store_->create(name, compresses_ ? as_text(compressed) : lines, batch.next));
-    if (!created) return unavailable("another worker has written " + name);
-    return rejections{};
-  }
-
-private:
   result<void> probe() {
     for (int i = 0; i < 2 && !probed_; ++i) {
       PESSOA_TRY(const bool created, store_->create(probe_name, "", 0));
@@ -82,8 +141,10 @@ private:
                                 {"partitions", topic.partitions.size()},
                                 {"format", format_ == line_format::json ? "json" : "values"},
                                 {"config", topic.config}};
-    PESSOA_CHECK(store_->replace(joined(topic_directory(topic), topic_description_name),
+    PESSOA_CHECK(store_->replace(joined(topic_directory(topic, topic.id), topic_description_name),
                                  cli::print(description) + '\n'));
+    for (const auto& origin : topic.origins)
+      PESSOA_CHECK(store_->replace(topic_directory(topic, origin.id) + restores_directory + topic.id, ""));
     partitions = topic.partitions.size();
     return {};
   }

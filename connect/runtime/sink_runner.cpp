@@ -2,6 +2,7 @@
 
 #include "client/rpc/place_questions.hpp"
 #include "client/worker/remedy.hpp"
+#include "connect/runtime/restored_topics.hpp"
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
@@ -212,17 +213,20 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
   const bool stops = context_.of().on_bad_record == bad_record_policy::stop;
   std::vector<size_t> offered;
   auto last = first;
-  for (; last < entries.size() && offered.size() < count_max
-         && !(stops && entries[last].is == buffer::fate::bad);
+  const auto limit = next_id_change(*at.partition, at.from);
+  const auto fits = [&](size_t entry) {
+    return entry < entries.size() && entries[entry].record->offset < limit;
+  };
+  for (; fits(last) && offered.size() < count_max && !(stops && entries[last].is == buffer::fate::bad);
        ++last)
     if (entries[last].is == buffer::fate::write) offered.push_back(last);
-  if (last == first && last < entries.size()) {
+  if (last == first && fits(last)) {
     stopped_at_bad_record_ = true;
     co_return context::stopped_at(describe(entries[first].record->offset), gathered.reasons.at(first));
   }
   PESSOA_AWAIT_CHECK(set_aside(at, first, last));
 
-  const auto next = last < entries.size() ? entries[last].record->offset : at.next;
+  const auto next = std::min(limit, last < entries.size() ? entries[last].record->offset : at.next);
   auto write = [to = share_->destination, partition = at.partition, all = at.gathered, offered,
                 from = at.from, next] {
     return to->write({*partition, from, next, all->records_at(offered)});

@@ -1,5 +1,6 @@
 #include "connect/runtime/source_runner.hpp"
 
+#include "connect/runtime/restored_topics.hpp"
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
@@ -48,7 +49,10 @@ struct source_runner::session {
   std::shared_ptr<std::unique_ptr<source>> from = std::make_shared<std::unique_ptr<source>>();
   std::set<std::string> topics;                                                          // that exist
   std::shared_ptr<std::atomic<int64_t>> end = std::make_shared<std::atomic<int64_t>>(0); // of the positions
+  std::map<std::string, std::string> written_ids;                                        // by name
+  bool had_positions = false;
   // -- the open transaction ---
+  bool has_new_ids = false;
   std::optional<instant> commit_due;
   position_changes positions;
   record_counts counts;
@@ -109,7 +113,7 @@ routine<void> source_runner::open(session& at) {
                       "restart the worker to begin anew");
   PESSOA_AWAIT_CHECK(at.writer.fence());
   PESSOA_AWAIT_TRY(const auto end, find_end(at));
-  PESSOA_AWAIT_TRY(const auto committed, read_positions(end));
+  PESSOA_AWAIT_TRY(const auto committed, read_positions(at, end));
   const source_task which{number_, context_.of().tasks, context_.options.ends_when_caught_up};
   PESSOA_AWAIT_CHECK(context_.call<void>([from = at.from, of = context_.options.of, which, committed] {
     *from = of->make_source();
@@ -126,10 +130,12 @@ routine<int64_t> source_runner::find_end(session& at) {
   co_return at.end->load();
 }
 
-routine<positions> source_runner::read_positions(int64_t end) {
+routine<positions> source_runner::read_positions(session& at, int64_t end) {
   stored_state stored;
   const client::record_visitor apply = [&stored](const auto& record) { return stored.apply(record); };
   PESSOA_AWAIT_CHECK(read_up_to(context_.cluster, context_.state_topic, number_, end, apply));
+  at.written_ids = std::move(stored.written_ids);
+  at.had_positions = !stored.positions.empty();
   co_return std::move(stored.positions);
 }
 
@@ -190,6 +196,13 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
   if (found.created)
     context_.options.log(
         joined("created topic ", name, " with ", partitions, partitions == 1 ? " partition" : " partitions"));
+  if (const auto& info = found.topic.info; at.written_ids[name] != info.id) {
+    const source_history history{context_.state_topic.info, at.written_ids[name], at.had_positions};
+    PESSOA_CO_TRY(const auto warning, check_written_topic(context_.of().name, history, info));
+    if (warning) context_.options.log("warning: " + *warning);
+    at.written_ids[name] = info.id;
+    at.has_new_ids = true;
+  }
   if (partitions < static_cast<size_t>(needed))
     co_return blocked(
         joined("topic ", name, " has fewer partitions than the source: ", partitions, " of ", needed),
@@ -241,6 +254,8 @@ routine<void> source_runner::commit(session& at) {
   std::vector<client::record> records;
   for (const auto& [key, value] : at.positions)
     records.push_back(position_record(number_, key, value));
+  if (std::exchange(at.has_new_ids, false))
+    records.push_back(written_record(number_, context_.of(), at.written_ids));
   if (!is_open_) records.push_back(opening_record(number_));
   for (size_t next = 0; next < records.size();) {
     PESSOA_CO_TRY(const bool taken, at.writer.append(context_.state_topic.info.name,

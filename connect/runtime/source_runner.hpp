@@ -20,7 +20,7 @@ private:
 
   routine<void> serve() override;
   routine<void> open(session& at);
-  routine<positions> read_positions(int64_t end);
+  routine<positions> read_positions(session& at, int64_t end);
   routine<int64_t> find_end(session& at);
   pending<read_batch> read(const session& at);
   routine<void> take(session& at, read_batch& read);

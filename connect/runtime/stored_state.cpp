@@ -13,8 +13,8 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::string_view settings_key = "settings", opening_key = "open", status_prefix = "status/",
-                           position_prefix = "position/";
+constexpr std::string_view settings_key = "settings", opening_key = "open", written_key = "written",
+                           status_prefix = "status/", position_prefix = "position/";
 constexpr int state_version = 1;
 
 client::record versioned_record(std::string key, json value) {
@@ -22,6 +22,10 @@ client::record versioned_record(std::string key, json value) {
   return {.key = std::move(key),
           .value = value.dump(-1, ' ', false, json::error_handler_t::replace),
           .partition = 0};
+}
+
+json settings_of(const definition& of) {
+  return {{"type", of.type}, {"digest", of.digest}, {"topics", of.topics}};
 }
 
 task_status status_from(const json& value) {
@@ -53,6 +57,8 @@ result<void> stored_state::apply(const client::received& record) {
                                  "upgrade this program");
     if (key.starts_with(status_prefix)) {
       tasks[std::string{key.substr(status_prefix.size())}] = {status_from(value), record.offset};
+    } else if (key == written_key) {
+      value.at("ids").get_to(written_ids);
     } else {
       value.at("type").get_to(type);
       value.at("digest").get_to(digest);
@@ -74,8 +80,17 @@ std::string stored_state::differences(const definition& from) const {
 }
 
 client::record settings_record(const definition& of) {
-  return versioned_record(std::string{settings_key},
-                          {{"type", of.type}, {"digest", of.digest}, {"topics", of.topics}});
+  return versioned_record(std::string{settings_key}, settings_of(of));
+}
+
+// Workers of ed998e20 read every unknown key as the settings.
+client::record written_record(int32_t task, const definition& of,
+                              const std::map<std::string, std::string>& ids) {
+  auto value = settings_of(of);
+  value["ids"] = ids;
+  auto out = versioned_record(std::string{written_key}, std::move(value));
+  out.partition = task;
+  return out;
 }
 
 client::record status_record(const std::string& task, const task_status& status) {

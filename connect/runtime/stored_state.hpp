@@ -28,6 +28,7 @@ struct stored_state {
   std::vector<std::string> topics;
   std::map<std::string, reported> tasks;
   connect::positions positions;
+  std::map<std::string, std::string> written_ids; // by name: the topics that the positions belong to
   int64_t last_offset = -1;
 
   // Errors: invalid_config; unsupported_version, for a record of a newer release.
@@ -39,6 +40,8 @@ struct stored_state {
 client::record settings_record(const definition& of);
 client::record status_record(const std::string& task, const task_status& status);
 client::record position_record(int32_t task, const std::string& key, const std::optional<std::string>& value);
+client::record written_record(int32_t task, const definition& of,
+                              const std::map<std::string, std::string>& ids);
 // A task writes it to learn the end of its partition.
 client::record opening_record(int32_t task);
 

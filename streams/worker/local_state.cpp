@@ -60,7 +60,7 @@ local_state::local_state(const state_directory& in, const std::string& store,
     : env_(in.env()),
       path_(in.path() + '/' + state_directory::table_name(store, partition)), changelog_{changelog.info.name,
                                                                                          partition},
-      changelog_id_(changelog.info.id) {
+      changelog_id_(changelog.info.id), changelog_is_restored_(changelog.info.restore_source != 0) {
   topic_config config;
   if (const auto given = changelog.info.config.find("delete.retention.ms");
       given != changelog.info.config.end())
@@ -108,7 +108,7 @@ result<std::optional<std::string>> local_state::prepare(int64_t end, timestamp n
   }
   std::optional<std::string> doubt;
   if (stored_id_ != changelog_id_)
-    doubt = "it belongs to a deleted topic";
+    doubt = changelog_is_restored_ ? "it is from before the restore" : "it belongs to a deleted topic";
   else if (position() > end)
     doubt = "it is ahead of its changelog";
   else if (may_have_missed_deletions(now))

@@ -74,6 +74,7 @@ private:
   std::string path_;
   client::topic_partition changelog_;
   std::string changelog_id_, stored_id_;
+  bool changelog_is_restored_;
   int64_t deletions_kept_ms_ = 0;
   persistence::table_options table_options_;
   std::unique_ptr<persistence::table> table_;

@@ -1,7 +1,9 @@
 #include "streams/worker/topic_setup.hpp"
 
 #include "client/rpc/admin_calls.hpp"
+#include "client/rpc/transaction_calls.hpp"
 #include "client/worker/record_writer.hpp"
+#include "streams/worker/restored_topics.hpp"
 #include "streams/worker/topology_record.hpp"
 
 namespace pessoa::streams {
@@ -37,13 +39,17 @@ public:
     PESSOA_AWAIT_CHECK(read_up_to(cluster_, home.topic, 0, std::nullopt, apply));
     wanted_ = topology_record::of(plan_, layout_.task_counts);
     PESSOA_CO_CHECK(recorded_.check_successor(wanted_, plan_));
+    home_is_restored_ = home.topic.info.restore_source != 0;
+    PESSOA_CO_CHECK(check_inputs());
+    if (recorded_.stages.empty() && !plan_.names.empty()) PESSOA_AWAIT_CHECK(warn_of_restored_offsets());
     for (const auto& part : plan_.names) {
       if (part.repartitions)
         PESSOA_AWAIT_CHECK(ensure_internal(part, plan_.graph.repartition_topic(part.name), false));
       if (part.has_changelog)
         PESSOA_AWAIT_CHECK(ensure_internal(part, changelog_topic(plan_.application(), part.name), true));
     }
-    PESSOA_AWAIT_CHECK(ensure_outputs());
+    if (!recorded_.names.empty()) PESSOA_CO_CHECK(check_restored_together(home.topic.info));
+    PESSOA_AWAIT_CHECK(ensure_outputs(home.topic.info));
     PESSOA_AWAIT_CHECK(delete_forgotten());
     client::record_writer writer{cluster_};
     PESSOA_AWAIT_CHECK(writer.write(record_topic, recorded_.changes_to(wanted_)));
@@ -74,23 +80,83 @@ private:
     co_return partitions;
   }
 
+  [[nodiscard]] std::string start_over() const {
+    return "start over with: pessoa streams reset " + plan_.application() + " --yes";
+  }
+
+  [[nodiscard]] client::error misfit(const std::string& topic) const {
+    return with_remedy(
+        ec::invalid_config,
+        "topic " + topic + " was restored from a backup that does not fit the application's other topics",
+        "restore them all from a backup that is one moment of the cluster, or " + start_over());
+  }
+
+  // A restore of an input also takes the group's offsets back. Requires: layout_ has only the inputs.
+  result<void> check_inputs() {
+    for (const auto& [name, topic] : layout_.topics) {
+      if (is_internal_topic_of(plan_.application(), name)) continue;
+      const auto& info = topic.info;
+      wanted_.input_ids[name] = info.id;
+      const auto before = recorded_.input_ids.find(name);
+      if (before == recorded_.input_ids.end() || before->second == info.id || info.restore_source == 0)
+        continue;
+      const auto restores = restores_since(info, before->second);
+      if (!restores && !recorded_.names.empty()) return misfit(name);
+      restores_ = std::max(restores_, restores.value_or(0));
+    }
+    return {};
+  }
+
+  // They may also be meant, as after `pessoa group seek`.
+  routine<void> warn_of_restored_offsets() {
+    std::vector<client::topic_partition> restored;
+    for (const auto& [name, topic] : layout_.topics)
+      for (int32_t i = 0; topic.info.restore_source != 0 && i < std::ssize(topic.info.partitions); ++i)
+        restored.push_back({name, i});
+    if (restored.empty()) co_return result<void>{};
+    auto reading = cluster_.call<std::vector<client::group_position>>(
+        [group = plan_.application(), restored](engine& core) {
+          return client::stable_offsets(core, group, restored);
+        });
+    PESSOA_AWAIT_TRY(const auto offsets, std::move(reading));
+    const auto found = std::ranges::find_if(offsets, [](const auto& each) { return each.offset > 0; });
+    if (found != offsets.end())
+      options_.log(joined(
+          "warning: the application has offsets in the restored topic ", found->at.topic,
+          " and no state, so its results leave out the records before them; to include them, stop it and ",
+          start_over()));
+    co_return result<void>{};
+  }
+
   routine<void> ensure_internal(const named_part& part, std::string name, bool compacted) {
     const auto partitions = layout_.task_counts[part.stage];
     PESSOA_AWAIT_TRY(const auto found, ensure_topic(cluster_, internal_topic(name, partitions, compacted)));
     const auto& info = found.topic.info;
-    const auto start_over = "start over with: pessoa streams reset " + plan_.application() + " --yes";
     auto& ids = wanted_.names[part.name].topic_ids;
     if (const auto before = recorded_.names.find(part.name); before != recorded_.names.end())
       ids.insert(before->second.topic_ids.begin(), before->second.topic_ids.end());
-    if (ids.try_emplace(name, info.id).first->second != info.id)
-      co_return with_remedy(ec::invalid_config,
-                            "topic " + name + " was deleted, with the data that the application kept there",
-                            start_over);
+    if (auto& id = ids.try_emplace(name, info.id).first->second; id != info.id) {
+      const auto restores = restores_since(info, id);
+      if (!restores && info.restore_source != 0) co_return misfit(name);
+      if (found.created && home_is_restored_) {
+        // It would be in the way of the restore.
+        PESSOA_AWAIT_CHECK(remove_topic(name));
+        co_return with_remedy(ec::invalid_config,
+                              "topic " + name + " is missing, with the data that the application kept there",
+                              "restore it from the same backup as the others, or " + start_over());
+      }
+      if (!restores)
+        co_return with_remedy(ec::invalid_config,
+                              "topic " + name + " was deleted, with the data that the application kept there",
+                              start_over());
+      restores_ = std::max(restores_, *restores);
+      id = info.id;
+    }
     if (info.partitions.size() != static_cast<size_t>(partitions))
       co_return with_remedy(
           ec::invalid_config,
           joined("topic ", name, " has ", info.partitions.size(), " partitions instead of ", partitions),
-          start_over);
+          start_over());
     const auto policy = info.config.find("cleanup.policy");
     if (policy != info.config.end() && policy->second != (compacted ? "compact" : "delete"))
       co_return with_remedy(
@@ -101,7 +167,28 @@ private:
     co_return result<void>{};
   }
 
-  routine<void> ensure_outputs() {
+  // The offsets were restored with the inputs, and the state with the internal topics.
+  [[nodiscard]] result<void> check_restored_together(const client::topic_info& home) const {
+    for (const auto& [name, topic] : layout_.topics)
+      if (is_recorded(name) && !were_restored_together(home, topic.info, restores_))
+        return with_remedy(
+            ec::invalid_config,
+            "topics " + home.name + " and " + name
+                + " were not restored from the same backup, so the state does not fit the offsets",
+            "delete the application's topics and its inputs, and restore them from one backup; or "
+                + start_over());
+    return {};
+  }
+
+  // Whether the application has used the topic before; a new version may add others.
+  [[nodiscard]] bool is_recorded(const std::string& topic) const {
+    return std::ranges::any_of(recorded_.stages,
+                               [&](const auto& each) { return std::ranges::count(each.inputs, topic) > 0; })
+           || std::ranges::any_of(recorded_.names,
+                                  [&](const auto& each) { return each.second.topic_ids.contains(topic); });
+  }
+
+  routine<void> ensure_outputs(const client::topic_info& home) {
     for (size_t i = 0; i < plan_.stages.size(); ++i)
       for (const auto& name : plan_.stages[i].outputs) {
         if (!plan_.outputs.contains(name)) continue;
@@ -110,9 +197,19 @@ private:
         if (found.created)
           options_.log(
               joined("created the output topic ", name, " with ", layout_.task_counts[i], " partitions"));
+        if (!were_restored_together(home, found.topic.info, restores_))
+          options_.log("the output topic " + name
+                       + " was not restored with the application, so it may lack or repeat results");
       }
     if (options_.on_bad_record == bad_record_policy::dead_letter)
       PESSOA_AWAIT_CHECK(ensure_topic(cluster_, internal_topic(plan_.dead_letter_topic, 1, false)));
+    co_return result<void>{};
+  }
+
+  routine<void> remove_topic(std::string name) {
+    PESSOA_AWAIT(const auto gone,
+                 cluster_.call<int64_t>([name](engine& core) { return client::delete_topic(core, name); }));
+    if (!gone && gone.error().code != ec::unknown_topic) co_return gone.error();
     co_return result<void>{};
   }
 
@@ -121,10 +218,7 @@ private:
       if (wanted_.names.contains(entry.first)) continue;
       for (const auto& topic : entry.second.topic_ids) {
         if (!is_internal_topic_of(plan_.application(), topic.first)) continue;
-        PESSOA_AWAIT(const auto gone, cluster_.call<int64_t>([name = topic.first](engine& core) {
-          return client::delete_topic(core, name);
-        }));
-        if (!gone && gone.error().code != ec::unknown_topic) co_return gone.error();
+        PESSOA_AWAIT_CHECK(remove_topic(topic.first));
         options_.log("deleted topic " + topic.first + ", whose name is forgotten");
       }
     }
@@ -143,6 +237,8 @@ private:
   const settings& options_;
   topic_layout layout_;
   topology_record recorded_, wanted_;
+  size_t restores_ = 0; // of the inputs and the internal topics, since their ids were recorded
+  bool home_is_restored_ = false;
 };
 
 } // namespace

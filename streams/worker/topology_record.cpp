@@ -57,6 +57,7 @@ result<void> topology_record::apply(const client::received& record) {
                     value.at("topics").get<std::map<std::string, std::string>>()};
       return {};
     }
+    input_ids = value.value("inputIds", std::map<std::string, std::string>{});
     stages.clear();
     for (const auto& each : value.at("stages"))
       stages.push_back({each.at("inputs").get<std::vector<std::string>>(),
@@ -77,11 +78,11 @@ std::vector<client::record> topology_record::changes_to(const topology_record& n
       out.push_back(json_record(name, {{"definition", wanted.definition},
                                        {"partitions", wanted.partitions},
                                        {"topics", wanted.topic_ids}}));
-  if (stages == next.stages) return out;
+  if (stages == next.stages && input_ids == next.input_ids) return out;
   auto list = json::array();
   for (const auto& each : next.stages)
     list.push_back({{"inputs", each.inputs}, {"outputs", each.outputs}});
-  out.push_back(json_record(std::string{stages_key}, {{"stages", list}}));
+  out.push_back(json_record(std::string{stages_key}, {{"stages", list}, {"inputIds", next.input_ids}}));
   return out;
 }
 

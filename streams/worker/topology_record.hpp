@@ -25,6 +25,7 @@ struct recorded_stage {
 struct topology_record {
   std::map<std::string, recorded_name> names;
   std::vector<recorded_stage> stages;
+  std::map<std::string, std::string> input_ids; // by name; empty in the records of ed998e20
 
   // Without topic ids.
   static topology_record of(const plan& from, const std::vector<int32_t>& task_counts);

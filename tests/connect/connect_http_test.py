@@ -59,6 +59,42 @@ class Http(ConnectWorld):
         self.assertRegex(second.headers["Idempotency-Key"], r"^[\w-]{22}-0-1$")
         self.assertEqual((second.body, second.headers["Pessoa-Tombstone"]), (b"", "true"))
 
+    def test_after_a_restore_the_saved_records_keep_their_keys_and_later_ones_get_new_ones(self):
+        self.serve(lambda _: (204, ""))
+        self.produce("events", ["saved"])
+        self.back_up()
+        self.produce("events", ["lost"])
+        self.catch_up(self.sink())
+        self.restore_elsewhere()
+        self.produce("events", ["new"])
+        self.catch_up(self.sink())
+        self.assertEqual([request.body for request in self.requests], [b"saved", b"lost", b"saved", b"new"])
+        saved, lost, repeated, new = (request.headers["Idempotency-Key"] for request in self.requests)
+        self.assertEqual(saved, repeated)
+        self.assertNotEqual(lost, new)
+
+    def test_after_a_restore_no_document_is_dropped_for_its_id_or_version(self):
+        meta = {}
+
+        def answer(request):
+            if request.method == "PUT":
+                meta.update(json.loads(request.body)["_meta"])
+            if request.method != "POST":
+                return 200, json.dumps({"index": {"mappings": {"_meta": meta}}})
+            return 200, json.dumps({"items": [{"index": {"status": 201}}] * (request.body.count(b"\n") // 2)})
+
+        self.serve(answer)
+        sink = {"sink.search": {"type": "elasticsearch", "topics": ["events"], "url": self.url, "index": "index"}}
+        self.put_records("events", ("key", "{}"))
+        self.catch_up(sink)
+        self.back_up()
+        self.restore_elsewhere()
+        self.put_records("events", (None, "{}"), ("key", "{}"))
+        self.is_blocked(sink, "from before its restore, and may be ahead of it")
+        meta.clear()
+        self.catch_up(sink)
+        self.assertRegex(self.requests[-1].body, rb'"_id":"events-[\w-]{22}-0-1"')
+
     def test_retry_after_is_honoured_and_a_bad_record_is_sent_once(self):
         script = [(200, ""), (429, "", {"Retry-After": "1"}), (503, ""), (200, ""), (422, "no good"), (200, "")]
         self.serve(lambda _: script.pop(0))

@@ -208,6 +208,35 @@ class OnPostgres(ConnectWorld):
         self.assertEqual(self.sql("SELECT count(*), sum(v) FROM copy"), [f"39|{sum(range(40)) + 6 - 2}"])
         self.assertCountEqual(self.values("connect.copy.dead"), bad)
 
+    def test_sink_goes_on_after_a_restore_unless_it_is_ahead(self):
+        self.sql("CREATE TABLE events (n int)")
+        sink = self.sink(table="events")
+        self.produce("shop.t", [{"n": 1}])
+        self.back_up()
+        self.produce("shop.t", [{"n": -1}])
+        self.catch_up(sink)
+        self.restore_elsewhere()
+        self.produce("shop.t", [{"n": 2}, {"n": 3}])
+        self.is_blocked(sink, "(?s)destination is ahead.*set next_offset to 1 in the row")
+        self.sql("DELETE FROM events WHERE n = -1; UPDATE pessoa_offsets SET next_offset = 1")
+        self.catch_up(sink)
+        self.assertEqual(self.sql("SELECT n FROM events ORDER BY n"), ["1", "2", "3"])
+        self.restore_elsewhere()
+        self.is_blocked(sink, "(?s)records of topic shop.t from another restore.*delete the row")
+
+    def test_source_blocks_after_a_restore_if_its_slot_is_ahead(self):
+        self.catch_up(self.source())
+        self.back_up()
+        self.sql("INSERT INTO t VALUES (1, 10)")
+        saved = self.slot("confirmed_flush_lsn")
+        worker = self.worker(self.config(self.source()))
+        self.read("shop.t", 1)
+        self.until(lambda: self.slot("confirmed_flush_lsn") != saved, "the slot has moved")
+        self.assertEqual(worker.stop(), 0)
+        self.await_free_slot()
+        self.restore_elsewhere()
+        self.is_blocked(self.source(), "(?s)ahead of the connector's.*restore.*pessoa connect reset")
+
     def test_paused_sink_appends_nothing_twice(self):
         self.sql("CREATE TABLE events (n int)")
         config = self.config(self.sink(table="events"))

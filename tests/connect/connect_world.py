@@ -37,6 +37,14 @@ class ConnectWorld(StreamWorld):
         """Returns what it has said."""
         return self.ok("connect", "run", self.config(sections), "-e").err.decode(errors="replace")
 
+    def back_up(self):
+        self.ok("backup", self.path("backup"))
+
+    def restore_elsewhere(self):
+        """Commands go to the new cluster from then on."""
+        self.node = self.start(self.path(f"data-{len(self.nodes)}"))
+        self.ok("restore", self.path("backup"))
+
     def is_blocked(self, sections, pattern):
         return self.fails(1, pattern, "connect", "run", self.config(sections), "-e")
 

@@ -22,10 +22,17 @@ bool is_index_name(const std::string& name) {
          && name.find_first_of("\\/*?\"<>| ,#:{}") == name.npos && name.find_first_of("-_+") != 0;
 }
 
+// The index may have documents for offsets that a restored topic gives to other records.
+std::string id_without_key(const sink_partition& of, int64_t offset) {
+  const auto& first_id = of.topic_id_at(offset);
+  const bool is_original = of.topic.origins.empty() || first_id == of.topic.origins.back().id;
+  return joined(of.topic.name, '-', is_original ? "" : first_id + '-', of.index, '-', offset);
+}
+
 // The error is the reason why the record is bad. Some of these would fail the whole request.
-result<void> append_action(std::string& body, const std::string& index, const client::received& record) {
-  const auto id =
-      record.key ? std::string{*record.key} : joined(record.topic, '-', record.partition, '-', record.offset);
+result<void> append_action(std::string& body, const std::string& index, const sink_partition& of,
+                           const client::received& record) {
+  const auto id = record.key ? std::string{*record.key} : id_without_key(of, record.offset);
   if (id.empty() || id.size() > id_bytes_max || !is_utf8(id))
     return {ec::invalid_record,
             joined("its key cannot be an id, which has 1 to ", id_bytes_max, " bytes of UTF-8")};
@@ -117,7 +124,7 @@ public:
     std::string body;
     rejections refused;
     for (size_t i = 0; i < batch.records.size(); ++i)
-      if (const auto added = append_action(body, index, batch.records[i]); !added)
+      if (const auto added = append_action(body, index, batch.of, batch.records[i]); !added)
         refused.push_back({i, added.error().message});
     if (!refused.empty() || body.empty()) return refused;
     if (body.size() > bulk_bytes_max && batch.records.size() > 1)
@@ -186,6 +193,13 @@ private:
         return client_.failure("the mapping of index " + index + " cannot be changed", stored,
                                "make the index writable");
     }
+    const auto claimed_id = all["pessoa"].is_object() ? all["pessoa"].value("id", cli::json{}) : cli::json{};
+    if (std::ranges::any_of(topic.origins, [&](const auto& origin) { return claimed_id == origin.id; }))
+      return blocked("index " + index + " has the keys of topic " + topic.name
+                         + " from before its restore, and may be ahead of it: it stores no offsets",
+                     "if the sink has not run since the backup, remove \"pessoa\" from the _meta of the "
+                     "index's mapping; "
+                     "otherwise choose a new index, and run pessoa connect reset");
     if (nlohmann::json(all["pessoa"]) != nlohmann::json(wanted))
       return blocked("index " + index + " has the keys of " + cli::print(all["pessoa"])
                          + ", whose offsets do not compare with those of " + cli::print(wanted),

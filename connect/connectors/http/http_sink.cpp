@@ -38,7 +38,7 @@ public:
   }
 
   result<rejections> write(const sink_batch& batch) override {
-    const auto prefix = joined(batch.of.topic.id, '-', batch.of.index, '-');
+    const auto prefix = joined(batch.of.topic_id_at(batch.from), '-', batch.of.index, '-');
     if (batches_) return write_lines(batch, prefix);
     // A batch comes again after a failure or a bad record.
     auto& sent_below = sent_below_[prefix];

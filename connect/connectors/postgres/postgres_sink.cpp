@@ -4,6 +4,8 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 
+#include <algorithm>
+
 namespace pessoa::connect {
 
 namespace {
@@ -89,14 +91,68 @@ private:
       return state == "23505" || state == "42P07" || state == "42710" ? unavailable(made.error().message)
                                                                       : made.error();
     }
+    PESSOA_TRY(const auto former, read_former_offset(partition));
     PESSOA_TRY(
         const auto stored,
         server_->query("INSERT INTO " + offsets_table()
                            + " AS stored VALUES ($1, $2, $3, $4) ON CONFLICT (connector, topic_id, partition)"
                              " DO UPDATE SET next_offset = stored.next_offset RETURNING next_offset",
                        {name_, partition.topic.id, std::to_string(partition.index),
-                        std::to_string(partition.group_offset)}));
+                        std::to_string(former.value_or(partition.group_offset))}));
     return std::optional{stored.number(0, 0)};
+  }
+
+  result<std::optional<int64_t>> read_former_offset(const sink_partition& partition) {
+    if (partition.topic.origins.empty()) return std::optional<int64_t>{};
+    const auto stored_for = [&](const std::string& id) -> result<std::optional<int64_t>> {
+      PESSOA_TRY(const auto rows, server_->query("SELECT next_offset FROM " + offsets_table() + offset_row,
+                                                 {name_, id, std::to_string(partition.index)}));
+      return rows.size() == 0 ? std::nullopt : std::optional{rows.number(0, 0)};
+    };
+    if (auto stored = stored_for(partition.topic.id); !stored || *stored) return stored;
+    for (const auto& origin : partition.topic.origins)
+      PESSOA_CHECK(check_later_rows(partition, origin.id));
+    auto former = find_former_offset(partition, stored_for, [&](const std::string& id, int64_t offset) {
+      return joined("undo the later changes of the table, or accept them; then set next_offset to ", offset,
+                    " in the row of ", offsets_table(), " for connector ", name_, ", topic_id ", id,
+                    " and partition ", partition.index);
+    });
+    PESSOA_CHECK(former);
+    // A row FORMER>NEW keeps the offset at which the new id began.
+    for (const auto& origin : partition.topic.origins)
+      PESSOA_CHECK(
+          server_->query("INSERT INTO " + offsets_table() + " VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING",
+                         {name_, origin.id + '>' + partition.topic.id, std::to_string(partition.index),
+                          std::to_string(former->value_or(partition.group_offset))}));
+    return former;
+  }
+
+  // Rows that another restore of the topic has moved, and those of partitions that were added after the backup.
+  result<void> check_later_rows(const sink_partition& partition, const std::string& former_id) {
+    const auto& topic = partition.topic;
+    PESSOA_TRY(const auto rows, server_->query("SELECT topic_id, partition FROM " + offsets_table()
+                                                   + " AS stored WHERE connector = $1 AND ("
+                                                     "(topic_id = $2 AND partition >= $4 AND next_offset > "
+                                                     "0) OR (partition = $3 AND next_offset > ("
+                                                     "SELECT next_offset FROM "
+                                                   + offsets_table()
+                                                   + " WHERE connector = $1 AND partition = $3"
+                                                     " AND topic_id = $2 || '>' || stored.topic_id)))",
+                                               {name_, former_id, std::to_string(partition.index),
+                                                std::to_string(topic.partitions.size())}));
+    for (int i = 0; i < rows.size(); ++i) {
+      const auto id = rows.view(i, 0);
+      if (id == topic.id
+          || (id != former_id && std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0))
+        continue;
+      return blocked("the destination is ahead of the restored cluster: it has records of topic " + topic.name
+                         + (id == former_id ? " from a partition that was added after the backup"
+                                            : " from another restore"),
+                     joined("undo those changes of the table, or accept them; then delete the row of ",
+                            offsets_table(), " for connector ", name_, ", topic_id ", id, " and partition ",
+                            rows.view(i, 1)));
+    }
+    return {};
   }
 
   result<rejections> store(const sink_batch& batch) {

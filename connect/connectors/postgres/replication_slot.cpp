@@ -61,7 +61,7 @@ result<void> check_slot_fits(const std::string& name, const std::optional<slot_s
   if (!slot->confirmed) return unavailable("slot " + name + " is being created");
   if (has_rows && *slot->confirmed > position.at.lsn)
     return lost("is at " + pgoutput::lsn_text(*slot->confirmed) + ", ahead of the connector's "
-                + pgoutput::lsn_text(position.at.lsn));
+                + pgoutput::lsn_text(position.at.lsn) + " (as after the restore of an older backup)");
   return {};
 }
 

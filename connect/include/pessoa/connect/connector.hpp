@@ -79,7 +79,19 @@ struct sink_partition {
   client::topic_info topic;
   int32_t index = 0;
   int64_t group_offset = 0; // committed before the first write, so that rival workers agree on it
+
+  // The id of the topic that first had the record at this offset: after a restore, a former one. It is the same for a
+  // whole batch. With the partition and the offset it names a record for good.
+  [[nodiscard]] const std::string& topic_id_at(int64_t offset) const;
 };
+
+// For a sink that stores offsets by topic id, and has none for the present one: the offset under a former id, if the topic was
+// restored. The error is `blocked` if the destination has records that the restore lacks; `remedy` gets the id and the highest
+// offset that would fit.
+result<std::optional<int64_t>> find_former_offset(
+    const sink_partition& partition,
+    const std::function<result<std::optional<int64_t>>(const std::string& topic_id)>& stored_for,
+    const std::function<std::string(const std::string& topic_id, int64_t offset)>& remedy);
 
 // The offsets [from, next) of a partition. `from` is the previous batch's `next`; there may be no records.
 struct sink_batch {
