@@ -68,7 +68,6 @@ std::vector<metadata_record> one_of_each() {
       node_removed{node_id{4}},
       moves_configured{true, 1U << 20U},
       topic_restored{topic},
-      hold_changed{metadata_index{12}, 3, {topic}, {topic, topic}, true},
       access_changed{
           {{"app",
             user_change::action::alter,
@@ -76,6 +75,7 @@ std::vector<metadata_record> one_of_each() {
             {scram_verifier{"salt", 4096, "stored", "server"}, std::nullopt}}},
           {{"User:app", resource_kind::group, "pay", true, access_operation::read, true, "10.0.0.0/8"}},
           {{"User:*", resource_kind::topic, "*"}}},
+      hold_changed{metadata_index{12}, 3, {topic}, {topic, topic}, true},
   };
 }
 
