@@ -138,6 +138,13 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
   if (auto checked = admit(producers_, header); !checked.ok()) {
     // A later leader may have stored the batches in between, and librdkafka ends at this error.
     if (auto leads = check_not_cut_off(); !leads.ok()) return refuse(leads.error());
+    if (!in_sync_.confirmed(round_)) {
+      auto out = refuse(
+          {ec::not_leader, "the followers of " + to_string(key_) + " have not confirmed this leader yet"});
+      for (const auto& [follower, known] : in_sync_.followers())
+        ask_to_confirm(out, follower);
+      return out;
+    }
     PESSOA_PROBE("out_of_order_refused");
     return refuse(checked.error());
   }
@@ -422,6 +429,8 @@ effects partition_leader::links_changed(const reachability& links, bool may_hand
   now_ = now;
   effects out;
   if (ended_) return out;
+  // The links return before the news of a successor does, so earlier confirmations count no more.
+  if (cut_off()) ++round_;
   in_sync_.set_links(links, may_hand_over);
   release_if_cut_off(out);
   if (cut_off()) {

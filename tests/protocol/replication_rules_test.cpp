@@ -690,6 +690,12 @@ TEST_CASE_METHOD(cut_fixture, "replication: a leader that is cut off does not re
   produce(batch_of(7, 0, 0));
   note(leader->links_changed({{node_id{4}}, true, true}, true, now));
   CHECK(error_of(produce(batch_of(7, 0, 5))) == ec::not_leader);
+
+  cut({});
+  REQUIRE_FALSE(leader->cut_off());
+  CHECK(error_of(produce(batch_of(7, 0, 5))) == ec::not_leader);
+  confirm(2, std::get<peer::replica_confirm>(told.back().what).round);
+  CHECK(error_of(produce(batch_of(7, 0, 5))) == ec::out_of_order_sequence);
 }
 
 // -- the follower ---
