@@ -82,7 +82,7 @@ client::result<backup_plan> plan_cut(const client::admin& admin, client::cluster
     }
     out.push_back(std::move(*planned));
   }
-  std::ranges::stable_partition(out, [](const planned_topic& one) {
+  std::stable_partition(out.begin(), out.end(), [](const planned_topic& one) {
     const auto settings = topic_config::from(one.entry.config);
     return settings && settings->compacts();
   });
