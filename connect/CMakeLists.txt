@@ -49,6 +49,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/postgres/postgres_sink.cpp
     connectors/postgres/postgres_source.cpp
     connectors/postgres/replication_slot.cpp
+    connectors/postgres/table_description.cpp
     connectors/postgres/target_table.cpp
     connectors/s3/object_reader.cpp
     connectors/s3/restore_plan.cpp

@@ -20,20 +20,39 @@ error unavailable(std::string message);
 
 using notes = std::vector<std::string>; // sentences for people
 
+using positions = std::map<std::string, std::string>;
+using position_changes = std::map<std::string, std::optional<std::string>>; // none: forget the key
+
+struct sink_partition;
+
+// What the cluster has of a connector that is being checked.
+struct check_context {
+  std::optional<positions> committed;     // of a source, from all tasks; none if the cluster could not tell
+  std::vector<sink_partition> partitions; // of those topics of a sink that exist
+};
+
+struct check_report {
+  std::vector<error> problems;
+  connect::notes notes;
+  std::vector<std::string> statements; // of SQL, without a semicolon: in this order they mend problems
+  // -- of a source ---
+  std::vector<std::string> topics; // that it would write; empty if it cannot tell
+  connect::positions positions;    // that it would store for its sinks
+};
+
 class connector {
 public:
   virtual ~connector() = default;
   [[nodiscard]] virtual std::string guarantee() const = 0;
   // For `check`: tests connections and rights, and changes nothing.
   virtual result<notes> check() { return notes{}; }
+  // The same, with every problem instead of the first. The default reports what check() returns.
+  virtual check_report check_all(const check_context& context);
   // For `reset`: removes what the connector keeps outside the cluster.
   virtual result<notes> reset() { return notes{}; }
 };
 
 // -- sources ---
-
-using positions = std::map<std::string, std::string>;
-using position_changes = std::map<std::string, std::optional<std::string>>; // none: forget the key
 
 struct source_task {
   int32_t number = 0;
@@ -46,6 +65,20 @@ struct source_record {
   client::record record;
   int64_t place = -1;       // within the batch's origin
   std::string refusal = {}; // not empty: a bad record, and the reason
+  bool only_marks = false;  // it is not written, but its key survives a sweep
+};
+
+// Mark and sweep finds the keys that a topic has and the source no longer has. A task sweeps one topic at a time.
+struct sweep_step {
+  enum class action : uint8_t {
+    mark,   // from this batch on, the keys of the topic's records are marked; it ends an earlier sweep
+    count,  // after this batch, unmarked keys are counted
+    remove, // after this batch, unmarked keys get tombstones
+  };
+  action does = action::mark;
+  std::string topic;
+  std::vector<client::header> headers =
+      {}; // of the tombstones; records that lack the first one are left alone
 };
 
 struct source_batch {
@@ -57,6 +90,7 @@ struct source_batch {
   std::map<std::string, int64_t> gauges; // for status and metrics: {"lag_bytes", 12}
   notes warnings;
   size_t bytes = 0; // of memory
+  std::optional<sweep_step> sweep = {};
 
   void add(source_record added);
 };
@@ -71,7 +105,16 @@ public:
   virtual result<source_batch> read(size_t bytes, std::chrono::milliseconds wait) = 0;
   // These positions and their records are stored. Later batches may have been read already.
   virtual void committed(const position_changes& /*stored*/) {}
+  // The sweep has ended. Its tombstones are committed no later than the next batch.
+  virtual void swept(uint64_t /*unmarked_keys*/) {}
+
+  // For `snapshot`: whether the source takes requests, and the request for these tables, or for all. The first task is
+  // opened again, and finds it among its positions under a key that begins with request_prefix, which it then forgets.
+  [[nodiscard]] virtual bool takes_snapshots() const { return false; }
+  virtual result<std::string> snapshot_request(const std::vector<std::string>& tables);
 };
+
+inline constexpr std::string_view request_prefix = "request/";
 
 // -- sinks ---
 
@@ -112,10 +155,20 @@ struct batch_limits {
   std::chrono::milliseconds wait{};
 };
 
+// The committed positions of the source connector of this name; empty if it has not run. It blocks.
+using position_reader = std::function<result<positions>(const std::string& connector)>;
+
+struct sink_events {
+  notes warnings;
+  std::map<std::string, int64_t> counts; // added to metrics: {"conflicts", 2}
+};
+
 // One object for all partitions of a worker; it reconnects by itself.
 class sink : public connector {
 public:
   [[nodiscard]] virtual batch_limits limits() const { return {}; }
+  // Before any check or opening, for a sink that depends on what a source has stored.
+  virtual void use_positions(const position_reader& /*read*/) {}
   // Before the partition's first write, and after each failure. An offset that it has stored wins over the group's.
   virtual result<std::optional<int64_t>> open(const sink_partition& /*partition*/) {
     return std::optional<int64_t>{};
@@ -123,6 +176,8 @@ public:
   // Without rejections the batch must be durable. Otherwise it comes again, without the bad records.
   // A paused worker may write after its successor has: only the destination can refuse that.
   virtual result<rejections> write(const sink_batch& batch) = 0;
+  // After each opening and write: what has happened since the last call.
+  virtual sink_events take_events() { return {}; }
 };
 
 } // namespace pessoa::connect
