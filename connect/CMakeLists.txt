@@ -4,6 +4,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
   SOURCES
     runtime/connector.cpp
     runtime/context.cpp
+    runtime/key_sweep.cpp
     runtime/restored_topics.cpp
     runtime/setup.cpp
     runtime/sink_runner.cpp
@@ -27,6 +28,7 @@ pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
     command/prometheus.cpp
     command/run.cpp
     command/settings.cpp
+    command/snapshot.cpp
     command/status.cpp
   LINK pessoa_connect_runtime pessoa_cli_worker)
 
@@ -43,13 +45,20 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/http/http_sink.cpp
     connectors/lines.cpp
     connectors/names.cpp
+    connectors/postgres/capture_inspection.cpp
+    connectors/postgres/capture_rules.cpp
     connectors/postgres/captured_tables.cpp
+    connectors/postgres/catalogue.cpp
     connectors/postgres/change_decoder.cpp
+    connectors/postgres/change_stream.cpp
     connectors/postgres/pg_connection.cpp
     connectors/postgres/postgres_sink.cpp
     connectors/postgres/postgres_source.cpp
     connectors/postgres/replication_slot.cpp
     connectors/postgres/table_description.cpp
+    connectors/postgres/table_reader.cpp
+    connectors/postgres/table_shape.cpp
+    connectors/postgres/table_snapshot.cpp
     connectors/postgres/target_table.cpp
     connectors/s3/object_reader.cpp
     connectors/s3/restore_plan.cpp

@@ -1,4 +1,4 @@
-// pessoa connect run|check|status|reset
+// pessoa connect run|check|status|snapshot|reset
 #include "connect/command/verbs.hpp"
 
 #include <csignal>
@@ -40,6 +40,12 @@ void add_verbs(cli::command root, cli::invocation& inv, const registry& types) {
   cli::add_connection(status, o->connection);
   cli::add_output(status, o->as_json);
   status.callback([&inv, o] { inv.run = [&term = inv.term, o] { return show_status(term, *o); }; });
+
+  const auto snapshot = add_with_file(
+      "snapshot", "Make a source send its tables again, with tombstones for the rows that are gone",
+      request_snapshot);
+  snapshot.add_text("NAME", o->name, "The source").required();
+  snapshot.add_texts("--table", o->tables, "One of its tables; may be repeated (all)");
 
   const auto reset = add_with_file(
       "reset", "Forget the positions of a connector without workers, and drop its slot", reset_connector);

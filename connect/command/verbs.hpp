@@ -9,6 +9,7 @@ namespace pessoa::connect {
 struct command_options {
   cli::connection_options connection;
   std::string name; // of a connector
+  std::vector<std::string> tables;
   std::optional<host_port> http_address;
   bool ends = false, yes = false, as_json = false;
 };
@@ -16,6 +17,7 @@ struct command_options {
 int run_connectors(cli::console& term, const command_options& o, const config_file& config);
 int check_connectors(cli::console& term, const command_options& o, const config_file& config);
 int reset_connector(cli::console& term, const command_options& o, const config_file& config);
+int request_snapshot(cli::console& term, const command_options& o, const config_file& config);
 int show_status(cli::console& term, const command_options& o);
 
 } // namespace pessoa::connect

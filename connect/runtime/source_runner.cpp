@@ -1,5 +1,6 @@
 #include "connect/runtime/source_runner.hpp"
 
+#include "connect/runtime/key_sweep.hpp"
 #include "connect/runtime/restored_topics.hpp"
 #include "schema/base/joined.hpp"
 
@@ -15,6 +16,7 @@ constexpr size_t warnings_remembered = 1000;
 // Returns how many records were filtered out.
 uint64_t transform_batch(const record_transform& transform, source_batch& batch, int64_t now_ms) {
   std::vector<source_record> kept;
+  uint64_t filtered = 0;
   for (auto& each : batch.records) {
     auto& record = each.record;
     if (each.refusal.empty()) {
@@ -26,12 +28,27 @@ uint64_t transform_batch(const record_transform& transform, source_batch& batch,
         record.key = std::move(output->key);
         record.value = std::move(output->value);
       } else {
+        filtered += each.only_marks ? 0 : 1;
         continue;
       }
     }
     kept.push_back(std::move(each));
   }
-  return std::exchange(batch.records, std::move(kept)).size() - batch.records.size();
+  batch.records = std::move(kept);
+  return filtered;
+}
+
+bool is_compacted(const client::topic_info& topic) {
+  const auto policy = topic.config.find("cleanup.policy");
+  return policy != topic.config.end() && policy->second.find("compact") != std::string::npos;
+}
+
+result<bool> has_new_request(client::partition_reader& own_positions) {
+  for (;;) {
+    PESSOA_TRY(const auto slice, own_positions.read());
+    if (slice.records.empty()) return false;
+    if (std::ranges::any_of(slice.records, is_request_record)) return true;
+  }
 }
 
 } // namespace
@@ -51,6 +68,9 @@ struct source_runner::session {
   std::shared_ptr<std::atomic<int64_t>> end = std::make_shared<std::atomic<int64_t>>(0); // of the positions
   std::map<std::string, std::string> written_ids;                                        // by name
   bool had_positions = false;
+  std::set<std::string> compacted_topics;
+  std::optional<client::partition_reader> own_positions; // for requests
+  std::unique_ptr<key_sweep> sweep;
   // -- the open transaction ---
   bool has_new_ids = false;
   std::optional<instant> commit_due;
@@ -65,8 +85,16 @@ struct source_runner::session {
   }
 };
 
-// The next read is under way while a batch is written.
 routine<void> source_runner::serve() {
+  for (bool is_requested = true; is_requested;) {
+    is_open_ = false;
+    PESSOA_AWAIT_TRY(is_requested, serve_session());
+  }
+  co_return result<void>{};
+}
+
+// The next read is under way while a batch is written. True: there is a request, which the next opening finds.
+routine<bool> source_runner::serve_session() {
   auto& cluster = context_.cluster;
   const auto& options = context_.options;
   const auto commit_bytes = options.memory_bytes / 4 / static_cast<size_t>(context_.of().tasks);
@@ -90,13 +118,19 @@ routine<void> source_runner::serve() {
       if (!caught_up && got->batch.bytes > 0) reading = read(at);
       if (!caught_up) read_due = cluster.now() + empty_read_pause;
       PESSOA_AWAIT_CHECK(take(at, *got));
+      if (const auto& step = got->batch.sweep; step && step->does != sweep_step::action::mark)
+        PESSOA_AWAIT_CHECK(start_sweep(at, *step));
     }
+    if (at.sweep) PESSOA_AWAIT_CHECK(advance_sweep(at));
+    PESSOA_CO_TRY(const bool is_requested, at.own_positions ? has_new_request(*at.own_positions) : false);
     if (at.commit_due
-        && (closing() || caught_up || cluster.now() >= *at.commit_due || at.bytes >= commit_bytes))
+        && (closing() || is_requested || caught_up || cluster.now() >= *at.commit_due
+            || at.bytes >= commit_bytes))
       PESSOA_AWAIT_CHECK(commit(at));
+    if (is_requested && !closing()) co_return true;
     if (caught_up) attempts_.succeeded();
     attempts_.status.caught_up = caught_up || (attempts_.status.caught_up && options.ends_when_caught_up);
-    if (closing() && !at.commit_due) co_return result<void>{};
+    if (closing() && !at.commit_due) co_return false;
     const auto read_at = !reading ? read_due : reading->poll() ? cluster.now() : instant::max();
     PESSOA_AWAIT_CHECK(
         cluster.yield(std::min(read_at, at.commit_due.value_or(instant::max())) - cluster.now()));
@@ -115,10 +149,15 @@ routine<void> source_runner::open(session& at) {
   PESSOA_AWAIT_TRY(const auto end, find_end(at));
   PESSOA_AWAIT_TRY(const auto committed, read_positions(at, end));
   const source_task which{number_, context_.of().tasks, context_.options.ends_when_caught_up};
-  PESSOA_AWAIT_CHECK(context_.call<void>([from = at.from, of = context_.options.of, which, committed] {
+  const std::function<result<bool>()> open_source = [from = at.from, of = context_.options.of, which,
+                                                     committed]() -> result<bool> {
     *from = of->make_source();
-    return (*from)->open(which, committed);
-  }));
+    PESSOA_CHECK((*from)->open(which, committed));
+    return (*from)->takes_snapshots();
+  };
+  PESSOA_AWAIT_TRY(const bool takes_requests, context_.call<bool>(open_source));
+  if (takes_requests && number_ == 0)
+    at.own_positions.emplace(context_.cluster, client::topic_partition{name, number_}, state_topic.id, end);
   co_return result<void>{};
 }
 
@@ -164,6 +203,11 @@ routine<void> source_runner::take(session& at, read_batch& read) {
     attempts_.status.gauges[name] = value;
   for (const auto& wanted : batch.topics)
     if (!at.topics.contains(wanted.name)) PESSOA_AWAIT_CHECK(ensure_topic_for(at, batch, wanted.name));
+  if (batch.sweep && batch.sweep->does == sweep_step::action::mark)
+    at.sweep = std::make_unique<key_sweep>(context_.cluster, batch.sweep->topic);
+  for (size_t i = 0; at.sweep && i < batch.records.size(); ++i)
+    at.sweep->mark(batch.records[i]);
+  std::erase_if(batch.records, [](const source_record& each) { return each.only_marks; });
   if (batch.records.empty() && batch.positions.empty()) co_return result<void>{};
   if (!at.commit_due) {
     PESSOA_AWAIT_CHECK(at.writer.begin());
@@ -179,6 +223,34 @@ routine<void> source_runner::take(session& at, read_batch& read) {
     at.positions.insert_or_assign(key, std::move(value));
   at.counts.filtered += read.filtered;
   at.bytes += batch.bytes;
+  co_return result<void>{};
+}
+
+// -- sweeping ---
+
+routine<void> source_runner::start_sweep(session& at, const sweep_step& step) {
+  if (!at.sweep || !at.sweep->is_marking(step.topic))
+    co_return unavailable("the connector has asked for a sweep of topic " + step.topic
+                          + " without marking it");
+  PESSOA_AWAIT_CHECK(commit(at));
+  at.sweep->start(step);
+  co_return result<void>{};
+}
+
+routine<void> source_runner::advance_sweep(session& at) {
+  read_batch tombstones;
+  const auto ended = at.sweep->poll(tombstones.batch);
+  PESSOA_AWAIT_CHECK(take(at, tombstones));
+  if (!ended) co_return result<void>{};
+  // Retention may pass the reader, which is no reason to wait for a person.
+  if (!*ended)
+    co_return ended->error().code == ec::offset_out_of_range ? unavailable(ended->error().message)
+                                                             : ended->error();
+  at.sweep.reset();
+  context_.call<void>([from = at.from, unmarked_keys = **ended] {
+    (*from)->swept(unmarked_keys);
+    return result<void>{};
+  });
   co_return result<void>{};
 }
 
@@ -207,6 +279,7 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
     co_return blocked(
         joined("topic ", name, " has fewer partitions than the source: ", partitions, " of ", needed),
         joined("pessoa topic alter ", name, " --partitions ", needed));
+  if (is_compacted(found.topic.info)) at.compacted_topics.insert(name);
   at.topics.insert(name);
   co_return result<void>{};
 }
@@ -228,6 +301,10 @@ routine<void> source_runner::append_all(session& at, const source_batch& batch) 
 // False: there is no room yet.
 result<bool> source_runner::append(session& at, const source_batch& batch, const source_record& next) {
   auto reason = next.refusal;
+  if (reason.empty() && !next.record.key && at.compacted_topics.contains(next.topic))
+    reason = joined(
+        "it has no key, and topic ", next.topic, " is compacted",
+        next.record.value ? "" : "; a key expression must not read the value, which a tombstone lacks");
   if (reason.empty()) {
     auto taken = at.writer.append(next.topic, borrow(next.record, headers_));
     at.counts.written += taken && *taken ? 1 : 0;

@@ -19,11 +19,14 @@ private:
   };
 
   routine<void> serve() override;
+  routine<bool> serve_session();
   routine<void> open(session& at);
   routine<positions> read_positions(session& at, int64_t end);
   routine<int64_t> find_end(session& at);
   pending<read_batch> read(const session& at);
   routine<void> take(session& at, read_batch& read);
+  routine<void> start_sweep(session& at, const sweep_step& step);
+  routine<void> advance_sweep(session& at);
   routine<void> ensure_topic_for(session& at, const source_batch& batch, const std::string& name);
   routine<void> append_all(session& at, const source_batch& batch);
   result<bool> append(session& at, const source_batch& batch, const source_record& next);

@@ -107,6 +107,12 @@ client::record position_record(int32_t task, const std::string& key,
   return {.key = std::string{position_prefix} + key, .value = value, .partition = task};
 }
 
+bool is_request_record(const client::received& record) {
+  const auto key = record.key.value_or("");
+  return record.value && key.starts_with(position_prefix)
+         && key.substr(position_prefix.size()).starts_with(request_prefix);
+}
+
 client::record opening_record(int32_t task) { return {.key = std::string{opening_key}, .partition = task}; }
 
 } // namespace pessoa::connect

@@ -42,6 +42,7 @@ client::record status_record(const std::string& task, const task_status& status)
 client::record position_record(int32_t task, const std::string& key, const std::optional<std::string>& value);
 client::record written_record(int32_t task, const definition& of,
                               const std::map<std::string, std::string>& ids);
+bool is_request_record(const client::received& record);
 // A task writes it to learn the end of its partition.
 client::record opening_record(int32_t task);
 

@@ -4,8 +4,7 @@ import signal
 import unittest
 from pathlib import Path
 
-from connect_servers import Postgres
-from connect_world import ConnectWorld
+from capture_world import CaptureWorld
 from tier import long_test
 
 TYPES = """id bigint PRIMARY KEY, f float8, b boolean, n numeric, t text, j jsonb, at timestamptz, raw bytea, list int[], d positive,
@@ -13,41 +12,7 @@ TYPES = """id bigint PRIMARY KEY, f float8, b boolean, n numeric, t text, j json
 TYPED_ROW = r"""1e100, true, 0.10, E'a"\\\n\u00e9', '{"a": [1, 2.50]}', '2026-01-02 03:04:05.5+01', '\x00ff', '{1,NULL}', 7"""
 
 
-class OnPostgres(ConnectWorld):
-    @classmethod
-    def setUpClass(cls):
-        cls.server = Postgres(cls.addClassCleanup, "fsync=off", "wal_sender_timeout=3s", "timezone=Asia/Tokyo", "datestyle=German")
-        cls.databases = 0
-
-    def setUp(self):
-        super().setUp()
-        type(self).databases += 1
-        self.database = f"db{self.databases}"
-        self.server.sql("postgres", f"CREATE DATABASE {self.database}")
-        self.sql("CREATE TABLE t (id int PRIMARY KEY, v int CHECK (v >= 0)); CREATE TABLE copy (LIKE t INCLUDING ALL)")
-
-    def sql(self, text):
-        return self.server.sql(self.database, text)
-
-    def source(self, **more):
-        return {"source.shop": {"type": "postgres", "url": self.server.url(self.database), "tables": ["t"], "topic": "shop.{table}",
-                                "slot": self.database, **more}}
-
-    def sink(self, **more):
-        return {"sink.copy": {"type": "postgres", "url": self.server.url(self.database), "topics": ["shop.t"], "table": "copy", **more}}
-
-    def changes(self, topic="shop.t"):
-        return [(each["headers"]["op"], each["key"], each["value"]) for each in self.records(topic)]
-
-    def differences(self, table="t", copy="copy"):
-        return self.sql(f"(TABLE {table} EXCEPT ALL TABLE {copy}) UNION ALL (TABLE {copy} EXCEPT ALL TABLE {table}) LIMIT 5")
-
-    def slot(self, column):
-        return self.sql(f"SELECT {column} FROM pg_replication_slots WHERE slot_name = '{self.database}'")
-
-    def await_free_slot(self):
-        self.until(lambda: self.slot("active") != ["t"], "the slot is free")
-
+class OnPostgres(CaptureWorld):
     def test_snapshot_then_changes_with_keys_and_tombstones(self):
         self.sql("INSERT INTO t VALUES (1, 10)")
         self.assertIn("max_slot_wal_keep_size is unlimited", self.catch_up(self.source()))
@@ -93,10 +58,9 @@ class OnPostgres(ConnectWorld):
         self.catch_up(self.source(tables="docs"))
         self.sql("UPDATE docs SET n = 1; ALTER TABLE docs REPLICA IDENTITY DEFAULT")
         self.sql("UPDATE docs SET n = 2; ALTER TABLE docs REPLICA IDENTITY FULL")
-        self.is_blocked(self.source(tables="docs"), 'lacks the large value of column "body"')
-        self.catch_up(self.source(tables="docs", on_bad_record="skip"))
+        self.assertIn("logged without its large values", self.catch_up(self.source(tables="docs")))
         self.assertEqual([json.loads(value) for value in self.values("shop.docs")],
-                         [{"id": 1, "n": n, "body": "x" * 50000} for n in (0, 1)])
+                         [{"id": 1, "n": n, "body": "x" * 50000} for n in (0, 1, 2)])
 
     def test_partitioned_table_and_an_added_column(self):
         self.sql("""CREATE TABLE p (id int PRIMARY KEY) PARTITION BY RANGE (id);
@@ -127,7 +91,7 @@ class OnPostgres(ConnectWorld):
         statement = self.check_finds(login, "CREATE PUBLICATION").err.decode().split("run: ")[-1]
         self.assertEqual(self.sql("SELECT count(*) FROM pg_publication") + self.slot("1"), ["0"])
         self.sql(statement)
-        self.check_finds(login, "REPLICATION")
+        self.check_finds(login, 'ALTER ROLE "capture" REPLICATION')
         self.sql("ALTER ROLE capture REPLICATION; INSERT INTO t VALUES (1, 1)")
         self.ok("connect", "check", self.config(login))
         self.catch_up(login)
@@ -147,10 +111,9 @@ class OnPostgres(ConnectWorld):
 
     def test_slot_that_is_foreign_ahead_or_dropped_blocks(self):
         self.sql(f"SELECT pg_create_logical_replication_slot('{self.database}', 'pgoutput')")
-        self.is_blocked(self.source(), "exists, but this connector has no position in it")
+        self.check_finds(self.source(), "exists, but this connector has no position in it")
         self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
         self.catch_up(self.source())
-        self.is_blocked(self.source(tables=["t", "copy"]), "lacks .public...copy")
         self.await_free_slot()
         self.sql(f"INSERT INTO t VALUES (1, 1); SELECT pg_replication_slot_advance('{self.database}', pg_current_wal_lsn())")
         self.is_blocked(self.source(), "ahead of the connector's")

@@ -55,17 +55,19 @@ class Server:
 
 
 class Postgres(Server):
-    """The user postgres needs no password, all others do."""
+    """The user postgres needs no password, all others do. PESSOA_POSTGRES_BIN names another version's programs."""
 
     def __init__(self, on_exit, *settings):
         super().__init__(on_exit)
-        self.bin = max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), key=lambda path: int(path.parts[-3])).parent
+        self.bin = Path(os.environ.get("PESSOA_POSTGRES_BIN")
+                        or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), key=lambda path: int(path.parts[-3])).parent)
         self.settings = ["wal_level=logical", "max_replication_slots=40", "max_wal_senders=40", *settings]
         self.hand_over()
         subprocess.run([*UNPRIVILEGED, self.bin / "initdb", "-D", "data", "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale",
                         "-N"],
                        check=True, capture_output=True, cwd=self.root, timeout=120)
         (self.root / "data/pg_hba.conf").write_text("host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
+        self.version = int((self.root / "data/PG_VERSION").read_text())
         self.start()
 
     def start(self):

@@ -1,7 +1,7 @@
 #include "connect/connectors/postgres/captured_tables.hpp"
 
-#include "connect/connectors/names.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/program/values.hpp"
 
@@ -11,149 +11,188 @@ namespace pessoa::connect {
 
 namespace {
 
-constexpr const char* table_query = R"(
-  SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relkind IN ('r', 'p') AND c.relpersistence = 'p',
-         has_table_privilege(c.oid, 'SELECT'), row_security_active(c.oid), current_user
-  FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = to_regclass($1))";
+constexpr const char* list_key = "tables";
 
-constexpr const char* columns_query = "SELECT attname FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 "
-                                      "AND NOT attisdropped AND attgenerated = '' ORDER BY attnum";
+std::string state_key(const std::string& topic) { return "table/" + topic; }
 
-constexpr const char* key_query = R"(
-  SELECT a.attname, i.indimmediate AND a.attgenerated = ''
-  FROM pg_index i, unnest(i.indkey::int2[]) WITH ORDINALITY AS k(number, place), pg_attribute a
-  WHERE i.indrelid = $1 AND i.indisprimary AND k.place <= i.indnkeyatts AND a.attrelid = i.indrelid AND a.attnum = k.number
-  ORDER BY k.place)";
-
-// The table and its partitions: name, identity, and whether values can be stored out of line.
-constexpr const char* identity_query = R"(
-  SELECT oid::regclass, relreplident, reltoastrelid <> 0 FROM pg_class
-  WHERE oid = $1 OR oid IN (SELECT relid FROM pg_partition_tree($1::oid::regclass)) ORDER BY oid)";
-
-result<void> check_identity(pg_connection& server, const captured_table& table) {
-  PESSOA_TRY(const auto parts, server.query(identity_query, {std::to_string(table.id)}));
-  bool has_large_values = false;
-  for (int i = 0; i < parts.size(); ++i)
-    has_large_values = has_large_values || parts.flag(i, 2);
-  std::string statements;
-  for (int i = 0; i < parts.size(); ++i)
-    if (parts.view(i, 1) != "f" && (has_large_values || parts.view(i, 1) != "d"))
-      statements += joined(" ALTER TABLE ", parts.view(i, 0), " REPLICA IDENTITY FULL;");
-  if (statements.empty()) return {};
-  return blocked("table " + table.quoted_name()
-                     + (has_large_values ? " can have large values, which updates would leave out"
-                                         : " has a replica identity other than its primary key"),
-                 "as its owner, run:" + statements);
+std::string stored_or_empty(const positions& committed, const std::string& key) {
+  const auto found = committed.find(key);
+  return found == committed.end() ? "" : found->second;
 }
 
-result<captured_table> find_table(pg_connection& server, const std::string& name) {
-  PESSOA_TRY(const auto found, server.query(table_query, {name}));
-  if (found.size() == 0)
-    return blocked("there is no table " + pessoa::quoted(name),
-                   R"(write it as in SQL: public.orders, or public."Order Items")");
-  captured_table table{static_cast<uint32_t>(found.number(0, 0)), found.text(0, 1), found.text(0, 2),
-                       found.flag(0, 3)};
-  const auto quoted_name = table.quoted_name(), user = quote_identifier(found.view(0, 7));
-  if (!found.flag(0, 4))
-    return blocked(quoted_name + " is a view, or a table that is not logged",
-                   "name an ordinary or a partitioned table");
-  if (!found.flag(0, 5))
-    return blocked("the user may not read " + quoted_name,
-                   "run: GRANT SELECT ON " + quoted_name + " TO " + user);
-  if (found.flag(0, 6))
-    return blocked("row security hides rows of " + quoted_name + " from the snapshot",
-                   "run: ALTER ROLE " + user + " BYPASSRLS");
+bool has_line(const std::string& lines, const std::string& line) {
+  return ('\n' + lines + '\n').find('\n' + line + '\n') != std::string::npos;
+}
 
-  PESSOA_TRY(const auto columns, server.query(columns_query, {std::to_string(table.id)}));
-  for (int i = 0; i < columns.size(); ++i)
-    table.columns.push_back(columns.text(i, 0));
-  PESSOA_TRY(const auto key, server.query(key_query, {std::to_string(table.id)}));
-  for (int i = 0; i < key.size(); ++i) {
-    if (!key.flag(i, 1))
-      return blocked("the primary key of " + quoted_name + " is deferrable, or has a generated column",
-                     "give it a plain primary key");
-    table.key.push_back(key.text(i, 0));
-  }
-  if (table.key.empty())
-    return blocked("table " + quoted_name + " has no primary key",
-                   "run: ALTER TABLE " + quoted_name + " ADD PRIMARY KEY (...)");
-  PESSOA_CHECK(check_identity(server, table));
-  return table;
+std::string quoted_for_shell(const std::string& word) {
+  if (word.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.") == std::string::npos) return word;
+  std::string out = "'";
+  for (const char c : word)
+    out += c == '\'' ? std::string{"'\\''"} : std::string{c};
+  return out + '\'';
+}
+
+std::string command_for(const std::string& connector, const captured_table& table) {
+  return snapshot_command(connector) + " --table " + quoted_for_shell(table.given);
+}
+
+void describe(captured_table& table, const table_description& present) {
+  const auto before = std::exchange(table.description, present);
+  for (const auto& name : before.former_columns)
+    table.note_column(name);
+  for (const auto& column : before.columns)
+    table.note_column(column.name);
 }
 
 } // namespace
 
-std::string captured_table::select_all() const {
-  std::vector<std::string> names(columns.size());
-  std::ranges::transform(columns, names.begin(), quote_identifier);
-  return "SELECT " + cli::join(names, ", ") + " FROM " + own_rows();
+void captured_table::add_need(const snapshot_need& more) {
+  if (!more) return;
+  need.add(more);
+  ++need_version;
+  is_unsaved = true;
 }
 
-result<std::vector<captured_table>> find_captured_tables(pg_connection& server,
-                                                         const std::vector<std::string>& names,
-                                                         const std::string& topic_pattern) {
-  std::vector<captured_table> tables;
-  for (const auto& name : names) {
-    PESSOA_TRY(auto table, find_table(server, name));
-    table.topic = fill_name(topic_pattern, {{"schema", table.schema}, {"table", table.name}});
-    if (const auto valid = check_topic_name(table.topic); !valid)
-      return blocked(valid.error().message, "choose another pattern as topic");
-    if (const auto other = std::ranges::find(tables, table.topic, &captured_table::topic);
-        other != tables.end())
-      return blocked("the keys of " + other->quoted_name() + " and " + table.quoted_name()
-                         + " would meet in topic " + table.topic,
-                     "put {table} and {schema} into topic, or use a connector for each");
-    tables.push_back(std::move(table));
+void captured_table::set_need(snapshot_need left) {
+  need = std::move(left);
+  is_unsaved = true;
+}
+
+void captured_table::note_column(const std::string& name) {
+  if (std::ranges::count(description.columns, name, &table_description::column::name) == 0)
+    is_unsaved = description.former_columns.insert(name).second || is_unsaved;
+}
+
+std::string truncate_remedy(const std::string& connector, const captured_table& table) {
+  return joined(
+      "to delete them from the topic, run ", command_for(connector, table),
+      R"(, or restart the worker with truncate = "snapshot"; to keep them, with truncate = "skip")");
+}
+
+// -- loading ---
+
+result<captured_tables> captured_tables::load(std::string connector, const catalogue& seen,
+                                              const positions& committed, bool has_history) {
+  captured_tables out;
+  out.connector_ = std::move(connector);
+  out.has_history_ = has_history;
+  out.saved_ = committed;
+  std::set<std::string> lines;
+  for (const auto& facts : seen.tables) {
+    if (!facts.is_table) continue;
+    PESSOA_CHECK(out.load_table(facts, committed));
+    out.tables_.back().has_raw_text = seen.has_raw_text;
+    lines.insert(facts.quoted_name() + ' ' + facts.topic);
   }
-  return tables;
+  out.unsaved_[list_key] = cli::join(lines, "\n");
+  out.take_requests(committed);
+  return out;
 }
 
-std::string create_publication_statement(const std::string& name, const std::vector<captured_table>& tables) {
-  std::vector<std::string> names(tables.size());
-  std::ranges::transform(tables, names.begin(), &captured_table::own_rows);
-  return "CREATE PUBLICATION " + quote_identifier(name) + " FOR TABLE " + cli::join(names, ", ")
-         + " WITH (publish_via_partition_root = true)";
-}
-
-result<bool> check_publication(pg_connection& server, const std::string& name,
-                               const std::vector<captured_table>& tables) {
-  PESSOA_TRY(const auto found, server.query("SELECT pubinsert AND pubupdate AND pubdelete AND pubtruncate "
-                                            "AND pubviaroot FROM pg_publication WHERE pubname = $1",
-                                            {name}));
-  if (found.size() == 0) return false;
-  if (!found.flag(0, 0))
-    return blocked(
-        "publication " + name + " leaves changes out",
-        "run: ALTER PUBLICATION " + name
-            + " SET (publish = 'insert, update, delete, truncate', publish_via_partition_root = true)");
-  // Row filters came with version 15.
-  PESSOA_TRY(const auto listed, server.query("SELECT schemaname, tablename FROM pg_publication_tables t "
-                                             "WHERE pubname = $1 AND to_jsonb(t)->>'rowfilter' IS NULL",
-                                             {name}));
-  std::set<std::pair<std::string, std::string>> published;
-  for (int i = 0; i < listed.size(); ++i)
-    published.emplace(listed.view(i, 0), listed.view(i, 1));
-  for (const auto& table : tables)
-    if (!published.contains({table.schema, table.name}))
-      return blocked("publication " + name + " lacks " + table.quoted_name()
-                         + ", or filters its rows; the table may have been dropped or renamed",
-                     "undo that, or start over with pessoa connect reset");
-  return true;
-}
-
-result<void> check_may_publish(pg_connection& server, const std::string& name,
-                               const std::vector<captured_table>& tables) {
-  for (const auto& table : tables) {
-    PESSOA_TRY(
-        const auto may,
-        server.query("SELECT pg_has_role(relowner, 'USAGE') AND has_database_privilege(current_database(), "
-                     "'CREATE') FROM pg_class WHERE oid = $1",
-                     {std::to_string(table.id)}));
-    if (may.size() == 0 || !may.flag(0, 0))
-      return blocked("publication " + name + " does not exist, and the user may not create it",
-                     "as the tables' owner, run: " + create_publication_statement(name, tables));
+result<void> captured_tables::load_table(const table_facts& facts, const positions& committed) {
+  auto& table =
+      tables_.emplace_back(captured_table{{facts.shape}, facts.given, facts.topic, facts.description});
+  if (!has_history_) return {};
+  const auto list = stored_or_empty(committed, list_key);
+  const bool is_followed = (list + '\n').find(' ' + facts.topic + '\n') != std::string::npos;
+  if (is_followed) followed_topics_.insert(facts.topic);
+  const auto stored = committed.find(state_key(facts.topic));
+  if (stored == committed.end()) {
+    if (has_line(list, facts.quoted_name() + ' ' + facts.topic))
+      adopted_[state_key(facts.topic)] = table.encode();
+    else
+      table.add_need({"it is new to the connector", true, is_followed});
+    return {};
   }
+  auto state = table_state::decode(stored->second);
+  if (!state)
+    return blocked("the connector's position for topic " + facts.topic + " is damaged",
+                   "start over with pessoa connect reset");
+  static_cast<table_state&>(table) = std::move(*state);
+  if (auto former =
+          table_description::decode(stored_or_empty(committed, table_description::position_key(facts.topic))))
+    table.description = std::move(*former);
+  if (!is_followed) table.add_need({"it was not captured for a time", true, true});
   return {};
+}
+
+void captured_tables::take_requests(const positions& committed) {
+  for (const auto& [key, names] : committed) {
+    if (!key.starts_with(request_prefix)) continue;
+    unsaved_[key] = std::nullopt;
+    for (auto& table : tables_)
+      if (names.empty() || has_line(names, table.given))
+        table.add_need(
+            {.cause = "it was requested", .all_rows = true, .stale_keys = true, .is_requested = true});
+  }
+}
+
+// -- following the catalogue ---
+
+std::vector<error> captured_tables::update(const catalogue& seen) {
+  std::vector<error> problems;
+  for (const auto& facts : seen.tables) {
+    if (!facts.is_table || !facts.has_plain_key) continue;
+    const auto table = std::ranges::find(tables_, facts.given, &captured_table::given);
+    if (table == tables_.end() || table->topic != facts.topic) {
+      problems.push_back(unavailable(pessoa::quoted(facts.given) + " now names " + facts.quoted_name()));
+      continue;
+    }
+    if (!facts.shape.has_key_of(table->shape) && !table->need.is_requested) {
+      problems.push_back(
+          blocked(joined("the primary key of ", facts.quoted_name(), " has changed, so the keys in topic ",
+                         facts.topic, " no longer fit"),
+                  joined("undo that, or run ", command_for(connector_, *table),
+                         "; if sinks copy the topic, first delete it and empty their copies")));
+      continue;
+    }
+    const bool is_unsaved = table->is_unsaved || table->shape != facts.shape;
+    const auto described = table->description;
+    describe(*table, facts.description);
+    table->is_unsaved = is_unsaved || table->description != described;
+    table->add_need(compare_shapes(table->shape, facts.shape));
+    table->shape = facts.shape;
+  }
+  return problems;
+}
+
+void captured_tables::save(position_changes& into) {
+  for (auto& table : tables_) {
+    if (!std::exchange(table.is_unsaved, false)) continue;
+    unsaved_[state_key(table.topic)] = table.encode();
+    unsaved_[table_description::position_key(table.topic)] = table.description.encode();
+  }
+  for (auto& [key, value] : std::exchange(unsaved_, {}))
+    if (!value || std::exchange(saved_[key], *value) != *value) into[key] = std::move(value);
+}
+
+capture_history captured_tables::history() const {
+  return {connector_, followed_topics_, has_history_ && !all_requested()};
+}
+
+bool captured_tables::all_requested() const {
+  return !tables_.empty()
+         && std::ranges::all_of(tables_, [](const captured_table& table) { return table.need.is_requested; });
+}
+
+std::vector<error> captured_tables::removed_rows() const {
+  std::vector<error> out;
+  for (const auto& table : tables_)
+    if (const auto count = table.need.missing_keys; count > 0)
+      out.push_back(blocked(joined("topic ", table.topic, " has ", count, count == 1 ? " row" : " rows",
+                                   " that ", table.quoted_name(), " no longer has: ", table.need.cause),
+                            truncate_remedy(connector_, table)));
+  return out;
+}
+
+std::vector<error> captured_tables::lacking_values(const capture_findings& found) const {
+  std::vector<error> out;
+  for (const auto& table : tables_)
+    if (const auto problem = found.identity_problems.find(table.topic);
+        table.need.lacks_values && problem != found.identity_problems.end())
+      out.push_back(blocked("an update of " + table.quoted_name() + " was logged without its large values",
+                            problem->second.hint));
+  return out;
 }
 
 } // namespace pessoa::connect

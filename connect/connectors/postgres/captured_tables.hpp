@@ -1,38 +1,66 @@
-// The tables of a PostgreSQL source, as the catalogue has them, and their publication.
+// The tables of a PostgreSQL source as it has captured them, and what their topics still need. No I/O.
 #pragma once
 
-#include "connect/connectors/postgres/pg_connection.hpp"
+#include "connect/connectors/postgres/capture_rules.hpp"
 
 namespace pessoa::connect {
 
-struct captured_table {
-  uint32_t id = 0;
-  std::string schema, name;
-  bool is_partitioned = false;
-  std::vector<std::string> columns; // without generated ones, which pgoutput leaves out
-  std::vector<std::string> key;
-  std::string topic;
+enum class truncate_policy : uint8_t { block, skip, snapshot };
+
+struct captured_table : table_state {
+  std::string given, topic;
+  table_description description;
+  bool has_raw_text = false;
+  uint64_t need_version = 0; // a snapshot that began at another one does not meet the need
+  bool is_unsaved = true;
 
   [[nodiscard]] std::string quoted_name() const {
-    return quote_identifier(schema) + '.' + quote_identifier(name);
+    return quote_identifier(description.schema) + '.' + quote_identifier(description.name);
   }
   // Without tables that inherit from it, but with its partitions.
-  [[nodiscard]] std::string own_rows() const { return (is_partitioned ? "" : "ONLY ") + quoted_name(); }
-  [[nodiscard]] std::string select_all() const;
+  [[nodiscard]] std::string own_rows() const { return (shape.is_partitioned ? "" : "ONLY ") + quoted_name(); }
+
+  void add_need(const snapshot_need& more);
+  void set_need(snapshot_need left);
+  // Records have a column of this name.
+  void note_column(const std::string& name);
 };
 
-// Error: blocked, with the statement that mends it, for a table whose changes cannot be captured whole or whose publication would
-// break the application's updates.
-result<std::vector<captured_table>> find_captured_tables(pg_connection& server,
-                                                         const std::vector<std::string>& names,
-                                                         const std::string& topic_pattern);
+// What to do about rows that were truncated, detached or dropped.
+std::string truncate_remedy(const std::string& connector, const captured_table& table);
 
-std::string create_publication_statement(const std::string& name, const std::vector<captured_table>& tables);
-// False if it does not exist. Error: blocked, if it does not publish all changes of these tables.
-result<bool> check_publication(pg_connection& server, const std::string& name,
-                               const std::vector<captured_table>& tables);
-// Error: blocked, if this user could not create it.
-result<void> check_may_publish(pg_connection& server, const std::string& name,
-                               const std::vector<captured_table>& tables);
+class captured_tables {
+public:
+  // `has_history`: the slot has been created, so the stored tables count.
+  static result<captured_tables> load(std::string connector, const catalogue& seen,
+                                      const positions& committed, bool has_history);
+
+  // Notes what has changed, except where that is a problem: a changed key, for which no snapshot was requested.
+  std::vector<error> update(const catalogue& seen);
+  // Adds the positions that have changed.
+  void save(position_changes& into);
+  // Those of tables for which an older release has stored nothing: what they are like before any remedy.
+  [[nodiscard]] const position_changes& adopted() const { return adopted_; }
+
+  [[nodiscard]] capture_history history() const;
+  [[nodiscard]] bool all_requested() const;
+  // Under truncate = "block", for a table that was found to lack keys of its topic.
+  [[nodiscard]] std::vector<error> removed_rows() const;
+  // For a table whose updates have lacked values, and would again after a snapshot.
+  [[nodiscard]] std::vector<error> lacking_values(const capture_findings& found) const;
+
+  std::vector<captured_table>& all() { return tables_; }
+
+private:
+  result<void> load_table(const table_facts& facts, const positions& committed);
+  void take_requests(const positions& committed);
+
+  std::string connector_;
+  bool has_history_ = false;
+  std::vector<captured_table> tables_;
+  std::set<std::string> followed_topics_;
+  positions saved_;
+  position_changes unsaved_, adopted_;
+};
 
 } // namespace pessoa::connect

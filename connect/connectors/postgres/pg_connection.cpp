@@ -125,6 +125,13 @@ std::string quote_identifier(std::string_view name) {
   return out + '"';
 }
 
+std::string quote_literal(std::string_view text) {
+  std::string out = "'";
+  for (const char c : text)
+    out.append(c == '\'' ? 2 : 1, c);
+  return out + '\'';
+}
+
 // -- waiting ---
 
 void pg_connection::closer::operator()(pg_conn* owned) const { PQfinish(owned); }
@@ -138,10 +145,10 @@ error pg_connection::failure(const pg_result* of) {
   error_state_ = field(PG_DIAG_SQLSTATE);
   if (error_state_.empty())
     return unavailable(
-        "PostgreSQL: "
+        server_error_prefix
         + on_one_line(of != nullptr ? PQresultErrorMessage(of) : PQerrorMessage(connection_.get())));
   const auto detail = field(PG_DIAG_MESSAGE_DETAIL), hint = field(PG_DIAG_MESSAGE_HINT);
-  auto message = joined("PostgreSQL: ", field(PG_DIAG_MESSAGE_PRIMARY), " (", error_state_, ')',
+  auto message = joined(server_error_prefix, field(PG_DIAG_MESSAGE_PRIMARY), " (", error_state_, ')',
                         detail.empty() ? "" : ": ", detail);
   if (state_may_pass(error_state_)) return unavailable(std::move(message));
   return blocked(std::move(message), !hint.empty()             ? hint

@@ -92,11 +92,8 @@ truncation read_truncation(cursor& in) {
 
 message read_plugin_message(cursor& in) {
   switch (const char kind = in.tag()) {
-  case 'B': {
-    const begin out{in.number<lsn>(), in.number<int64_t>() / 1000 + epoch_2000_ms};
-    in.bytes(4); // the transaction's id
-    return out;
-  }
+  case 'B':
+    return begin{in.number<lsn>(), in.number<int64_t>() / 1000 + epoch_2000_ms, in.number<uint32_t>()};
   case 'C': {
     in.bytes(9); // flags, and the commit's own position
     const commit out{in.number<lsn>()};

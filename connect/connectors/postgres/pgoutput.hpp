@@ -27,6 +27,7 @@ struct keepalive {
 struct begin {
   lsn commit = 0;
   int64_t time_ms = 0; // since 1970
+  uint32_t transaction = 0;
 };
 struct commit {
   lsn end = 0;

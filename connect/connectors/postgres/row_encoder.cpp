@@ -40,6 +40,7 @@ bool row_encoder::add_key(std::string_view name) {
 
 void row_encoder::append(std::string& out, size_t index, const pgoutput::cell& given) const {
   const auto& of = columns_[index];
+  if (of.is == form::skipped) return;
   if (out.size() > 1) out += ',';
   out += of.member;
   if (given.is != pgoutput::cell::kind::text)
@@ -59,6 +60,11 @@ std::string row_encoder::key(const pgoutput::row& cells) const {
     append(out, index, cells[index]);
   out += '}';
   return out;
+}
+
+bool row_encoder::has_whole_key(const pgoutput::row& cells) const {
+  return std::ranges::all_of(key_,
+                             [&](size_t index) { return cells[index].is == pgoutput::cell::kind::text; });
 }
 
 std::string row_encoder::value(const pgoutput::row& cells) const {

@@ -14,14 +14,19 @@ public:
   // False if there is no such column.
   bool add_key(std::string_view name);
 
+  // A cell that rows have, and records do not.
+  void skip_column(std::string_view name) { columns_.push_back({std::string{name}, {}, form::skipped}); }
+  [[nodiscard]] bool is_skipped(size_t index) const { return columns_[index].is == form::skipped; }
+
   [[nodiscard]] size_t columns() const { return columns_.size(); }
   [[nodiscard]] const std::string& column_name(size_t index) const { return columns_[index].name; }
   // Both require a cell for each column. Cells without a text are null.
   [[nodiscard]] std::string key(const pgoutput::row& cells) const;
   [[nodiscard]] std::string value(const pgoutput::row& cells) const;
+  [[nodiscard]] bool has_whole_key(const pgoutput::row& cells) const;
 
 private:
-  enum class form : uint8_t { text, boolean, real, verbatim };
+  enum class form : uint8_t { text, boolean, real, verbatim, skipped };
   struct column {
     std::string name, member; // "id", "\"id\":"
     form is;
