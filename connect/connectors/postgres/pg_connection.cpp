@@ -118,6 +118,8 @@ int64_t pg_rows::number(int row, int column) const {
   return out;
 }
 
+size_t pg_rows::affected() const { return std::strtoull(PQcmdTuples(result_.get()), nullptr, 10); }
+
 std::string quote_identifier(std::string_view name) {
   std::string out = "\"";
   for (const char c : name)
@@ -143,6 +145,8 @@ error pg_connection::failure(const pg_result* of) {
     return on_one_line(text != nullptr ? text : "");
   };
   error_state_ = field(PG_DIAG_SQLSTATE);
+  error_routine_ = field(PG_DIAG_SOURCE_FUNCTION);
+  error_column_ = field(PG_DIAG_COLUMN_NAME);
   if (error_state_.empty())
     return unavailable(
         server_error_prefix

@@ -32,6 +32,7 @@ public:
   [[nodiscard]] std::string text(int row, int column) const { return std::string{view(row, column)}; }
   [[nodiscard]] bool flag(int row, int column) const { return view(row, column) == "t"; }
   [[nodiscard]] int64_t number(int row, int column) const; // 0 for null
+  [[nodiscard]] size_t affected() const;                   // by INSERT, UPDATE or DELETE
 
 private:
   friend class pg_connection;
@@ -59,6 +60,9 @@ public:
   result<pg_rows> query(const std::string& sql, const std::vector<std::string>& parameters = {});
   // The SQLSTATE of the last error; empty if the server gave none.
   [[nodiscard]] const std::string& error_state() const { return error_state_; }
+  // With a SQLSTATE: the server's function that raised the error, and the column that it names, if any.
+  [[nodiscard]] const std::string& error_routine() const { return error_routine_; }
+  [[nodiscard]] const std::string& error_column() const { return error_column_; }
 
   // -- row by row ---
   result<void> begin_rows(const std::string& sql);
@@ -84,7 +88,7 @@ private:
 
   std::unique_ptr<pg_conn, closer> connection_;
   std::unique_ptr<char, closer> message_;
-  std::string error_state_;
+  std::string error_state_, error_routine_, error_column_;
 };
 
 } // namespace pessoa::connect
