@@ -13,6 +13,11 @@ constexpr duration patience = std::chrono::seconds{2};
 
 using answered = result<protocol::group_answer>;
 
+// A source connector commits offsets in its own state topic to prove that it owns a task. It does not consume that topic.
+bool is_source_connector(const std::string& group, const std::string& topic) {
+  return group == topic && group.starts_with("connect.");
+}
+
 } // namespace
 
 kj::Promise<void> group_lag::look() {
@@ -52,7 +57,7 @@ kj::Promise<void> group_lag::look_at(const protocol::groups_listed& groups) {
           auto now = std::make_shared<lags>();
           auto routes = to_->routes();
           for (auto& [key, offsets] : committed)
-            if (auto* topic = routes->find(key.second))
+            if (auto* topic = routes->find(key.second); topic && !is_source_connector(key.first, topic->name))
               if (auto behind = lag_in(*topic, offsets, logs))
                 now->emplace(group_topic{key.first, topic->name}, std::move(*behind));
           return find_times(*now).then([this, now] { show(*now); });

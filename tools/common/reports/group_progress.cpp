@@ -82,7 +82,10 @@ client::result<std::vector<partition_progress>> measure_progress(const client::c
   std::vector<partition_progress> offsets;
   std::vector<client::topic_partition> places;
   for (auto& offset : with_all_partitions(warn, cluster, group.offsets)) {
-    offsets.push_back({offset, {}, 0, {}});
+    // A source connector's offsets in its own state topic only prove that it owns a task.
+    const bool is_source_connector =
+        offset.at.topic == group.group.id && offset.at.topic.starts_with("connect.");
+    offsets.push_back({offset, {}, 0, {}, is_source_connector});
     places.push_back(offset.at);
   }
   auto logs = reader->offsets_of(places);
