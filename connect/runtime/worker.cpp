@@ -13,7 +13,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr duration stop_time_max = 10s, status_pause = 250ms, source_status_interval = 5s,
-                   end_check_pause = 50ms;
+                   end_check_pause = 50ms, topic_pause_max = 500ms;
 
 client::client_config config_for_connector(const worker_options& options) {
   auto config = options.client;
@@ -117,7 +117,9 @@ routine<void> worker::set_up() {
     if (!failure) break;
     const auto pause = setup_.failed(*failure);
     if (setup_.blockage() && context_.options.ends_when_caught_up) co_return *failure;
-    PESSOA_AWAIT_CHECK(cluster_.sleep(pause));
+    // A source may create the topic at any moment.
+    const bool awaits_topic = failure->code == ec::unknown_topic;
+    PESSOA_AWAIT_CHECK(cluster_.sleep(awaits_topic ? std::min(pause, topic_pause_max) : pause));
   }
   setup_.succeeded();
   co_return result<void>{};
