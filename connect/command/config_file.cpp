@@ -192,7 +192,9 @@ result<void> add_connectors(const std::string& path, const std::string& section,
                         "give each connector a name of its own");
     entries given;
     flatten(*body.as_table(), "", path, given);
-    PESSOA_TRY(auto made, define({path, section, name, std::move(given)}, section, types));
+    settings own{path, section, name, std::move(given)};
+    PESSOA_TRY(auto made, define(own, section, types));
+    if (own.has("key") && reads_value(own.text("key"))) out.keyed_by_value.insert(name);
     out.connectors.push_back(std::make_shared<definition>(std::move(made)));
   }
   return {};
@@ -241,7 +243,7 @@ result<config_file> load_config(const std::string& path, const registry& types) 
   const auto parsed = toml::parse(text);
   if (!parsed)
     return mistake_at(path, parsed.error().source(), "not TOML: " + std::string{parsed.error().description()},
-                      "texts stand in straight quotation marks; those with backslashes in 'single' ones");
+                      "strings need straight quotes; those with backslashes need 'single' ones");
   config_file out;
   for (const auto& [key, node] : parsed.table())
     if (key != "source" && key != "sink")
@@ -264,6 +266,16 @@ result<client::cluster> connect_as_configured(const config_file& config, cli::co
   PESSOA_CHECK(given.set("transaction.timeout.ms", "10000"));
   PESSOA_CHECK(given.set_all(config.client_settings));
   return client::cluster::connect(given);
+}
+
+definition with_positions(definition of, const position_reader& read) {
+  if (of.is_source()) return of;
+  of.make_sink = [make = of.make_sink, read] {
+    auto made = make();
+    made->use_positions(read);
+    return made;
+  };
+  return of;
 }
 
 std::unique_ptr<connector> make_connector(const definition& of) {

@@ -12,6 +12,7 @@ struct config_file {
   std::optional<std::string> bootstrap;
   size_t memory_bytes = 64 << 20;
   std::map<std::string, std::string> client_settings;
+  std::set<std::string> keyed_by_value; // connectors whose `key` expression reads `value`
 };
 
 // Errors, with the line: invalid_config; those of reading the file.
@@ -20,6 +21,9 @@ result<config_file> load_config(const std::string& path, const registry& types);
 // Flags win over the file's `bootstrap`, and that over the environment.
 result<client::cluster> connect_as_configured(const config_file& config, cli::connection_options flags,
                                               cli::console& term);
+
+// The same connector; if it is a sink, its objects get `read` when they are made.
+definition with_positions(definition of, const position_reader& read);
 
 // An object for check() or reset().
 std::unique_ptr<connector> make_connector(const definition& of);

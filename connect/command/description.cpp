@@ -3,9 +3,84 @@
 #include "client/worker/remedy.hpp"
 #include "client/worker/topic_access.hpp"
 #include "connect/command/config_file.hpp"
+#include "pessoa/consumer.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::connect {
+
+namespace {
+
+// Longer than the transaction of a dead worker stays open.
+constexpr std::chrono::seconds transaction_wait_max{30};
+
+struct followed_state {
+  std::string topic_id;
+  std::map<int32_t, int64_t> next_offsets;
+  stored_state state;
+};
+
+result<client::consumer> make_reader(const client::cluster& cluster, const char* isolation) {
+  client::settings given;
+  PESSOA_CHECK(given.set("isolation.level", isolation));
+  PESSOA_CHECK(given.set("auto.offset.reset", "earliest"));
+  return client::consumer::create(cluster, given);
+}
+
+// A transaction's records can be readable in another topic before they are in this one. So the end is the high watermark.
+result<void> read_new_records(const client::cluster& cluster, const client::topic_partition& at,
+                              followed_state& into) {
+  PESSOA_TRY(const auto uncommitted, make_reader(cluster, "read_uncommitted"));
+  PESSOA_TRY(const auto range, uncommitted.offsets(at));
+  auto& next = into.next_offsets[at.partition];
+  next = std::max(next, range.start);
+  if (next >= range.end) return {};
+  PESSOA_TRY(auto reader, make_reader(cluster, "read_committed"));
+  PESSOA_CHECK(reader.assign({at}));
+  PESSOA_CHECK(reader.seek(at, next));
+  for (const auto until = std::chrono::steady_clock::now() + transaction_wait_max; next < range.end;) {
+    if (std::chrono::steady_clock::now() > until)
+      return unavailable("topic " + at.topic
+                         + " could not be read to its end; a transaction may be open in it");
+    PESSOA_TRY(const auto polled, reader.poll(std::chrono::milliseconds{10}));
+    for (const auto& record : polled)
+      PESSOA_CHECK(into.state.apply(record));
+    PESSOA_TRY(next, reader.position(at));
+  }
+  return {};
+}
+
+result<void> follow(const client::cluster& cluster, const std::string& name, followed_state& into) {
+  const auto explain = [topic = state_topic_of(name), &name](const error& why) {
+    if (why.code != ec::topic_denied) return why;
+    return blocked("the cluster's user may not read topic " + topic + ", which has the positions of " + name,
+                   "pessoa acl add USER read --topic " + topic);
+  };
+  const auto topic = cluster.topic(state_topic_of(name));
+  if (!topic && topic.error().code != ec::unknown_topic) return explain(topic.error());
+  if (const auto id = topic ? topic->id : ""; id != into.topic_id) into = {id};
+  if (!topic) return {};
+  for (const auto& partition : topic->partitions)
+    if (const auto read = read_new_records(cluster, {topic->name, partition.index}, into); !read)
+      return explain(read.error());
+  return {};
+}
+
+} // namespace
+
+result<stored_state> read_committed_state(const client::cluster& cluster, const std::string& name) {
+  followed_state read;
+  PESSOA_CHECK(follow(cluster, name, read));
+  return std::move(read.state);
+}
+
+position_reader committed_positions(const client::cluster& cluster) {
+  return [cluster, known = std::map<std::string, followed_state>{}](
+             const std::string& name) mutable -> result<positions> {
+    auto& read = known[name];
+    PESSOA_CHECK(follow(cluster, name, read));
+    return read.state.positions;
+  };
+}
 
 result<description> describe_connector(const client::cluster& cluster, const std::string& name) {
   const auto missing =

@@ -42,4 +42,11 @@ record_transform read_expressions(settings& given) {
   };
 }
 
+// SQLite refuses the expression if it names a column that two tables have.
+bool reads_value(const std::string& expression) {
+  const cli::expression probe{"key",
+                              "SELECT (" + expression + "\n) FROM (SELECT 1 AS value), (SELECT 2 AS value)"};
+  return !cli::record_query::prepare({probe}, std::nullopt);
+}
+
 } // namespace pessoa::connect

@@ -9,4 +9,7 @@ namespace pessoa::connect {
 // Empty if none is given. A tombstone passes `where` and `value` unchanged.
 record_transform read_expressions(settings& given);
 
+// Of a valid expression.
+bool reads_value(const std::string& expression);
+
 } // namespace pessoa::connect

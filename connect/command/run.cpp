@@ -1,6 +1,7 @@
 // pessoa connect run FILE [-e]: two threads for each connector, one for its worker's steps and one for its calls.
 #include "client/cluster_state.hpp"
 #include "connect/command/call_thread.hpp"
+#include "connect/command/description.hpp"
 #include "connect/command/prometheus.hpp"
 #include "connect/command/verbs.hpp"
 #include "connect/runtime/worker.hpp"
@@ -27,14 +28,17 @@ void raise_descriptor_limit() {
 class worker_threads {
 public:
   worker_threads(cli::console& term, const client::cluster& cluster, cli::metrics_page* page, bool ends)
-      : term_(term), home_(*cluster.internals()), page_(page), ends_(ends) {}
+      : term_(term), cluster_(cluster), home_(*cluster.internals()), page_(page), ends_(ends) {}
 
   // Returns when all have ended. One that fails stops the others.
   void run(const definitions& connectors, size_t memory_bytes) {
     std::vector<std::jthread> threads;
     threads.reserve(connectors.size());
     for (const auto& each : connectors)
-      threads.emplace_back([this, each, share = memory_bytes / connectors.size()] { work(each, share); });
+      threads.emplace_back([this, each, &connectors, share = memory_bytes / connectors.size()] {
+        if (connectors.front()->is_source()) await_topics(*each);
+        work(std::make_shared<definition>(with_positions(*each, committed_positions(cluster_))), share);
+      });
   }
 
   void stop() { stop_.request_stop(); }
@@ -42,6 +46,14 @@ public:
   [[nodiscard]] const std::optional<error>& failure() const { return failure_; }
 
 private:
+  // The sources beside a sink get a moment to create its topics, before it reports them as missing.
+  void await_topics(const definition& of) const {
+    const auto until = home_.core->now() + std::chrono::seconds{3};
+    for (const auto& name : of.topics)
+      while (!stopped() && home_.core->now() < until && !cluster_.topic(name))
+        std::this_thread::sleep_for(std::chrono::milliseconds{100});
+  }
+
   void work(const std::shared_ptr<const definition>& of, size_t memory_bytes) {
     const auto log = [this, name = of->name](const std::string& line) {
       const std::lock_guard lock{mutex_};
@@ -83,6 +95,7 @@ private:
   }
 
   cli::console& term_;
+  const client::cluster& cluster_;
   const client::cluster::state& home_;
   cli::metrics_page* page_;
   bool ends_;
