@@ -1,8 +1,13 @@
 // Upserts and deletions. Each transaction first moves the partition's row of pessoa_offsets, which fences a worker that is late.
+#include "client/worker/remedy.hpp"
+#include "connect/command/config_file.hpp"
 #include "connect/connectors/built_in.hpp"
-#include "connect/connectors/postgres/target_table.hpp"
+#include "connect/connectors/postgres/column_types.hpp"
+#include "connect/connectors/postgres/offsets_table.hpp"
+#include "connect/connectors/postgres/row_writer.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 
@@ -10,34 +15,72 @@ namespace pessoa::connect {
 
 namespace {
 
-constexpr const char* offset_row = " WHERE connector = $1 AND topic_id = $2 AND partition = $3";
+// A source creates a topic shortly before it commits the description.
+constexpr std::chrono::seconds description_wait{3};
+// Of looking at a table that others change at the same time.
+constexpr int rounds_max = 5;
 
-// Data, constraints, limits of size; two keys that only the server finds equal.
-bool blames_rows(const std::string& state) {
-  return state.starts_with("22") || state.starts_with("23") || state.starts_with("54") || state == "21000";
+std::string_view header_of(const client::received& record, std::string_view name) {
+  for (const auto& header : record.headers)
+    if (header.key == name) return header.value.value_or("");
+  return {};
+}
+
+bool is_from_snapshot(const client::received& record) { return header_of(record, "op") == "snapshot"; }
+
+// All problems of a table in one error.
+error as_one_error(const check_report& report) {
+  std::vector<std::string> messages, remedies;
+  for (const auto& problem : report.problems) {
+    messages.push_back(problem.message);
+    if (!problem.hint.empty()) remedies.push_back(problem.hint);
+  }
+  if (!report.statements.empty()) remedies.push_back("run: " + cli::join(report.statements, "; "));
+  return blocked(cli::join(messages, "; "), cli::join(remedies, "; "));
 }
 
 class postgres_sink final : public sink {
 public:
   explicit postgres_sink(settings& given)
-      : name_(given.name()), login_(given), table_name_(given.text("table")) {}
+      : name_(given.name()), login_(given), topics_(given.texts("topics")),
+        source_(given.text("source", "")), rules_{given.flag("create"), given.flag("allow_rounding")},
+        stops_(given.text("on_bad_record", "stop") == "stop") {
+    if (rules_.creates && source_.empty())
+      given.refuse("create", "needs source, the connector that describes the tables");
+    if (given.has("source") && !is_connector_name(source_))
+      given.refuse("source", "must be the NAME of a [source.NAME]");
+    if (given.has("source") && given.has("value"))
+      given.refuse("value", "cannot be combined with source, which describes the unchanged records");
+    if (!given.has("table") && !source_.empty()) return;
+    pattern_ = given.text("table");
+    for (const auto& topic : topics_)
+      if (const auto table = table_for_topic(*pattern_, topic); !table)
+        given.refuse("table", table.error().message);
+  }
 
   [[nodiscard]] std::string guarantee() const override { return "exactly once"; }
+  void use_positions(const position_reader& read) override { read_positions_ = read; }
+  sink_events take_events() override { return std::exchange(events_, {}); }
 
-  result<notes> check() override {
-    PESSOA_CHECK(connect());
-    PESSOA_CHECK(check_offsets_table());
-    return table_.has_key()
-               ? notes{}
-               : notes{"the table has no primary key: records are appended, and tombstones are bad records"};
+  check_report check_all(const check_context& context) override {
+    if (const auto connected = connect(); !connected) return {.problems = {connected.error()}};
+    check_report all;
+    for (const auto& topic : topics_)
+      if (const auto checked = check_topic(topic, context, all); !checked)
+        all.problems.push_back(checked.error());
+    return all;
   }
 
   result<notes> reset() override {
     PESSOA_CHECK(connect());
-    PESSOA_TRY(const bool exists, check_offsets_table());
-    if (exists)
-      PESSOA_CHECK(server_->query("DELETE FROM " + offsets_table() + " WHERE connector = $1", {name_}));
-    return notes{"its rows of " + offsets_table() + " are gone; the table keeps its rows"};
+    PESSOA_TRY(const auto schemas, find_schemas());
+    notes done;
+    for (const auto& schema : schemas) {
+      offsets_table offsets{*server_, schema, name_};
+      PESSOA_CHECK(offsets.forget());
+      done.push_back("its rows of " + offsets.name() + " are gone; the tables keep their rows");
+    }
+    return done;
   }
 
   result<std::optional<int64_t>> open(const sink_partition& partition) override {
@@ -46,17 +89,25 @@ public:
   result<rejections> write(const sink_batch& batch) override { return or_disconnect(store(batch)); }
 
 private:
+  using clock = pg_connection::clock;
+
+  struct target {
+    struct progress {
+      int64_t prepared_until = -1; // the records below this offset existed when the description was read
+      std::string snapshot;        // the header lsn of the last record from a snapshot
+    };
+    std::optional<table_description> source; // with local types
+    target_table table;
+    bool is_ready = false;
+    std::map<int32_t, progress> partitions;
+    std::set<std::string> seen_fields;
+    std::optional<clock::time_point> undescribed_since;
+  };
+
   template <class T>
   result<T> or_disconnect(result<T> outcome) {
     if (!outcome) server_.reset();
     return outcome;
-  }
-
-  [[nodiscard]] std::string offsets_table() const { return table_.schema() + ".pessoa_offsets"; }
-  [[nodiscard]] std::string create_offsets_table() const {
-    return "CREATE TABLE IF NOT EXISTS " + offsets_table()
-           + " (connector text, topic_id text, partition int, next_offset bigint NOT NULL, PRIMARY KEY "
-             "(connector, topic_id, partition))";
   }
 
   // A paused worker must not keep its successor waiting for its locks.
@@ -64,134 +115,286 @@ private:
     if (server_) return {};
     PESSOA_TRY(auto server, pg_connection::open(login_, false));
     PESSOA_CHECK(server.query("SET idle_in_transaction_session_timeout = '10s'; SET "
-                              "default_transaction_isolation = 'read committed'"));
-    PESSOA_TRY(table_, target_table::find(server, table_name_));
+                              "default_transaction_isolation = 'read committed'; SET jit = off"));
     server_ = std::make_unique<pg_connection>(std::move(server));
     return {};
   }
 
-  // False if it has to be created.
-  result<bool> check_offsets_table() {
-    PESSOA_TRY(const auto found, server_->query(R"(
-      SELECT t IS NOT NULL, coalesce(has_table_privilege(t, 'SELECT') AND has_table_privilege(t, 'INSERT') AND has_table_privilege(t, 'UPDATE'),
-                                     has_schema_privilege(to_regnamespace($2), 'CREATE')), current_user
-      FROM to_regclass($1) AS t)",
-                                                {offsets_table(), table_.schema()}));
-    if (found.flag(0, 1)) return found.flag(0, 0);
-    return blocked("the user may not " + std::string{found.flag(0, 0) ? "use " : "create "} + offsets_table(),
-                   joined("run: ", create_offsets_table(), "; GRANT SELECT, INSERT, UPDATE, DELETE ON ",
-                          offsets_table(), " TO ", quote_identifier(found.view(0, 2))));
+  offsets_table offsets_of(const target& to) { return {*server_, to.table.place.schema, name_}; }
+
+  // -- the table of a topic ---
+
+  // None without the setting source. Error: not_found, if the source has stored none.
+  result<std::optional<table_description>> describe(const std::string& topic) {
+    if (source_.empty()) return std::optional<table_description>{};
+    PESSOA_TRY(const auto stored, read_positions_(source_));
+    const auto found = stored.find(table_description::position_key(topic));
+    if (found == stored.end())
+      return client::with_remedy(ec::not_found,
+                                 "connector " + source_ + " has not described the table of topic " + topic,
+                                 "source must name the PostgreSQL source that writes the topic, and that "
+                                 "source must be able to run");
+    const auto described = table_description::decode(found->second);
+    if (!described)
+      return blocked("connector " + source_ + " has stored a description of topic " + topic
+                         + " that this release cannot read",
+                     "run the source and the sink with the same release");
+    PESSOA_TRY(auto local, with_local_types(*server_, *described));
+    return std::optional{std::move(local)};
+  }
+
+  result<void> find_table(const std::string& topic, target& to) {
+    PESSOA_TRY(to.source, describe(topic));
+    PESSOA_TRY(const auto place,
+               pattern_ ? table_for_topic(*pattern_, topic) : table_name{to.source->schema, to.source->name});
+    PESSOA_TRY(to.table, target_table::find(*server_, place));
+    return {};
+  }
+
+  // Changes nothing. `partitions` are some of the topic's.
+  result<table_plan> survey(const std::string& topic, target& to,
+                            const std::vector<sink_partition>& partitions) {
+    PESSOA_CHECK(find_table(topic, to));
+    for (const auto& [other, each] : targets_)
+      if (to.source && other != topic && each.table.name == to.table.name)
+        return blocked(joined("the keys of topics ", std::min(topic, other), " and ", std::max(topic, other),
+                              " would meet in ", to.table.name),
+                       "put {topic} into table, or leave table out");
+    auto plan = plan_table(to.table, to.source, rules_);
+    auto offsets = offsets_of(to);
+    PESSOA_TRY(const bool has_offsets, offsets.check(to.table, rules_, plan));
+    if (!has_offsets || partitions.empty()) return plan;
+    for (const auto& partition : partitions)
+      if (const auto fits = offsets.check_restore(partition); !fits)
+        plan.report.problems.push_back(fits.error());
+    if (to.source && !to.table.exists()) PESSOA_CHECK(check_never_written(to, partitions.front().topic));
+    return plan;
+  }
+
+  // A new table would lack the rows that the sink has written before.
+  result<void> check_never_written(const target& to, const client::topic_info& topic) {
+    PESSOA_TRY(const bool has_written, offsets_of(to).has_written(topic));
+    if (!has_written) return {};
+    PESSOA_TRY(const auto now, target_table::find(*server_, to.table.place));
+    if (now.exists()) return unavailable("another worker has just created " + to.table.name);
+    return blocked("there is no table " + to.table.name + ", although the sink has written records of topic "
+                       + topic.name,
+                   "restore or rename the table, or copy all records again: " + reset_command(name_));
+  }
+
+  result<void> check_topic(const std::string& topic, const check_context& context, check_report& all) {
+    std::vector<sink_partition> partitions;
+    for (const auto& each : context.partitions)
+      if (each.topic.name == topic) partitions.push_back(each);
+    PESSOA_TRY(const auto plan, survey(topic, targets_[topic], partitions));
+    const auto append = [](auto& list, const auto& more) {
+      list.insert(list.end(), more.begin(), more.end());
+    };
+    append(all.problems, plan.report.problems);
+    append(all.notes, plan.report.notes);
+    append(all.statements, plan.report.statements);
+    for (const auto& change : plan.changes)
+      all.notes.push_back("the sink will run " + change.statement);
+    return {};
+  }
+
+  // Without a description the schema is unknown, so then it is any that has offsets.
+  result<std::set<std::string>> find_schemas() {
+    std::set<std::string> schemas;
+    for (const auto& topic : topics_) {
+      PESSOA_TRY(auto place, pattern_ ? table_for_topic(*pattern_, topic) : table_name{});
+      if (!pattern_) {
+        const auto source = describe(topic);
+        if (!source)
+          return source.error().code == ec::not_found ? schemas_with_offsets(*server_) : source.error();
+        place = {(*source)->schema, (*source)->name};
+      }
+      PESSOA_TRY(const auto table, target_table::find(*server_, place));
+      schemas.insert(table.place.schema);
+    }
+    return schemas;
+  }
+
+  static error while_undescribed(target& to, const error& why) {
+    if (!to.undescribed_since) to.undescribed_since = clock::now();
+    return clock::now() < *to.undescribed_since + description_wait ? unavailable(why.message)
+                                                                   : blocked(why.message, why.hint);
+  }
+
+  // Reads the description and the catalogue, and with create makes the table fit.
+  result<void> prepare(const sink_partition& partition, target& to) {
+    const auto& topic = partition.topic.name;
+    to.is_ready = false;
+    std::vector<table_change> applied;
+    for (int round = 0; round < rounds_max; ++round) {
+      const auto plan = survey(topic, to, {partition});
+      if (!plan)
+        return plan.error().code == ec::not_found ? while_undescribed(to, plan.error()) : plan.error();
+      to.undescribed_since.reset();
+      if (!plan->report.problems.empty()) return as_one_error(plan->report);
+      to.is_ready = plan->changes.empty();
+      if (to.is_ready) return {};
+      if (plan->changes == applied)
+        return blocked(applied.front().statement + " has had no effect",
+                       "change the table yourself, and leave create out");
+      // Another worker may have followed a newer description before the catalogue was read.
+      PESSOA_TRY(const auto newest, describe(topic));
+      if (newest != to.source) continue;
+      PESSOA_TRY(const auto done, apply_changes(*server_, to.table, plan->changes));
+      if (done.empty()) continue;
+      applied = plan->changes;
+      report_changes(partition, to, done);
+    }
+    return unavailable(to.table.name + " keeps changing");
+  }
+
+  void report_changes(const sink_partition& partition, const target& to,
+                      const std::vector<std::string>& done) {
+    events_.counts["table_changes"] += static_cast<int64_t>(done.size());
+    if (to.table.exists())
+      events_.warnings.push_back("the source's columns have changed, so the sink has run: "
+                                 + cli::join(done, "; "));
+    else if (partition.group_offset > 0)
+      events_.warnings.push_back(
+          joined("the new table ", to.table.name, " gets partition ", partition.index, " from offset ",
+                 partition.group_offset,
+                 " on; if the topic has older records, copy them with: ", reset_command(name_)));
   }
 
   result<std::optional<int64_t>> read_offset(const sink_partition& partition) {
     PESSOA_CHECK(connect());
-    PESSOA_TRY(const bool exists, check_offsets_table());
-    if (const auto made = exists ? pg_rows{} : server_->query(create_offsets_table()); !made) {
-      const auto& state = server_->error_state(); // another worker creates it too
-      return state == "23505" || state == "42P07" || state == "42710" ? unavailable(made.error().message)
-                                                                      : made.error();
-    }
-    PESSOA_TRY(const auto former, read_former_offset(partition));
-    PESSOA_TRY(
-        const auto stored,
-        server_->query("INSERT INTO " + offsets_table()
-                           + " AS stored VALUES ($1, $2, $3, $4) ON CONFLICT (connector, topic_id, partition)"
-                             " DO UPDATE SET next_offset = stored.next_offset RETURNING next_offset",
-                       {name_, partition.topic.id, std::to_string(partition.index),
-                        std::to_string(former.value_or(partition.group_offset))}));
-    return std::optional{stored.number(0, 0)};
+    auto& to = targets_[partition.topic.name];
+    to.partitions.erase(partition.index);
+    PESSOA_CHECK(prepare(partition, to));
+    PESSOA_TRY(const auto stored, offsets_of(to).open(partition));
+    return std::optional{stored};
   }
 
-  result<std::optional<int64_t>> read_former_offset(const sink_partition& partition) {
-    if (partition.topic.origins.empty()) return std::optional<int64_t>{};
-    const auto stored_for = [&](const std::string& id) -> result<std::optional<int64_t>> {
-      PESSOA_TRY(const auto rows, server_->query("SELECT next_offset FROM " + offsets_table() + offset_row,
-                                                 {name_, id, std::to_string(partition.index)}));
-      return rows.size() == 0 ? std::nullopt : std::optional{rows.number(0, 0)};
-    };
-    if (auto stored = stored_for(partition.topic.id); !stored || *stored) return stored;
-    for (const auto& origin : partition.topic.origins)
-      PESSOA_CHECK(check_later_rows(partition, origin.id));
-    auto former = find_former_offset(partition, stored_for, [&](const std::string& id, int64_t offset) {
-      return joined("undo the later changes of the table, or accept them; then set next_offset to ", offset,
-                    " in the row of ", offsets_table(), " for connector ", name_, ", topic_id ", id,
-                    " and partition ", partition.index);
-    });
-    PESSOA_CHECK(former);
-    // A row FORMER>NEW keeps the offset at which the new id began.
-    for (const auto& origin : partition.topic.origins)
-      PESSOA_CHECK(
-          server_->query("INSERT INTO " + offsets_table() + " VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING",
-                         {name_, origin.id + '>' + partition.topic.id, std::to_string(partition.index),
-                          std::to_string(former->value_or(partition.group_offset))}));
-    return former;
+  // -- writing ---
+
+  // After a change of its columns, a source sends the table again.
+  static bool begins_snapshot(target::progress& at, const sink_batch& batch) {
+    bool begins = false;
+    for (const auto& record : batch.records) {
+      if (!is_from_snapshot(record) || header_of(record, "lsn") == at.snapshot) continue;
+      at.snapshot = header_of(record, "lsn");
+      begins = true;
+    }
+    return begins;
   }
 
-  // Rows that another restore of the topic has moved, and those of partitions that were added after the backup.
-  result<void> check_later_rows(const sink_partition& partition, const std::string& former_id) {
-    const auto& topic = partition.topic;
-    PESSOA_TRY(const auto rows, server_->query("SELECT topic_id, partition FROM " + offsets_table()
-                                                   + " AS stored WHERE connector = $1 AND ("
-                                                     "(topic_id = $2 AND partition >= $4 AND next_offset > "
-                                                     "0) OR (partition = $3 AND next_offset > ("
-                                                     "SELECT next_offset FROM "
-                                                   + offsets_table()
-                                                   + " WHERE connector = $1 AND partition = $3"
-                                                     " AND topic_id = $2 || '>' || stored.topic_id)))",
-                                               {name_, former_id, std::to_string(partition.index),
-                                                std::to_string(topic.partitions.size())}));
-    for (int i = 0; i < rows.size(); ++i) {
-      const auto id = rows.view(i, 0);
-      if (id == topic.id
-          || (id != former_id && std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0))
-        continue;
-      return blocked("the destination is ahead of the restored cluster: it has records of topic " + topic.name
-                         + (id == former_id ? " from a partition that was added after the backup"
-                                            : " from another restore"),
-                     joined("undo those changes of the table, or accept them; then delete the row of ",
-                            offsets_table(), " for connector ", name_, ", topic_id ", id, " and partition ",
-                            rows.view(i, 1)));
-    }
-    return {};
+  // A source can widen a numeric column without a snapshot, so a value that would be rounded may mean that the description is
+  // stale. If it is not, the value is older than a snapshot.
+  [[nodiscard]] bool refuses_rounding(const target& to, const sink_batch& batch) const {
+    if (!to.source) return !rules_.allows_rounding;
+    return may_be_stale(to, batch) && (rules_.creates || !rules_.allows_rounding);
+  }
+
+  static bool may_be_stale(const target& to, const sink_batch& batch) {
+    return batch.next > to.partitions.at(batch.of.index).prepared_until;
   }
 
   result<rejections> store(const sink_batch& batch) {
     PESSOA_CHECK(connect());
-    rejections refused;
-    auto statements = table_.statements_for(batch.records, refused);
-    if (!refused.empty()) { // the table may have got the missing columns
-      PESSOA_TRY(table_, target_table::find(*server_, table_name_));
-      refused.clear();
-      statements = table_.statements_for(batch.records, refused);
+    auto& to = targets_[batch.of.topic.name];
+    auto& at = to.partitions[batch.of.index];
+    const auto refresh = [&] {
+      at.prepared_until = std::max(at.prepared_until, batch.next);
+      return prepare(batch.of, to);
+    };
+    if (!to.is_ready || (to.source && begins_snapshot(at, batch) && may_be_stale(to, batch)))
+      PESSOA_CHECK(refresh());
+    auto outcome = transact(to, batch, {});
+    if ((outcome ? !outcome->records.empty() : outcome.error().code != ec::disconnected)
+        && may_be_stale(to, batch)) {
+      if (!outcome) PESSOA_CHECK(server_->query("ROLLBACK"));
+      PESSOA_CHECK(refresh());
+      outcome = transact(to, batch, {});
     }
-    if (!refused.empty()) return refused;
-    const auto done = transact(batch, statements);
-    if (done) return refused;
-    if (!blames_rows(server_->error_state())) return done.error();
-    PESSOA_CHECK(server_->query("ROLLBACK"));
-    return rejections{{std::nullopt, done.error().message}};
+    if (outcome && outcome->is == refusal::cause::value && to.source)
+      outcome = transact_without_outdated(to, batch, *outcome);
+    PESSOA_CHECK(outcome);
+    return outcome->records.empty() ? rejections{} : answer(to, batch, *outcome);
   }
 
-  result<void> transact(const sink_batch& batch, const std::vector<row_statement>& statements) {
-    PESSOA_CHECK(server_->query("BEGIN"));
-    PESSOA_TRY(const auto moved, server_->query("UPDATE " + offsets_table() + " SET next_offset = $5"
-                                                    + offset_row + " AND next_offset = $4 RETURNING 1",
-                                                {name_, batch.of.topic.id, std::to_string(batch.of.index),
-                                                 std::to_string(batch.from), std::to_string(batch.next)}));
-    if (moved.size() == 0)
-      return unavailable(joined("another worker has moved the partition's row of ", offsets_table(),
-                                " from offset ", batch.from));
-    for (const auto& statement : statements)
-      PESSOA_CHECK(server_->query(statement.sql, {statement.rows}));
-    PESSOA_CHECK(server_->query("COMMIT"));
+  result<refusal> transact(target& to, const sink_batch& batch, const std::set<size_t>& left_out) {
+    for (int round = 0;; ++round) {
+      PESSOA_CHECK(server_->query("BEGIN"));
+      PESSOA_TRY(const bool is_unchanged, batch.records.empty() ? true : to.table.lock(*server_));
+      if (is_unchanged) break;
+      if (round == rounds_max) return unavailable(to.table.name + " keeps changing");
+      PESSOA_CHECK(server_->query("ROLLBACK"));
+      PESSOA_CHECK(prepare(batch.of, to));
+    }
+    PESSOA_CHECK(offsets_of(to).advance(batch));
+    const auto ignored = to.source ? to.source->former_columns : std::set<std::string>{};
+    row_writer writer{*server_, to.table, ignored, refuses_rounding(to, batch)};
+    return writer.store(batch.records, left_out, to.seen_fields);
+  }
+
+  // The snapshot that follows a change of types replaces the records that no longer fit.
+  result<refusal> transact_without_outdated(target& to, const sink_batch& batch, const refusal& before) {
+    std::vector<std::pair<size_t, std::string_view>> rows;
+    for (size_t i = 0; i < batch.records.size(); ++i)
+      if (const auto& record = batch.records[i]; record.value && !header_of(record, "lsn").empty())
+        rows.emplace_back(i, *record.value);
+    PESSOA_TRY(const auto outdated, find_outdated_rows(*server_, *to.source, rows));
+    if (outdated.empty()) return before;
+    PESSOA_TRY(auto outcome, transact(to, batch, outdated));
+    if (!outcome.records.empty()) return outcome;
+    for (const auto* name : {"outdated_records", "records_filtered"})
+      events_.counts[name] += static_cast<int64_t>(outdated.size());
+    events_.warnings.push_back("records of topic " + batch.of.topic.name
+                               + " that do not fit the source's present column types are left out; its later "
+                                 "snapshot replaces them");
+    return outcome;
+  }
+
+  // For a refusal that is the table's fault; otherwise empty.
+  static std::string remedy_in_table(const target& to, const sink_batch& batch, const refusal& why) {
+    if (why.is == refusal::cause::missing_partition)
+      return "create a partition of " + to.table.name + " for the row";
+    if (why.is == refusal::cause::other_rows && (to.source || is_from_snapshot(batch.records.front())))
+      return "drop that constraint or index, unless another topic or partition is about to satisfy it: a "
+             "copy does not get its rows in "
+             "the order of the source's changes";
+    if (why.is != refusal::cause::missing_value) return {};
+    for (const auto& column : to.table.columns)
+      if (column.is_required && !to.seen_fields.contains(column.name)
+          && (why.column.empty() ? column.type != column.base_type : why.column == column.name))
+        return "no record has had the field " + quote_identifier(column.name)
+               + ": give that column a default, or let it be NULL";
     return {};
+  }
+
+  // An error is retried, and a bad record is not. So the sink reports an error where a change of the table can help, once the
+  // records before it are stored.
+  result<rejections> answer(const target& to, const sink_batch& batch, const refusal& why) const {
+    if (batch.records.empty()) return why.records;
+    const auto remedy = remedy_in_table(to, batch, why);
+    if (remedy.empty() && !stops_) return why.records;
+    const auto& [index, reason] = why.records.front();
+    if (batch.records.size() > 1 && index != 0) return rejections{{std::nullopt, reason}};
+    const auto origin = joined("topic ", batch.of.topic.name, ", partition ", batch.of.index, ", offset ",
+                               batch.records.front().offset);
+    if (!remedy.empty()) return blocked(joined(to.table.name, " cannot take ", origin, ": ", reason), remedy);
+    return client::with_remedy(
+        ec::invalid_record, joined("bad record at ", origin, ": ", reason),
+        R"(change the table so that it takes the record, or set on_bad_record to "dead-letter" or "skip")");
   }
 
   std::string name_;
   pg_login login_;
-  std::string table_name_;
+  std::vector<std::string> topics_;
+  std::string source_;
+  table_rules rules_;
+  bool stops_;
+  std::optional<std::string> pattern_; // none: the source's schema and name
+  position_reader read_positions_;
+
   std::unique_ptr<pg_connection> server_;
-  target_table table_;
+  std::map<std::string, target> targets_; // by topic
+  sink_events events_;
 };
 
 } // namespace

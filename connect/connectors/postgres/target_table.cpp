@@ -1,143 +1,97 @@
 #include "connect/connectors/postgres/target_table.hpp"
 
 #include "schema/base/joined.hpp"
-#include "schema/base/text.hpp"
-#include "schema/topic_config.hpp"
-#include "tools/common/formats/json_members.hpp"
-#include "tools/common/formats/record_json.hpp"
-#include "tools/common/program/values.hpp"
-
-#include <algorithm>
-#include <unordered_set>
+#include "schema/base/result.hpp"
 
 namespace pessoa::connect {
 
 namespace {
 
-constexpr const char* target_query = R"(
-  SELECT c.oid, n.nspname, c.relname, has_table_privilege(c.oid, 'INSERT'),
-         has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'UPDATE') AND has_table_privilege(c.oid, 'DELETE'), current_user
-  FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = to_regclass($1) AND c.relkind IN ('r', 'p'))";
+constexpr const char* version_of_table = R"(c.oid || concat(' ', c.xmin,
+  ARRAY(SELECT xmin FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum),
+  ARRAY(SELECT oid FROM pg_constraint WHERE conrelid = c.oid ORDER BY oid),
+  ARRAY(SELECT xmin FROM pg_rewrite WHERE ev_class = c.oid ORDER BY oid)))";
+
+// Always one row. to_regclass() would fail for a schema that the user may not use.
+std::string target_query() {
+  return joined("SELECT c.oid, ", version_of_table, R"(, wanted.schema, current_user,
+    n.oid IS NOT NULL, has_schema_privilege(n.oid, 'USAGE'),
+    coalesce(has_schema_privilege(n.oid, 'CREATE'), has_database_privilege(current_database(), 'CREATE')),
+    c.relkind IN ('r', 'p'), pg_has_role(c.relowner, 'USAGE'), has_table_privilege(c.oid, 'INSERT'),
+    has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'UPDATE') AND has_table_privilege(c.oid, 'DELETE'),
+    EXISTS (SELECT FROM pg_rewrite WHERE ev_class = c.oid AND ev_enabled IN ('O', 'A') AND ev_type IN ('2', '3')
+            AND (k.indrelid IS NOT NULL OR (ev_type = '3' AND is_instead AND ev_qual::text = '<>'))),
+    row_security_active(c.oid) AND NOT (SELECT coalesce(bool_or(polcmd IN ('*', 'a')) AND (k.indrelid IS NULL OR bool_or(polcmd IN ('*', 'r'))), false)
+                                        FROM )",
+                own_policies, R"( AND polpermissive),
+    NOT k.indimmediate, EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal),
+    c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
+    EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisunique AND NOT indisprimary)
+      OR EXISTS (SELECT FROM pg_constraint WHERE c.oid IN (conrelid, confrelid) AND contype IN ('f', 'x'))
+  FROM (SELECT coalesce(nullif($1::text, ''),
+                        (SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+                         WHERE pg_class.oid = to_regclass(quote_ident($2::text))),
+                        current_schema()::text, 'public')::name AS schema) AS wanted
+  LEFT JOIN pg_namespace n ON n.nspname = wanted.schema
+  LEFT JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = $2::text::name
+  LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary)");
+}
 
 constexpr const char* target_columns_query = R"(
-  SELECT attname, format_type(atttypid, atttypmod), attgenerated <> '',
+  SELECT attname, format_type(atttypid, atttypmod), format_type(base.id, base.modifier),
+         CASE WHEN base.id = 'date'::regtype THEN 'timestamp' WHEN base.id = 'timestamp'::regtype THEN 'timestamptz'
+              WHEN base.modifier >= 0 AND base.id = ANY ('{numeric,time,timetz,timestamptz,interval}'::regtype[])
+              THEN format_type(base.id, NULL) END,
+         base.is_enum, attgenerated <> '', attidentity = 'a',
+         (attnotnull OR base.is_not_null) AND NOT atthasdef AND attidentity = '' AND own.typdefault IS NULL,
          EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisprimary AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]))
-  FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
-
-error bad_row(std::string reason) { return {ec::invalid_record, std::move(reason)}; }
+  FROM pg_attribute JOIN pg_type own ON own.oid = atttypid, LATERAL (
+    WITH RECURSIVE chain(id, modifier, is_not_null) AS (
+      SELECT atttypid, atttypmod, false
+      UNION ALL SELECT typbasetype, typtypmod, is_not_null OR typnotnull FROM chain JOIN pg_type ON oid = id WHERE typtype = 'd')
+    SELECT chain.*, typtype = 'e' OR EXISTS (SELECT FROM pg_enum WHERE enumtypid = t.typelem) AS is_enum
+    FROM chain JOIN pg_type t ON t.oid = id WHERE typtype <> 'd') AS base
+  WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
 
 } // namespace
 
-result<target_table> target_table::find(pg_connection& server, const std::string& name) {
-  PESSOA_TRY(const auto found, server.query(target_query, {name}));
-  if (found.size() == 0)
-    return blocked("there is no table " + pessoa::quoted(name),
-                   "create it, with a column for each field of the records");
+result<target_table> target_table::find(pg_connection& server, const table_name& wanted) {
+  PESSOA_TRY(const auto found, server.query(target_query(), {wanted.schema, wanted.name}));
   target_table out;
-  out.schema_ = quote_identifier(found.view(0, 1));
-  out.name_ = out.schema_ + '.' + quote_identifier(found.view(0, 2));
+  out.version = found.text(0, 1);
+  out.place = {found.text(0, 2), wanted.name};
+  out.schema = quote_identifier(out.place.schema);
+  out.name = out.schema + '.' + quote_identifier(wanted.name);
+  out.user = quote_identifier(found.view(0, 3));
+  int next = 4;
+  for (auto* flag :
+       {&out.schema_exists, &out.may_use_schema, &out.may_create, &out.is_table, &out.may_alter,
+        &out.may_insert, &out.may_change, &out.rule_replaces_inserts, &out.policies_refuse_inserts,
+        &out.key_is_deferrable, &out.has_triggers, &out.has_child_tables, &out.constrains_across_rows})
+    *flag = found.flag(0, next++);
+  PESSOA_ASSERT(next == found.columns(), next);
+  if (!out.exists()) return out;
   PESSOA_TRY(const auto columns, server.query(target_columns_query, {found.text(0, 0)}));
   for (int i = 0; i < columns.size(); ++i) {
-    if (columns.flag(i, 3)) out.key_.push_back(out.columns_.size());
-    out.index_of_[columns.text(i, 0)] = out.columns_.size();
-    out.columns_.push_back({columns.text(i, 0), columns.text(i, 1), columns.flag(i, 2)});
+    if (columns.flag(i, 8)) out.key.push_back(out.columns.size());
+    out.index_of[columns.text(i, 0)] = out.columns.size();
+    out.columns.push_back({columns.text(i, 0), columns.text(i, 1), columns.text(i, 2), columns.text(i, 3),
+                           columns.flag(i, 4), columns.flag(i, 5), columns.flag(i, 6), columns.flag(i, 7)});
   }
-  if (!found.flag(0, 3) || (out.has_key() && !found.flag(0, 4)))
-    return blocked("the user may not change " + out.name_, "run: GRANT SELECT, INSERT, UPDATE, DELETE ON "
-                                                               + out.name_ + " TO "
-                                                               + quote_identifier(found.view(0, 5)));
   return out;
 }
 
-// A key that is no JSON object is the text of a primary key's only column.
-result<std::string> target_table::key_object(const client::received& tombstone) const {
-  if (!has_key()) return bad_row("it is a tombstone, and " + name_ + " has no primary key");
-  if (!tombstone.key) return bad_row("it has neither a key nor a value");
-  if (const auto object = cli::validate_json_object(*tombstone.key)) return std::string{*object};
-  if (key_.size() > 1 || !is_utf8(*tombstone.key))
-    return bad_row("its key is no JSON object with the primary key's columns");
-  std::string out = "{";
-  cli::append_json_string(out, columns_[key_.front()].name);
-  out += ':';
-  cli::append_json_string(out, *tombstone.key);
-  return out + '}';
+result<bool> target_table::lock(pg_connection& server) const {
+  PESSOA_CHECK(server.query("LOCK TABLE ONLY " + name + " IN ROW EXCLUSIVE MODE"));
+  PESSOA_TRY(const auto now, server.query(joined("SELECT ", version_of_table,
+                                                 " FROM pg_class c WHERE c.oid = to_regclass($1)"),
+                                          {name}));
+  return now.size() == 1 && now.view(0, 0) == version;
 }
 
-result<target_table::parsed_row> target_table::parse(const client::received& record) const {
-  parsed_row out{.deletes = !record.value};
-  if (record.value) {
-    PESSOA_TRY(out.object, cli::validate_json_object(*record.value));
-  } else {
-    PESSOA_TRY(out.object, key_object(record));
-  }
-  std::vector<std::string_view> values(columns_.size());
-  for (const auto& member : cli::json_members(out.object)) {
-    const auto found = index_of_.find(member.name);
-    if (found == index_of_.end()) return bad_row(name_ + " has no column " + pessoa::quoted(member.name));
-    values[found->second] = member.text;
-  }
-  for (const auto index : key_) {
-    if (values[index].empty())
-      return bad_row("it lacks the primary key's column " + pessoa::quoted(columns_[index].name));
-    out.key.append(values[index]).push_back(',');
-  }
-  for (size_t i = 0; i < values.size() && !out.deletes; ++i)
-    if (!values[i].empty() && !columns_[i].is_generated) out.fields.push_back(i);
-  if (!out.deletes && out.fields.empty()) return bad_row("it has no field to store");
-  return out;
-}
-
-std::string target_table::upsert(const std::vector<size_t>& fields) const {
-  std::vector<std::string> names, key, updates;
-  for (const auto index : fields) {
-    const auto& name = names.emplace_back(quote_identifier(columns_[index].name));
-    if (std::ranges::find(key_, index) == key_.end()) updates.push_back(joined(name, " = excluded.", name));
-  }
-  const auto list = cli::join(names, ", ");
-  auto sql = joined("INSERT INTO ", name_, " AS target (", list, ") OVERRIDING SYSTEM VALUE SELECT ", list,
-                    " FROM json_populate_recordset(NULL::", name_, ", $1)");
-  if (!has_key()) return sql;
-  key.reserve(key_.size());
-  for (const auto index : key_)
-    key.push_back(quote_identifier(columns_[index].name));
-  return joined(sql, " ON CONFLICT (", cli::join(key, ", "), ") DO ",
-                updates.empty() ? "NOTHING" : "UPDATE SET ", cli::join(updates, ", "));
-}
-
-std::string target_table::deletion() const {
-  std::vector<std::string> definitions, conditions;
-  for (const auto index : key_) {
-    const auto name = quote_identifier(columns_[index].name);
-    definitions.push_back(joined(name, ' ', columns_[index].type));
-    conditions.push_back(joined("target.", name, " = gone.", name));
-  }
-  return joined("DELETE FROM ", name_, " AS target USING json_to_recordset($1) AS gone(",
-                cli::join(definitions, ", "), ") WHERE ", cli::join(conditions, " AND "));
-}
-
-std::vector<row_statement> target_table::statements_for(const std::vector<client::received>& records,
-                                                        rejections& refused) const {
-  std::vector<row_statement> out;
-  std::vector<size_t> fields; // empty for a deletion
-  std::unordered_set<std::string> keys;
-  for (size_t i = 0; i < records.size(); ++i) {
-    auto row = parse(records[i]);
-    if (!row) {
-      refused.push_back({i, row.error().message});
-      continue;
-    }
-    const bool is_alike = !out.empty() && row->fields == fields;
-    if (!is_alike || (has_key() && keys.contains(row->key))) {
-      out.push_back({is_alike ? out.back().sql : row->deletes ? deletion() : upsert(row->fields), "["});
-      fields = std::move(row->fields);
-      keys = {};
-    }
-    if (has_key()) keys.insert(std::move(row->key));
-    out.back().rows.append(row->object).push_back(',');
-  }
-  for (auto& statement : out)
-    statement.rows.back() = ']';
-  return out;
+const target_table::column* target_table::column_named(const std::string& wanted) const {
+  const auto found = index_of.find(wanted);
+  return found == index_of.end() ? nullptr : &columns[found->second];
 }
 
 } // namespace pessoa::connect

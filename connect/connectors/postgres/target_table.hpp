@@ -1,48 +1,46 @@
-// The table of a PostgreSQL sink, and the statements that store records in it. Names come from the catalogue; values are parameters.
+// The table of a PostgreSQL sink, as the catalogue has it, and the user's rights there. The table and its schema may be missing.
 #pragma once
 
 #include "connect/connectors/postgres/pg_connection.hpp"
+#include "connect/connectors/postgres/table_pattern.hpp"
 
 namespace pessoa::connect {
 
-struct row_statement {
-  std::string sql;
-  std::string rows; // its parameter: a JSON array
-};
-
-class target_table {
-public:
-  // Error: blocked, if it is missing or this user may not change it.
-  static result<target_table> find(pg_connection& server, const std::string& name);
-
-  // A statement ends where the operation or the fields change, or a key repeats. With rejections, the statements are incomplete.
-  std::vector<row_statement> statements_for(const std::vector<client::received>& records,
-                                            rejections& refused) const;
-
-  [[nodiscard]] const std::string& schema() const { return schema_; } // quoted
-  [[nodiscard]] bool has_key() const { return !key_.empty(); }
-
-private:
+struct target_table {
   struct column {
     std::string name, type;
-    bool is_generated = false;
-  };
-  struct parsed_row {
-    bool deletes = false;
-    std::vector<size_t> fields; // columns, in order
-    std::string key;
-    std::string object;
+    std::string base_type;  // of a domain; else the same
+    std::string exact_type; // for a type that rounds its input: one that does not
+    bool is_enum = false, is_generated = false, is_always_identity = false;
+    bool is_required = false; // NOT NULL, without a default
   };
 
-  [[nodiscard]] result<parsed_row> parse(const client::received& record) const;
-  [[nodiscard]] result<std::string> key_object(const client::received& tombstone) const;
-  [[nodiscard]] std::string upsert(const std::vector<size_t>& fields) const;
-  [[nodiscard]] std::string deletion() const;
+  static result<target_table> find(pg_connection& server, const table_name& wanted);
 
-  std::string schema_, name_; // quoted
-  std::vector<column> columns_;
-  std::map<std::string, size_t> index_of_;
-  std::vector<size_t> key_;
+  // Within a transaction: keeps the table from being altered. False if that has happened since it was found.
+  result<bool> lock(pg_connection& server) const;
+
+  [[nodiscard]] bool exists() const { return !version.empty(); }
+  [[nodiscard]] bool has_key() const { return !key.empty(); }
+  [[nodiscard]] const column* column_named(const std::string& wanted) const;
+
+  table_name place;
+  std::string schema, name, user; // quoted; the name is qualified
+  std::string version;            // differs after a change of its columns, constraints or rules
+  std::vector<column> columns;
+  std::map<std::string, size_t> index_of;
+  std::vector<size_t> key;
+
+  bool schema_exists = false, may_use_schema = false;
+  bool may_create = false; // a table in the schema, or else the schema
+  bool is_table = false, may_alter = false, may_insert = false, may_change = false;
+  bool rule_replaces_inserts = false, policies_refuse_inserts = false, key_is_deferrable = false;
+  bool has_triggers = false, has_child_tables = false; // children by inheritance, not partitions
+  bool constrains_across_rows = false; // by another unique index, an exclusion or a foreign key
 };
+
+// SQL: the policies of the table `c` that apply to the user.
+inline constexpr const char* own_policies = R"(pg_policy WHERE polrelid = c.oid
+  AND EXISTS (SELECT FROM unnest(polroles) AS r WHERE CASE WHEN r = 0 THEN true ELSE pg_has_role(r, 'USAGE') END))";
 
 } // namespace pessoa::connect

@@ -1,0 +1,21 @@
+// The column types of a source's table in the sink's database.
+#pragma once
+
+#include "connect/connectors/postgres/table_description.hpp"
+#include "connect/connectors/postgres/target_table.hpp"
+
+namespace pessoa::connect {
+
+// Replaces each type by this server's name for it, or by the fallback if it has no such type. The results may stand in a statement.
+// Not within a transaction.
+result<table_description> with_local_types(pg_connection& server, table_description described);
+
+// Whether the target stores each value of the source's column unchanged, or else refuses it.
+bool keeps_values(const target_table::column& target, const table_description::column& source);
+
+// Those of the rows, which are JSON objects, that the described table could not hold: they are older than a change of its types.
+// Not within a transaction.
+result<std::set<size_t>> find_outdated_rows(pg_connection& server, const table_description& local,
+                                            const std::vector<std::pair<size_t, std::string_view>>& rows);
+
+} // namespace pessoa::connect

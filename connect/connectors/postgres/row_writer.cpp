@@ -1,0 +1,290 @@
+#include "connect/connectors/postgres/row_writer.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
+#include "schema/topic_config.hpp"
+#include "tools/common/formats/json_members.hpp"
+#include "tools/common/formats/record_json.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <algorithm>
+#include <unordered_set>
+
+namespace pessoa::connect {
+
+namespace {
+
+error bad_row(std::string reason) { return {ec::invalid_record, std::move(reason)}; }
+
+// None: the fault is not known to lie in a row. Messages are translated, so the server's routine tells cases of one SQLSTATE apart.
+std::optional<refusal::cause> cause_of(const std::string& state, const std::string& routine) {
+  using cause = refusal::cause;
+  if (routine == "exec_stmt_raise" || routine == "ExecWithCheckOptions")
+    return cause::record; // a trigger; row security
+  if (state == "23514" && routine == "ExecFindPartition") return cause::missing_partition;
+  if (state == "23502") return cause::missing_value;
+  if (state == "23505" || state == "23P01" || state == "23503" || state == "23001") return cause::other_rows;
+  if (state.starts_with("22")) return cause::value;
+  // Constraints; two keys that only the server finds equal; check options; limits of size; exceptions in triggers.
+  constexpr std::string_view of_rows[] = {"23", "21", "44", "54000", "54001",
+                                          "09", "20", "27", "38000", "P0"};
+  if (std::ranges::any_of(of_rows, [&](auto prefix) { return state.starts_with(prefix); }))
+    return cause::record;
+  return std::nullopt;
+}
+
+} // namespace
+
+// -- records ---
+
+// A key that is no JSON object is the text of a primary key's only column.
+result<std::string> row_writer::key_object(const client::received& tombstone) const {
+  if (!table_.has_key()) return bad_row("it is a tombstone, and " + table_.name + " has no primary key");
+  if (!tombstone.key) return bad_row("it has neither a key nor a value");
+  if (const auto object = cli::validate_json_object(*tombstone.key)) return std::string{*object};
+  if (table_.key.size() > 1 || !is_utf8(*tombstone.key))
+    return bad_row("its key is no JSON object with the primary key's columns");
+  std::string out = "{";
+  cli::append_json_string(out, table_.columns[table_.key.front()].name);
+  out += ':';
+  cli::append_json_string(out, *tombstone.key);
+  return out + '}';
+}
+
+result<row_writer::parsed_row> row_writer::parse(const client::received& record) const {
+  parsed_row out{.deletes = !record.value};
+  if (record.value) {
+    PESSOA_TRY(out.object, cli::validate_json_object(*record.value));
+  } else {
+    PESSOA_TRY(out.object, key_object(record));
+  }
+  const auto& columns = table_.columns;
+  std::vector<std::string_view> values(columns.size());
+  for (const auto& member : cli::json_members(out.object)) {
+    if (const auto found = table_.index_of.find(member.name); found != table_.index_of.end())
+      values[found->second] = member.text;
+    else if (!ignored_.contains(member.name))
+      return bad_row(table_.name + " has no column " + pessoa::quoted(member.name));
+  }
+  for (const auto index : table_.key) {
+    if (values[index].empty() || (values[index] == "null" && !table_.has_triggers))
+      return bad_row("it lacks the primary key's column " + pessoa::quoted(columns[index].name));
+    out.key.append(values[index]).push_back(',');
+  }
+  if (out.deletes) out.fields = table_.key;
+  for (size_t i = 0; i < values.size() && !out.deletes; ++i)
+    if (!values[i].empty() && !columns[i].is_generated) out.fields.push_back(i);
+  if (out.fields.empty()) return bad_row("it has no field to store");
+  return out;
+}
+
+// A statement ends where the operation or the fields change, or a key repeats.
+std::vector<row_writer::statement> row_writer::statements_for(const std::vector<client::received>& records,
+                                                              const std::set<size_t>& left_out,
+                                                              rejections& refused) const {
+  std::vector<statement> out;
+  std::unordered_set<std::string> keys;
+  for (size_t i = 0; i < records.size(); ++i) {
+    if (left_out.contains(i)) continue;
+    auto row = parse(records[i]);
+    if (!row) {
+      refused.push_back({i, row.error().message});
+      continue;
+    }
+    if (out.empty() || row->deletes != out.back().deletes || row->fields != out.back().fields
+        || keys.contains(row->key)) {
+      out.push_back({row->deletes, std::move(row->fields)});
+      keys = {};
+    }
+    if (table_.has_key()) keys.insert(std::move(row->key));
+    out.back().records.push_back(i);
+    out.back().rows.append(row->object).push_back(',');
+  }
+  for (auto& each : out)
+    each.rows.back() = ']';
+  return out;
+}
+
+// -- SQL ---
+
+bool row_writer::may_round(size_t field) const {
+  return refuses_rounding_ && !table_.columns[field].exact_type.empty();
+}
+
+// The relation `given`: cN for column N of the table, and the row's place from 1 on. A value that may be rounded stays text.
+std::string row_writer::given_rows(const statement& of) const {
+  std::vector<std::string> definitions;
+  std::string aliases;
+  for (const auto field : of.fields) {
+    const auto& column = table_.columns[field];
+    definitions.push_back(quote_identifier(column.name) + ' ' + (may_round(field) ? "text" : column.type));
+    aliases += 'c' + std::to_string(field) + ", ";
+  }
+  return joined("ROWS FROM (json_to_recordset($1) AS (", cli::join(definitions, ", "),
+                ")) WITH ORDINALITY AS given(", aliases, "place)");
+}
+
+std::string row_writer::given_value(size_t field) const {
+  return "given.c" + std::to_string(field) + (may_round(field) ? "::" + table_.columns[field].type : "");
+}
+
+std::string row_writer::given_values(const statement& of) const {
+  std::vector<std::string> values;
+  for (const auto field : of.fields)
+    values.push_back(given_value(field));
+  return cli::join(values, ", ");
+}
+
+std::string row_writer::is_exact(size_t field) const {
+  return joined("(given.c", field, "::", table_.columns[field].exact_type, " IS NOT DISTINCT FROM ",
+                given_value(field), ')');
+}
+
+std::string row_writer::same_key() const {
+  std::vector<std::string> conditions;
+  for (const auto field : table_.key) {
+    conditions.push_back("target." + quote_identifier(table_.columns[field].name) + " = "
+                         + given_value(field));
+    if (may_round(field)) conditions.push_back(is_exact(field));
+  }
+  return cli::join(conditions, " AND ");
+}
+
+// It passes over rows that would be rounded, and updates that would change an identity column; they are missing from its count.
+std::string row_writer::upsert(const statement& of) const {
+  std::vector<std::string> names, key, updates;
+  std::string exact = "true", same_identity = "true";
+  for (const auto field : of.fields) {
+    const auto& name = names.emplace_back(quote_identifier(table_.columns[field].name));
+    if (may_round(field)) exact += " AND " + is_exact(field);
+    if (std::ranges::find(table_.key, field) != table_.key.end()) continue;
+    if (table_.columns[field].is_always_identity)
+      same_identity += " AND target." + name + " = excluded." + name;
+    else
+      updates.push_back(name + " = excluded." + name);
+  }
+  auto sql = joined("INSERT INTO ", table_.name, " AS target (", cli::join(names, ", "),
+                    ") OVERRIDING SYSTEM VALUE SELECT ", given_values(of), " FROM ", given_rows(of),
+                    " WHERE ", exact);
+  if (!table_.has_key()) return sql;
+  for (const auto field : table_.key)
+    key.push_back(quote_identifier(table_.columns[field].name));
+  return joined(sql, " ON CONFLICT (", cli::join(key, ", "), ") DO ",
+                updates.empty() ? "NOTHING"
+                                : joined("UPDATE SET ", cli::join(updates, ", "), " WHERE ", same_identity));
+}
+
+std::string row_writer::deletion(const statement& of) const {
+  return joined("DELETE FROM ", table_.name, " AS target USING ", given_rows(of), " WHERE ", same_key());
+}
+
+// -- rows that a statement has passed over ---
+
+result<rejections> row_writer::find_rounded(const statement& done) {
+  std::map<size_t, std::string> reasons;
+  for (const auto field : done.fields) {
+    if (!may_round(field)) continue;
+    PESSOA_TRY(const auto rows,
+               server_.query(joined("SELECT place, given.c", field, ", ", given_value(field), " FROM ",
+                                    given_rows(done), " WHERE NOT ", is_exact(field)),
+                             {done.rows}));
+    for (int i = 0; i < rows.size(); ++i)
+      reasons.emplace(done.records.at(static_cast<size_t>(rows.number(i, 0) - 1)),
+                      joined("column ", pessoa::quoted(table_.columns[field].name), " would store ",
+                             pessoa::quoted(rows.view(i, 1)), " as ", pessoa::quoted(rows.view(i, 2)),
+                             ", and allow_rounding is not set"));
+  }
+  rejections out;
+  for (auto& [index, reason] : reasons)
+    out.push_back({index, std::move(reason)});
+  return out;
+}
+
+// A row is also passed over if it is there already, or if a trigger has moved it to a child table.
+result<rejections> row_writer::find_unwritten(const statement& done) {
+  if (auto rounded = find_rounded(done); !rounded || !rounded->empty()) return rounded;
+  auto reason = "a trigger or a rule of " + table_.name + " has discarded it";
+  if (!table_.has_key()) return table_.has_child_tables ? rejections{} : rejections{{std::nullopt, reason}};
+  std::vector<std::string> stored;
+  for (const auto field : done.fields) {
+    const auto& column = table_.columns[field];
+    stored.push_back("target." + quote_identifier(column.name));
+    if (column.is_always_identity && std::ranges::count(table_.key, field) == 0)
+      reason = joined("it would change the identity column ", pessoa::quoted(column.name), ", or ", reason);
+  }
+  PESSOA_TRY(
+      const auto missing,
+      server_.query(joined("SELECT FROM ", given_rows(done), " WHERE NOT EXISTS (SELECT FROM ", table_.name,
+                           " AS target WHERE ", same_key(), " AND ROW(", cli::join(stored, ", "),
+                           ")::text = ROW(", given_values(done), ")::text) LIMIT 1"),
+                    {done.rows}));
+  return missing.size() == 0 ? rejections{} : rejections{{std::nullopt, reason}};
+}
+
+// A tombstone for a row that is not there has done its work, unless the user cannot see all rows.
+result<rejections> row_writer::find_undeleted(const statement& done) {
+  PESSOA_TRY(const auto found, server_.query(joined("SELECT EXISTS (SELECT FROM ", table_.name,
+                                                    " AS target, ", given_rows(done), " WHERE ", same_key(),
+                                                    "), row_security_active($2::text)"),
+                                             {done.rows, table_.name}));
+  if (found.flag(0, 0))
+    return rejections{{std::nullopt, "a trigger, a rule or row security of " + table_.name
+                                         + " has kept the row that it deletes"}};
+  if (!found.flag(0, 1)) return rejections{};
+  PESSOA_TRY(
+      const auto sees_all,
+      server_.query(
+          joined("SELECT (SELECT bool_or(polpermissive AND pg_get_expr(polqual, polrelid) = 'true') AND "
+                 "bool_and(polpermissive OR pg_get_expr(polqual, polrelid) = 'true') FROM ",
+                 own_policies, " AND polcmd IN ('*', 'r')) FROM pg_class c WHERE c.oid = to_regclass($1)"),
+          {table_.name}));
+  if (sees_all.flag(0, 0)) return rejections{};
+  return rejections{{std::nullopt, "it deletes no row, and row security of " + table_.name
+                                       + " may hide that row from the user"}};
+}
+
+// -- storing ---
+
+result<rejections> row_writer::execute(const statement& next) {
+  PESSOA_TRY(const auto done, server_.query(next.deletes ? deletion(next) : upsert(next), {next.rows}));
+  if (done.affected() >= next.records.size()) return rejections{};
+  return next.deletes ? find_undeleted(next) : find_unwritten(next);
+}
+
+result<refusal> row_writer::judge(const error& failure, const statement* of) {
+  const auto state = server_.error_state();
+  auto cause = cause_of(state, server_.error_routine());
+  refusal out{{{std::nullopt, failure.message}}, {}, server_.error_column()};
+  if (failure.code == ec::disconnected && state != "XX000") return failure;
+  PESSOA_CHECK(server_.query("ROLLBACK"));
+  // The input functions of some types, such as tsquery and those of extensions, report a wrong value with any SQLSTATE.
+  if (!cause && of != nullptr) {
+    const auto convert = "SELECT count(*) FROM " + given_rows(*of);
+    if (!server_.query(convert, {of->rows}) && server_.error_state() == state
+        && server_.query(convert, {"[]"}))
+      cause = refusal::cause::record;
+  }
+  if (!cause) return failure;
+  out.is = *cause;
+  return out;
+}
+
+result<refusal> row_writer::store(const std::vector<client::received>& records,
+                                  const std::set<size_t>& left_out, std::set<std::string>& seen) {
+  rejections refused;
+  const auto statements = statements_for(records, left_out, refused);
+  for (const auto& each : statements)
+    for (const auto field : each.fields)
+      seen.insert(table_.columns[field].name);
+  for (auto next = statements.begin(); next != statements.end() && refused.empty(); ++next) {
+    auto passed_over = execute(*next);
+    if (!passed_over) return judge(passed_over.error(), &*next);
+    refused = std::move(*passed_over);
+  }
+  // Deferred constraints fail here.
+  if (const auto ended = server_.query(refused.empty() ? "COMMIT" : "ROLLBACK"); !ended)
+    return judge(ended.error(), nullptr);
+  return refusal{std::move(refused)};
+}
+
+} // namespace pessoa::connect
