@@ -1,0 +1,330 @@
+"""The PostgreSQL sink on a real server: bad records and bad destinations, changed tables, and tables that follow a description."""
+import json
+import subprocess
+import unittest
+
+from connect_servers import Postgres
+from connect_world import ConnectWorld
+from tier import long_test
+from world import BINARY, PATIENCE
+
+
+class SinkWorld(ConnectWorld):
+    """Each test has a database, and a role `writer` without rights in it."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.server = Postgres(cls.addClassCleanup, "fsync=off")
+        cls.server.sql("postgres", "CREATE ROLE writer LOGIN PASSWORD 'right'")
+        cls.databases = 0
+
+    def setUp(self):
+        super().setUp()
+        self.database = self.new_database()
+        self.env["WRITER_PASSWORD"] = "right"
+        self.writer = {"url": self.server.url(self.database, "writer"), "password": {"env": "WRITER_PASSWORD"}}
+
+    def new_database(self):
+        type(self).databases += 1
+        self.server.sql("postgres", f"CREATE DATABASE db{self.databases}")
+        return f"db{self.databases}"
+
+    def sql(self, text):
+        return self.server.sql(self.database, text)
+
+    def sink(self, **more):
+        table = {} if "source" in more else {"table": "t"}
+        return {"sink.copy": {"type": "postgres", "url": self.server.url(self.database), "topics": ["shop.t"], **table, **more}}
+
+    def describe(self, topic, columns, key=("id",), former=(), schema="public", name=None):
+        """As the source `shop` would. A column's value is its type, or its type and the fallback."""
+        listed = [{"name": column, "type": kind, "fallback": kind} if isinstance(kind, str) else
+                  {"name": column, "type": kind[0], "fallback": kind[1]} for column, kind in columns.items()]
+        described = {"schema": schema, "name": name or topic.split(".")[-1], "columns": listed, "key": key, "former_columns": former}
+        self.put_records("connect.shop", (f"position/columns/{topic}", json.dumps(described)))
+
+
+class OnPostgres(SinkWorld):
+    def put(self, *rows, topic="shop.t", op="insert", lsn="0/1"):
+        """A number is the id of a row to delete."""
+        headers = [{"key": "op", "value": op}, {"key": "lsn", "value": lsn}]
+        self.put_records(topic, *({"key": json.dumps({"id": row}), "value": None} if isinstance(row, int) else
+                                  {"value": json.dumps(row), "headers": headers} for row in rows))
+
+    def reasons(self):
+        """Of the dead letters, by the row's id."""
+        return {json.loads(each["value"] or each["key"])["id"]: each["headers"]["pessoa.reason"]
+                for each in self.records("connect.copy.dead")}
+
+    def assert_reasons(self, expected):
+        found = self.reasons()
+        self.assertCountEqual(found, expected, found)
+        for row, pattern in expected.items():
+            self.assertRegex(found[row], pattern)
+
+    def await_rows(self, query, expected):
+        self.until(lambda: self.sql(query) == expected, f"{query} gives {expected}")
+
+    def await_error(self, text):
+        self.until(lambda: any(task["lastError"] and text in task["lastError"]["message"] for task in self.tasks("copy")), text)
+
+    def types(self, table="t"):
+        return self.sql(f"""SELECT attname || ' ' || format_type(atttypid, atttypmod) FROM pg_attribute
+                            WHERE attrelid = '{table}'::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum""")
+
+    # -- bad records ---
+
+    def test_refusals_of_one_row_are_bad_records(self):
+        self.sql("""
+            CREATE TABLE t (id int PRIMARY KEY, q tsquery, parent int REFERENCES t DEFERRABLE INITIALLY DEFERRED, u text UNIQUE);
+            CREATE TABLE log (id int); CREATE VIEW checked AS SELECT * FROM log WHERE id <> 5 WITH CHECK OPTION;
+            CREATE FUNCTION judge() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+              IF NEW.id = 1 THEN RAISE 'not one'; END IF;
+              IF NEW.id = 2 THEN RAISE 'not two' USING ERRCODE = 'U0002'; END IF;
+              ASSERT NEW.id <> 3;
+              IF NEW.id = 4 THEN CASE NEW.id WHEN 0 THEN NULL; END CASE; END IF;
+              INSERT INTO checked VALUES (NEW.id);
+              RETURN NEW; END $$;
+            CREATE TRIGGER judge BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION judge();
+            ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (true) WITH CHECK (id <> 6);
+            GRANT ALL ON t, checked TO writer; GRANT CREATE ON SCHEMA public TO writer""")
+        large = "".join(str(n * n * 7919 % 1000003) for n in range(3000))
+        self.put({"id": 0, "u": "a"}, *({"id": n} for n in range(1, 7)), {"id": 7, "q": "a & & b"}, {"id": 8, "parent": 99},
+                 {"id": 9, "u": "a"}, {"id": 10, "u": large}, {"id": 11}, 99)
+        self.assertIn("3 records written", self.catch_up(self.sink(on_bad_record="dead-letter", **self.writer)))
+        self.assertEqual(self.sql("SELECT id FROM t ORDER BY id"), ["0", "11"])
+        self.assert_reasons({1: "P0001", 2: "U0002", 3: "P0004", 4: "20000", 5: "44000", 6: "42501", 7: "42601", 8: "23503", 9: "23505",
+                             10: "54000"})
+
+    def test_rows_that_are_passed_over_do_not_count_as_written(self):
+        self.sql("""
+            CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (2, 0), (3, 0), (4, 0), (5, 0), (6, 0), (7, 0);
+            CREATE FUNCTION nothing() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+            CREATE TRIGGER a BEFORE INSERT ON t FOR EACH ROW WHEN (NEW.id = 1) EXECUTE FUNCTION nothing();
+            CREATE TRIGGER b BEFORE UPDATE OR DELETE ON t FOR EACH ROW WHEN (OLD.id IN (2, 3)) EXECUTE FUNCTION nothing();
+            CREATE TRIGGER c BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger();
+            CREATE RULE keep AS ON DELETE TO t WHERE OLD.id = 4 DO INSTEAD NOTHING;
+            ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (id <> 5);
+            CREATE TABLE events (id int); CREATE RULE drop_some AS ON INSERT TO events WHERE NEW.id = 8 DO INSTEAD NOTHING;
+            GRANT ALL ON t, events TO writer; GRANT CREATE ON SCHEMA public TO writer""")
+        self.put({"id": 0, "v": 1}, {"id": 1, "v": 1}, {"id": 2, "v": 1}, {"id": 6, "v": 0}, 3, 4, 5, 7)
+        self.assertIn("3 records written", self.catch_up(self.sink(on_bad_record="dead-letter", **self.writer)))
+        self.put({"id": 8}, {"id": 9}, topic="events")
+        self.catch_up(self.sink(topics="events", table="events", on_bad_record="dead-letter", **self.writer))
+        self.assertEqual(self.sql("SELECT id FROM t UNION SELECT id FROM events ORDER BY id"), ["0", "2", "3", "4", "5", "6", "9"])
+        self.assert_reasons({1: "discarded", 2: "discarded", 3: "kept the row", 4: "kept the row", 5: "may hide", 8: "discarded"})
+
+    def test_rows_that_a_trigger_moves_to_child_tables_are_written(self):
+        self.sql("""
+            CREATE TABLE t (id int); CREATE TABLE child () INHERITS (t);
+            CREATE FUNCTION route() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO child VALUES (NEW.*); RETURN NULL; END';
+            CREATE TRIGGER route BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION route()""")
+        self.put({"id": 1})
+        self.catch_up(self.sink())
+        self.assertEqual(self.sql("TABLE child"), ["1"])
+
+    def test_values_are_rounded_only_if_that_is_allowed(self):
+        self.sql("""CREATE DOMAIN price AS numeric(6, 2);
+                    CREATE TABLE t (id int PRIMARY KEY, n numeric(6, 2), p price, day date, at timestamptz(0), wall timestamp)""")
+        exact = {"n": 1.5, "p": "2.500", "day": "2026-01-02", "at": "2026-01-02T03:04:05+01:00", "wall": "2026-01-02T03:04:05Z"}
+        changed = {"n": 1.005, "p": "0.001", "day": "2026-01-02 10:00", "at": "2026-01-02 03:04:05.5Z", "wall": "2026-01-02 03:04:05+01"}
+        self.put({"id": 0, **exact}, *({"id": n, **exact, name: value} for n, (name, value) in enumerate(changed.items(), 1)), {"id": 9})
+        self.is_blocked(self.sink(), "offset 1: column 'n' would store '1.005' as '1.01'")
+        self.catch_up(self.sink(on_bad_record="dead-letter"))
+        self.assert_reasons({n: f"column '{name}' would store" for n, name in enumerate(changed, 1)})
+        self.put({"id": 10, "n": 1.005})
+        self.catch_up(self.sink(allow_rounding=True))
+        self.assertEqual(self.sql("SELECT id, n, p FROM t ORDER BY id"), ["0|1.50|2.50", "9||", "10|1.01|"])
+
+    def test_identity_columns_and_domains_with_defaults(self):
+        self.sql("""CREATE DOMAIN label AS text NOT NULL DEFAULT 'none';
+                    CREATE TABLE t (id int PRIMARY KEY, serial int GENERATED ALWAYS AS IDENTITY, v int, l label)""")
+        self.put({"id": 1, "serial": 7, "v": 1}, {"id": 1, "serial": 7, "v": 2}, {"id": 1, "serial": 8, "v": 3})
+        self.catch_up(self.sink(on_bad_record="dead-letter"))
+        self.assertEqual(self.sql("TABLE t"), ["1|7|2|none"])
+        self.assert_reasons({1: "identity column 'serial'"})
+
+    def test_json_that_the_server_cannot_convert_is_a_bad_record(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, j json)")
+        self.describe("shop.t", {"id": "integer", "j": "json"})
+        self.put({"id": 1, "j": ["\0"]}, {"id": 2, "j": ["\ud800"]}, {"id": 3, "j": [1]})
+        self.catch_up(self.sink(source="shop", on_bad_record="dead-letter"))
+        self.assert_reasons({1: "22P05", 2: "not JSON"})
+
+    # -- bad destinations ---
+
+    def test_missing_partition_blocks_even_with_skip(self):
+        self.sql("""CREATE TABLE t (id int PRIMARY KEY CHECK (id <> 2)) PARTITION BY RANGE (id);
+                    CREATE TABLE low PARTITION OF t FOR VALUES FROM (0) TO (10)""")
+        self.put({"id": 1}, {"id": 2}, {"id": None}, {"id": 11}, {"id": 3})
+        self.is_blocked(self.sink(on_bad_record="skip"), "(?s)offset 3: .*no partition.*create a partition")
+        self.sql("CREATE TABLE high PARTITION OF t DEFAULT")
+        self.catch_up(self.sink(on_bad_record="skip"))
+        self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1", "3", "11"])
+
+    def test_required_column_that_no_record_has_blocks_even_with_skip(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL)")
+        self.put({"id": 1}, {"id": 2})
+        self.is_blocked(self.sink(on_bad_record="skip"), 'no record has had the field "v"')
+        self.put({"id": 3, "v": 3})
+        self.assertIn("2 bad", self.catch_up(self.sink(on_bad_record="skip")))
+
+    def test_tables_that_refuse_every_row_block_even_with_skip(self):
+        self.sql("""
+            CREATE TABLE ruled (id int); CREATE RULE r AS ON INSERT TO ruled DO INSTEAD NOTHING;
+            CREATE TABLE closed (id int); ALTER TABLE closed ENABLE ROW LEVEL SECURITY;
+            CREATE TABLE late (id int PRIMARY KEY DEFERRABLE); CREATE VIEW seen AS TABLE late; CREATE TABLE broken (id int);
+            CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO absent VALUES (1); RETURN NEW; END';
+            CREATE TRIGGER audit BEFORE INSERT ON broken FOR EACH ROW EXECUTE FUNCTION audit();
+            GRANT ALL ON ALL TABLES IN SCHEMA public TO writer; GRANT CREATE ON SCHEMA public TO writer""")
+        self.put({"id": 1})
+        for table, cause in (("ruled", "has a rule"), ("closed", "row security"), ("late", "deferrable"), ("seen", "is a view")):
+            self.check_finds(self.sink(table=table, on_bad_record="skip", **self.writer), cause)
+        self.is_blocked(self.sink(table="broken", on_bad_record="skip", **self.writer), "42P01")
+
+    def test_second_unique_index_blocks_a_snapshot_even_with_skip(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, u text UNIQUE); INSERT INTO t VALUES (1, 'a'), (2, 'b')")
+        self.put({"id": 1, "u": "b"}, {"id": 2, "u": "a"}, op="snapshot")
+        self.is_blocked(self.sink(on_bad_record="skip"), "(?s)t_u_key.*drop that constraint")
+        self.sql("ALTER TABLE t DROP CONSTRAINT t_u_key")
+        self.catch_up(self.sink(on_bad_record="skip"))
+        self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1|b", "2|a"])
+
+    def test_changed_table_is_taken_up_without_a_restart(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, n numeric(6, 1), s varchar(1), gone int)")
+        self.put({"id": 1}, {"id": 2, "added": 2})
+        self.worker(self.config(self.sink(allow_rounding=True)))
+        self.await_error("has no column 'added'")
+        self.assertEqual(self.sql("SELECT id FROM t"), ["1"])
+        self.sql("ALTER TABLE t ADD added int")
+        self.await_rows("SELECT added FROM t WHERE id = 2", ["2"])
+        self.sql("ALTER TABLE t ALTER n TYPE numeric(6, 3), DROP gone")
+        self.put({"id": 3, "n": 0.125})
+        self.await_rows("SELECT n FROM t WHERE id = 3", ["0.125"])
+        self.put({"id": 4, "s": "long"})
+        self.await_error("too long")
+        self.sql("ALTER TABLE t ALTER s TYPE text")
+        self.await_rows("SELECT s FROM t WHERE id = 4", ["long"])
+        self.sql("BEGIN; DROP TABLE t; CREATE TABLE t (other text PRIMARY KEY, id int); COMMIT")
+        self.put({"id": 5, "other": "x"}, {"id": 6, "other": "x"})
+        self.await_rows("TABLE t", ["x|6"])
+
+    # -- many tables ---
+
+    def test_table_names_come_from_topics(self):
+        self.sql('CREATE TABLE "copy_Big-Orders" (id int); CREATE TABLE copy_t (id int); CREATE SCHEMA s; CREATE TABLE s."a.b" (id int)')
+        for number, topic in enumerate(("shop.Big-Orders", "shop.t", "a.b")):
+            self.put({"id": number}, topic=topic)
+        self.catch_up(self.sink(topics=["shop.Big-Orders", "shop.t"], table="COPY_{table}"))
+        self.catch_up(self.sink(topics="a.b", table="s.{topic}"))
+        self.assertEqual(self.sql('TABLE "copy_Big-Orders"; TABLE copy_t; TABLE s."a.b"'), ["0", "1", "2"])
+
+    def test_wrong_settings_are_refused(self):
+        for settings, cause in (({"create": True}, "create needs source"), ({"table": "{tabel}"}, "table must be a name as in SQL"),
+                                ({"table": '"open'}, "must be a name"), ({"table": "a..b"}, "must be a name"),
+                                ({"table": "x" * 60 + "{topic}"}, "more than 63 bytes"), ({"source": "a.b"}, "source must be the NAME"),
+                                ({"source": "shop", "value": "value"}, "value cannot be combined")):
+            self.fails(2, cause, "connect", "check", self.config(self.sink(**settings)))
+
+    def test_create_makes_schemas_and_tables_and_pastes_no_text(self):
+        self.sql("CREATE TYPE mood AS ENUM ('ok'); CREATE TABLE victim (id int)")
+        self.describe("shop.t", {"id": "bigint", "n": "numeric(10,2)", "at": "timestamp(3) with time zone[]", "m": ("public.mood", "text"),
+                                 "d": ("public.absent", "integer"), 'a"b': "interval year to month",
+                                 "x": ("int); DROP TABLE victim; --", "int -- "), "y": ("no such type", "character(3)")})
+        self.describe("shop.empty", {"a": "text", "b": "integer"}, key=("b", "a"), schema='New "one"', name="Empty")
+        self.put({"id": 1, "n": "1.50", "m": "ok"})
+        self.ok("topic", "create", "shop.empty", "--partitions", "3")
+        sink = self.sink(topics=["shop.t", "shop.empty"], source="shop", create=True)
+        self.assertIn("will run CREATE SCHEMA", self.ok("connect", "check", self.config(sink)).out.decode())
+        self.assertEqual(self.sql("SELECT to_regclass('t'), to_regclass('pessoa_offsets')"), ["|"])
+        self.catch_up(sink)
+        self.assertEqual(self.types(), ["id bigint", "n numeric(10,2)", "at timestamp(3) with time zone[]", "m mood", "d integer",
+                                        'a"b interval year to month', "x text", "y character(3)"])
+        self.assertEqual(self.sql("""SELECT id, n, m FROM t; TABLE victim; SELECT pg_get_constraintdef(oid) FROM pg_constraint
+                                     WHERE contype = 'p' AND conrelid = '"New ""one\"""."Empty"'::regclass"""),
+                         ["1|1.50|ok", "PRIMARY KEY (b, a)"])
+        self.sql("DROP TABLE t")
+        self.check_finds(sink, "(?s)although the sink has written.*pessoa connect reset")
+        self.ok("connect", "reset", self.config(sink), "copy", "--yes")
+        self.catch_up(sink)
+        self.assertEqual(self.sql("SELECT id FROM t"), ["1"])
+
+    def test_create_follows_the_description_while_it_runs(self):
+        self.describe("shop.t", {"id": "integer", "n": "numeric(6,1)", "s": "text"})
+        self.put({"id": 1, "n": "0.1", "s": "abc"}, op="snapshot")
+        self.worker(self.config(self.sink(source="shop", create=True)))
+        self.await_rows("SELECT to_regclass('t')", ["t"])
+        self.await_rows("TABLE t", ["1|0.1|abc"])
+        self.describe("shop.t", {"id": "integer", "n": "numeric(6,1)", "s": "text", "added": "date"})
+        self.put({"id": 2, "added": "2026-01-02"})
+        self.await_rows("SELECT to_jsonb(t)->>'added' FROM t WHERE id = 2", ["2026-01-02"])
+        self.describe("shop.t", {"id": "bigint", "n": "numeric(6,3)", "s": "text", "added": "date"})
+        self.put({"id": 1, "n": "0.100", "s": "abc"}, op="snapshot", lsn="0/2")
+        self.await_rows("SELECT n FROM t WHERE id = 1", ["0.100"])
+        self.describe("shop.t", {"id": "bigint", "n": "numeric", "s": "text", "added": "date"})
+        self.put({"id": 2, "n": "0.0625"})
+        self.await_rows("SELECT n FROM t WHERE id = 2", ["0.0625"])
+        self.describe("shop.t", {"id": "bigint", "n": "numeric(6,3)", "s": "integer"}, former=["added"])
+        self.put({"id": 1, "n": "0.125", "s": 3}, op="snapshot", lsn="0/3")
+        self.await_rows("SELECT to_jsonb(t)->'s' FROM t WHERE id = 1", ["3"])
+        self.assertEqual(self.types(), ["id bigint", "n numeric(6,3)", "s_old1 text", "added date", "s integer"])
+        self.assertEqual(self.sql("SELECT s_old1 FROM t WHERE id = 1"), ["abc"])
+
+    def test_records_from_before_a_migration_do_not_block_a_new_copy(self):
+        self.describe("shop.t", {"id": "integer", "s": "integer"}, former=["gone"])
+        self.put({"id": 1, "s": "abc", "gone": 1}, {"id": 2, "s": "2", "gone": 1})
+        self.put({"id": 1, "s": 3}, op="snapshot", lsn="0/2")
+        self.put_records("shop.t", (None, '{"id":3,"s":"not from the source"}'))
+        self.is_blocked(self.sink(source="shop", create=True), "bad record at .*offset 3")
+        self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1|3", "2|2"])
+
+    def test_without_create_the_printed_statements_make_the_table_fit(self):
+        self.sql("CREATE TABLE t (id bigint, n numeric(6, 1), f real, at timestamp, wide numeric, s text, own int NOT NULL)")
+        self.describe("shop.t", {"id": "integer", "n": "numeric(6,2)", "f": "double precision", "at": "timestamp with time zone",
+                                 "wide": "numeric(6,2)", "s": "uuid", "added": "text"})
+        self.put({"id": 1, "n": "0.25", "added": "a"})
+        sink = self.sink(source="shop", on_bad_record="skip")
+        said = self.check_finds(sink, 'has no column "added"').err.decode()
+        self.sql(said.split("run: ")[-1])
+        self.catch_up(sink)
+        self.assertEqual(self.types(), ["id bigint", "n numeric(6,2)", "f double precision", "at timestamp with time zone", "wide numeric",
+                                        "s text", "own integer", "added text"])
+        self.assertEqual(self.sql("SELECT id, n, added FROM t"), ["1|0.25|a"])
+        self.describe("shop.t", {"id": "integer", "added": "text"}, key=("id", "added"))
+        self.check_finds(sink, r'primary key of .* is \("id"\), and the source\'s is \("id", "added"\)')
+
+    @long_test
+    def test_sink_reads_only_committed_descriptions(self):
+        self.describe("shop.t", {"id": "integer"})
+        self.put({"id": 1})
+        with subprocess.Popen([BINARY, "produce", "connect.shop", "--atomic", "-f", "%k %v\n"], stdin=subprocess.PIPE,
+                              stderr=subprocess.DEVNULL, text=True, env=self.env) as producer:
+            print("position/columns/shop.t aborted", file=producer.stdin, flush=True)
+            described = ("topic", "describe", "connect.shop", "--output", "json")
+            self.until(lambda: self.ok(*described).json()["partitions"][0]["highWatermark"] > 1, "the transaction has a record")
+            producer.terminate()
+            producer.wait(PATIENCE)
+        self.catch_up(self.sink(source="shop", create=True))
+        self.assertEqual(self.sql("TABLE t"), ["1"])
+
+    @long_test
+    def test_topic_without_a_description_blocks(self):
+        self.put({"id": 1})
+        self.check_finds(self.sink(source="shop", create=True), "connector shop has not described the table of topic shop.t")
+
+    @long_test
+    def test_alter_does_not_queue_behind_a_long_reader(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY)")
+        self.describe("shop.t", {"id": "integer", "v": "integer"})
+        self.put({"id": 1, "v": 1})
+        with subprocess.Popen(self.server.command("psql", "-XqAt", self.database), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              text=True, env={}) as reader:
+            print("BEGIN; SELECT count(*) FROM t;", file=reader.stdin, flush=True)
+            self.assertEqual(reader.stdout.readline(), "0\n")
+            self.worker(self.config(self.sink(source="shop", create=True)))
+            self.await_error("lock timeout")
+        self.await_rows("TABLE t", ["1|1"])
+
+
+if __name__ == "__main__":
+    unittest.main()
