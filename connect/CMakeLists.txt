@@ -20,6 +20,7 @@ pessoa_has_coroutines(pessoa_connect_runtime pessoa_connect_runtime_planted)
 pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
   SOURCES
     command/call_thread.cpp
+    command/check.cpp
     command/command.cpp
     command/config_file.cpp
     command/description.cpp
@@ -51,14 +52,19 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/postgres/catalogue.cpp
     connectors/postgres/change_decoder.cpp
     connectors/postgres/change_stream.cpp
+    connectors/postgres/column_types.cpp
+    connectors/postgres/offsets_table.cpp
     connectors/postgres/pg_connection.cpp
     connectors/postgres/postgres_sink.cpp
     connectors/postgres/postgres_source.cpp
     connectors/postgres/replication_slot.cpp
+    connectors/postgres/row_writer.cpp
     connectors/postgres/table_description.cpp
     connectors/postgres/table_reader.cpp
     connectors/postgres/table_shape.cpp
     connectors/postgres/table_snapshot.cpp
+    connectors/postgres/table_pattern.cpp
+    connectors/postgres/table_plan.cpp
     connectors/postgres/target_table.cpp
     connectors/s3/object_reader.cpp
     connectors/s3/restore_plan.cpp
