@@ -14,7 +14,7 @@ struct description {
 // Error: not_found, if no worker has ever started it.
 result<description> describe_connector(const client::cluster& cluster, const std::string& name);
 
-// What a source's tasks have committed, with every transaction that was open at the call; empty if it has not run.
+// The state that a source has committed, after waiting for transactions that are open at the call; empty if it has not run.
 result<stored_state> read_committed_state(const client::cluster& cluster, const std::string& name);
 
 // Each copy is for one thread, and each call reads only what is new.

@@ -47,6 +47,7 @@ class Check(SinkWorld):
             self.assertRegex(said, f"problem: .*{problem}")
         self.assertEqual(said.count("CREATE SCHEMA"), 1)
 
+    @long_test
     def test_statements_of_one_round_let_the_sink_create_them(self):
         self.assertNotIn('CREATE TABLE "', statements_in(self.mend_in_one_round(create=True)))
 
@@ -57,6 +58,7 @@ class Check(SinkWorld):
             *(f'there is no table "public"."{name}"' for name in "txy"), *(f"topic {name} does not exist" for name in ("shop.t", "x", "y")),
             "replicas is 3, and the number of nodes is 1"])
 
+    @long_test
     def test_records_that_retention_has_taken_are_a_problem(self):
         self.sql("CREATE TABLE t (id int)")
         self.produce("shop.t", [{"id": 1}])
@@ -66,6 +68,7 @@ class Check(SinkWorld):
         self.until(lambda: not self.values("shop.t"), "retention deletes the records")
         self.check_finds(self.sink(), "offset 1 is gone, and was never written")
 
+    @long_test
     def test_sink_that_is_ahead_of_a_restored_cluster_is_a_problem(self):
         self.sql("CREATE TABLE t (id int)")
         self.produce("shop.t", [{"id": 1}])
@@ -78,6 +81,7 @@ class Check(SinkWorld):
         self.check(self.sink(), 0)
         self.assertEqual(self.sql("SELECT count(*) FROM pessoa_offsets"), ["1"])
 
+    @long_test
     def test_sink_needs_the_right_to_read_its_source(self):
         self.node = self.start(self.path("secured"), "--secret-file", self.path("secret"))
         self.env["PESSOA_SECRET_FILE"] = self.path("secret")

@@ -114,6 +114,7 @@ class OnPostgres(SinkWorld):
         self.assertEqual(self.sql("SELECT id FROM t UNION SELECT id FROM events ORDER BY id"), ["0", "2", "3", "4", "5", "6", "9"])
         self.assert_reasons({1: "discarded", 2: "discarded", 3: "kept the row", 4: "kept the row", 5: "may hide", 8: "discarded"})
 
+    @long_test
     def test_rows_that_a_trigger_moves_to_child_tables_are_written(self):
         self.sql("""
             CREATE TABLE t (id int); CREATE TABLE child () INHERITS (t);
@@ -144,6 +145,7 @@ class OnPostgres(SinkWorld):
         self.assertEqual(self.sql("TABLE t"), ["1|7|2|none"])
         self.assert_reasons({1: "identity column 'serial'"})
 
+    @long_test
     def test_json_that_the_server_cannot_convert_is_a_bad_record(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY, j json)")
         self.describe("shop.t", {"id": "integer", "j": "json"})
@@ -162,6 +164,7 @@ class OnPostgres(SinkWorld):
         self.catch_up(self.sink(on_bad_record="skip"))
         self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1", "3", "11"])
 
+    @long_test
     def test_required_column_that_no_record_has_blocks_even_with_skip(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL)")
         self.put({"id": 1}, {"id": 2})
@@ -169,6 +172,7 @@ class OnPostgres(SinkWorld):
         self.put({"id": 3, "v": 3})
         self.assertIn("2 bad", self.catch_up(self.sink(on_bad_record="skip")))
 
+    @long_test
     def test_tables_that_refuse_every_row_block_even_with_skip(self):
         self.sql("""
             CREATE TABLE ruled (id int); CREATE RULE r AS ON INSERT TO ruled DO INSTEAD NOTHING;
@@ -191,16 +195,16 @@ class OnPostgres(SinkWorld):
         self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1|b", "2|a"])
 
     def test_changed_table_is_taken_up_without_a_restart(self):
-        self.sql("CREATE TABLE t (id int PRIMARY KEY, n numeric(6, 1), s varchar(1), gone int)")
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, n real, s varchar(1), gone int)")
         self.put({"id": 1}, {"id": 2, "added": 2})
-        self.worker(self.config(self.sink(allow_rounding=True)))
+        self.worker(self.config(self.sink()))
         self.await_error("has no column 'added'")
         self.assertEqual(self.sql("SELECT id FROM t"), ["1"])
         self.sql("ALTER TABLE t ADD added int")
         self.await_rows("SELECT added FROM t WHERE id = 2", ["2"])
-        self.sql("ALTER TABLE t ALTER n TYPE numeric(6, 3), DROP gone")
-        self.put({"id": 3, "n": 0.125})
-        self.await_rows("SELECT n FROM t WHERE id = 3", ["0.125"])
+        self.sql("ALTER TABLE t ALTER n TYPE float8, DROP gone")
+        self.put({"id": 3, "n": 0.123456789})
+        self.await_rows("SELECT n FROM t WHERE id = 3", ["0.123456789"])
         self.put({"id": 4, "s": "long"})
         self.await_error("too long")
         self.sql("ALTER TABLE t ALTER s TYPE text")

@@ -1,4 +1,4 @@
-// What a target table lacks before a sink can write to it: what the sink changes itself, and what it asks of a person.
+// The changes that a target table needs before a sink can write to it: those that the sink makes, and those left to a person.
 #pragma once
 
 #include "connect/connectors/postgres/table_description.hpp"
