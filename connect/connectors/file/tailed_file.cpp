@@ -1,113 +1,69 @@
 #include "connect/connectors/file/tailed_file.hpp"
 
-#include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 
 #include <algorithm>
-#include <fcntl.h>
-#include <unistd.h>
 
 namespace pessoa::connect {
 
 namespace {
 
-constexpr size_t head_bytes_max = 1024;
+// A program that does not append leaves a hole of NULs when its file is truncated. Shorter runs are taken for data.
+constexpr std::string_view hole_before_line{"\0\0\0\0", 4};
+constexpr size_t hole_within_line_bytes = 512;
 
-// gzip, zstd, xz, bzip2, ZIP
-bool is_compressed(std::string_view front) {
-  return front.starts_with("\x1f\x8b") || front.starts_with("\x28\xb5\x2f\xfd")
-         || front.starts_with("\3757zXZ") || (front.starts_with("BZh") && front.find("1AY&SY") == 4)
-         || front.starts_with("PK\x03\x04");
+// NULs at the end may be the beginning of a hole.
+std::string_view before_hole(std::string_view piece, bool begins_line) {
+  for (auto run = piece.find(hole_before_line); run != piece.npos;) {
+    const auto end = piece.find_first_not_of('\0', run);
+    if (end == piece.npos || end - run >= hole_within_line_bytes
+        || (run == 0 ? begins_line : piece[run - 1] == '\n'))
+      return piece.substr(0, run);
+    run = piece.find(hole_before_line, end);
+  }
+  return piece.substr(0, piece.find_last_not_of('\0') + 1);
 }
 
 } // namespace
 
-error file_failure(const std::string& what, const std::string& path) {
-  const int number = errno;
-  return blocked(what + ' ' + path + ": " + std::generic_category().message(number),
-                 number == ENOSPC || number == EDQUOT ? "free some space"
-                 : number == ENOTSUP
-                     ? "use a file system with extended attributes and hard links, such as ext4 or XFS"
-                 : number == EMFILE ? "match fewer files, or raise the limit of open files"
-                                    : "check the path, and this user's rights");
+void tailed_file::attach(std::unique_ptr<file_content> file) {
+  content = std::move(file);
+  at.status = content->status();
+  lines_ = line_splitter{at.offset, at.after_unfinished};
+  quiet_since = wanted_at = clock::now();
+  is_at_end_ = was_interrupted_ = is_skipped = false;
+  problem.reset();
+  needs_saving = true;
 }
 
-std::string file_key(const struct stat& of) {
-  return "file/" + std::to_string(of.st_dev) + '/' + std::to_string(of.st_ino);
+result<bool> tailed_file::is_intact() {
+  return content->is_compressed() ? content->is_unchanged() : has_head_and_tail(*content, at.known);
 }
 
-std::string file_position::encode() const {
-  return joined(offset, ' ', head_bytes, ' ', head_checksum, ' ', after_unfinished, ' ', path);
-}
-
-std::optional<file_position> file_position::decode(const std::string& text) {
-  std::istringstream in{text};
-  file_position out;
-  in >> out.offset >> out.head_bytes >> out.head_checksum >> out.after_unfinished;
-  if (!std::getline(in.ignore(), out.path, '\0') || out.offset < 0 || out.head_bytes > head_bytes_max)
-    return std::nullopt;
-  return out;
-}
-
-result<std::unique_ptr<tailed_file>> tailed_file::open(const std::string& path) {
-  auto file = std::make_unique<tailed_file>();
-  file->path = path;
-  file->descriptor_ = kj::AutoCloseFd{::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC)};
-  if (file->descriptor_.get() < 0 && errno == ENOENT) return std::unique_ptr<tailed_file>{};
-  if (file->descriptor_.get() < 0 || ::fstat(file->descriptor_, &file->status_) != 0)
-    return file_failure("cannot read", path);
-  if (!S_ISREG(file->status_.st_mode)) file.reset();
-  return file;
-}
-
-result<std::string> tailed_file::read_at(int64_t offset, size_t bytes) const {
-  std::string out(bytes, '\0');
-  const auto count = ::pread(descriptor_, out.data(), bytes, offset);
-  if (count < 0) return file_failure("cannot read", path);
-  out.resize(static_cast<size_t>(count));
-  return out;
-}
-
-result<bool> tailed_file::head_is(size_t bytes, uint32_t checksum) const {
-  PESSOA_TRY(const auto head, read_at(0, bytes));
-  return head.size() == bytes && crc32c(as_bytes(head)) == checksum;
-}
-
-result<bool> tailed_file::resume(const file_position& stored) {
-  PESSOA_TRY(const bool same, head_is(stored.head_bytes, stored.head_checksum));
-  if (!same) return false;
-  lines_ = line_splitter{stored.offset, stored.after_unfinished};
-  head_bytes_ = stored.head_bytes;
-  head_checksum_ = stored.head_checksum;
-  return true;
-}
-
-result<std::optional<std::string>> tailed_file::inspect() {
-  const auto before = std::pair{status_.st_size, modified()};
-  if (::fstat(descriptor_, &status_) != 0) return file_failure("cannot read", path);
-  const bool has_changed = before != std::pair{status_.st_size, modified()};
-  if (has_changed) quiet_since = clock::now();
-  is_skipped_ = is_skipped_ && !has_changed;
-  if (!has_changed && status_.st_size == lines_.fed()) return std::optional<std::string>{};
-  PESSOA_TRY(const bool same, head_is(head_bytes_, head_checksum_));
-  if (same && status_.st_size >= lines_.fed()) return std::optional<std::string>{};
-  const auto taken = std::exchange(lines_, line_splitter{0}).taken();
-  head_bytes_ = head_checksum_ = 0;
-  return std::optional{
-      joined(path, " was truncated or overwritten, and is read from its start; what stood behind byte ",
-             taken, " is lost. Rotate by renaming, not with copytruncate")};
-}
-
-result<bool> tailed_file::is_text() {
-  PESSOA_TRY(const auto front, read_at(0, 16));
-  if (is_compressed(front)) return false;
-  PESSOA_CHECK(check_line_encoding(front, path));
+result<bool> tailed_file::inspect() {
+  const bool was_compressed = content->is_compressed();
+  PESSOA_CHECK(content->refresh());
+  const auto& now = content->status();
+  if (now.is_deleted != at.status.is_deleted) quiet_since = clock::now();
+  at.status.is_deleted = now.is_deleted;
+  if (now.is_same_version(at.status) && !was_interrupted_) return true;
+  if (!is_new()) {
+    if (was_compressed || content->is_compressed() || at.is_copy) return false;
+    PESSOA_TRY(const bool is_same, is_intact());
+    if (!is_same) return false;
+  }
+  at.status = now;
+  at.is_finished = false;
+  quiet_since = clock::now();
+  is_at_end_ = was_interrupted_ = is_skipped = false;
+  problem.reset();
+  needs_saving = true;
   return true;
 }
 
 line_splitter::emit tailed_file::adder(source_batch& batch, const std::string& topic) const {
-  batch.origin = path + ", byte";
+  batch.origin = at.path + ", byte";
   return [&batch, &topic](source_record line) {
     line.topic = topic;
     batch.add(std::move(line));
@@ -115,37 +71,65 @@ line_splitter::emit tailed_file::adder(source_batch& batch, const std::string& t
 }
 
 result<void> tailed_file::read(source_batch& batch, const std::string& topic, size_t bytes) {
-  if (lines_.taken() == 0) {
-    PESSOA_TRY(const bool readable, is_text());
-    is_skipped_ = !readable;
-    if (is_skipped_) batch.warnings.push_back(path + " is compressed, and is skipped");
-  }
   const auto add = adder(batch, topic);
-  for (size_t fed = 0; unread_bytes() > 0 && std::max(fed, batch.bytes) < bytes;) {
-    const auto at = lines_.fed();
-    PESSOA_TRY(const auto piece,
-               read_at(at, std::min(line_piece_bytes, static_cast<size_t>(unread_bytes()))));
-    // The piece may stem from new content, if the file was truncated since it was inspected.
-    PESSOA_TRY(const bool same, head_is(head_bytes_, head_checksum_));
-    if (piece.empty() || !same) {
-      status_.st_size = at;
-      break;
-    }
-    if (const auto known = static_cast<int64_t>(head_bytes_) - at;
-        head_bytes_ < head_bytes_max && known < std::ssize(piece)) {
-      const auto more =
-          std::string_view{piece}.substr(static_cast<size_t>(known), head_bytes_max - head_bytes_);
-      head_checksum_ = crc32c(as_bytes(more), head_checksum_);
-      head_bytes_ += more.size();
-    }
-    lines_.feed(piece, add);
-    fed += piece.size();
-  }
+  result<void> done;
+  for (size_t fed = 0; done && has_unread() && std::max(fed, batch.bytes) < bytes; fed += line_piece_bytes)
+    done = read_piece(batch, add);
+  note_progress();
+  if (!content->is_compressed() || (done && !is_at_end_)) return done;
+  is_at_end_ = true;
+  was_interrupted_ = !content->is_unchanged();
+  if (content->is_cut_off()) done = blocked(at.path + " is cut off", "replace or remove the file");
+  if (!done && !was_interrupted_) problem = done.error();
+  is_sealed = done && !was_interrupted_;
+  content->release_buffers();
+  return {};
+}
+
+result<void> tailed_file::read_piece(source_batch& batch, const line_splitter::emit& add) {
+  const auto next = lines_.fed();
+  const auto from = std::min(next, std::max(at.known.start, next - file_content::look_back_bytes));
+  auto end = next + static_cast<int64_t>(line_piece_bytes);
+  if (!content->is_compressed()) end = std::min(end, at.status.size);
+  PESSOA_TRY(const auto buffer, content->read_at(from, end - from));
+  // The buffer may have new content, if the file was truncated since it was inspected.
+  PESSOA_TRY(const bool is_same, is_intact());
+  was_interrupted_ = !is_same;
+  is_at_end_ = !is_same || from + std::ssize(buffer) <= next;
+  if (is_at_end_) return {};
+  const auto known = static_cast<size_t>(next - from);
+  const auto piece = before_hole(std::string_view{buffer}.substr(known), !lines_.has_unfinished());
+  if (piece.empty()) return skip_hole(batch, add);
+  at.known.extend(from, std::string_view{buffer}.substr(0, known + piece.size()));
+  lines_.feed(piece, add);
+  return {};
+}
+
+result<void> tailed_file::skip_hole(source_batch& batch, const line_splitter::emit& add) {
+  const auto start = lines_.fed();
+  PESSOA_TRY(const auto data, content->find_data(start));
+  PESSOA_TRY(const bool is_same, is_intact());
+  was_interrupted_ = !is_same;
+  // NULs at the end may be space that the program has reserved.
+  is_at_end_ = !data || !is_same || (!content->is_compressed() && *data >= at.status.size);
+  if (is_at_end_) return {};
+  if (start > 0)
+    batch.warnings.push_back(joined(at.path, " has a hole of ", *data - start, " NUL bytes at byte ", start,
+                                    ", which is skipped"));
+  lines_.finish(add);
+  lines_ = line_splitter{*data};
   return {};
 }
 
 void tailed_file::finish_line(source_batch& batch, const std::string& topic) {
   lines_.finish(adder(batch, topic));
+  note_progress();
+}
+
+void tailed_file::note_progress() {
+  needs_saving = needs_saving || at.offset != lines_.taken();
+  at.offset = lines_.taken();
+  at.after_unfinished = lines_.after_unfinished();
 }
 
 } // namespace pessoa::connect

@@ -1,78 +1,68 @@
-// One open file of a file source. Its identity is device, inode and a checksum of its first bytes: inodes are reused, and logs may
-// begin alike.
+// The lines of one log file, and how far they were read. Rotation may move them to another file, such as a compressed copy.
 #pragma once
 
+#include "connect/connectors/file/file_position.hpp"
 #include "connect/connectors/lines.hpp"
-
-#include <kj/io.h>
 
 #include <filesystem>
 #include <sys/stat.h>
 
 namespace pessoa::connect {
 
-// For errno: "WHAT PATH: REASON", blocked.
-error file_failure(const std::string& what, const std::string& path);
-
-// The key of a file's position.
-std::string file_key(const struct stat& of);
-
-struct file_position {
-  int64_t offset = 0;
-  size_t head_bytes = 0;
-  uint32_t head_checksum = 0;
-  bool after_unfinished = false;
-  std::string path;
-
-  [[nodiscard]] std::string encode() const;
-  static std::optional<file_position> decode(const std::string& text);
-};
-
 class tailed_file {
 public:
   using clock = std::chrono::steady_clock;
 
-  // Null if there is no such regular file.
-  static result<std::unique_ptr<tailed_file>> open(const std::string& path);
+  tailed_file(std::string name, file_position position) : key(std::move(name)), at(std::move(position)) {}
 
-  // False if the file is not the one that this position was taken from.
-  result<bool> resume(const file_position& stored);
-  // Takes note of size and time. A file that has shrunk or changed starts at zero; then this returns a warning.
-  result<std::optional<std::string>> inspect();
-  // Adds lines, up to the size that inspect() saw. A compressed file is skipped with a warning. Error also: another encoding.
+  // Takes note of size and time. False if the file no longer has what was read from it.
+  result<bool> inspect();
+  // Reading goes on at `at.offset` of this file.
+  void attach(std::unique_ptr<file_content> file);
+  // Adds lines, up to the size that inspect() saw. Holes are skipped.
   result<void> read(source_batch& batch, const std::string& topic, size_t bytes);
   void finish_line(source_batch& batch, const std::string& topic);
-  // Error: another encoding.
-  result<bool> is_text();
 
-  [[nodiscard]] std::string key() const { return file_key(status_); }
-  [[nodiscard]] file_position position() const {
-    return {lines_.taken(), head_bytes_, head_checksum_, lines_.after_unfinished(), path};
-  }
-  [[nodiscard]] int64_t unread_bytes() const {
-    return is_skipped_ ? 0 : std::max<int64_t>(0, status_.st_size - lines_.fed());
-  }
-  [[nodiscard]] bool has_unfinished_line() const { return lines_.has_unfinished(); }
-  [[nodiscard]] std::chrono::nanoseconds modified() const {
-    return std::chrono::seconds{status_.st_mtim.tv_sec} + std::chrono::nanoseconds{status_.st_mtim.tv_nsec};
+  // Nothing of it is known yet, so it may be a copy or the replacement of another.
+  [[nodiscard]] bool is_new() const { return content && at.known.empty(); }
+  [[nodiscard]] bool is_lost() const { return !content && !at.is_missing && !is_forgotten; }
+  [[nodiscard]] bool is_rotated() const { return at.path != at.origin; }
+  [[nodiscard]] bool has_unread() const { return content && !is_new() && !is_at_end_ && !at.is_finished; }
+  [[nodiscard]] int64_t unread_bytes() const { return has_unread() ? content->bytes_after(lines_.fed()) : 0; }
+  [[nodiscard]] bool has_unfinished_line() const { return content && !problem && lines_.has_unfinished(); }
+  // The file was truncated or overwritten during a read.
+  [[nodiscard]] bool was_interrupted() const { return content && was_interrupted_; }
+  [[nodiscard]] bool is_quiet(clock::duration time) const { return clock::now() - quiet_since >= time; }
+  // The same, or by the file's own time.
+  [[nodiscard]] bool is_unmodified(clock::duration time) const {
+    return is_quiet(time) || at.status.age() >= time;
   }
 
-  std::string path;                             // as last seen
-  bool matches = true;                          // one of the globs
-  bool was_renamed = false;                     // or deleted
-  clock::time_point quiet_since = clock::now(); // its last growth or renaming
+  std::string key;
+  file_position at;
+  std::unique_ptr<file_content> content; // null until the file is found
+  std::optional<error> problem;          // until the file changes
+
+  bool matches = false;         // one of the globs
+  bool is_candidate = false;    // it is open only because it may have the content of a lost file
+  bool is_skipped = false;      // until the file changes
+  bool was_overwritten = false; // or truncated
+  bool is_sealed = false;       // a copy that nothing is added to
+  bool is_forgotten = false;
+  bool needs_saving = false;
+  clock::time_point quiet_since = clock::now(); // its last change or renaming
+  clock::time_point wanted_at =
+      clock::now(); // when it last matched, or had a rotated name of a file that does
 
 private:
-  result<std::string> read_at(int64_t offset, size_t bytes) const;
-  result<bool> head_is(size_t bytes, uint32_t checksum) const;
+  result<bool> is_intact();
+  result<void> read_piece(source_batch& batch, const line_splitter::emit& add);
+  result<void> skip_hole(source_batch& batch, const line_splitter::emit& add);
+  void note_progress();
   [[nodiscard]] line_splitter::emit adder(source_batch& batch, const std::string& topic) const;
 
-  kj::AutoCloseFd descriptor_;
-  struct stat status_ {};
   line_splitter lines_{0};
-  size_t head_bytes_ = 0;
-  uint32_t head_checksum_ = 0;
-  bool is_skipped_ = false;
+  bool is_at_end_ = false, was_interrupted_ = false;
 };
 
 } // namespace pessoa::connect

@@ -1,0 +1,24 @@
+// The names that rotation gives to a log file.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace pessoa::connect {
+
+std::string_view name_in(std::string_view path);
+// With its last slash.
+std::string directory_in(std::string_view path);
+
+std::string_view without_compression_suffix(std::string_view name);
+
+// The names that a file may have had before rotation, the longest first. Each of app.log.1, app.log-20240131.gz,
+// app.1.log and app-2024-01-31.log gives app.log.
+std::vector<std::string> names_before_rotation(std::string_view name);
+bool is_rotated_name(std::string_view name, std::string_view original);
+
+// app.log.1, app.log.tmp and app.log-saved extend app.log.
+bool extends_name(std::string_view name, std::string_view original);
+
+} // namespace pessoa::connect
