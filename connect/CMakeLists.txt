@@ -38,8 +38,15 @@ pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connecto
 pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
   SOURCES
     connectors/chain_sink.cpp
+    connectors/file/file_content.cpp
+    connectors/file/file_identity.cpp
+    connectors/file/file_position.cpp
+    connectors/file/file_search.cpp
     connectors/file/file_sink.cpp
     connectors/file/file_source.cpp
+    connectors/file/file_tracker.cpp
+    connectors/file/fingerprint.cpp
+    connectors/file/rotated_names.cpp
     connectors/file/tailed_file.cpp
     connectors/http/elasticsearch_sink.cpp
     connectors/http/http_client.cpp
