@@ -3,6 +3,7 @@
 #include "schema/base/prometheus_text.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace pessoa::connect {
 
@@ -10,10 +11,12 @@ std::string to_prometheus(const std::map<std::string, metrics>& by_connector) {
   std::map<std::string, std::string> series; // its lines, by name
   for (const auto& entry : by_connector) {
     const auto& values = entry.second;
+    std::set<std::string> names; // a connector's own cannot replace one of the runtime's
     const auto add = [&](std::string name, auto value, std::string_view help) {
       std::ranges::replace_if(
           name, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
       name.insert(0, "pessoa_connect_");
+      if (!names.insert(name).second) return;
       auto& lines = series[name];
       if (lines.empty()) append_metric_header(lines, name, help, conventional_metric_type(name));
       append_metric_sample(lines, name, format_metric_label("connector", entry.first), std::to_string(value));
@@ -27,6 +30,8 @@ std::string to_prometheus(const std::map<std::string, metrics>& by_connector) {
     add("blocked_tasks", values.blocked_tasks, "Tasks that need a person.");
     add("retrying_tasks", values.retrying_tasks,
         "Tasks whose last attempt failed for a reason that may pass.");
+    for (const auto& [name, value] : values.counters)
+      add(name + "_total", value, "Counted by the sink; see docs/reference/connectors.md.");
     for (const auto& [name, value] : values.gauges)
       add(name, value, "Summed over this worker's tasks; see docs/reference/connectors.md.");
   }

@@ -17,6 +17,15 @@ void context::count(const record_counts& stored) {
                      sums.bad, " so far, the last at ", stored.last_bad));
 }
 
+void context::report(const sink_events& events) {
+  constexpr size_t warnings_remembered = 1000;
+  if (warned.size() > warnings_remembered) warned.clear();
+  for (const auto& warning : events.warnings)
+    if (warned.insert(warning).second) options.log("warning: " + warning);
+  for (const auto& [name, count] : events.counts)
+    totals.counters[name] += std::max<int64_t>(count, 0);
+}
+
 client::record context::dead_letter(client::record bad, const std::string& origin,
                                     const std::string& reason) {
   constexpr size_t value_bytes_max = record_bytes_max - (1 << 20);

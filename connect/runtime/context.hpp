@@ -36,6 +36,7 @@ struct record_counts {
 struct metrics {
   record_counts records;
   uint64_t failures = 0;
+  std::map<std::string, int64_t> counters; // that a sink reports
   // -- now ---
   uint64_t tasks = 0, blocked_tasks = 0, retrying_tasks = 0;
   std::map<std::string, int64_t> gauges; // summed over the tasks
@@ -63,6 +64,7 @@ struct context {
   client::known_topic state_topic = {};
   metrics totals = {};
   std::optional<instant> bad_logged_at = {};
+  std::set<std::string> warned = {};
 
   [[nodiscard]] const definition& of() const { return *options.of; }
 
@@ -79,6 +81,8 @@ struct context {
   }
 
   void count(const record_counts& stored);
+  // Logs each warning once, and adds the counts to the metrics.
+  void report(const sink_events& events);
   // The record as it came, with its origin and the reason in headers.
   [[nodiscard]] static client::record dead_letter(client::record bad, const std::string& origin,
                                                   const std::string& reason);

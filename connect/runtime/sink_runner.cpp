@@ -3,11 +3,32 @@
 #include "client/rpc/place_questions.hpp"
 #include "client/worker/remedy.hpp"
 #include "connect/runtime/restored_topics.hpp"
+#include "connect/runtime/resuming_sink.hpp"
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
 
 namespace pessoa::connect {
+
+namespace {
+
+// A call of the sink that also takes its events, whatever the outcome.
+template <class Call>
+auto with_events(std::shared_ptr<sink> to, std::shared_ptr<sink_events> events, Call call) {
+  return [to = std::move(to), events = std::move(events), call = std::move(call)] {
+    auto outcome = without_exceptions([&] { return call(*to); });
+    *events = to->take_events();
+    return outcome;
+  };
+}
+
+// Records of a batch that the destination has dropped on purpose.
+uint64_t take_filtered(sink_events& events, size_t offered) {
+  const auto entry = events.counts.extract("records_filtered");
+  return entry ? std::min<uint64_t>(static_cast<uint64_t>(std::max<int64_t>(entry.mapped(), 0)), offered) : 0;
+}
+
+} // namespace
 
 // The records of one flush. While a call is under way, only the connector's thread touches it.
 struct sink_runner::buffer {
@@ -110,10 +131,19 @@ routine<void> sink_runner::open(session& at) {
   PESSOA_AWAIT_TRY(const auto group_offset, find_group_offset(at));
   at.partition =
       std::make_shared<sink_partition>(sink_partition{std::move(topic.info), at_.partition, group_offset});
-  PESSOA_AWAIT_TRY(const auto stored, context_.call<std::optional<int64_t>>(
-                                          [to = share_->destination, partition = at.partition] {
-                                            return to->open(*partition);
-                                          }));
+  bool resumes = false;
+  if (dynamic_cast<resuming_sink*>(share_->destination.get()) != nullptr) {
+    PESSOA_AWAIT_TRY(resumes, has_passed_records(at.partition->topic));
+  }
+  const auto events = std::make_shared<sink_events>();
+  auto opening = with_events(share_->destination, events, [partition = at.partition, resumes](sink& to) {
+    if (auto* resuming = dynamic_cast<resuming_sink*>(&to)) resuming->set_resumes(resumes);
+    return to.open(*partition);
+  });
+  PESSOA_AWAIT(const auto opened, context_.call<std::optional<int64_t>>(opening));
+  take_filtered(*events, 0);
+  context_.report(*events);
+  PESSOA_CO_TRY(const auto stored, opened);
   at.from = at.next = stored.value_or(group_offset);
   if (at.from != group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
   at.reader.emplace(context_.cluster, at_, at.topic, at.from);
@@ -135,6 +165,29 @@ routine<int64_t> sink_runner::find_group_offset(const session& at) {
   const auto start = places.front().offset.value_or(0);
   PESSOA_AWAIT_CHECK(commit(at, start));
   co_return start;
+}
+
+// An offset alone does not tell: a new sink commits the start of each partition before it opens.
+routine<bool> sink_runner::has_passed_records(const client::topic_info& topic) {
+  auto& cluster = context_.cluster;
+  std::vector<client::topic_partition> partitions;
+  for (const auto& each : topic.partitions)
+    partitions.push_back({topic.name, each.index});
+  PESSOA_AWAIT_TRY(auto offsets, cluster.call<std::vector<client::group_position>>(
+                                     [group = cluster.config().group, partitions](client::engine& core) {
+                                       return stable_offsets(core, group, partitions);
+                                     }));
+  std::erase_if(offsets, [](const auto& each) { return each.offset <= 0; });
+  if (offsets.empty()) co_return false;
+  std::vector<client::place_question> questions;
+  for (const auto& each : offsets)
+    questions.push_back({each.at, client::at_start{}});
+  PESSOA_AWAIT_TRY(const auto starts,
+                   cluster.call<std::vector<client::place_found>>(
+                       [questions](client::engine& core) { return client::find_places(core, questions); }));
+  for (size_t i = 0; i < offsets.size(); ++i)
+    if (offsets[i].offset > starts[i].offset.value_or(0)) co_return true;
+  co_return false;
 }
 
 pending<bool> sink_runner::commit(const session& at, int64_t offset) {
@@ -227,11 +280,16 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
   PESSOA_AWAIT_CHECK(set_aside(at, first, last));
 
   const auto next = std::min(limit, last < entries.size() ? entries[last].record->offset : at.next);
-  auto write = [to = share_->destination, partition = at.partition, all = at.gathered, offered,
-                from = at.from, next] {
-    return to->write({*partition, from, next, all->records_at(offered)});
-  };
-  PESSOA_AWAIT_TRY(const auto refused, context_.call<rejections>(write));
+  const auto events = std::make_shared<sink_events>();
+  auto write =
+      with_events(share_->destination, events,
+                  [partition = at.partition, all = at.gathered, offered, from = at.from, next](sink& to) {
+                    return to.write({*partition, from, next, all->records_at(offered)});
+                  });
+  PESSOA_AWAIT(auto written, context_.call<rejections>(write));
+  const auto dropped = take_filtered(*events, offered.size());
+  context_.report(*events);
+  PESSOA_CO_TRY(const auto refused, std::move(written));
   for (const auto& [index, reason] : refused) {
     if (index.value_or(0) >= offered.size())
       co_return blocked("the destination refuses every batch: " + reason, "look at the destination's log");
@@ -244,7 +302,7 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
 
   if (count_max < entries.size()) count_max *= 2;
   at.from = next;
-  record_counts counts{.written = offered.size()};
+  record_counts counts{.written = offered.size() - dropped, .filtered = dropped};
   for (auto i = first; i < last; ++i) {
     counts.filtered += entries[i].is == buffer::fate::filtered ? 1 : 0;
     if (entries[i].is != buffer::fate::set_aside) continue;
