@@ -1,5 +1,6 @@
 #include "connect/connectors/http/http_client.hpp"
 
+#include "connect/connectors/findings.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
@@ -44,6 +45,16 @@ size_t take_header(char* data, size_t /*size*/, size_t count, void* target) {
 }
 
 bool is_control(char c) { return std::iscntrl(static_cast<unsigned char>(c)) != 0; }
+
+result<void> check_header(const std::string& name, const std::string& value) {
+  if (std::ranges::none_of(value, is_control)) return {};
+  return blocked("the header " + name + " has a control character", "remove it");
+}
+
+// libcurl leaves out "NAME:", and sends "NAME;" as an empty header.
+std::string header_line(const std::string& name, const std::string& value) {
+  return value.find_first_not_of(' ') == value.npos ? name + ';' : joined(name, ": ", value);
+}
 
 } // namespace
 
@@ -140,9 +151,8 @@ result<http_response> http_client::send(const http_request& request) {
   auto* curl = handle_.get();
   std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers{nullptr, curl_slist_free_all};
   for (const auto& [name, value] : request.headers) {
-    if (std::ranges::any_of(value, is_control))
-      return blocked("the header " + name + " has a control character", "remove it");
-    headers.reset(curl_slist_append(headers.release(), joined(name, ": ", value).c_str()));
+    PESSOA_CHECK(check_header(name, value));
+    headers.reset(curl_slist_append(headers.release(), header_line(name, value).c_str()));
   }
   curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
   if (request.method == "HEAD")
@@ -222,6 +232,15 @@ result<void> http_login::add_to(http_request& request, http_client& client) cons
     request.headers.emplace_back(header.first, std::move(value));
   }
   return {};
+}
+
+void http_login::check(http_client& client, check_report& report) const {
+  if (password_) add_problem(report, client.reveal(*password_));
+  auto headers = headers_;
+  if (token_) headers.emplace_back("Authorization", *token_);
+  for (const auto& [name, hidden] : headers)
+    if (const auto value = client.reveal(hidden); add_problem(report, value))
+      add_problem(report, check_header(name, *value));
 }
 
 } // namespace pessoa::connect

@@ -67,6 +67,8 @@ class http_login {
 public:
   explicit http_login(settings& given);
   result<void> add_to(http_request& request, http_client& client) const;
+  // Adds each secret that is missing, and each value that cannot be sent.
+  void check(http_client& client, check_report& report) const;
 
 private:
   std::string user_;
