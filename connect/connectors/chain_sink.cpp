@@ -1,5 +1,6 @@
 #include "connect/connectors/chain_sink.hpp"
 
+#include "connect/connectors/findings.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/batch/compression.hpp"
 #include "tools/common/program/json.hpp"
@@ -36,7 +37,16 @@ public:
 
   [[nodiscard]] std::string guarantee() const override { return "exactly once"; }
   [[nodiscard]] batch_limits limits() const override { return limits_; }
-  result<notes> check() override { return store_->check(); }
+  check_report check_all(const check_context& context) override {
+    size_t name_bytes_max = 0;
+    for (const auto& partition : context.partitions)
+      name_bytes_max = std::max(name_bytes_max, object_name(partition, 0).size());
+    check_report report;
+    if (!store_->check(name_bytes_max, report)) return report;
+    for (const auto& partition : context.partitions)
+      add_problem(report, find_position(partition));
+    return report;
+  }
   result<notes> reset() override {
     return notes{"no object was deleted, and the sink goes on behind the last one: to write all again, "
                  "choose a new prefix or directory"};
@@ -45,6 +55,31 @@ public:
   result<std::optional<int64_t>> open(const sink_partition& partition) override {
     PESSOA_CHECK(probe());
     PESSOA_CHECK(describe(partition.topic));
+    PESSOA_CHECK(store_->recover(partition_directory(partition, partition.topic.id)));
+    return find_position(partition);
+  }
+
+  result<rejections> write(const sink_batch& batch) override {
+    std::string lines;
+    if (auto refused = append_lines(lines, batch, format_); !refused.empty()) return refused;
+    std::vector<uint8_t> compressed;
+    if (compresses_) zstd_codec.compress(as_bytes(lines), 0, compressed);
+    const auto name = object_name(batch.of, batch.from);
+    const auto stored = store_->create(name, compresses_ ? as_text(compressed) : lines, batch.next);
+    if (!stored && stored.error().code == ec::message_too_large)
+      return rejections{{std::nullopt, stored.error().message}};
+    PESSOA_TRY(const bool created, stored);
+    if (!created) return unavailable("another worker has written " + name);
+    return rejections{};
+  }
+
+private:
+  [[nodiscard]] std::string object_name(const sink_partition& of, int64_t from) const {
+    return fmt::format("{}{:0{}}.jsonl{}", partition_directory(of, of.topic.id), from, offset_digits,
+                       compresses_ ? ".zst" : "");
+  }
+
+  result<std::optional<int64_t>> find_position(const sink_partition& partition) {
     const auto stored_for = [&](const std::string& id) {
       return find_end(partition_directory(partition, id));
     };
@@ -59,20 +94,6 @@ public:
     });
   }
 
-  result<rejections> write(const sink_batch& batch) override {
-    std::string lines;
-    if (auto refused = append_lines(lines, batch, format_); !refused.empty()) return refused;
-    std::vector<uint8_t> compressed;
-    if (compresses_) zstd_codec.compress(as_bytes(lines), 0, compressed);
-    const auto name = fmt::format("{}{:0{}}.jsonl{}", partition_directory(batch.of, batch.of.topic.id),
-                                  batch.from, offset_digits, compresses_ ? ".zst" : "");
-    PESSOA_TRY(const bool created,
-               store_->create(name, compresses_ ? as_text(compressed) : lines, batch.next));
-    if (!created) return unavailable("another worker has written " + name);
-    return rejections{};
-  }
-
-private:
   result<std::set<std::string>> first_names_in(const std::string& directory) {
     std::set<std::string> out;
     PESSOA_CHECK(store_->list(

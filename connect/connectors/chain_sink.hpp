@@ -12,13 +12,16 @@ namespace pessoa::connect {
 class object_store {
 public:
   virtual ~object_store() = default;
-  virtual result<notes> check() = 0;
-  // Durable when it returns. False: it exists.
+  // Changes nothing. `name_bytes_max`: of the longest name that will be written. False: it cannot be listed.
+  virtual bool check(size_t name_bytes_max, check_report& report) = 0;
+  // Durable when it returns. False: it exists. Errors also: message_too_large.
   virtual result<bool> create(const std::string& name, std::string_view content, int64_t next_offset) = 0;
   virtual result<void> replace(const std::string& name, std::string_view content) = 0;
   // Visits the names in a directory, which ends with a slash.
   virtual result<void> list(const std::string& directory,
                             const std::function<void(std::string_view)>& visit) = 0;
+  // Before a writer lists a directory: makes durable or removes what its predecessor has left there.
+  virtual result<void> recover(const std::string& /*directory*/) { return {}; }
   // None: it has no such attribute.
   virtual result<std::optional<int64_t>> next_offset(const std::string& name) = 0;
 };

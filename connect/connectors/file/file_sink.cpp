@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <random>
+#include <sys/resource.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -60,18 +61,22 @@ class directory_store final : public object_store {
 public:
   explicit directory_store(settings& given) : root_(given.path("directory")) { given.require("directory"); }
 
-  result<notes> check() override {
+  bool check(size_t /*name_bytes_max*/, check_report& report) override {
     auto existing = root_;
     while (::access(existing.c_str(), F_OK) != 0 && errno == ENOENT)
       existing = existing.parent_path();
     if (::access((existing / ".").c_str(), W_OK | X_OK) != 0)
-      return file_failure("cannot write in", existing);
+      report.problems.push_back(file_failure("cannot write in", existing));
     if (::getxattr(existing.c_str(), next_offset_attribute, nullptr, 0) < 0 && errno == ENOTSUP)
-      return file_failure("cannot use extended attributes in", existing);
-    return notes{};
+      report.problems.push_back(file_failure("cannot use extended attributes in", existing));
+    return ::access((existing / ".").c_str(), R_OK | X_OK) == 0;
   }
 
   result<bool> create(const std::string& name, std::string_view content, int64_t next_offset) override {
+    // Writing beyond the limit would end the process with SIGXFSZ.
+    if (rlimit limit{}; ::getrlimit(RLIMIT_FSIZE, &limit) == 0 && content.size() > limit.rlim_cur)
+      return {ec::message_too_large, "a file of " + std::to_string(content.size())
+                                         + " bytes is above the process's limit (ulimit -f)"};
     const auto path = root_ / name;
     const temporary_file written{path.parent_path()};
     PESSOA_CHECK(written.write(content, next_offset));
@@ -91,16 +96,25 @@ public:
     return sync_directory(path.parent_path());
   }
 
-  // A predecessor may have been killed before its link, or before its sync.
   result<void> list(const std::string& directory,
                     const std::function<void(std::string_view)>& visit) override {
     const auto path = (root_ / directory).parent_path();
+    std::error_code failure;
+    for (fs::directory_iterator at{path, failure}; !failure && at != fs::directory_iterator{};
+         at.increment(failure))
+      visit(at->path().filename().native());
+    errno = failure.value();
+    if (failure && errno != ENOENT) return file_failure("cannot list", path);
+    return {};
+  }
+
+  // A predecessor may have been killed before its link, or before its sync.
+  result<void> recover(const std::string& directory) override {
+    const auto path = (root_ / directory).parent_path();
     PESSOA_CHECK(make_synced_directories(path));
-    for (const auto& entry : fs::directory_iterator{path}) {
-      const std::string name = entry.path().filename();
-      if (name.starts_with(temporary_prefix)) ::unlink(entry.path().c_str());
-      visit(name);
-    }
+    PESSOA_CHECK(list(directory, [&path](std::string_view name) {
+      if (name.starts_with(temporary_prefix)) ::unlink((path / name).c_str());
+    }));
     return sync_directory(path);
   }
 

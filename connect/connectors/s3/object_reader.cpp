@@ -24,8 +24,6 @@ public:
 
 namespace {
 
-constexpr int64_t range_bytes = 4 << 20;
-
 class zstd_expander final : public object_reader::expander {
 public:
   std::optional<size_t> expand(std::string_view& in, std::span<char> out) override {
@@ -65,26 +63,51 @@ private:
   z_stream state_{};
 };
 
-std::unique_ptr<object_reader::expander> expander_for(const std::string& key) {
-  if (key.ends_with(".zst")) return std::make_unique<zstd_expander>();
-  if (key.ends_with(".gz")) return std::make_unique<gzip_expander>();
+std::unique_ptr<object_reader::expander> expander_for(object_compression used) {
+  if (used == object_compression::zstd) return std::make_unique<zstd_expander>();
+  if (used == object_compression::gzip) return std::make_unique<gzip_expander>();
   return nullptr;
 }
 
 } // namespace
 
-object_reader::object_reader(s3_client& client, s3_object object, int64_t taken, size_t line_bytes_max)
-    : client_(client), object_(std::move(object)), expander_(expander_for(object_.key)),
-      lines_(taken, false, line_bytes_max), fetched_(expander_ ? 0 : taken), to_skip_(expander_ ? taken : 0) {
-}
+object_reader::object_reader(s3_client& client, s3_object object, object_place from, size_t line_bytes_max,
+                             int64_t range_bytes)
+    : client_(client), object_(std::move(object)), lines_(from.taken, false, line_bytes_max), from_(from),
+      line_bytes_max_(line_bytes_max), range_bytes_(range_bytes) {}
 
 object_reader::~object_reader() = default;
 
-result<bool> object_reader::fetch() {
-  const auto end = std::min(fetched_ + range_bytes, object_.size);
-  PESSOA_TRY(auto answer,
-             client_.send("GET", object_.key,
-                          {{"If-Match", object_.etag}, {"Range", joined("bytes=", fetched_, '-', end - 1)}}));
+// The first bytes tell the format, also when it goes on further in.
+result<bool> object_reader::start() {
+  if (object_.size > 0) {
+    PESSOA_TRY(const bool is_there,
+               fetch(from_.taken > 0 ? static_cast<int64_t>(line_piece_bytes) : range_bytes_));
+    if (!is_there) return false;
+  }
+  const auto used = compression_of(unread_);
+  expander_ = expander_for(used);
+  hides_compression_ = expander_ && used != compression_by_name(object_.key);
+  if (hides_compression_ && !from_.is_by_content) lines_ = line_splitter{0, false, line_bytes_max_};
+  if (expander_) {
+    to_skip_ = lines_.taken();
+  } else {
+    PESSOA_CHECK(check_is_text(unread_, client_.name_of(object_.key)));
+    is_checked_ = true;
+    if (from_.taken > 0) {
+      unread_ = {};
+      fetched_ = from_.taken;
+    }
+  }
+  started_ = true;
+  return true;
+}
+
+result<bool> object_reader::fetch(int64_t bytes) {
+  const auto end = std::min(fetched_ + bytes, object_.size);
+  s3_client::headers conditions{{"Range", joined("bytes=", fetched_, '-', end - 1)}};
+  if (!object_.etag.empty()) conditions.emplace_back("If-Match", object_.etag);
+  PESSOA_TRY(auto answer, client_.send("GET", object_.key, conditions));
   if (answer.status == 412 || answer.status == 416 || answer.status == 404) return false;
   if (!answer.succeeded()) return client_.failure("read", object_.key, answer);
   if (std::ssize(answer.body) != end - fetched_)
@@ -96,10 +119,14 @@ result<bool> object_reader::fetch() {
 }
 
 result<object_reader::progress> object_reader::read(const line_splitter::emit& each) {
-  if (unread_.empty() && unfetched_bytes() > 0) {
-    PESSOA_TRY(const bool is_there, fetch());
+  if (!started_ || (unread_.empty() && unfetched_bytes() > 0)) {
+    PESSOA_TRY(const bool is_there, started_ ? fetch(range_bytes_) : start());
     if (!is_there) return progress::gone;
   }
+  // Zeros may pad a frame.
+  if (expander_ && expander_->between_frames)
+    unread_.remove_prefix(std::min(unread_.find_first_not_of('\0'), unread_.size()));
+  if (unread_.empty() && unfetched_bytes() > 0) return progress::more;
   const bool input_has_ended = unread_.empty();
   if (input_has_ended && (!expander_ || expander_->between_frames)) {
     lines_.finish(each);
@@ -111,15 +138,18 @@ result<object_reader::progress> object_reader::read(const line_splitter::emit& e
   if (expander_) {
     const auto count = expander_->expand(unread_, expanded);
     if (!count || (*count == 0 && input_has_ended && !expander_->between_frames))
-      return blocked(client_.name_of(object_.key) + " is cut off, or not compressed as its name says",
+      return blocked(client_.name_of(object_.key) + " is cut off, or its compressed data are damaged",
                      "replace or delete the object");
     piece = {expanded.data(), *count};
   } else {
     unread_.remove_prefix(piece.size());
   }
+  if (!is_checked_ && !piece.empty()) {
+    PESSOA_CHECK(check_is_text(piece, "the content of " + client_.name_of(object_.key)));
+    is_checked_ = true;
+  }
   const auto skipped = std::min(to_skip_, std::ssize(piece));
   to_skip_ -= skipped;
-  if (lines_.fed() == 0) PESSOA_CHECK(check_line_encoding(piece, client_.name_of(object_.key)));
   lines_.feed(piece.substr(static_cast<size_t>(skipped)), each);
   return progress::more;
 }

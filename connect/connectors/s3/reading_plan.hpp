@@ -1,10 +1,12 @@
 // Which objects an S3 source reads, from where, and what their lines become.
 #pragma once
 
-#include "connect/connectors/lines.hpp"
-#include "connect/connectors/s3/s3_client.hpp"
+#include "connect/connectors/s3/object_reader.hpp"
 
 namespace pessoa::connect {
+
+// So many objects are named in warnings of one kind.
+inline constexpr size_t named_objects_max = 100;
 
 // A plan keeps its positions in `stored`, and adds each change to the batch.
 class reading_plan {
@@ -12,13 +14,13 @@ public:
   virtual ~reading_plan() = default;
 
   // For each object of a listing that belongs to the task, in the order of their keys.
-  virtual bool has_unread(const s3_object& object) = 0;
+  virtual bool has_unread(const s3_object& object, source_batch& batch) = 0;
   virtual void saw_description(const std::string& /*key*/) {} // of a topic.json, for every task
   virtual void listing_ended(source_batch& /*batch*/) {}
-  // Returns the bytes of it that were taken before. After an error the object is left until the next listing.
-  virtual result<int64_t> begin(const s3_object& object, source_batch& batch) = 0;
+  // None: it waits for an object that has failed. Then, and after an error, it is left until the next listing.
+  virtual result<std::optional<object_place>> begin(const s3_object& object, source_batch& batch) = 0;
   virtual void convert(source_record& line) = 0;
-  virtual void advance(const s3_object& object, int64_t taken, bool finished, source_batch& batch) = 0;
+  virtual void advance(const object_reader& reader, bool finished, source_batch& batch) = 0;
   [[nodiscard]] virtual size_t line_bytes_max() const { return default_line_bytes_max; }
 
   positions stored;

@@ -1,4 +1,4 @@
-// A chain's position is the first offset of its next object, and the bytes taken of that.
+// A chain's position is the first offset of its next object, the bytes taken of that, and the first offset of its first object.
 #include "connect/connectors/chain_sink.hpp"
 #include "connect/connectors/names.hpp"
 #include "connect/connectors/s3/reading_plan.hpp"
@@ -27,6 +27,9 @@ std::optional<chain_link> link_of(const std::string& key) {
   return chain_link{key.substr(0, key.rfind('/', name - 2) + 1), key.substr(0, name), *from};
 }
 
+// What a sink writes beside its chains. The other such objects are empty.
+bool is_description(const std::string& key) { return key.ends_with(joined('/', topic_description_name)); }
+
 // The original's timestamps must be accepted and kept, and its replicas may have been more.
 std::map<std::string, std::string> restorable(std::map<std::string, std::string> config) {
   std::erase_if(config, [](const auto& entry) {
@@ -44,27 +47,63 @@ public:
 
   void saw_description(const std::string& key) override { described_.insert(key); }
 
-  bool has_unread(const s3_object& object) override {
+  // The first object that is listed begins the chain, whether or not it can be read.
+  bool has_unread(const s3_object& object, source_batch& batch) override {
     const auto link = link_of(object.key);
-    return link && link->from >= position_of(*link).value_or(place{}).from;
+    if (!link) {
+      if (object.size > 0 && !is_description(object.key) && ++foreign_objects_ <= named_objects_max)
+        batch.warnings.push_back(client_.name_of(object.key)
+                                 + " is not an object of a sink, and is not restored");
+      return false;
+    }
+    auto position = position_of(*link);
+    if (!position
+        || (link->from < position->first && position->from == position->first && position->taken == 0)) {
+      position = place{link->from, 0, link->from};
+      store_place(*link, *position, batch);
+      if (link->from > 0)
+        batch.warnings.push_back(joined(client_.name_of(link->directory), " begins at offset ", link->from));
+    } else if (position->first < 0) {
+      position->first = std::min(link->from, position->from - (position->taken == 0 ? 1 : 0));
+      store_place(*link, *position, batch);
+    }
+    if (link->from >= position->from) unfinished_.insert(link->position_key());
+    return link->from >= position->from || link->from < position->first;
   }
 
   void listing_ended(source_batch& batch) override {
     if (stored.empty() && described_.empty())
       batch.warnings.emplace_back(
           "no objects of a sink were found; restore needs a prefix above their topic.json");
+    for (const auto& entry : stored)
+      if (const auto at = parse_place(entry.second);
+          (at.taken > 0 || at.from == at.first) && !unfinished_.contains(entry.first))
+        batch.warnings.push_back(joined("the object for offset ", at.from, " in ",
+                                        client_.name_of(entry.first.substr(entry.first.find('/') + 1)),
+                                        " was deleted before its end was read"));
+    if (std::exchange(foreign_objects_, 0) > named_objects_max)
+      batch.warnings.emplace_back("further objects are not objects of a sink, and are not restored");
+    unfinished_.clear();
+    begun_.clear();
     topics_.clear();
   }
 
-  result<int64_t> begin(const s3_object& object, source_batch& batch) override {
+  result<std::optional<object_place>> begin(const s3_object& object, source_batch& batch) override {
     const auto link = link_of(object.key).value_or(chain_link{});
-    const auto position = position_of(link);
-    if (position && position->from != link.from)
-      return blocked(joined("the object for offset ", position->from, " is missing in ",
-                            client_.name_of(link.directory)),
-                     "put it back; the objects behind it wait");
-    if (!position && link.from > 0)
-      batch.warnings.push_back(joined(client_.name_of(link.directory), " begins at offset ", link.from));
+    const auto position = position_of(link).value_or(place{});
+    if (link.from < position.first)
+      return blocked(joined(client_.name_of(object.key),
+                            " has appeared after the restore of its partition began at offset ",
+                            position.first),
+                     "move it away; or delete the restored topic, and run pessoa connect reset");
+    if (const auto tried = begun_.find(link.directory);
+        tried != begun_.end() && tried->second == position.from)
+      return std::optional<object_place>{};
+    begun_[link.directory] = position.from;
+    if (position.from != link.from)
+      return blocked(
+          joined("the object for offset ", position.from, " is missing in ", client_.name_of(link.directory)),
+          "put it back; the objects behind it wait");
     if (!topics_.contains(link.topic_directory)) {
       PESSOA_TRY(auto described, read_topic(link.topic_directory));
       batch.topics.push_back(topics_[link.topic_directory] = std::move(described));
@@ -75,7 +114,7 @@ public:
     if (next_ <= link.from)
       return blocked(client_.name_of(object.key) + " has lost its next-offset metadata",
                      "copy objects with their metadata");
-    return position.value_or(place{}).taken;
+    return std::optional{object_place{position.taken}};
   }
 
   void convert(source_record& line) override {
@@ -83,22 +122,32 @@ public:
     decode_json_line(line, true);
   }
 
-  void advance(const s3_object& object, int64_t taken, bool finished, source_batch& batch) override {
-    const auto link = link_of(object.key).value_or(chain_link{});
-    store(link.position_key(), finished ? joined(next_, " 0") : joined(link.from, ' ', taken), batch);
+  void advance(const object_reader& reader, bool finished, source_batch& batch) override {
+    const auto link = link_of(reader.object().key).value_or(chain_link{});
+    const auto first = position_of(link).value_or(place{}).first;
+    store_place(link, finished ? place{next_, 0, first} : place{link.from, reader.taken(), first}, batch);
   }
 
 private:
   struct place {
     int64_t from = 0, taken = 0;
+    int64_t first = -1; // -1: not stored
   };
+
+  static place parse_place(const std::string& text) {
+    place out;
+    std::istringstream{text} >> out.from >> out.taken >> out.first;
+    return out;
+  }
+
+  void store_place(const chain_link& link, const place& at, source_batch& batch) {
+    store(link.position_key(), joined(at.from, ' ', at.taken, ' ', at.first), batch);
+  }
 
   [[nodiscard]] std::optional<place> position_of(const chain_link& link) const {
     const auto found = stored.find(link.position_key());
     if (found == stored.end()) return std::nullopt;
-    place out;
-    std::istringstream{found->second} >> out.from >> out.taken;
-    return out;
+    return parse_place(found->second);
   }
 
   result<client::new_topic> read_topic(const std::string& directory) {
@@ -130,11 +179,14 @@ private:
   }
 
   s3_client& client_;
+  size_t foreign_objects_ = 0; // in this listing
   std::string topic_pattern_;
   std::set<std::string> described_;                 // the keys of all topic.json
   std::map<std::string, client::new_topic> topics_; // by directory
-  std::string topic_;                               // of the current object
-  int64_t next_ = 0;                                // likewise
+  std::set<std::string> unfinished_;                // keys of the positions that the listing has objects for
+  std::map<std::string, int64_t> begun_; // by directory: the last object that was tried since the listing
+  std::string topic_;                    // of the current object
+  int64_t next_ = 0;                     // likewise
 };
 
 } // namespace

@@ -9,6 +9,9 @@ struct s3_object {
   std::string key;
   std::string etag;
   int64_t size = 0;
+
+  // Servers differ in whether they quote it.
+  [[nodiscard]] bool has_etag(std::string_view other) const;
 };
 
 // The header of an object's metadata that has the chain's next offset.
@@ -23,10 +26,15 @@ public:
   result<http_response> send(const char* method, const std::string& key, headers extra = {},
                              std::optional<std::string_view> body = {},
                              const std::map<std::string, std::string>& query = {});
+  // With a checksum, which buckets with Object Lock require.
+  result<http_response> put(const std::string& key, const headers& extra, std::string_view body);
   // Up to 1,000 objects in the order of their keys. `token` is empty at the beginning, and again at the end.
   result<std::vector<s3_object>> list_page(const std::string& prefix, std::string& token);
   // None: the object has no such header.
   result<std::optional<int64_t>> next_offset(const std::string& key);
+
+  // Adds what keeps it from listing the prefix. True: nothing does.
+  bool check(const std::string& prefix, check_report& report);
 
   [[nodiscard]] std::string name_of(const std::string& key) const; // "s3://BUCKET/KEY"
   [[nodiscard]] error failure(const std::string& verb, const std::string& key,
@@ -36,6 +44,7 @@ private:
   http_client client_;
   std::string region_, bucket_, bucket_url_;
   std::optional<secret> access_key_, secret_key_, session_token_;
+  bool takes_checksums_ = true;
 };
 
 } // namespace pessoa::connect

@@ -8,6 +8,8 @@ namespace pessoa::connect {
 
 namespace {
 
+constexpr size_t key_bytes_max = 1024;
+
 class bucket_store final : public object_store {
 public:
   explicit bucket_store(settings& given) : client_(given), prefix_(given.text("prefix", "")) {
@@ -15,11 +17,16 @@ public:
     if (prefix_.starts_with('/')) given.refuse("prefix", "cannot begin with a slash");
   }
 
-  result<notes> check() override {
-    std::string token;
-    PESSOA_CHECK(client_.list_page(prefix_, token));
-    return notes{"the bucket can be listed; the right to write, and conditional writes, are tested when the "
-                 "sink starts"};
+  bool check(size_t name_bytes_max, check_report& report) override {
+    if (prefix_.size() + name_bytes_max > key_bytes_max)
+      report.problems.push_back(
+          blocked("the keys of objects would have more than " + std::to_string(key_bytes_max) + " bytes",
+                  "choose a shorter prefix"));
+    if (!client_.check(prefix_, report)) return false;
+    report.notes.emplace_back(
+        "the bucket can be listed; the right to write, and conditional writes, are tested when the "
+        "sink starts");
+    return true;
   }
 
   result<bool> create(const std::string& name, std::string_view content, int64_t next_offset) override {
@@ -27,14 +34,14 @@ public:
         {"Content-Type", name.ends_with(".zst") ? "application/zstd" : "application/x-ndjson"},
         {"If-None-Match", "*"},
         {next_offset_header, std::to_string(next_offset)}};
-    PESSOA_TRY(const auto answer, client_.send("PUT", prefix_ + name, headers, content));
+    PESSOA_TRY(const auto answer, client_.put(prefix_ + name, headers, content));
     if (answer.succeeded() || answer.status == 412) return answer.succeeded();
     return client_.failure("write", prefix_ + name, answer);
   }
 
   result<void> replace(const std::string& name, std::string_view content) override {
     PESSOA_TRY(const auto answer,
-               client_.send("PUT", prefix_ + name, {{"Content-Type", "application/json"}}, content));
+               client_.put(prefix_ + name, {{"Content-Type", "application/json"}}, content));
     return answer.succeeded() ? result<void>{} : client_.failure("write", prefix_ + name, answer);
   }
 

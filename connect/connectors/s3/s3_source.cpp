@@ -1,11 +1,13 @@
 // Lists a prefix again and again, since new keys may sort anywhere, and reads the lines that are new.
 #include "connect/connectors/built_in.hpp"
 #include "connect/connectors/chain_sink.hpp"
+#include "connect/connectors/findings.hpp"
 #include "connect/connectors/names.hpp"
 #include "connect/connectors/s3/object_reader.hpp"
 #include "connect/connectors/s3/reading_plan.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/murmur2.hpp"
+#include "schema/base/text.hpp"
 
 #include <deque>
 
@@ -13,17 +15,33 @@ namespace pessoa::connect {
 
 namespace {
 
-// An object's position is "TAKEN ETAG", or "done ETAG". It is forgotten with the object.
+// TOPIC/TOPIC-ID/topic.json
+bool is_description_of_a_sink(const std::string& key) {
+  constexpr size_t id_size = 22;
+  const auto parts = split_at(key, '/');
+  if (parts.size() < 3 || parts.back() != topic_description_name) return false;
+  const auto& id = parts[parts.size() - 2];
+  return id.size() == id_size && std::ranges::all_of(id, [](unsigned char c) {
+           return std::isalnum(c) != 0 || c == '-' || c == '_';
+         });
+}
+
+// An object's position is "TAKEN ETAG", or "done ETAG". It is forgotten with the object. TAKEN has the prefix "x" if the object
+// is compressed and its name does not say so.
 class plain_plan final : public reading_plan {
 public:
   plain_plan(std::string topic, bool has_records) : topic_(std::move(topic)), has_records_(has_records) {}
 
-  bool has_unread(const s3_object& object) override {
-    if (object.size == 0 || object.key.ends_with(joined('/', topic_description_name))) return false;
+  bool has_unread(const s3_object& object, source_batch& batch) override {
+    if (object.size == 0) return false;
+    if (is_description_of_a_sink(object.key)) {
+      batch.warnings.push_back(key_of(object) + " describes the topic of an S3 sink, and is not read");
+      return false;
+    }
     const auto position = stored.find(key_of(object));
     if (position == stored.end()) return true;
     listed_.insert(position->first);
-    return position->second != "done " + object.etag;
+    return !position->second.starts_with("done ") || !object.has_etag(etag_in(position->second));
   }
 
   void listing_ended(source_batch& batch) override {
@@ -38,14 +56,17 @@ public:
     listed_.clear();
   }
 
-  result<int64_t> begin(const s3_object& object, source_batch& batch) override {
-    const auto position = stored.find(key_of(object));
-    if (position == stored.end()) return 0;
-    const auto space = position->second.find(' ');
-    if (position->second.substr(space + 1) == object.etag)
-      return parse_offset(position->second.substr(0, space)).value_or(0);
-    batch.warnings.push_back(position->first + " was replaced, and is read from its start");
-    return 0;
+  result<std::optional<object_place>> begin(const s3_object& object, source_batch& batch) override {
+    object_place from;
+    if (const auto position = stored.find(key_of(object)); position != stored.end()) {
+      const auto taken = position->second.substr(0, position->second.find(' '));
+      const bool is_marked = taken.starts_with('x');
+      if (object.has_etag(etag_in(position->second)))
+        from = {parse_offset(taken.substr(is_marked ? 1 : 0)).value_or(0), is_marked};
+      else
+        batch.warnings.push_back(position->first + " was replaced, and is read from its start");
+    }
+    return std::optional{from};
   }
 
   void convert(source_record& line) override {
@@ -53,12 +74,14 @@ public:
     if (has_records_) decode_json_line(line, false);
   }
 
-  void advance(const s3_object& object, int64_t taken, bool finished, source_batch& batch) override {
-    store(key_of(object), (finished ? "done" : std::to_string(taken)) + ' ' + object.etag, batch);
+  void advance(const object_reader& reader, bool finished, source_batch& batch) override {
+    const auto taken = finished ? "done" : joined(reader.hides_compression() ? "x" : "", reader.taken());
+    store(key_of(reader.object()), taken + ' ' + reader.object().etag, batch);
   }
 
 private:
   static std::string key_of(const s3_object& object) { return "object/" + object.key; }
+  static std::string etag_in(const std::string& position) { return position.substr(position.find(' ') + 1); }
 
   std::string topic_;
   bool has_records_;
@@ -76,7 +99,8 @@ public:
       if (given.has("format")) given.refuse("format", "cannot stand beside restore");
       plan_ = make_restore_plan(client_, read_topic_pattern(given, {"topic"}));
     } else {
-      plan_ = std::make_unique<plain_plan>(read_topic_pattern(given), has_records);
+      topic_ = read_topic_pattern(given);
+      plan_ = std::make_unique<plain_plan>(topic_, has_records);
     }
   }
 
@@ -85,11 +109,27 @@ public:
   }
   [[nodiscard]] int32_t tasks() const override { return tasks_; }
 
-  result<notes> check() override {
-    PESSOA_TRY(const auto page, client_.list_page(prefix_, token_));
-    if (page.empty()) return notes{"there is no object below " + client_.name_of(prefix_) + " yet"};
-    PESSOA_CHECK(client_.next_offset(page.front().key));
-    return notes{};
+  check_report check_all(const check_context& context) override {
+    check_report report;
+    if (!topic_.empty()) report.topics.push_back(topic_);
+    if (!client_.check(prefix_, report)) return report;
+    plan_->stored = context.committed.value_or(positions{});
+    source_batch batch;
+    do {
+      if (!add_problem(report, list_page(batch))) return report;
+    } while (!token_.empty());
+    if (!has_listed_any_) add_note(report, "there is no object below " + client_.name_of(prefix_) + " yet");
+    for (size_t count = 0; !queue_.empty() && count < samples_max && report.problems.size() < problems_max;
+         ++count)
+      if (const auto done = sample(take_next(), batch);
+          !add_problem(report, done) && done.error().code != ec::invalid_config)
+        break;
+    if (!queue_.empty()) add_note(report, joined("unread objects that were not tested: ", queue_.size()));
+    for (size_t i = 0; i < std::min(batch.warnings.size(), problems_max); ++i)
+      add_note(report, batch.warnings[i]);
+    for (const auto& topic : batch.topics)
+      if (std::ranges::count(report.topics, topic.name) == 0) report.topics.push_back(topic.name);
+    return report;
   }
 
   result<void> open(const source_task& task, const positions& committed) override {
@@ -108,6 +148,10 @@ public:
     } else if (const auto done = was_idle ? result<void>{} : read_object(batch, bytes); !done) {
       const bool may_pass = done.error().code != ec::invalid_config;
       if (may_pass) queue_.clear();
+      if (obstacle_)
+        batch.warnings.push_back(++further_obstacles_ > named_objects_max
+                                     ? "further objects cannot be read"
+                                     : (may_pass ? *obstacle_ : done.error()).message);
       if (may_pass || !obstacle_) obstacle_ = done.error();
       reader_.reset();
     }
@@ -120,11 +164,12 @@ private:
   result<void> list_page(source_batch& batch) {
     missed_an_object_ = false;
     PESSOA_TRY(auto page, client_.list_page(prefix_, token_));
+    has_listed_any_ = has_listed_any_ || !page.empty();
     for (auto& object : page) {
       const auto directory = std::string_view{object.key}.substr(0, object.key.rfind('/') + 1);
       const bool is_ours = partition_of_key(as_bytes(directory), task_.count).value() == task_.number;
       if (object.key.ends_with(joined('/', topic_description_name))) plan_->saw_description(object.key);
-      if (!is_ours || !plan_->has_unread(object)) continue;
+      if (!is_ours || !plan_->has_unread(object, batch)) continue;
       queued_bytes_ += object.size;
       queue_.push_back(std::move(object));
     }
@@ -134,14 +179,36 @@ private:
     return {};
   }
 
+  s3_object take_next() {
+    auto object = std::move(queue_.front());
+    queue_.pop_front();
+    queued_bytes_ -= object.size;
+    return object;
+  }
+
+  // Reads the beginning of an object, and goes on as if it had read all.
+  result<void> sample(const s3_object& object, source_batch& batch) {
+    PESSOA_TRY(const auto from, plan_->begin(object, batch));
+    if (!from) return {};
+    object_reader reader{client_, object, *from, plan_->line_bytes_max(), sample_bytes};
+    const line_splitter::emit ignore = [](const source_record&) {};
+    result<object_reader::progress> got = object_reader::progress::more;
+    for (size_t pieces = 0; got && *got == object_reader::progress::more && pieces < pieces_per_read_max;
+         ++pieces) {
+      if (reader.has_used_a_range() && reader.unfetched_bytes() > 0) break;
+      got = reader.read(ignore);
+    }
+    plan_->advance(reader, true, batch);
+    return got ? result<void>{} : got.error();
+  }
+
   // The position always fits the records of the batch, also after an error.
   result<void> read_object(source_batch& batch, size_t bytes) {
     if (!reader_) {
-      auto object = std::move(queue_.front());
-      queue_.pop_front();
-      queued_bytes_ -= object.size;
-      PESSOA_TRY(const auto taken, plan_->begin(object, batch));
-      reader_.emplace(client_, std::move(object), taken, plan_->line_bytes_max());
+      auto object = take_next();
+      PESSOA_TRY(const auto from, plan_->begin(object, batch));
+      if (!from) return {};
+      reader_.emplace(client_, std::move(object), *from, plan_->line_bytes_max());
     }
     auto& reader = *reader_;
     batch.origin = client_.name_of(reader.object().key) + ", byte";
@@ -155,8 +222,7 @@ private:
          ++pieces)
       got = reader.read(add);
     const bool is_finished = got && *got == finished;
-    if (is_finished || !batch.records.empty())
-      plan_->advance(reader.object(), reader.taken(), is_finished, batch);
+    if (is_finished || !batch.records.empty()) plan_->advance(reader, is_finished, batch);
     if (!got) return got.error();
     if (*got == gone) {
       batch.warnings.push_back(client_.name_of(reader.object().key)
@@ -168,10 +234,12 @@ private:
     return {};
   }
 
-  static constexpr size_t pieces_per_read_max = 256;
+  static constexpr size_t pieces_per_read_max = 256, samples_max = 1000, problems_max = 50;
+  static constexpr int64_t sample_bytes = 256 << 10; // more than a block of zstd
 
   s3_client client_;
   std::string prefix_;
+  std::string topic_; // empty in a restore
   int32_t tasks_;
   std::chrono::milliseconds interval_;
   std::unique_ptr<reading_plan> plan_;
@@ -181,8 +249,9 @@ private:
   std::deque<s3_object> queue_;
   int64_t queued_bytes_ = 0;
   std::optional<object_reader> reader_;
-  bool missed_an_object_ = false;
+  bool missed_an_object_ = false, has_listed_any_ = false;
   std::optional<error> obstacle_;
+  size_t further_obstacles_ = 0;
 };
 
 } // namespace
