@@ -48,9 +48,12 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/file/fingerprint.cpp
     connectors/file/rotated_names.cpp
     connectors/file/tailed_file.cpp
+    connectors/http/bulk_answer.cpp
     connectors/http/elasticsearch_sink.cpp
     connectors/http/http_client.cpp
     connectors/http/http_sink.cpp
+    connectors/http/index_claim.cpp
+    connectors/http/search_client.cpp
     connectors/lines.cpp
     connectors/names.cpp
     connectors/postgres/capture_inspection.cpp
@@ -73,6 +76,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/postgres/table_pattern.cpp
     connectors/postgres/table_plan.cpp
     connectors/postgres/target_table.cpp
+    connectors/s3/content_format.cpp
     connectors/s3/object_reader.cpp
     connectors/s3/restore_plan.cpp
     connectors/s3/s3_client.cpp
