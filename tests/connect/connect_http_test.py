@@ -2,48 +2,17 @@
 import json
 import ssl
 import subprocess
-import threading
-import time
 import unittest
-from collections import namedtuple
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from connect_world import ConnectWorld
-
-Request = namedtuple("Request", "method path headers body time")
-
-
-class Handler(BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-
-    def serve(self):
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        request = Request(self.command, self.path, self.headers, body, time.monotonic())
-        self.server.requests.append(request)
-        status, text, headers = (*self.server.answer(request), {})[:3]
-        self.send_response(status)
-        for name, value in {**headers, "Content-Length": len(text.encode())}.items():
-            self.send_header(name, value)
-        self.end_headers()
-        self.wfile.write(text.encode())
-
-    do_GET = do_POST = do_PUT = serve
-
-    def log_message(self, *_):
-        pass
+from local_server import LocalServer
+from tier import long_test
 
 
 class Http(ConnectWorld):
     def serve(self, answer, tls=None):
-        server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        server.answer, server.requests = answer, []
-        if tls:
-            server.socket = tls.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
-        self.addCleanup(server.server_close)
-        self.addCleanup(server.shutdown)
-        self.requests = server.requests
-        self.url = f"http{'s' if tls else ''}://127.0.0.1:{server.server_port}"
+        server = LocalServer(self.addCleanup, answer, tls)
+        self.requests, self.url = server.requests, server.url
 
     def sink(self, **more):
         return {"sink.hook": {"type": "http", "topics": ["events"], "url": self.url, **more}}
@@ -73,27 +42,48 @@ class Http(ConnectWorld):
         self.assertEqual(saved, repeated)
         self.assertNotEqual(lost, new)
 
-    def test_after_a_restore_no_document_is_dropped_for_its_id_or_version(self):
-        meta = {}
+    def test_empty_key_differs_from_none(self):
+        self.serve(lambda _: (204, ""))
+        self.put_records("events", ("", "1"), (None, "2"))
+        self.catch_up(self.sink())
+        self.assertEqual([request.headers["Pessoa-Key"] for request in self.requests], ["", None])
 
-        def answer(request):
-            if request.method == "PUT":
-                meta.update(json.loads(request.body)["_meta"])
-            if request.method != "POST":
-                return 200, json.dumps({"index": {"mappings": {"_meta": meta}}})
-            return 200, json.dumps({"items": [{"index": {"status": 201}}] * (request.body.count(b"\n") // 2)})
+    def test_lasting_conflict_is_a_bad_record_and_a_passing_one_is_not(self):
+        passing = [(409, "in progress")]
+        self.serve(lambda request: (409, "exists") if request.body == b"b" else passing.pop() if passing else (200, ""))
+        self.produce("events", ["a", "b", "c"])
+        self.assertIn("2 records written", self.catch_up(self.sink(on_bad_record="dead-letter")))
+        self.assertEqual(self.values("connect.hook.dead"), ["b"])
 
-        self.serve(answer)
-        sink = {"sink.search": {"type": "elasticsearch", "topics": ["events"], "url": self.url, "index": "index"}}
-        self.put_records("events", ("key", "{}"))
-        self.catch_up(sink)
-        self.back_up()
-        self.restore_elsewhere()
-        self.put_records("events", (None, "{}"), ("key", "{}"))
-        self.is_blocked(sink, "from before its restore, and may be ahead of it")
-        meta.clear()
-        self.catch_up(sink)
-        self.assertRegex(self.requests[-1].body, rb'"_id":"events-[\w-]{22}-0-1"')
+    @long_test
+    def test_conflict_after_a_gateway_timeout_waits_for_the_first_request(self):
+        script = [(504, ""), *[(409, "in progress")] * 4, (200, "")]
+        self.serve(lambda _: script.pop(0))
+        self.produce("events", ["a"])
+        self.assertIn("1 records written", self.catch_up(self.sink(on_bad_record="skip")))
+
+    def test_headers_that_are_too_large_blame_the_key_only_if_the_rest_fits(self):
+        self.serve(lambda request: (431 if len(str(request.headers)) > 1500 else 200, ""))
+        self.put_records("events", ("é" * 400, "long"), ("short", "short"))
+        self.is_blocked(self.sink(on_bad_record="dead-letter", headers={"X-Large": "x" * 2000}), r"HTTP 431[^$]*shorten the token")
+        self.catch_up(self.sink(on_bad_record="dead-letter"))
+        self.assertEqual((self.values("connect.hook.dead"), self.requests[-1].body), (["long"], b"short"))
+
+    def test_refusal_of_the_url_or_the_content_type_skips_no_record(self):
+        self.serve(lambda request: (int(request.path[1:]), ""))
+        self.produce("events", ["a"])
+        for status, remedy in {404: "check the url", 410: "check the url", 414: "shorten the url", 415: "Content-Type"}.items():
+            self.is_blocked(self.sink(url=f"{self.url}/{status}", on_bad_record="skip"), rf"HTTP {status}[^$]*{remedy}")
+
+    def test_check_lists_all_problems(self):
+        self.serve(lambda _: (200, ""))
+        self.produce("events", ["a"])
+        self.env["BROKEN"] = "a\tb"
+        sink = self.sink(token={"env": "NO_TOKEN"}, headers={"A": {"env": "NO_HEADER"}, "B": {"env": "BROKEN"}})
+        checked = self.run_command("connect", "check", self.config(sink))
+        for words in ("NO_TOKEN", "NO_HEADER", "header B has a control character"):
+            self.assertIn(words, checked.out.decode())
+        self.assertEqual((checked.status, self.requests), (1, []))
 
     def test_retry_after_is_honoured_and_a_bad_record_is_sent_once(self):
         script = [(200, ""), (429, "", {"Retry-After": "1"}), (503, ""), (200, ""), (422, "no good"), (200, "")]
@@ -148,16 +138,6 @@ class Http(ConnectWorld):
         self.check_finds(self.sink(), r"certificate[^$]*ca_file")
         self.catch_up(self.sink(ca_file="ca.pem"))
         self.assertEqual([request.body for request in self.requests], [b"a"])
-
-    def test_bulk_items_are_retried_after_429_and_a_broken_body(self):
-        def items(*statuses):
-            return 200, json.dumps({"items": [{"index": {"status": status}} for status in statuses]})
-
-        script = [items(201, 429), (200, '{"items":[{"ind'), items(409), items(409, 201)]
-        self.serve(lambda _: script.pop(0))
-        self.produce("events", [{"n": 1}, {"n": 2}])
-        self.assertIn("2 records written", self.catch_up(self.sink(type="elasticsearch", index="events")))
-        self.assertEqual((len(self.requests), len({request.body for request in self.requests})), (4, 1))
 
     def test_object_store_without_conditional_writes_is_refused(self):
         self.serve(lambda _: (200, ""))

@@ -1,17 +1,48 @@
-"""The S3 sink and source, on a real MinIO (scripts/interop connect_s3)."""
+"""The S3 sink and source, on a stand-in, or on a real MinIO (scripts/interop connect_s3)."""
+import bz2
 import gzip
+import hashlib
+import io
+import lzma
+import os
+import random
+import subprocess
+import tarfile
 import unittest
+import zipfile
+import zlib
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from connect_servers import Minio
 from connect_world import ConnectWorld
+from s3_stand_in import S3StandIn, refusal
+from tier import long_test
+from world import BINARY, PATIENCE
+
+IS_REAL = "PESSOA_MINIO" in os.environ
 
 
-class OnMinio(ConnectWorld):
-    @classmethod
-    def setUpClass(cls):
-        cls.server = Minio(cls.addClassCleanup)
+def zstd_frame(content):
+    """With one block that is not compressed, of less than 256 bytes."""
+    return b"\x28\xb5\x2f\xfd\x20" + bytes([len(content)]) + (len(content) << 3 | 1).to_bytes(3, "little") + content
 
+
+def unreadable_objects():
+    """By the words that name their format."""
+    text = b"".join(b"line %d\n" % n for n in range(1000))
+    zipped, tarred = io.BytesIO(), io.BytesIO()
+    with zipfile.ZipFile(zipped, "w") as archive:
+        archive.writestr("lines", text)
+    with tarfile.open(fileobj=tarred, mode="w:gz") as archive:
+        archive.addfile(tarfile.TarInfo("lines"))
+    return {"compressed with bzip2": bz2.compress(text), "compressed with xz": lzma.compress(text), "a ZIP archive": zipped.getvalue(),
+            "compressed with zlib": zlib.compress(text), "compressed twice": gzip.compress(gzip.compress(text)),
+            "a tar archive": tarred.getvalue(), "a Parquet file": b"PAR1\x15\x00\x15\x0c" + text,
+            "compressed with Snappy": b"\xff\x06\x00\x00sNaPpY" + text, "binary data": random.Random(1).randbytes(5000)}
+
+
+class S3World(ConnectWorld):
     def setUp(self):
         super().setUp()
         self.prefix = f"{self.id().split('.')[-1]} +é&?%/"
@@ -22,6 +53,27 @@ class OnMinio(ConnectWorld):
     def contents(self, topic):
         found = [{name: each[name] for name in ("partition", "key", "value", "headers", "timestamp")} for each in self.records(topic)]
         return sorted(found, key=lambda record: record["partition"])
+
+    def chain(self):
+        return [key for key in self.server.keys(self.prefix) if key.endswith(".jsonl")]
+
+    def archive(self, values):
+        """An object for each."""
+        for value in values:
+            self.produce("orders", [value])
+            self.catch_up(self.connector("sink.lake", topics="orders"))
+
+    def restore(self):
+        return self.connector("source.back", restore=True, topic="back")
+
+    def set_positions(self, name, positions):
+        self.put_records(f"connect.{name}", *((f"position/{key}", value) for key, value in positions.items()))
+
+
+class OnAnyServer(S3World):
+    @classmethod
+    def setUpClass(cls):
+        cls.server = (Minio if IS_REAL else S3StandIn)(cls.addClassCleanup)
 
     def test_restored_topic_equals_the_original(self):
         self.ok("topic", "create", "orders", "-p", "3", "-c", "retention.ms=-1")
@@ -37,13 +89,12 @@ class OnMinio(ConnectWorld):
         self.assertEqual((len(described["partitions"]), described["config"]["retention.ms"]), (3, "-1"))
 
     def test_missing_link_blocks_the_restore(self):
-        for value in "abc":
-            self.produce("orders", [value])
-            self.catch_up(self.connector("sink.lake", topics="orders"))
-        self.server.request("DELETE", [key for key in self.server.keys(self.prefix) if key.endswith(".jsonl")][1])
-        self.is_blocked(self.connector("source.back", restore=True, topic="back"), "the object for offset 1 is missing")
+        self.archive("abc")
+        self.server.request("DELETE", self.chain()[1])
+        self.check_finds(self.restore(), "the object for offset 1 is missing")
         self.assertEqual(self.values("back"), ["a"])
 
+    @long_test
     def test_source_reads_each_version_of_an_object_once(self):
         source = self.connector("source.lake", topic="lake", tasks=3)
         large = [f"large {n}" for n in range(500_000)]
@@ -63,6 +114,7 @@ class OnMinio(ConnectWorld):
         self.assertCountEqual([value for value in values if not value.startswith("large")],
                               ["plus", "no end", "one", "two", "late", "replaced"])
 
+    @long_test
     def test_listing_has_several_pages(self):
         with ThreadPoolExecutor(4) as pool:
             list(pool.map(lambda n: self.server.put(f"{self.prefix}{n:04}", b"%d\n" % n), range(1010)))
@@ -72,7 +124,7 @@ class OnMinio(ConnectWorld):
     def test_damaged_object_is_named_and_the_others_are_read(self):
         self.server.put(self.prefix + "a.gz", gzip.compress(b"cut\n")[:12])
         self.server.put(self.prefix + "b", b"whole\n")
-        self.is_blocked(self.connector("source.lake", topic="lake"), "a.gz. is cut off")
+        self.check_finds(self.connector("source.lake", topic="lake"), "a.gz. is cut off")
         self.assertEqual(self.values("lake"), ["whole"])
 
     def test_wrong_credentials_and_a_missing_bucket_block(self):
@@ -85,7 +137,187 @@ class OnMinio(ConnectWorld):
         self.produce("orders", ["a"])
         self.catch_up(self.connector("sink.lake", topics="orders", addressing="host",
                                      url=self.server.url.replace("127.0.0.1", "localhost")))
-        self.assertEqual(len([key for key in self.server.keys(self.prefix) if key.endswith(".jsonl")]), 1)
+        self.assertEqual(len(self.chain()), 1)
+
+    def test_compression_is_recognised_by_content(self):
+        skippable = b"\x50\x2a\x4d\x18\x01\x00\x00\x00x"
+        objects = {"firehose": gzip.compress(b"1\n"),
+                   "padded.gz": gzip.compress(b"2\n") + bytes(7) + gzip.compress(b"3\n") + bytes(5 << 20),
+                   "frames": skippable + zstd_frame(b"4\n") + zstd_frame(b"5\n") + bytes(9),
+                   "plain.gz": b"6\n", "gzip.zst": gzip.compress(b"7"),
+                   "like Parquet": b"PAR1\n", "like bzip2": b"BZh caf\xe9\n", "colours": b"\x1b[1m\x00\n"}
+        for key, content in objects.items():
+            self.server.put(self.prefix + key, content)
+        self.catch_up(self.connector("source.lake", topic="lake"))
+        self.assertCountEqual(self.values("lake"), [*"1234567", "PAR1", {"base64": "QlpoIGNhZuk="}, "\x1b[1m\x00"])
+
+    def test_other_formats_are_all_named_and_make_no_records(self):
+        objects = unreadable_objects()
+        for number, content in enumerate([*objects.values(), b"text\n"]):
+            self.server.put(f"{self.prefix}{number}", content)
+        source = self.connector("source.lake", topic="lake", on_bad_record="skip")
+        checked = self.run_command("connect", "check", self.config(source)).out.decode()
+        said = self.is_blocked(source, "cannot be read as lines").err.decode()
+        for number, words in enumerate(objects):
+            for text in (checked, said):
+                self.assertIn(f"/{number}' is {words}, and cannot be read as lines", text)
+        self.assertEqual(self.values("lake"), ["text"])
+
+    def test_nothing_is_skipped_without_a_warning(self):
+        self.archive("a")
+        self.server.put(self.prefix + "mine/topic.json", b"mine\n")
+        self.server.put(self.prefix + "notes.txt", b"notes\n")
+        said = self.catch_up(self.connector("source.lines", topic="lake"))
+        self.assertRegex(said, r"orders/[\w-]{22}/topic.json describes the topic of an S3 sink")
+        self.assertEqual({"mine", "notes"} - set(self.values("lake")), set())
+        self.assertRegex(self.catch_up(self.connector("source.back", restore=True, topic="{topic}.back")),
+                         "notes.txt. is not an object of a sink")
+
+    def test_same_content_is_not_read_again_and_positions_stay_valid(self):
+        source = self.connector("source.lake", topic="lake")
+        self.server.put(self.prefix + "again", b"once\n")
+        self.catch_up(source)
+        objects = {"again": (b"once\n", None), "plain": (b"old\n1\n", "4"), "named.gz": (gzip.compress(b"old\n2\n"), "4"),
+                   "raw bytes were counted": (gzip.compress(b"3\n4\n5\n"), "4"), "unnamed": (gzip.compress(b"old\n6\n"), "x4"),
+                   "finished": (b"old\n", "done")}
+        for key, (content, _) in objects.items():
+            self.server.put(self.prefix + key, content)
+        self.set_positions("lake", {f"object/{self.prefix}{key}": f'{taken} "{hashlib.md5(content).hexdigest()}"'
+                                    for key, (content, taken) in objects.items() if taken})
+        self.catch_up(source)
+        self.assertCountEqual(self.values("lake"), ["once", *"123456"])
+
+    def test_restore_goes_on_from_an_earlier_release_and_names_an_object_that_comes_late(self):
+        self.archive("abc")
+        first = self.chain()[0]
+        content = self.server.request("GET", first)[1]
+        self.server.request("DELETE", first)
+        self.assertIn("begins at offset 1", self.catch_up(self.restore()))
+        self.set_positions("back", {f"chain/{first.rpartition('/')[0]}/": "2 0"})
+        self.catch_up(self.restore())
+        self.assertEqual(self.values("back"), ["b", "c", "c"])
+        self.server.put(first, content, headers={"x-amz-meta-next-offset": "1"})
+        self.check_finds(self.restore(), "has appeared after the restore of its partition began at offset 1")
+
+    def test_bucket_with_object_lock_is_written(self):
+        self.server.put("", b"", bucket="locked", headers={"x-amz-bucket-object-lock-enabled": "true"})
+        self.server.put("", b"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>"
+                        b"<Mode>GOVERNANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>",
+                        query="?object-lock=", bucket="locked")
+        self.produce("orders", ["a"])
+        self.catch_up(self.connector("sink.lake", topics="orders", bucket="locked"))
+        self.assertEqual(sum(key.endswith(".jsonl") for key in self.server.keys(self.prefix, "locked")), 1)
+
+    def test_check_of_a_sink_lists_all_problems_and_changes_nothing(self):
+        self.ok("topic", "create", "orders", "-p", "2")
+        self.put_records("orders", *({"partition": partition, "value": "a"} for partition in range(2)))
+        self.ok("connect", "check", self.config(self.connector("sink.lake", topics="orders")))
+        self.assertEqual(self.server.keys(self.prefix), [])
+        self.catch_up(self.connector("sink.lake", topics="orders"))
+        for key in self.chain():
+            self.server.put(key, b"copied without metadata")
+        checked = self.run_command("connect", "check", self.config(self.connector("sink.lake", topics="orders"))).out.decode()
+        self.assertEqual(checked.count("has lost its next-offset"), 2, checked)
+        sink = self.connector("sink.other", topics="orders", prefix="long/" * 200,
+                              access_key={"env": "NO_ID"}, secret_key={"env": "NO_KEY"})
+        self.assertRegex(self.run_command("connect", "check", self.config(sink)).out.decode(), "(?s)shorter prefix.*NO_ID.*NO_KEY")
+
+    @long_test
+    def test_check_finds_a_destination_that_is_ahead_of_a_restored_cluster(self):
+        self.archive("a")
+        self.back_up()
+        self.archive("b")
+        self.restore_elsewhere()
+        self.check_finds(self.connector("sink.lake", topics="orders"), "ahead of the restored cluster")
+
+
+@unittest.skipIf(IS_REAL, "a real server cannot be made to fail so")
+class WithFaults(S3World):
+    def setUp(self):
+        super().setUp()
+        self.server = S3StandIn(self.addCleanup)
+
+    def refuse_oldest_object(self, answer):
+        self.server.fault = lambda request: request.path.endswith("0" * 20 + ".jsonl") and request.method == "GET" and answer
+
+    def test_unreadable_oldest_object_blocks_its_chain(self):
+        self.archive("ab")
+        self.refuse_oldest_object(refusal(403, "InvalidObjectState"))
+        self.is_blocked(self.restore(), "InvalidObjectState")
+        self.assertEqual(self.values("back"), [])
+        self.check_finds(self.restore(), "restore the object from its archive")
+        self.server.fault = None
+        self.catch_up(self.restore())
+        self.assertEqual(self.values("back"), ["a", "b"])
+
+    def test_oldest_object_that_is_deleted_before_it_is_read_blocks_its_chain(self):
+        self.archive("ab")
+        self.refuse_oldest_object(refusal(403, "AccessDenied"))
+        self.is_blocked(self.restore(), "AccessDenied")
+        self.server.fault = None
+        self.server.request("DELETE", self.chain()[0])
+        self.is_blocked(self.restore(), "the object for offset 0 is missing")
+        self.assertEqual(self.values("back"), [])
+
+    def test_etag_without_quotes_is_the_same(self):
+        self.server.put(self.prefix + "a", b"once\n")
+        self.catch_up(self.connector("source.lake", topic="lake"))
+        objects = self.server.buckets["bucket"]
+        objects.update({key: stored._replace(etag=stored.etag.strip('"')) for key, stored in objects.items()})
+        self.catch_up(self.connector("source.lake", topic="lake"))
+        self.assertEqual(self.values("lake"), ["once"])
+
+    def test_wrong_region_is_named(self):
+        self.server.fault = lambda _: refusal(301, "PermanentRedirect", {"x-amz-bucket-region": "eu-west-1"})
+        self.check_finds(self.connector("source.lake", topic="lake"), 'set region = "eu-west-1"')
+
+    def test_object_that_is_too_large_is_halved_down_to_the_record(self):
+        self.server.fault = lambda request: ".jsonl" in request.path and len(request.body) > 1000 and refusal(400, "EntityTooLarge")
+        values = [str(n) * 200 for n in range(10)]
+        self.produce("orders", [*values[:5], "x" * 2000, *values[5:]])
+        self.catch_up(self.connector("sink.lake", topics="orders", on_bad_record="dead-letter"))
+        self.catch_up(self.restore())
+        self.assertEqual((self.values("back"), self.values("connect.lake.dead")), (values, ["x" * 2000]))
+
+    def test_faults_of_the_bucket_skip_no_record_and_passing_ones_are_retried(self):
+        self.produce("orders", ["a"])
+        sink = self.connector("sink.lake", topics="orders", on_bad_record="skip")
+        for status, code, remedy in ((507, "XMinioStorageFull", "free some space"), (400, "ExpiredToken", "renew session_token"),
+                                     (501, "NotImplemented", "conditional writes"), (403, "RequestTimeTooSkewed", "clock")):
+            self.server.fault = lambda request, answer=refusal(status, code): ".jsonl" in request.path and answer
+            self.is_blocked(sink, remedy)
+        script = [refusal(400, "BadDigest"), refusal(409, "ConditionalRequestConflict")]
+        self.server.fault = lambda request: ".jsonl" in request.path and script and script.pop()
+        self.assertIn("1 records written", self.catch_up(sink))
+
+    def test_server_that_refuses_checksums_is_written_without(self):
+        self.server.fault = lambda request: "x-amz-checksum-sha256" in request.headers and refusal(501, "NotImplemented")
+        self.archive("a")
+        self.assertEqual(len(self.chain()), 1)
+
+
+@unittest.skipIf(IS_REAL, "it needs no server")
+class InDirectory(ConnectWorld):
+    def sink(self, **more):
+        return self.config({"sink.archive": {"type": "file", "topics": ["logs"], "directory": "archive", "format": "values", **more}})
+
+    def test_record_above_the_limit_of_file_sizes_is_bad(self):
+        self.produce("logs", ["a", "x" * 5000, "b"])
+        done = subprocess.run(["prlimit", "--fsize=4096", BINARY, "connect", "run", self.sink(on_bad_record="skip"), "-e"],
+                              env=self.env, capture_output=True, timeout=PATIENCE, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual("".join(path.read_text() for path in sorted(Path(self.path("archive")).rglob("*.jsonl"))), "a\nb\n")
+
+    def test_check_finds_a_lost_attribute_and_changes_nothing(self):
+        self.produce("logs", ["a"])
+        self.ok("connect", "check", self.sink())
+        self.assertFalse(Path(self.path("archive")).exists())
+        self.ok("connect", "run", self.sink(), "-e")
+        written = next(Path(self.path("archive")).rglob("*.jsonl"))
+        os.removexattr(written, "user.pessoa.next-offset")
+        written.with_name(".writing-1").touch()
+        self.assertIn("has lost its next-offset", self.run_command("connect", "check", self.sink()).out.decode())
+        self.assertTrue(written.with_name(".writing-1").exists())
 
 
 if __name__ == "__main__":

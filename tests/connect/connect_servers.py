@@ -1,4 +1,5 @@
 """Real servers on loopback, in directories of their own: PostgreSQL, MinIO and OpenSearch. Each dies with the test."""
+import base64
 import hashlib
 import json
 import os
@@ -9,6 +10,7 @@ import tempfile
 import urllib.error
 import urllib.parse
 import urllib.request
+import xml.etree.ElementTree as ElementTree
 from pathlib import Path
 
 from cluster import DIES_WITH_US, Trouble, loopback_places, until
@@ -97,9 +99,40 @@ class Postgres(Server):
         return done.stdout.splitlines()
 
 
-class Minio(Server):
+class Bucket:
+    """Requests to the bucket `bucket` at `url`."""
     USER, PASSWORD = "tester", "tester-secret"
+    url = ""
 
+    def request(self, method, key, body=b"", query="", headers=None, bucket="bucket"):
+        """Status and body."""
+        headers = {"x-amz-content-sha256": hashlib.sha256(body).hexdigest(), **(headers or {})}
+        if method == "PUT":
+            headers["Content-MD5"] = base64.b64encode(hashlib.md5(body).digest()).decode()
+        done = subprocess.run(["curl", "-s", "--noproxy", "*", "--path-as-is", "-m", "60", "-X", method, "-w", "%{http_code}",
+                               "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", f"{self.USER}:{self.PASSWORD}",
+                               *(word for name, value in headers.items() for word in ("-H", f"{name}: {value}")),
+                               *(["--data-binary", "@-"] if method == "PUT" else []),
+                               f"{self.url}/{bucket}/{urllib.parse.quote(key)}{query}"],
+                              input=body, capture_output=True, check=False)
+        return int(done.stdout[-3:]), done.stdout[:-3]
+
+    def put(self, key, body, **more):
+        status, answer = self.request("PUT", key, body, **more)
+        if status != 200:
+            raise Trouble(f"PUT {key}: {answer}")
+
+    def keys(self, prefix, bucket="bucket"):
+        """The first thousand."""
+        listing = self.request("GET", "", query=f"?list-type=2&prefix={urllib.parse.quote(prefix, safe='')}", bucket=bucket)[1]
+        return [key.text for key in ElementTree.fromstring(listing).iterfind("{*}Contents/{*}Key")]
+
+    def settings(self, secret_file):
+        Path(secret_file).write_text(self.PASSWORD + "\n")
+        return {"type": "s3", "url": self.url, "bucket": "bucket", "access_key": self.USER, "secret_key": {"file": str(secret_file)}}
+
+
+class Minio(Server, Bucket):
     def __init__(self, on_exit):
         super().__init__(on_exit)
         self.url = f"http://127.0.0.1:{self.port}"
@@ -111,30 +144,36 @@ class Minio(Server):
                      "MINIO_CALLHOME_ENABLE": "off", "MINIO_DOMAIN": "localhost"}, prefix=())
         self.await_ready(lambda: self.request("PUT", "")[0] in (200, 409))
 
-    def request(self, method, key, body=b""):
-        """To the bucket `bucket`: status and body."""
-        done = subprocess.run(["curl", "-s", "--noproxy", "*", "--path-as-is", "-m", "60", "-X", method, "-w", "%{http_code}",
-                               "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", f"{self.USER}:{self.PASSWORD}",
-                               "-H", f"x-amz-content-sha256: {hashlib.sha256(body).hexdigest()}",
-                               *(["--data-binary", "@-"] if method == "PUT" else []), f"{self.url}/bucket/{urllib.parse.quote(key)}"],
-                              input=body, capture_output=True, check=False)
-        return int(done.stdout[-3:]), done.stdout[:-3]
 
-    def put(self, key, body):
-        status, answer = self.request("PUT", key, body)
-        if status != 200:
-            raise Trouble(f"PUT {key}: {answer}")
+class Indexes:
+    """Requests to the search server at `url`."""
+    url = ""
 
-    def keys(self, prefix):
-        data = self.root / "data/bucket"
-        return sorted(str(path.parent.relative_to(data)) for path in (data / prefix).rglob("xl.meta"))
+    def request(self, method, path, body=None):
+        """Status and JSON; status 0 if it does not answer. A list is sent as lines."""
+        text = "".join(json.dumps(line) + "\n" for line in (body if isinstance(body, list) else [body]))
+        request = urllib.request.Request(f"{self.url}/{path}", None if body is None else text.encode(),
+                                         {"Content-Type": "application/json"}, method=method)
+        try:
+            with DIRECT.open(request, timeout=60) as answer:
+                return answer.status, json.load(answer)
+        except urllib.error.HTTPError as refusal:
+            return refusal.code, {}
+        except OSError:
+            return 0, {}
 
-    def settings(self, secret_file):
-        Path(secret_file).write_text(self.PASSWORD + "\n")
-        return {"type": "s3", "url": self.url, "bucket": "bucket", "access_key": self.USER, "secret_key": {"file": str(secret_file)}}
+    def documents(self, index):
+        """By id."""
+        self.request("POST", f"{index}/_refresh")
+        found = {}
+        page = self.request("POST", f"{index}/_search?scroll=1m", {"size": 5000, "sort": ["_doc"]})[1]
+        while page.get("hits", {}).get("hits"):
+            found.update((hit["_id"], hit["_source"]) for hit in page["hits"]["hits"])
+            page = self.request("POST", "_search/scroll", {"scroll": "1m", "scroll_id": page["_scroll_id"]})[1]
+        return found
 
 
-class Search(Server):
+class Search(Server, Indexes):
     """OpenSearch or Elasticsearch, from the archive of its integration tests."""
 
     def __init__(self, on_exit):
@@ -157,25 +196,3 @@ class Search(Server):
                     {f"{variable}_JAVA_HOME": java, f"{variable}_JAVA_OPTS": "-Xms384m -Xmx384m -XX:TieredStopAtLevel=1",
                      f"{variable}_TMPDIR": str(self.root)})
         self.await_ready(lambda: self.request("GET", "_cluster/health?wait_for_status=yellow&timeout=1s")[0] == 200, 300)
-
-    def request(self, method, path, body=None):
-        """Status and JSON; status 0 if it does not answer."""
-        request = urllib.request.Request(f"{self.url}/{path}", None if body is None else json.dumps(body).encode(),
-                                         {"Content-Type": "application/json"}, method=method)
-        try:
-            with DIRECT.open(request, timeout=60) as answer:
-                return answer.status, json.load(answer)
-        except urllib.error.HTTPError as refusal:
-            return refusal.code, {}
-        except OSError:
-            return 0, {}
-
-    def documents(self, index):
-        """By id."""
-        self.request("POST", f"{index}/_refresh")
-        found = {}
-        page = self.request("POST", f"{index}/_search?scroll=1m", {"size": 5000, "sort": ["_doc"]})[1]
-        while page.get("hits", {}).get("hits"):
-            found.update((hit["_id"], hit["_source"]) for hit in page["hits"]["hits"])
-            page = self.request("POST", "_search/scroll", {"scroll": "1m", "scroll_id": page["_scroll_id"]})[1]
-        return found

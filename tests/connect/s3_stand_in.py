@@ -1,0 +1,105 @@
+"""The part of S3 that the connectors use: signatures, listings, ranges, conditions, checksums and Object Lock."""
+import base64
+import hashlib
+import hmac
+import re
+from collections import namedtuple
+from urllib.parse import parse_qsl, quote, quote_plus, unquote
+from xml.sax.saxutils import escape
+
+from connect_servers import Bucket
+from local_server import StandIn
+
+Stored = namedtuple("Stored", "body etag metadata")
+PAGE_KEYS = 1000
+
+
+def refusal(status, code, headers=None):
+    return status, f"<Error><Code>{code}</Code><Message>refused by the stand-in</Message></Error>", headers or {}
+
+
+class S3StandIn(StandIn, Bucket):
+    def __init__(self, on_exit):
+        self.buckets, self.locked = {"bucket": {}}, set()
+        super().__init__(on_exit)
+
+    def is_signed(self, request, path, query):
+        given = re.fullmatch(r"AWS4-HMAC-SHA256 Credential=[^/]+/(\S+), ?SignedHeaders=(\S+), ?Signature=(\w+)",
+                             request.headers.get("Authorization", ""))
+        if not given:
+            return False
+        scope, names, signature = given.groups()
+        if any(name.lower().startswith("x-amz-") and name.lower() not in names.split(";") for name in request.headers):
+            return False
+        canonical = "\n".join([request.method, quote(path), "&".join(f"{name}={quote(query[name], safe='')}" for name in sorted(query)),
+                               *(f"{name}:{request.headers[name]}" for name in names.split(";")), "", names,
+                               hashlib.sha256(request.body).hexdigest()])
+        text = "\n".join(["AWS4-HMAC-SHA256", request.headers["x-amz-date"], scope, hashlib.sha256(canonical.encode()).hexdigest()])
+        key = f"AWS4{self.PASSWORD}".encode()
+        for part in (*scope.split("/"), text):
+            key = hmac.digest(key, part.encode(), "sha256")
+        return key.hex() == signature
+
+    def follow_rules(self, request):
+        path, _, query = request.path.partition("?")
+        path, query = unquote(path), dict(parse_qsl(query, keep_blank_values=True))
+        if not self.is_signed(request, path, query):
+            return refusal(403, "SignatureDoesNotMatch")
+        by_host = re.match(r"(.+)\.localhost:", request.headers["Host"])
+        bucket, _, key = ((by_host[1] + path) if by_host else path[1:]).partition("/")
+        if request.method == "PUT" and not key:
+            self.buckets.setdefault(bucket, {})
+            if "object-lock" in query:
+                self.locked.add(bucket)
+            return 200, ""
+        if bucket not in self.buckets:
+            return refusal(404, "NoSuchBucket")
+        objects = self.buckets[bucket]
+        if not key:
+            return self.list_objects(objects, query)
+        if request.method == "PUT":
+            return self.put_object(request, bucket, key)
+        if request.method == "DELETE":
+            objects.pop(key, None)
+            return 204, ""
+        return self.get_object(request, objects[key]) if key in objects else refusal(404, "NoSuchKey")
+
+    @staticmethod
+    def list_objects(objects, query):
+        after = bytes.fromhex(query.get("continuation-token", "")).decode()
+        keys = sorted(key for key in objects if key.startswith(query.get("prefix", "")) and key > after)
+        encodes = query.get("encoding-type") == "url"
+        parts = [f"<Contents><Key>{quote_plus(key, safe='/') if encodes else escape(key)}</Key><ETag>{objects[key].etag}</ETag>"
+                 f"<Size>{len(objects[key].body)}</Size></Contents>" for key in keys[:PAGE_KEYS]]
+        if encodes:
+            parts.append("<EncodingType>url</EncodingType>")
+        parts.append(f"<IsTruncated>{str(len(keys) > PAGE_KEYS).lower()}</IsTruncated>")
+        if len(keys) > PAGE_KEYS:
+            parts.append(f"<NextContinuationToken>{keys[PAGE_KEYS - 1].encode().hex()}</NextContinuationToken>")
+        return 200, f"<ListBucketResult>{''.join(parts)}</ListBucketResult>"
+
+    def put_object(self, request, bucket, key):
+        objects, headers = self.buckets[bucket], request.headers
+        if len(key.encode()) > 1024:
+            return refusal(400, "KeyTooLongError")
+        digests = {name: base64.b64encode(hashlib.new(kind, request.body).digest()).decode()
+                   for name, kind in {"Content-MD5": "md5", "x-amz-checksum-sha256": "sha256"}.items() if name in headers}
+        if any(headers[name] != digest for name, digest in digests.items()):
+            return refusal(400, "BadDigest")
+        if bucket in self.locked and not digests:
+            return refusal(400, "InvalidRequest")
+        if headers["If-None-Match"] == "*" and key in objects:
+            return refusal(412, "PreconditionFailed")
+        metadata = {name: value for name, value in headers.items() if name.lower().startswith("x-amz-meta-")}
+        objects[key] = Stored(request.body, f'"{hashlib.md5(request.body).hexdigest()}"', metadata)
+        return 200, "", {"ETag": objects[key].etag}
+
+    @staticmethod
+    def get_object(request, stored):
+        if request.headers.get("If-Match", stored.etag).strip('"') != stored.etag.strip('"'):
+            return refusal(412, "PreconditionFailed")
+        headers = {"ETag": stored.etag, **stored.metadata}
+        if "Range" not in request.headers:
+            return 200, stored.body, headers
+        first, last = map(int, request.headers["Range"].removeprefix("bytes=").split("-"))
+        return (206, stored.body[first:last + 1], headers) if first < len(stored.body) else refusal(416, "InvalidRange")
