@@ -105,6 +105,7 @@ private:
           "the key expression reads value, which a deletion lacks, so deletions are bad records or "
           "get a wrong key; compute it from key, as in key->>'id'");
     expected_[of.name] = report.positions;
+    if (report.problems.empty()) complete_sources_.insert(of.name);
     knows_all_topics_ = knows_all_topics_ && !report.topics.empty();
     for (const auto& topic : report.topics) {
       const auto [other, is_first] = writers_.try_emplace(topic, writer{of.name, instance.takes_snapshots()});
@@ -138,7 +139,7 @@ private:
   [[nodiscard]] result<positions> expected_positions(const std::string& name) const {
     const auto found = expected_.find(name);
     auto out = found == expected_.end() ? positions{} : found->second;
-    if (cluster_ == nullptr) return out;
+    if (cluster_ == nullptr || complete_sources_.contains(name)) return out;
     PESSOA_TRY(auto committed, read_committed_state(*cluster_, name));
     out.merge(committed.positions);
     return out;
@@ -161,7 +162,7 @@ private:
       const auto stored = std::ranges::find(group.offsets, at, &client::group_offset::at);
       const auto next =
           stored == group.offsets.end() || stored->committed < 0 ? log.log_start : stored->committed;
-      context.partitions.push_back({*topic, at.partition, next});
+      context.partitions.push_back({*topic, at.partition, next > log.log_start ? next : 0});
       if (!log.error && next < log.log_start)
         report.problems.push_back(blocked(joined("topic ", name, ", partition ", at.partition, ", offset ",
                                                  next, " is gone, and was never written"),
@@ -174,6 +175,7 @@ private:
   const client::cluster* cluster_;
   std::map<std::string, writer> writers_;     // by topic
   std::map<std::string, positions> expected_; // by source
+  std::set<std::string> complete_sources_;    // whose expected positions replace the stored ones
   bool knows_all_topics_ = true;
 };
 

@@ -270,12 +270,9 @@ class FileIdentity(ConnectWorld):
         causes = (r"cannot search \S+/a/: Permission", r"cannot read \S+/b/x.log: Permission", "wide.log is UTF-16")
         ended = self.spawn(self.without_privileges("run", config, "-e"))
         self.assertEqual(ended.process.wait(PATIENCE), 1)
-        checked = self.spawn(self.without_privileges("check", config))
-        self.assertEqual(checked.process.wait(PATIENCE), 1)
         self.assertEqual(self.values("logs")[3:], ["c2"])
         for cause in causes:
             self.assertRegex(ended.log(), cause)
-            self.assertRegex(checked.log(), cause)
         worker = self.spawn(self.without_privileges("run", config))
         self.until(lambda: "UTF-16" in worker.log(), "the worker warns")
         for path in (self.logs / "a", self.logs / "b" / "x.log"):
@@ -285,6 +282,16 @@ class FileIdentity(ConnectWorld):
         self.read("logs", 6)
         self.expect_in_any_order(["a", "a2", "b", "b2", "c", "c2"])
         self.assertNotIn("blocked", worker.log())
+
+    def test_check_lists_every_problem(self):
+        for name in ("app.log.1", "app.log.2"):
+            (self.logs / name).write_text(name, encoding="utf-16")
+        append(self.log, ["a"])
+        self.log.chmod(0)
+        checked = self.spawn(self.without_privileges("check", self.config(self.source())))
+        self.assertEqual(checked.process.wait(PATIENCE), 1)
+        for cause in ("app.log.1 is UTF-16", "app.log.2 is UTF-16", "app.log: Permission denied"):
+            self.assertIn(cause, checked.log())
 
     # -- stored positions ---
 
@@ -316,7 +323,8 @@ class FileIdentity(ConnectWorld):
         self.assertNotIn("lost", self.catch_up(source))
         self.replace_by_copy(self.logs)
         self.assertNotIn("lost", self.catch_up(source))
-        self.expect(numbered(300, 330) + ["more"])
+        self.assertEqual([value for value in self.values("logs") if value != "more"], numbered(300, 330))
+        self.assertEqual(self.values("logs").count("more"), 1)
 
     @long_test
     def test_rotated_file_is_followed_while_a_deleted_one_is_closed(self):

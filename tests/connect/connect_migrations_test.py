@@ -111,7 +111,8 @@ class Migrations(CaptureWorld):
     def test_columns_that_are_renamed_dropped_or_added_again(self):
         self.assertEqual(self.after("ALTER TABLE t RENAME v TO w"), [{"id": 1, "w": 10}, {"id": 2, "w": 20}])
         self.assertEqual(self.after("ALTER TABLE t DROP w, ADD w int"), [{"id": 1, "w": None}, {"id": 2, "w": None}])
-        self.assertEqual(self.after("ALTER TABLE t ADD x int; UPDATE t SET x = 1; ALTER TABLE t RENAME x TO y")[0],
+        self.assertEqual(self.after("ALTER TABLE t ADD v int")[0], {"id": 1, "w": None, "v": None})
+        self.assertEqual(self.after("ALTER TABLE t DROP v, ADD x int; UPDATE t SET x = 1; ALTER TABLE t RENAME x TO y")[0],
                          {"id": 1, "w": None, "y": 1})
 
     def test_a_rewrite_that_changes_keys(self):

@@ -124,18 +124,20 @@ class OnPostgres(SinkWorld):
         self.catch_up(self.sink())
         self.assertEqual(self.sql("TABLE child"), ["1"])
 
-    def test_values_are_rounded_only_if_that_is_allowed(self):
+    def test_values_are_rounded_with_a_warning_or_as_the_setting_says(self):
         self.sql("""CREATE DOMAIN price AS numeric(6, 2);
                     CREATE TABLE t (id int PRIMARY KEY, n numeric(6, 2), p price, day date, at timestamptz(0), wall timestamp)""")
         exact = {"n": 1.5, "p": "2.500", "day": "2026-01-02", "at": "2026-01-02T03:04:05+01:00", "wall": "2026-01-02T03:04:05Z"}
         changed = {"n": 1.005, "p": "0.001", "day": "2026-01-02 10:00", "at": "2026-01-02 03:04:05.5Z", "wall": "2026-01-02 03:04:05+01"}
         self.put({"id": 0, **exact}, *({"id": n, **exact, name: value} for n, (name, value) in enumerate(changed.items(), 1)), {"id": 9})
-        self.is_blocked(self.sink(), "offset 1: column 'n' would store '1.005' as '1.01'")
-        self.catch_up(self.sink(on_bad_record="dead-letter"))
+        self.is_blocked(self.sink(allow_rounding=False), "offset 1: column 'n' would store '1.005' as '1.01'")
+        self.catch_up(self.sink(allow_rounding=False, on_bad_record="dead-letter"))
         self.assert_reasons({n: f"column '{name}' would store" for n, name in enumerate(changed, 1)})
         self.put({"id": 10, "n": 1.005})
-        self.catch_up(self.sink(allow_rounding=True))
-        self.assertEqual(self.sql("SELECT id, n, p FROM t ORDER BY id"), ["0|1.50|2.50", "9||", "10|1.01|"])
+        self.assertNotIn("rounds values", self.catch_up(self.sink(allow_rounding=True)))
+        self.put({"id": 11, "n": 2.005})
+        self.assertIn("rounds values: column 'n' would store '2.005' as '2.01'", self.catch_up(self.sink()))
+        self.assertEqual(self.sql("SELECT id, n, p FROM t ORDER BY id"), ["0|1.50|2.50", "9||", "10|1.01|", "11|2.01|"])
 
     def test_identity_columns_and_domains_with_defaults(self):
         self.sql("""CREATE DOMAIN label AS text NOT NULL DEFAULT 'none';

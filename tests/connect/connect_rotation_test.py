@@ -165,7 +165,7 @@ class Rotation(ConnectWorld):
             missing = Counter(case.written) - Counter(lines)
             warnings = [line for line in self.said.splitlines() if f"/{case.name}/" in line and "lost" in line]
             if extra := Counter(lines) - Counter(case.written):
-                faults[case.name] = f"{sum(extra.values())} repeated or foreign, such as {min(extra)!r}"
+                faults[case.name] = f"{sum(extra.values())} repeated or foreign, such as {min(extra)!r}; {warnings}"
             elif skipped := set(missing) & case.on_disk():
                 faults[case.name] = f"{len(skipped)} skipped, such as {min(skipped)!r}"
             elif missing and not warnings:

@@ -187,6 +187,7 @@ class OnAnyServer(S3World):
         self.catch_up(source)
         self.assertCountEqual(self.values("lake"), ["once", *"123456"])
 
+    @long_test
     def test_restore_goes_on_from_an_earlier_release_and_names_an_object_that_comes_late(self):
         self.archive("abc")
         first = self.chain()[0]
@@ -250,6 +251,7 @@ class WithFaults(S3World):
         self.catch_up(self.restore())
         self.assertEqual(self.values("back"), ["a", "b"])
 
+    @long_test
     def test_oldest_object_that_is_deleted_before_it_is_read_blocks_its_chain(self):
         self.archive("ab")
         self.refuse_oldest_object(refusal(403, "AccessDenied"))
@@ -279,6 +281,7 @@ class WithFaults(S3World):
         self.catch_up(self.restore())
         self.assertEqual((self.values("back"), self.values("connect.lake.dead")), (values, ["x" * 2000]))
 
+    @long_test
     def test_faults_of_the_bucket_skip_no_record_and_passing_ones_are_retried(self):
         self.produce("orders", ["a"])
         sink = self.connector("sink.lake", topics="orders", on_bad_record="skip")

@@ -89,6 +89,7 @@ class OnAnyServer(SearchWorld):
         self.catch_up(self.sink())
         self.assertEqual(len(self.server.documents(self.index)), 12)
 
+    @long_test
     def test_closed_index_blocks_until_it_is_opened(self):
         self.server.request("PUT", self.index, {"mappings": {"_meta": {"owner": "shop"}}})
         self.put_records("orders", ("a", "{}"))
@@ -187,6 +188,7 @@ class OnAnyServer(SearchWorld):
         self.catch_up(self.sink())
         self.assertEqual(self.numbers(), [0])
 
+    @long_test
     def test_destinations_that_cannot_work_are_named(self):
         self.produce("orders", [{"@timestamp": 1}])
         self.ask("PUT", "_index_template/streams", {"index_patterns": ["stream-*"], "data_stream": {}})
@@ -294,6 +296,7 @@ class WithFaults(SearchWorld):
         for _ in range(2):
             self.is_blocked(self.sink(), "was stored in elsewhere")
 
+    @long_test
     def test_refused_record_is_not_resent_while_the_index_is_unchanged(self):
         self.produce("orders", [{"_id": 1}])
         self.worker(self.config(self.sink()))

@@ -73,6 +73,7 @@ bool may_be_copy_of(const tailed_file& original, const tailed_file& file) {
   const bool is_compressed = file.content->is_compressed();
   if (is_compressed != original.content->is_compressed() && has_same_time(original, file)) return true;
   const auto time = file.at.status.modified_ns;
+  if (without_compression_suffix(from.path) == file.at.path && time <= from.status.modified_ns) return true;
   if (time < from.created_ns || (time == from.created_ns && file.at.status.size < distinctive_bytes))
     return false;
   // logrotate's renamecopy copies from NAME.tmp.
@@ -105,7 +106,7 @@ file_match find_rotated(const tailed_file& lost, const std::vector<tailed_file*>
   for (auto* file : related) {
     if (found.file != nullptr) {
       // A log may have been copied several times before its truncation.
-      if (is_continued_by(*found.file, *file)) found.file = file;
+      if (is_continued_by(*found.file, *file) && !is_continued_by(*file, *found.file)) found.file = file;
       continue;
     }
     auto compared = compare_with(lost.at, *file);

@@ -15,7 +15,9 @@ using namespace std::chrono_literals;
 using outcome = file_match::outcome;
 
 constexpr auto retirement_time = 30s, compression_pause = 10s, overwrite_pause = 1s, copy_search_time = 3s;
-constexpr auto search_time = 300ms; // a listing can miss a file that is being renamed
+// One listing can miss a copy that is being made, renamed or compressed, however long the scan takes.
+constexpr auto search_time = 300ms;
+constexpr int64_t searches_min = 4;
 constexpr size_t missing_files_max = 1000;
 constexpr std::string_view use_renaming = ". Rotate by renaming, not with copytruncate";
 
@@ -335,7 +337,7 @@ void file_tracker::recover_lost() {
 }
 
 void file_tracker::recover(tailed_file& lost, std::vector<tailed_file*>& unclaimed) {
-  const bool is_overdue = lost.is_quiet(search_time);
+  const bool is_overdue = ++lost.searches >= searches_min && lost.is_quiet(search_time);
   auto match = find_content(lost, unclaimed, is_overdue && !lost.at.is_finished);
   if (match.is == outcome::yes) {
     std::erase(unclaimed, match.file);
@@ -402,6 +404,7 @@ void file_tracker::move_into(tailed_file& lost, file_match match) {
   if (!is_renamed && file.matches && file.at.path != at.path) at.origin = file.at.origin;
   lost.matches = file.matches;
   lost.was_overwritten = false;
+  lost.searches = 0;
   note_path(lost, file.at.path);
   at.directory = file.at.directory;
   open_[file.at.status.id()] = &lost;

@@ -50,6 +50,8 @@ public:
   bool is_sealed = false;       // a copy that nothing is added to
   bool is_forgotten = false;
   bool needs_saving = false;
+  int64_t searches = 0; // since it was lost
+
   clock::time_point quiet_since = clock::now(); // its last change or renaming
   clock::time_point wanted_at =
       clock::now(); // when it last matched, or had a rotated name of a file that does

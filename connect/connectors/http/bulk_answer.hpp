@@ -1,4 +1,4 @@
-// What the answer to a bulk request says about each document. Its status 200 does not say that anything was stored.
+// The outcome of each document of a bulk request. Its status 200 does not say that anything was stored.
 #pragma once
 
 #include "connect/connectors/http/search_client.hpp"

@@ -174,7 +174,11 @@ void index_claim::check(const client::topic_info& topic, bool may_have_keys, che
   if (!add_problem(report, meta) || !may_have_keys) return;
   // A sink that has run without claiming the index has seen no key so far.
   const auto keys = check_keys(*index, *meta, topic);
-  if (!keys && resumes_ && !meta->contains(claim_member))
+  const bool is_claimed =
+      std::any_of(index->members.begin(), index->members.end(), [](const cli::json& member) {
+        return member_at(member, "/mappings/_meta").contains(claim_member);
+      });
+  if (!keys && resumes_ && !is_claimed)
     add_note(report, "a record with a key would block the sink: " + keys.error().message);
   else
     add_problem(report, keys);

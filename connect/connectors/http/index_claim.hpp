@@ -1,4 +1,4 @@
-// What a sink notes in the _meta of its index's mapping, and what follows from it. docs/internals/formats/connect.md
+// A sink's notes in the _meta of its index's mapping, and the rules that follow from them. docs/internals/formats/connect.md
 #pragma once
 
 #include "connect/connectors/http/search_client.hpp"

@@ -150,20 +150,26 @@ std::vector<error> captured_tables::update(const catalogue& seen) {
     const auto described = table->description;
     describe(*table, facts.description);
     table->is_unsaved = is_unsaved || table->description != described;
+    // A copy of the table still has the values of the earlier column.
+    for (const auto& column : facts.description.columns)
+      if (described.former_columns.contains(column.name))
+        table->add_need({"a column has the name of an earlier one", true});
     table->add_need(compare_shapes(table->shape, facts.shape));
     table->shape = facts.shape;
   }
   return problems;
 }
 
-void captured_tables::save(position_changes& into) {
+void captured_tables::save(position_changes& into, bool with_descriptions) {
   for (auto& table : tables_) {
     if (!std::exchange(table.is_unsaved, false)) continue;
     unsaved_[state_key(table.topic)] = table.encode();
-    unsaved_[table_description::position_key(table.topic)] = table.description.encode();
+    unsaved_[table_description::position_key(table.topic)] =
+        with_descriptions ? std::optional{table.description.encode()} : std::nullopt;
   }
   for (auto& [key, value] : std::exchange(unsaved_, {}))
-    if (!value || std::exchange(saved_[key], *value) != *value) into[key] = std::move(value);
+    if (value ? std::exchange(saved_[key], *value) != *value : saved_.erase(key) > 0)
+      into[key] = std::move(value);
 }
 
 capture_history captured_tables::history() const {

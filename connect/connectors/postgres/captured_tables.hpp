@@ -38,7 +38,7 @@ public:
   // Notes what has changed, except where that is a problem: a changed key, for which no snapshot was requested.
   std::vector<error> update(const catalogue& seen);
   // Adds the positions that have changed.
-  void save(position_changes& into);
+  void save(position_changes& into, bool with_descriptions);
   // Those of tables for which an older release has stored nothing: what they are like before any remedy.
   [[nodiscard]] const position_changes& adopted() const { return adopted_; }
 

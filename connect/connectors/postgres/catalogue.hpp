@@ -64,7 +64,8 @@ struct catalogue {
 struct capture_scope {
   std::vector<std::string> tables;
   std::string topic_pattern;
-  std::string name; // of the slot and the publication
+  std::string name;             // of the slot and the publication
+  bool describes_tables = true; // false if an expression changes the rows
 };
 
 // For reading the catalogue, a snapshot or the log: without the server's limits on time, which would end each attempt alike.

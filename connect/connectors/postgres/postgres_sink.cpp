@@ -44,7 +44,8 @@ public:
   explicit postgres_sink(settings& given)
       : name_(given.name()), login_(given), topics_(given.texts("topics")),
         source_(given.text("source", "")), rules_{given.flag("create"), given.flag("allow_rounding")},
-        stops_(given.text("on_bad_record", "stop") == "stop") {
+        stops_(given.text("on_bad_record", "stop") == "stop"),
+        warns_of_rounding_(source_.empty() && !given.has("allow_rounding")) {
     if (rules_.creates && source_.empty())
       given.refuse("create", "needs source, the connector that describes the tables");
     if (given.has("source") && !is_connector_name(source_))
@@ -98,7 +99,7 @@ private:
     };
     std::optional<table_description> source; // with local types
     target_table table;
-    bool is_ready = false;
+    bool is_ready = false, has_rounded = false;
     std::map<int32_t, progress> partitions;
     std::set<std::string> seen_fields;
     std::optional<clock::time_point> undescribed_since;
@@ -133,7 +134,7 @@ private:
       return client::with_remedy(ec::not_found,
                                  "connector " + source_ + " has not described the table of topic " + topic,
                                  "source must name the PostgreSQL source that writes the topic, and that "
-                                 "source must be able to run");
+                                 "source must be able to run, and have no value expression");
     const auto described = table_description::decode(found->second);
     if (!described)
       return blocked("connector " + source_ + " has stored a description of topic " + topic
@@ -286,6 +287,8 @@ private:
   // A source can widen a numeric column without a snapshot, so a value that would be rounded may mean that the description is
   // stale. If it is not, the value is older than a snapshot.
   [[nodiscard]] bool refuses_rounding(const target& to, const sink_batch& batch) const {
+    const auto is_tombstone = [](const client::received& record) { return !record.value; };
+    if (warns_of_rounding_) return !to.has_rounded && std::ranges::none_of(batch.records, is_tombstone);
     if (!to.source) return !rules_.allows_rounding;
     return may_be_stale(to, batch) && (rules_.creates || !rules_.allows_rounding);
   }
@@ -309,6 +312,13 @@ private:
         && may_be_stale(to, batch)) {
       if (!outcome) PESSOA_CHECK(server_->query("ROLLBACK"));
       PESSOA_CHECK(refresh());
+      outcome = transact(to, batch, {});
+    }
+    if (outcome && outcome->is == refusal::cause::rounding && warns_of_rounding_) {
+      events_.warnings.push_back(
+          to.table.name + " rounds values: " + outcome->records.front().reason
+          + "; set allow_rounding to true to accept that, or to false to make such records bad");
+      to.has_rounded = true;
       outcome = transact(to, batch, {});
     }
     if (outcome && outcome->is == refusal::cause::value && to.source)
@@ -388,7 +398,7 @@ private:
   std::vector<std::string> topics_;
   std::string source_;
   table_rules rules_;
-  bool stops_;
+  bool stops_, warns_of_rounding_;
   std::optional<std::string> pattern_; // none: the source's schema and name
   position_reader read_positions_;
 

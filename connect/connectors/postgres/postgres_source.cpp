@@ -45,7 +45,8 @@ public:
                : " will be created, with a snapshot"));
     for (const auto& table : at->tables.all()) {
       out.topics.push_back(table.topic);
-      out.positions[table_description::position_key(table.topic)] = table.description.encode();
+      if (of_.scope.describes_tables)
+        out.positions[table_description::position_key(table.topic)] = table.description.encode();
       if (table.need && table.need.missing_keys == 0)
         out.notes.push_back(table.quoted_name() + " needs a new snapshot: " + table.need.cause);
     }
@@ -103,7 +104,7 @@ public:
                                                          : read_first_snapshot(batch, bytes);
       if (!done) failure_ = done.error();
     }
-    at_->tables.save(batch.positions);
+    at_->tables.save(batch.positions, of_.scope.describes_tables);
     if (auto now = position_.encode(); now != saved_position_)
       batch.positions[log_position_key] = saved_position_ = std::move(now);
     std::ranges::move(std::exchange(next_.warnings, {}), std::back_inserter(batch.warnings));

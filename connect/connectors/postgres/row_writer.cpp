@@ -191,12 +191,12 @@ result<rejections> row_writer::find_rounded(const statement& done) {
     for (int i = 0; i < rows.size(); ++i)
       reasons.emplace(done.records.at(static_cast<size_t>(rows.number(i, 0) - 1)),
                       joined("column ", pessoa::quoted(table_.columns[field].name), " would store ",
-                             pessoa::quoted(rows.view(i, 1)), " as ", pessoa::quoted(rows.view(i, 2)),
-                             ", and allow_rounding is not set"));
+                             pessoa::quoted(rows.view(i, 1)), " as ", pessoa::quoted(rows.view(i, 2))));
   }
   rejections out;
   for (auto& [index, reason] : reasons)
     out.push_back({index, std::move(reason)});
+  has_found_rounding_ = !out.empty();
   return out;
 }
 
@@ -284,7 +284,7 @@ result<refusal> row_writer::store(const std::vector<client::received>& records,
   // Deferred constraints fail here.
   if (const auto ended = server_.query(refused.empty() ? "COMMIT" : "ROLLBACK"); !ended)
     return judge(ended.error(), nullptr);
-  return refusal{std::move(refused)};
+  return refusal{std::move(refused), has_found_rounding_ ? refusal::cause::rounding : refusal::cause::record};
 }
 
 } // namespace pessoa::connect

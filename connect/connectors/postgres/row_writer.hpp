@@ -8,7 +8,8 @@ namespace pessoa::connect {
 struct refusal {
   enum class cause : uint8_t {
     record,
-    value,             // a data exception
+    value, // a data exception
+    rounding,
     other_rows,        // a unique index, an exclusion constraint or a foreign key
     missing_value,     // in a column that is NOT NULL
     missing_partition, // of the table
@@ -68,6 +69,7 @@ private:
   const target_table& table_;
   const std::set<std::string>& ignored_;
   bool refuses_rounding_;
+  bool has_found_rounding_ = false;
 };
 
 } // namespace pessoa::connect

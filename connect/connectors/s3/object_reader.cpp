@@ -1,5 +1,6 @@
 #include "connect/connectors/s3/object_reader.hpp"
 
+#include "schema/base/bytes.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 

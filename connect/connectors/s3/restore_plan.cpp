@@ -27,7 +27,7 @@ std::optional<chain_link> link_of(const std::string& key) {
   return chain_link{key.substr(0, key.rfind('/', name - 2) + 1), key.substr(0, name), *from};
 }
 
-// What a sink writes beside its chains. The other such objects are empty.
+// A sink's other objects beside its chains are empty.
 bool is_description(const std::string& key) { return key.ends_with(joined('/', topic_description_name)); }
 
 // The original's timestamps must be accepted and kept, and its replicas may have been more.

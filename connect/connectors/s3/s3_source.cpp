@@ -7,6 +7,7 @@
 #include "connect/connectors/s3/reading_plan.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/murmur2.hpp"
+#include "schema/base/result.hpp"
 #include "schema/base/text.hpp"
 
 #include <deque>
