@@ -65,12 +65,6 @@ public:
     return "exactly once, if files are rotated by renaming";
   }
 
-  result<notes> check() override {
-    auto report = check_all({});
-    if (!report.problems.empty()) return report.problems.front();
-    return std::move(report.notes);
-  }
-
   // It scans as a run does, and drops the positions.
   check_report check_all(const check_context& context) override {
     check_report report;
