@@ -127,9 +127,9 @@ class Run:
 
 class Oracle(ConnectWorld):
     def test_the_copy_is_equal_or_blocked_with_the_true_cause(self):
-        self.server = Postgres(self.addCleanup, "fsync=off", "wal_writer_delay=10ms", "full_page_writes=off")
+        self.server = Postgres(self.addCleanup, "fsync=off", "wal_writer_delay=10ms", "full_page_writes=off", "max_connections=200")
         seeds = range(FIRST_SEED, FIRST_SEED + HISTORIES)
-        with ThreadPoolExecutor(4) as pool:
+        with ThreadPoolExecutor(6) as pool:
             verdicts = dict(zip(seeds, pool.map(lambda seed: Run(self, seed).verdict(), seeds)))
         counts = Counter(verdicts.values())
         print(f"PostgreSQL {self.server.version}: {counts['equal']} of {HISTORIES} histories end equal, {counts['blocked']} blocked")

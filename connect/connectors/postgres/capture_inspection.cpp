@@ -68,7 +68,7 @@ result<void> connect_for_replication(const capture_settings& of, capture_inspect
 capture_settings::capture_settings(settings& given)
     : connector(given.name()),
       login(given), scope{given.texts("tables"), read_topic_pattern(given, {"schema", "table"}),
-                          read_slot_name(given), !given.has("value")},
+                          read_slot_name(given), !given.has("value") && !given.has("key")},
       on_truncate(read_truncate_policy(given)) {}
 
 result<capture_inspection> inspect_capture(const capture_settings& of,

@@ -38,6 +38,7 @@ std::string command_for(const std::string& connector, const captured_table& tabl
 
 void describe(captured_table& table, const table_description& present) {
   const auto before = std::exchange(table.description, present);
+  table.description.superseded_before = before.superseded_before;
   for (const auto& name : before.former_columns)
     table.note_column(name);
   for (const auto& column : before.columns)

@@ -40,14 +40,15 @@ constexpr const char* no_schema_entries =
 
 // to_regclass() fails in a schema that the user may not use. ATTACH PARTITION updates every column's row, so a column that is
 // as old as the system columns proves that the table has been a partition from its creation.
-constexpr const char* tables_query = R"(
+constexpr const char* names_query = R"(
   named AS (
     SELECT place, coalesce((SELECT c.oid FROM pg_namespace n JOIN pg_class c ON c.relnamespace = n.oid
                             WHERE NOT has_schema_privilege(n.oid, 'USAGE') AND n.nspname <> 'pg_toast' AND c.relkind IN ('r', 'p')
                               AND given = format('%I.%I', n.nspname, c.relname)), to_regclass(given)::oid) AS id
     FROM json_array_elements_text($1::json) WITH ORDINALITY AS g(given, place)),
-  ours AS (SELECT *, xmin AS version FROM pg_publication WHERE pubname = $2)
-  SELECT c.oid IS NOT NULL, described.*,
+  ours AS (SELECT *, xmin AS version FROM pg_publication WHERE pubname = $2))";
+constexpr const char* tables_query = R"(
+  c.oid IS NOT NULL, described.*,
          (SELECT json_build_array(pg_has_role(pubowner, 'USAGE'), pubinsert AND pubupdate AND pubdelete AND pubtruncate AND pubviaroot,
                    to_jsonb(ours)->>'pubgencols' IS NOT DISTINCT FROM 's',
                    puballtables OR EXISTS (SELECT FROM schemas WHERE pnpubid = ours.oid)
@@ -116,7 +117,7 @@ constexpr const char* tables_query = R"(
                       'fallback', coalesce((SELECT format_type(type, modifier) FROM bases JOIN pg_type t ON t.oid = type
                                             WHERE bases.attnum = fields.attnum AND typtype <> 'd' AND typnamespace = 'pg_catalog'::regnamespace),
                                            'text')) ORDER BY attnum), '[]') FROM fields WHERE attgenerated = ''),
-        'key', ARRAY(SELECT attname FROM key ORDER BY place), 'former_columns', '[]'::json),
+        'key', ARRAY(SELECT attname FROM key ORDER BY place), 'former_columns', '[]'::json, 'origin', '', 'superseded_before', 0),
       json_build_object(
         'is_table', c.relkind IN ('r', 'p') AND c.relpersistence = 'p', 'is_owned', pg_has_role(c.relowner, 'USAGE'),
         'may_use_schema', has_schema_privilege(c.relnamespace, 'USAGE'), 'may_read', coalesce(has_table_privilege(c.oid, 'SELECT'), true),
@@ -136,6 +137,7 @@ constexpr const char* tables_query = R"(
   ORDER BY place)";
 
 enum result_column : uint8_t {
+  origin_column,
   exists_column,
   shape_column,
   description_column,
@@ -160,6 +162,7 @@ result<table_facts> parse_table(const pg_rows& rows, int row, const capture_scop
   facts.get_to(out);
   out.shape = std::move(*shape);
   out.description = std::move(*description);
+  out.description.origin = rows.text(row, origin_column);
   out.topic =
       fill_name(scope.topic_pattern, {{"schema", out.description.schema}, {"table", out.description.name}});
   return out;
@@ -183,7 +186,7 @@ result<catalogue> read_catalogue(pg_connection& server, const capture_scope& sco
   PESSOA_TRY(const auto about, server.query(session_query));
   const auto version = about.number(0, 2);
   const auto query = joined("WITH schemas AS (", version >= 150'000 ? schema_entries : no_schema_entries,
-                            "),", tables_query);
+                            "),", names_query, " SELECT ", table_origin_sql, ',', tables_query);
   PESSOA_TRY(const auto rows, server.query(query, {json(scope.tables).dump(), scope.name}));
   catalogue out{.publication = parse_publication(rows, scope.name),
                 .user = quote_identifier(about.view(0, 0)),

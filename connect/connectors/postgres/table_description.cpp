@@ -7,7 +7,8 @@ namespace pessoa::connect {
 using nlohmann::json;
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_description::column, name, type, fallback)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_description, schema, name, columns, key, former_columns)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_description, schema, name, columns, key, former_columns, origin,
+                                   superseded_before)
 
 std::string table_description::encode() const {
   return json(*this).dump(-1, ' ', false, json::error_handler_t::replace);

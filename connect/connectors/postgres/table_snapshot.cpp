@@ -68,6 +68,10 @@ result<bool> table_snapshot::step(source_batch& batch, size_t bytes) {
   case stage::passing_change: {
     batch.warnings.push_back(joined("taking a new snapshot of ", table_.quoted_name(), " at ",
                                     pgoutput::lsn_text(awaited_), ": ", need.cause));
+    if (need.all_rows) {
+      table_.description.superseded_before = awaited_;
+      table_.is_unsaved = true;
+    }
     if (sweep_) batch.sweep = sweep_step{action::mark, table_.topic};
     PESSOA_TRY(writers_, find_writers());
     waiting_since_ = clock::now();
