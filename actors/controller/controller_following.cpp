@@ -118,10 +118,17 @@ void controller_state::lose_sent(node_id to) {
 void controller_state::give_up_proposed() {
   auto given_up = std::move(proposed_->answers);
   proposed_.reset();
-  for (auto& one : given_up)
+  for (auto& one : given_up) {
+    // An error would end the node that is starting.
+    if (std::holds_alternative<register_node_request>(one.asked.what)) {
+      one.asked.deadline = now() + patience;
+      waiting_.push_back(std::move(one.asked));
+      continue;
+    }
     one.asked.answer({ec::unknown_result,
                       "this node led the metadata log, and has not learned whether the change was committed"},
                      {});
+  }
 }
 
 void controller_state::expire() {

@@ -77,9 +77,6 @@ void resources::watch_rest(world& of, const std::vector<std::unique_ptr<resource
   if (upkeep > 60 * second || (nodes.size() > 1 && of.seed() % 4 != 0)) return;
   // The last markers make more rounds of compaction due.
   if (open_max > 0) of.run_until(of.now() + open_max + 4 * upkeep);
-  of.run_until(of.now() + 20 * second + 3 * upkeep);
-  for (auto& one : nodes)
-    one->steps_ = 0;
   auto span = 10 * second + 2 * upkeep;
   auto scrubbed = [&] {
     uint64_t bytes = 0;
@@ -87,9 +84,23 @@ void resources::watch_rest(world& of, const std::vector<std::unique_ptr<resource
       if (one->node_.ready()) bytes += one->node_.life()->service()->env->counters->verified_bytes.load();
     return bytes;
   };
-  const auto scrubbed_before = scrubbed();
-  of.run_until(of.now() + span);
-  if (scrubbed() != scrubbed_before) return; // the scrub is work
+  auto leaderships = [&] {
+    uint64_t begun = 0;
+    for (auto& one : nodes)
+      if (one->node_.ready()) begun += one->node_.life()->service()->env->counters->leaderships.load();
+    return begun;
+  };
+  // A node that has returned may take its leaderships back only now. The rest begins after that.
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const auto leaderships_before = leaderships();
+    of.run_until(of.now() + 20 * second + 3 * upkeep);
+    for (auto& one : nodes)
+      one->steps_ = 0;
+    const auto scrubbed_before = scrubbed();
+    of.run_until(of.now() + span);
+    if (scrubbed() != scrubbed_before) return; // the scrub is work
+    if (leaderships() == leaderships_before) break;
+  }
   for (auto& one : nodes)
     if (!of.failed() && one->node_.ready()) one->judge_rest(span);
 }
