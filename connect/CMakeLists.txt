@@ -10,6 +10,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/sink_runner.cpp
     runtime/source_runner.cpp
     runtime/stored_state.cpp
+    runtime/table_topics.cpp
     runtime/task.cpp
     runtime/worker.cpp
   LINK pessoa_client_worker nlohmann_json::nlohmann_json)
@@ -63,6 +64,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/postgres/change_decoder.cpp
     connectors/postgres/change_stream.cpp
     connectors/postgres/column_types.cpp
+    connectors/postgres/lock_watch.cpp
     connectors/postgres/offsets_table.cpp
     connectors/postgres/pg_connection.cpp
     connectors/postgres/postgres_sink.cpp

@@ -2,6 +2,7 @@
 
 #include "connect/runtime/key_sweep.hpp"
 #include "connect/runtime/restored_topics.hpp"
+#include "connect/runtime/table_topics.hpp"
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
@@ -43,6 +44,11 @@ bool is_compacted(const client::topic_info& topic) {
   return policy != topic.config.end() && policy->second.find("compact") != std::string::npos;
 }
 
+bool has_own_request(const position_changes& changes) {
+  return std::ranges::any_of(
+      changes, [](const auto& each) { return each.second && each.first.starts_with(refill_prefix); });
+}
+
 result<bool> has_new_request(client::partition_reader& own_positions) {
   for (;;) {
     PESSOA_TRY(const auto slice, own_positions.read());
@@ -70,6 +76,7 @@ struct source_runner::session {
   bool had_positions = false;
   std::set<std::string> compacted_topics;
   std::optional<client::partition_reader> own_positions; // for requests
+  std::optional<table_topics> tables;
   std::unique_ptr<key_sweep> sweep;
   // -- the open transaction ---
   bool has_new_ids = false;
@@ -122,7 +129,8 @@ routine<bool> source_runner::serve_session() {
         PESSOA_AWAIT_CHECK(start_sweep(at, *step));
     }
     if (at.sweep) PESSOA_AWAIT_CHECK(advance_sweep(at));
-    PESSOA_CO_TRY(const bool is_requested, at.own_positions ? has_new_request(*at.own_positions) : false);
+    PESSOA_CO_TRY(bool is_requested, at.own_positions ? has_new_request(*at.own_positions) : false);
+    is_requested = is_requested || has_own_request(at.positions);
     if (at.commit_due
         && (closing() || is_requested || caught_up || cluster.now() >= *at.commit_due
             || at.bytes >= commit_bytes))
@@ -156,6 +164,7 @@ routine<void> source_runner::open(session& at) {
     return (*from)->takes_snapshots();
   };
   PESSOA_AWAIT_TRY(const bool takes_requests, context_.call<bool>(open_source));
+  if (takes_requests) at.tables.emplace(committed);
   if (takes_requests && number_ == 0)
     at.own_positions.emplace(context_.cluster, client::topic_partition{name, number_}, state_topic.id, end);
   co_return result<void>{};
@@ -208,7 +217,7 @@ routine<void> source_runner::take(session& at, read_batch& read) {
   for (size_t i = 0; at.sweep && i < batch.records.size(); ++i)
     at.sweep->mark(batch.records[i]);
   std::erase_if(batch.records, [](const source_record& each) { return each.only_marks; });
-  if (batch.records.empty() && batch.positions.empty()) co_return result<void>{};
+  if (batch.records.empty() && batch.positions.empty() && at.positions.empty()) co_return result<void>{};
   if (!at.commit_due) {
     PESSOA_AWAIT_CHECK(at.writer.begin());
     at.commit_due = context_.cluster.now() + context_.options.commit_interval;
@@ -268,10 +277,15 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
   if (found.created)
     context_.options.log(
         joined("created topic ", name, " with ", partitions, partitions == 1 ? " partition" : " partitions"));
-  if (const auto& info = found.topic.info; at.written_ids[name] != info.id) {
+  const auto& info = found.topic.info;
+  const bool is_refilled = at.tables && info.restore_source == 0 && !at.written_ids[name].empty()
+                           && at.written_ids[name] != info.id;
+  if (const auto warning = at.tables ? at.tables->note_topic(info, is_refilled, at.positions) : std::nullopt)
+    context_.options.log("warning: " + *warning);
+  if (at.written_ids[name] != info.id) {
     const source_history history{context_.state_topic.info, at.written_ids[name], at.had_positions};
     PESSOA_CO_TRY(const auto warning, check_written_topic(context_.of().name, history, info));
-    if (warning) context_.options.log("warning: " + *warning);
+    if (warning && !is_refilled) context_.options.log("warning: " + *warning);
     at.written_ids[name] = info.id;
     at.has_new_ids = true;
   }
@@ -284,13 +298,14 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
   co_return result<void>{};
 }
 
-routine<void> source_runner::append_all(session& at, const source_batch& batch) {
+routine<void> source_runner::append_all(session& at, source_batch& batch) {
   const std::string* checked = nullptr;
   for (size_t next = 0; next < batch.records.size();) {
-    const auto& record = batch.records[next];
+    auto& record = batch.records[next];
     if ((checked == nullptr || *checked != record.topic) && !at.topics.contains(record.topic))
       PESSOA_AWAIT_CHECK(ensure_topic_for(at, batch, record.topic));
     checked = &record.topic;
+    if (at.tables) at.tables->choose_partition(record);
     PESSOA_CO_TRY(const bool taken, append(at, batch, record));
     if (taken) ++next;
     if (!taken) PESSOA_AWAIT_CHECK(context_.cluster.yield(client::buffer_pause));

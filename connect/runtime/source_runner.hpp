@@ -28,7 +28,7 @@ private:
   routine<void> start_sweep(session& at, const sweep_step& step);
   routine<void> advance_sweep(session& at);
   routine<void> ensure_topic_for(session& at, const source_batch& batch, const std::string& name);
-  routine<void> append_all(session& at, const source_batch& batch);
+  routine<void> append_all(session& at, source_batch& batch);
   result<bool> append(session& at, const source_batch& batch, const source_record& next);
   routine<void> commit(session& at);
   void confirm(const session& at, position_changes stored);

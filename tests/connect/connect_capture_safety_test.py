@@ -1,6 +1,7 @@
 """The PostgreSQL source does the database no harm, and notices a server or a log that is not as it expects."""
 import json
 import shutil
+import signal
 import subprocess
 import unittest
 
@@ -46,6 +47,19 @@ class Safety(CaptureWorld):
         self.catch_up(self.source())
         self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
         self.assertEqual(self.sql("SELECT count(*) FROM pg_publication"), ["1"])
+
+    def test_check_names_what_is_left_out_or_published_needlessly(self):
+        self.catch_up(self.source(tables=["t", "copy"]))
+        self.sql("CREATE TABLE child () INHERITS (t)")
+        self.assertRegex(self.advice(self.source())[1], "(?s)has tables that the connector does not capture.*tables inherit from")
+
+    @long_test
+    def test_a_snapshot_gives_way_while_the_cluster_takes_no_records(self):
+        self.sql("INSERT INTO t SELECT generate_series(1, 1000000), 0")
+        self.worker(self.config(self.source()))
+        self.until(lambda: self.sql("SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT \"id\"%'"), "it reads")
+        self.node.process.send_signal(signal.SIGSTOP)
+        self.assertEqual(self.sql("SET lock_timeout = '10s'; ALTER TABLE t ADD w int; SELECT count(w) FROM t"), ["0"])
 
     def test_a_column_that_the_publication_hides_does_not_leave(self):
         self.sql(f"""CREATE TABLE staff (id int PRIMARY KEY, team int, salary int); INSERT INTO staff VALUES (1, 7, 98765);

@@ -166,6 +166,17 @@ class Migrations(CaptureWorld):
         self.assertEqual(self.ids("shop.copy"), [6])
         self.assertEqual(len(self.changes()), 2)
 
+    def test_a_topic_that_is_deleted_is_filled_again(self):
+        self.ok("topic", "delete", "shop.t", "--yes")
+        self.after("INSERT INTO t VALUES (3, 30)")
+        self.assertEqual(self.ids(), [1, 2, 3])
+
+    def test_keys_stay_in_their_partition_when_the_topic_gains_some(self):
+        self.ok("topic", "alter", "shop.t", "--partitions", "4")
+        self.sql("INSERT INTO t SELECT generate_series(3, 20), 0; DELETE FROM t WHERE id < 3")
+        self.assertIn("keeps to the first 1", self.catch_up(self.source()))
+        self.assertEqual({record["partition"] for record in self.records("shop.t")}, {0})
+
     def test_a_table_that_is_created_again(self):
         self.sql("DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (3, 30)")
         statement = self.check_finds(self.source(), "dropped and created again").err.decode().split("run: ")[-1]

@@ -58,6 +58,9 @@ private:
     if (table.has_hidden_rows)
       out_.add_problem("row security hides rows of " + name + " from the snapshot",
                        {"ALTER ROLE " + seen_.user + " BYPASSRLS"});
+    if (table.has_children)
+      out_.notes.push_back("tables inherit from " + name
+                           + ", and their rows are not in its topic: add them to the setting tables");
     examine_topic(table);
     if (has_key(table) && has_logged_partitions(table) && is_published_as_itself(table))
       examine_identity(table);
@@ -197,6 +200,12 @@ private:
 
   void examine_options() {
     if (!ours_.exists) return;
+    if (ours_.has_other_tables)
+      out_.notes.push_back(
+          "publication " + ours_.name
+          + " has tables that the connector does not capture, whose updates fail without a replica identity; "
+            "if nobody needs them there, remove them with ALTER PUBLICATION "
+          + name_ + " DROP TABLE");
     const auto needs_option = [](const table_facts& table) {
       return table.has_stored_columns && std::ranges::any_of(table.parts, [](const table_facts::part& part) {
                return !part.has_key_identity || part.has_large_values;
@@ -225,7 +234,8 @@ private:
         refuse(joined("publication ", ours_.name,
                       each.has_column_list ? " has a column list for " : " filters the rows of ",
                       table.quoted_name(), ", which a snapshot would not follow"),
-               "publish the table whole, and leave rows and columns out with the settings where and value");
+               "publish the table whole; the setting value can leave columns out, and where can leave out "
+               "rows by a column that never changes");
   }
 
   void add_tables() {

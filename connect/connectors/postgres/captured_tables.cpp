@@ -122,7 +122,10 @@ void captured_tables::take_requests(const positions& committed) {
     if (!key.starts_with(request_prefix)) continue;
     unsaved_[key] = std::nullopt;
     for (auto& table : tables_)
-      if (names.empty() || has_line(names, table.given))
+      if (key.starts_with(refill_prefix)) {
+        if (key.substr(refill_prefix.size()) == table.topic)
+          table.add_need({"its topic was created again", true});
+      } else if (names.empty() || has_line(names, table.given))
         table.add_need(
             {.cause = "it was requested", .all_rows = true, .stale_keys = true, .is_requested = true});
   }

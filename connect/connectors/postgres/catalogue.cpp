@@ -16,8 +16,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_facts::part, name, is_logged, has_full_
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_facts::entry, publication, level, has_updates, has_generated_columns,
                                    has_column_list, has_row_filter)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_facts, is_table, is_owned, may_use_schema, may_read, has_hidden_rows,
-                                   has_plain_key, has_stored_columns, has_virtual_columns, ancestors, parts,
-                                   entries)
+                                   has_plain_key, has_stored_columns, has_virtual_columns, has_children,
+                                   ancestors, parts, entries)
 
 namespace {
 
@@ -124,8 +124,11 @@ constexpr const char* tables_query = R"(
         'has_hidden_rows', row_security_active(c.oid), 'has_plain_key', coalesce((SELECT bool_and(is_plain) FROM key), false),
         'has_stored_columns', EXISTS (SELECT FROM fields WHERE attgenerated = 's'),
         'has_virtual_columns', EXISTS (SELECT FROM fields WHERE attgenerated = 'v'),
+        'has_children', c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
         'ancestors', ARRAY(SELECT id::bigint FROM above),
-        'parts', (SELECT json_agg(json_build_object('name', id::regclass::text, 'is_logged', relkind <> 'f' AND relpersistence = 'p',
+        'parts', (SELECT json_agg(json_build_object('name', CASE WHEN relnamespace = to_regnamespace('public') THEN id::regclass::text
+                      ELSE format('%s.%I', relnamespace::regnamespace, relname) END,
+                    'is_logged', relkind <> 'f' AND relpersistence = 'p',
                     'has_full_identity', relreplident = 'f', 'has_large_values', reltoastrelid <> 0,
                     'has_key_identity', relreplident = 'd' OR EXISTS (SELECT FROM pg_index WHERE indrelid = id AND indisprimary AND indisreplident))
                     ORDER BY id) FROM tree JOIN pg_class r ON r.oid = id),

@@ -31,6 +31,7 @@ struct table_facts {
   bool is_table = false, is_owned = false;
   bool may_use_schema = false, may_read = false, has_hidden_rows = false;
   bool has_plain_key = false, has_stored_columns = false, has_virtual_columns = false;
+  bool has_children = false; // by inheritance
   std::vector<uint32_t> ancestors;
   std::vector<part> parts;
   std::vector<entry> entries;

@@ -61,7 +61,8 @@ public:
     const bool is_shared = seen && seen->publication.has_other_tables;
     const bool dropped =
         !is_shared && server.query("DROP PUBLICATION IF EXISTS " + quote_identifier(slot_)).ok();
-    const auto* fate = is_shared ? " has other tables, and stays" : " is not this user's, and stays";
+    const auto* fate = is_shared ? " has other tables, and stays; drop it if nobody else uses it"
+                                 : " is not this user's, and stays";
     return notes{had_slot ? "dropped slot " + slot_ : "there was no slot " + slot_,
                  "publication " + slot_ + (dropped ? " is gone" : fate)};
   }
@@ -201,7 +202,7 @@ private:
     PESSOA_CHECK(create_slot(replication, "USE_SNAPSHOT"));
     position_.in = phase::snapshot;
     first_snapshot_ = std::make_unique<table_reader>(std::move(replication));
-    PESSOA_TRY(const bool is_locked, first_snapshot_->lock(tables()));
+    PESSOA_TRY(const bool is_locked, first_snapshot_->lock(tables(), of_.login));
     if (!is_locked) return unavailable("the snapshot could not lock its tables");
     PESSOA_CHECK(look_at_catalogue());
     return first_snapshot_->begin(tables().front(), slot_start_);
@@ -209,10 +210,10 @@ private:
 
   result<void> read_first_snapshot(source_batch& batch, size_t bytes) {
     if (!first_snapshot_) PESSOA_CHECK(begin_first_snapshot());
-    PESSOA_TRY(const bool gives_way, first_snapshot_->is_in_the_way(at_->observer));
-    if (gives_way)
+    auto outcome = first_snapshot_->read(batch, bytes);
+    if (first_snapshot_->has_given_way())
       return unavailable("the snapshot has given way to a statement that needs one of its tables");
-    PESSOA_TRY(const bool has_ended, first_snapshot_->read(batch, bytes));
+    PESSOA_TRY(const bool has_ended, std::move(outcome));
     if (!has_ended) return {};
     if (++tables_read_ < tables().size()) return first_snapshot_->begin(tables()[tables_read_], slot_start_);
     position_.in = phase::streaming;

@@ -18,7 +18,8 @@ constexpr const char* slot_query = R"(
 
 constexpr const char* server_query = R"(
   SELECT current_setting('wal_level') = 'logical', current_setting('max_slot_wal_keep_size') = '-1', pg_is_in_recovery(),
-         current_setting('max_replication_slots')::int > (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> $1))";
+         current_setting('max_replication_slots')::int > (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> $1),
+         strpos(current_setting('synchronous_standby_names'), '*') > 0)";
 
 // A history has a line for each earlier timeline: its number, where the next one left it, and a reason.
 std::optional<pgoutput::lsn> find_fork(const std::string& history, uint32_t timeline) {
@@ -124,6 +125,10 @@ result<void> check_server_settings(pg_connection& server, const std::string& slo
   if (!is.flag(0, 3))
     found.problems.push_back(blocked("all of the server's replication slots are taken",
                                      "drop one, or raise max_replication_slots"));
+  if (is.flag(0, 4))
+    found.notes.emplace_back(
+        "synchronous_standby_names has *, so the server can take the connector for a synchronous standby "
+        "and make commits wait for it: name the standbys instead");
   if (is.flag(0, 1))
     found.notes.emplace_back(
         "max_slot_wal_keep_size is unlimited: while the connector is down, its slot can fill the "

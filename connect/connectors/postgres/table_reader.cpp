@@ -7,13 +7,8 @@ namespace pessoa::connect {
 
 namespace {
 
-constexpr std::chrono::milliseconds waiter_check_interval{250};
-
 // Below deadlock_timeout, so that in a deadlock it is not the application that gives up.
 constexpr const char* lock_timeout = "SET LOCAL lock_timeout = '200ms'";
-
-constexpr const char* waiters_query =
-    "SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND $1::int = ANY (pg_blocking_pids(pid)))";
 
 // The server prunes partitions by their bounds, and not by tableoid.
 constexpr const char* bounds_query = R"(
@@ -30,7 +25,7 @@ row_encoder encoder_for(const pg_rows& row, const table_shape& shape, bool has_p
 
 } // namespace
 
-result<bool> table_reader::lock(std::span<const captured_table> tables) {
+result<bool> table_reader::lock(std::span<const captured_table> tables, const pg_login& login) {
   std::vector<std::string> names;
   for (const auto& table : tables)
     names.push_back(table.own_rows());
@@ -39,17 +34,8 @@ result<bool> table_reader::lock(std::span<const captured_table> tables) {
   const auto& state = server_.error_state();
   if (state == "55P03" || state == "40P01" || state == "42P01") return false;
   if (!locked) return locked.error();
-  backend_ = locked->text(0, 0);
-  asked_at_ = pg_connection::clock::now();
+  watch_ = std::make_unique<lock_watch>(login, locked->text(0, 0));
   return true;
-}
-
-result<bool> table_reader::is_in_the_way(pg_connection& observer) {
-  const auto now = pg_connection::clock::now();
-  if (now < asked_at_ + waiter_check_interval) return false;
-  asked_at_ = now;
-  PESSOA_TRY(const auto found, observer.query(waiters_query, {backend_}));
-  return found.flag(0, 0);
 }
 
 result<std::string> table_reader::partition_condition(const std::set<uint32_t>& parts) {
@@ -105,6 +91,7 @@ result<bool> table_reader::read(source_batch& batch, size_t bytes,
 }
 
 result<pg_connection> table_reader::finish() && {
+  watch_.reset();
   PESSOA_CHECK(server_.query("COMMIT"));
   return std::move(server_);
 }

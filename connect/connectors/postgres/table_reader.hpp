@@ -2,6 +2,7 @@
 #pragma once
 
 #include "connect/connectors/postgres/change_decoder.hpp"
+#include "connect/connectors/postgres/lock_watch.hpp"
 
 namespace pessoa::connect {
 
@@ -11,9 +12,9 @@ public:
   explicit table_reader(pg_connection server) : server_(std::move(server)) {}
 
   // False: a table is locked by another session. The transaction has failed then.
-  result<bool> lock(std::span<const captured_table> tables);
-  // Whether another session waits for one of the locks, and so makes all later ones wait. Asks only now and then.
-  result<bool> is_in_the_way(pg_connection& observer);
+  result<bool> lock(std::span<const captured_table> tables, const pg_login& login);
+  // The session was ended for a statement that waited for the locks. That explains any error.
+  [[nodiscard]] bool has_given_way() const { return watch_ && watch_->has_ended_session(); }
 
   // The table outlives the reading. With `parts`, only the rows of these partitions are written; the others mark their keys
   // if `marks_others`, and are not read otherwise.
@@ -29,8 +30,7 @@ private:
   result<std::string> partition_condition(const std::set<uint32_t>& parts);
 
   pg_connection server_;
-  std::string backend_; // its process id
-  pg_connection::clock::time_point asked_at_;
+  std::unique_ptr<lock_watch> watch_;
   const captured_table* table_ = nullptr;
   std::string lsn_;
   std::optional<std::set<uint32_t>> parts_;

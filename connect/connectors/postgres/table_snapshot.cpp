@@ -41,19 +41,14 @@ result<bool> table_snapshot::advance(source_batch& batch, size_t bytes, pgoutput
   if (stage_ >= stage::awaiting_writers && stage_ <= stage::reading)
     for (const auto& each : batch.records)
       if (each.topic == table_.topic) changed_keys_.insert(each.record.key.value_or(""));
-  if (reader_) {
-    PESSOA_TRY(const bool gives_way, reader_->is_in_the_way(around_.observer));
-    if (gives_way) {
-      batch.warnings.push_back("the snapshot of " + table_.quoted_name() + " at "
-                               + pgoutput::lsn_text(snapshot_end_)
-                               + " has given way to a statement that needs the table, and starts again");
-      return true;
-    }
-  }
   // A mark also covers the records of its own batch, and those must be later than the change.
   const bool has_passed = std::exchange(streamed_, streamed) >= awaited_;
-  if (!has_passed || clock::now() < next_attempt_) return false;
-  return step(batch, bytes);
+  auto has_ended = has_passed && clock::now() >= next_attempt_ ? step(batch, bytes) : false;
+  if (!reader_ || !reader_->has_given_way()) return has_ended;
+  batch.warnings.push_back("the snapshot of " + table_.quoted_name() + " at "
+                           + pgoutput::lsn_text(snapshot_end_)
+                           + " has given way to a statement that needs the table, and starts again");
+  return true;
 }
 
 result<bool> table_snapshot::step(source_batch& batch, size_t bytes) {
@@ -137,7 +132,7 @@ result<void> table_snapshot::take_snapshot() {
   PESSOA_TRY(auto server, open_for_capture(around_.login, false));
   PESSOA_CHECK(server.query("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ"));
   auto reader = std::make_unique<table_reader>(std::move(server));
-  PESSOA_TRY(const bool is_locked, reader->lock({&table_, 1}));
+  PESSOA_TRY(const bool is_locked, reader->lock({&table_, 1}, around_.login));
   PESSOA_CHECK(around_.look_at_catalogue());
   if (!is_locked) next_attempt_ = clock::now() + attempt_pause;
   if (!is_locked || table_.need_version != version_) return {};

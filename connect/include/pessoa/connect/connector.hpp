@@ -115,6 +115,8 @@ public:
 };
 
 inline constexpr std::string_view request_prefix = "request/";
+// The key of the worker's own request, followed by the name of a topic that was deleted and created again.
+inline constexpr std::string_view refill_prefix = "request/topic/";
 
 // -- sinks ---
 

@@ -1,0 +1,22 @@
+// The topics of a source that takes snapshots. Each is a copy of a table, so the order of a key's records must hold for good.
+#pragma once
+
+#include "pessoa/connect/connector.hpp"
+
+namespace pessoa::connect {
+
+class table_topics {
+public:
+  explicit table_topics(const positions& committed);
+
+  // Before the topic's first record of a session. Adds what must be committed with that, and returns a warning.
+  std::optional<std::string> note_topic(const client::topic_info& topic, bool was_created_again,
+                                        position_changes& changes);
+  // A key stays in its partition when the topic gains partitions.
+  void choose_partition(source_record& written) const;
+
+private:
+  std::map<std::string, int32_t> partitions_; // by topic, when it was first written
+};
+
+} // namespace pessoa::connect
