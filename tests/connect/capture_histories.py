@@ -37,7 +37,7 @@ class History:
     def schema(self):
         statements = ["CREATE TYPE mood AS ENUM ('sad', 'fine')"]
         for table in (*self.tables, self.extra):
-            statements.append(f"CREATE TABLE {table.name} (id int, v int, m mood{', body text' if table.has_body else ''}, PRIMARY KEY (id))"
+            statements.append(f"CREATE TABLE {table.name} (id int PRIMARY KEY, v int, m mood{', body text' if table.has_body else ''})"
                               + (" PARTITION BY RANGE (id)" if table is self.events else ""))
             if table.has_body:
                 statements.append(f"ALTER TABLE {table.name} ALTER body SET STORAGE EXTERNAL, REPLICA IDENTITY FULL")
@@ -72,7 +72,8 @@ class History:
         table = table or self.some_table()
         some = f"id % 4 = {self.random.randrange(4)}"
         return self.random.choice([
-            self.insert(table), self.insert(table), f"UPDATE {table.name} SET v = v + 1 WHERE {some}", f"DELETE FROM {table.name} WHERE {some}",
+            self.insert(table), self.insert(table), f"UPDATE {table.name} SET v = v + 1 WHERE {some}",
+            f"DELETE FROM {table.name} WHERE {some}",
             f"UPDATE {table.name} SET id = id # 1 WHERE {some} AND id # 1 NOT IN (SELECT id FROM {table.name})"])
 
     def transaction(self):

@@ -69,7 +69,8 @@ class Safety(CaptureWorld):
 
     def test_one_check_gives_all_statements(self):
         user = f"capture_{self.database}"
-        self.sql(f"""CREATE ROLE {user} LOGIN PASSWORD 'right'; CREATE SCHEMA sales; CREATE TABLE sales.docs (id int PRIMARY KEY, body text);
+        self.sql(f"""CREATE ROLE {user} LOGIN PASSWORD 'right'; CREATE SCHEMA sales;
+                     CREATE TABLE sales.docs (id int PRIMARY KEY, body text);
                      ALTER TABLE t REPLICA IDENTITY NOTHING, ENABLE ROW LEVEL SECURITY; INSERT INTO t VALUES (1, 1)""")
         self.env["SHOP_PASSWORD"] = "right"
         login = self.source(url=self.server.url(self.database, user), password={"env": "SHOP_PASSWORD"}, tables=["t", "sales.docs"])

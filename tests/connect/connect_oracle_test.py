@@ -39,8 +39,8 @@ class Run:
     def write_file(self):
         tables = [table.name for table in self.history.tables]
         self.file.write_text(toml_text({
-            f"source.{self.name}": {"type": "postgres", "url": self.server.url(self.name), "tables": tables, "topic": self.name + ".{table}",
-                                    "truncate": "snapshot", "partitions": self.partitions},
+            f"source.{self.name}": {"type": "postgres", "url": self.server.url(self.name), "tables": tables,
+                                    "topic": self.name + ".{table}", "truncate": "snapshot", "partitions": self.partitions},
             f"sink.{self.name}_copy": {"type": "postgres", "url": self.server.url(f"{self.name}_copy"), "source": self.name, "create": True,
                                        "topics": [f"{self.name}.{table}" for table in tables]}}))
 

@@ -1,4 +1,4 @@
-// What tables and their publication must be like, and the statements that make them so. No I/O.
+// The requirements on tables and their publication, and the statements that meet them. No I/O.
 //
 // No statement that is run or advised here makes the server refuse the application's updates.
 #pragma once

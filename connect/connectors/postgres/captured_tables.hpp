@@ -26,7 +26,7 @@ struct captured_table : table_state {
   void note_column(const std::string& name);
 };
 
-// What to do about rows that were truncated, detached or dropped.
+// The remedy for rows that were truncated, detached or dropped.
 std::string truncate_remedy(const std::string& connector, const captured_table& table);
 
 class captured_tables {

@@ -14,7 +14,7 @@ inline constexpr size_t whole_transaction_bytes_max = 8 << 20;
 source_record change_record(const captured_table& table, const char* operation, const std::string& lsn,
                             std::string key, const row_encoder& encoder, const pgoutput::row* cells);
 
-// The stream begins at `from.last_commit`, or at the slot's position if that is later. What it has before `from.lsn` must be
+// The stream begins at `from.last_commit`, or at the slot's position if that is later. Its part before `from.lsn` must be
 // what was read before; otherwise the database has gone back in time.
 //
 // Where the log disagrees with a table's shape, or lacks what a record needs, the table gets a need for a snapshot.

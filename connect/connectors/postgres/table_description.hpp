@@ -1,4 +1,4 @@
-// What a PostgreSQL source tells sinks about the table of a topic. It is committed with the first record that needs it.
+// The table of a topic, as a PostgreSQL source describes it to sinks. It is committed with the first record that needs it.
 #pragma once
 
 #include "pessoa/connect.hpp"

@@ -1,4 +1,4 @@
-// What the catalogue says of a captured table, and what a change of that means for its topic. No I/O.
+// A captured table as the catalogue has it, and the snapshot that a change of it needs. No I/O.
 #pragma once
 
 #include <cstdint>
@@ -52,7 +52,7 @@ struct table_shape {
   friend bool operator==(const table_shape&, const table_shape&) = default;
 };
 
-// What it takes to make a topic equal to its table again.
+// The work that makes a topic equal to its table again.
 struct snapshot_need {
   std::string cause; // empty: nothing
   bool all_rows = false;
