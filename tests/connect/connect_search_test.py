@@ -235,6 +235,11 @@ class OnAnyServer(SearchWorld):
         self.catch_up(self.sink())
         self.assertEqual(self.numbers(), [0, 1, 1, 1, 2, 3])
 
+    def test_earlier_release_may_share_its_index_with_a_topic_without_records(self):
+        self.run_earlier_release((None, {"n": 0}))
+        self.ok("topic", "create", "idle")
+        self.ok("connect", "check", self.config(self.sink(topics=["orders", "idle"])))
+
     def test_earlier_release_keeps_its_claim_also_through_an_alias_until_that_rolls_over(self):
         self.ask("PUT", self.index, {"aliases": {self.index + "-alias": {}}})
         self.run_earlier_release(("a", {"n": 0}), ("b", {"n": 1}))

@@ -74,9 +74,9 @@ public:
       index_claim index{client_, index_for(name), name_};
       client::topic_info topic{name};
       for (const auto& partition : context.partitions) {
-        if (partition.topic.name != name) continue;
-        if (topic.id.empty()) topic = partition.topic;
-        if (partition.group_offset > 0) index.set_resumes();
+        if (partition.topic.name == name && topic.id.empty()) topic = partition.topic;
+        if (partition.group_offset > 0 && index_for(partition.topic.name) == index.name())
+          index.set_resumes();
       }
       index.check(topic, may_have_keys_, report);
       if (!may_have_keys_ || topic.config["cleanup.policy"].find("compact") == std::string::npos) continue;
