@@ -18,6 +18,7 @@ using content_is = comparison::outcome;
 constexpr int64_t distinctive_bytes = 1024; // less may well be a banner
 constexpr int64_t quick_comparison_bytes = 256 << 10;
 constexpr int64_t time_tolerance_ns = 100'000'000;
+constexpr uint64_t year_min = 1970;
 constexpr auto copy_pause = 10s, short_copy_pause = 1s;
 constexpr auto copy_settle_time = 300ms;
 
@@ -57,7 +58,7 @@ bool is_one_line(file_content& content, const fingerprint& seen) {
 bool may_be_rotated_from(const tailed_file& lost, const tailed_file& file) {
   if (file.at.path == lost.at.origin) return false;
   if (has_same_time(lost, file) || is_remounted(lost, file)) return true;
-  if (lost.at.is_finished) return false;
+  if (lost.at.is_copy || (lost.at.is_finished && !file.content->is_compressed())) return false;
   const auto time = file.at.status.modified_ns;
   return (file.at.origin == lost.at.origin || extends_name(name_in(file.at.path), name_in(lost.at.origin)))
          && (time > lost.at.since_ns || time >= lost.at.status.modified_ns);
@@ -81,7 +82,7 @@ bool may_be_copy_of(const tailed_file& original, const tailed_file& file) {
          || (is_related
              && (!original.is_rotated() || from.path.ends_with(".tmp")
                  || (original.is_sealed && file.at.status.size >= distinctive_bytes)
-                 || (is_compressed && time <= from.status.modified_ns)));
+                 || (is_compressed && (time <= from.status.modified_ns || from.status.is_deleted))));
 }
 
 bool is_continued_by(tailed_file& part, tailed_file& whole) {
@@ -209,6 +210,21 @@ result<file_match> match_copy(tailed_file& original, tailed_file& file) {
   PESSOA_TRY(auto seen, take_fingerprint(content, all_bytes));
   if (seen.end > original.at.known.end) return file_match{outcome::not_yet};
   return file_match{outcome::yes, &file, std::move(seen)};
+}
+
+bool is_later_rotation(const tailed_file& rotated, const tailed_file& file, uint64_t count) {
+  const auto log = name_in(rotated.at.origin);
+  const rotation_mark known{name_in(rotated.at.path), log}, mark{name_in(file.at.path), log};
+  if (!mark.has_pattern_of(known)) return false;
+  if (mark.is_date && known.numbers.front() >= year_min) return mark.numbers >= known.numbers;
+  // Most programs give the lowest number to the newest file.
+  if (!mark.is_date && mark.numbers <= known.numbers) return true;
+  if (!mark.is_date && mark.numbers.back() > known.numbers.back() + count) return false;
+  // Compression may renew a file's time, but it takes the older files first.
+  const bool is_compressed_first =
+      file.content->is_compressed() && !rotated.content->is_compressed() && !rotated.at.status.is_deleted;
+  return rotated.was_the_log && !is_compressed_first
+         && file.at.status.modified_ns >= rotated.at.status.modified_ns;
 }
 
 } // namespace pessoa::connect

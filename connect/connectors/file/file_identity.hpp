@@ -28,4 +28,7 @@ file_match find_content(const tailed_file& lost, const std::vector<tailed_file*>
 // All of `file` is in `original`, and has been read there.
 result<file_match> match_copy(tailed_file& original, tailed_file& file);
 
+// `file` is named as `rotated` is, and the log seems to have moved there later. `count`: the files of that log.
+bool is_later_rotation(const tailed_file& rotated, const tailed_file& file, uint64_t count);
+
 } // namespace pessoa::connect

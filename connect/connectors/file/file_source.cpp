@@ -159,7 +159,7 @@ private:
 
   [[nodiscard]] bool last_line_is_due(const tailed_file& file) const {
     if (!file.has_unfinished_line() || file.has_unread() || file.was_interrupted()) return false;
-    const bool has_moved = file.is_rotated() || !file.matches;
+    const bool has_moved = (file.is_rotated() && file.was_renamed) || !file.matches;
     return file.is_sealed || (ends_ && file.is_unmodified(final_quiet_time))
            || (has_moved && file.is_quiet(renamed_quiet_time));
   }

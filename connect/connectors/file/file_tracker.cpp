@@ -88,7 +88,12 @@ void file_tracker::scan(source_batch& batch) {
     if (files_[i]->content) inspect(*files_[i]);
   recover_lost();
   keep_copies_among_candidates();
+  adopt_strangers();
   judge_new_files();
+  // A file that was found to be a copy is evidence too.
+  if (adopt_strangers()) is_undecided_ = true;
+  for (auto each = gaps_.begin(); each != gaps_.end();)
+    each = --each->second.scans_left > 0 ? std::next(each) : gaps_.erase(each);
   for (const auto& file : files_) {
     retire(*file);
     if (file->problem && !file->is_forgotten && !file->at.status.is_deleted)
@@ -139,9 +144,15 @@ void file_tracker::note_path(tailed_file& file, const std::string& path) {
   const bool has_same_directory = directory_hash(path) == directory_hash(at.origin);
   const auto spelled = has_same_directory ? directory_in(at.origin).append(name_in(path)) : path;
   if (spelled == at.path) return;
+  const bool has_new_name = name_in(spelled) != name_in(at.path);
+  const bool leaves_origin = has_new_name && !file.is_rotated();
+  file.was_renamed = file.was_renamed || has_new_name;
+  file.was_the_log = file.was_the_log || leaves_origin;
   at.path = spelled;
   at.directory = directory_hash(path);
-  if (file.matches && !is_in_family(at) && !extends_name(name_in(path), name_in(at.origin)))
+  if (leaves_origin && !is_in_family(at)) warn_of_unread_rotations(file);
+  if (file.matches && !is_in_family(at) && !extends_name(name_in(path), name_in(at.origin))
+      && !is_temporary_name(name_in(path), name_in(at.origin)))
     at.origin = at.path;
   file.quiet_since = tailed_file::clock::now();
   file.needs_saving = true;
@@ -151,10 +162,9 @@ void file_tracker::gather_families() {
   families_.clear();
   origins_.clear();
   for (const auto& file : files_)
-    if (file->at.since_ns != 0) join_family(*file);
+    if (file->at.since_ns != 0 && !file->is_stranger()) join_family(*file);
   for (auto& [origin, members] : families_)
-    for (const auto& glob : globs_)
-      members.matches = members.matches || glob_matches(glob, origin);
+    members.matches = members.matches || matches_glob(origin);
 }
 
 void file_tracker::join_family(tailed_file& file) {
@@ -212,7 +222,15 @@ void file_tracker::discover_rotated() {
         const auto path = directory + each->second;
         const auto status = status_of(path);
         if (!status || !status->is_regular || status->modified_ns <= members.since_ns) continue;
-        if (auto* file = add({path, *status}, origin)) file->at.since_ns = members.since_ns;
+        const bool had_problem = problems_.contains(path);
+        if (auto* file = add({path, *status}, origin)) {
+          file->at.since_ns = members.since_ns;
+          file->needs_evidence = true;
+        } else if (!had_problem && problems_.contains(path)
+                   && !rotation_mark{each->second, name}.is_usual(
+                       static_cast<uint64_t>(std::distance(begin, end)))) {
+          problems_.erase(path);
+        }
       }
     }
   }
@@ -288,6 +306,10 @@ void file_tracker::inspect(tailed_file& file) {
     return;
   }
   if (*is_intact) {
+    const auto& now = file.at.status;
+    if ((now.is_deleted && !before.is_deleted && !is_in_family(file.at))
+        || (before.size == 0 && !now.is_same_version(before) && !file.is_rotated()))
+      note_gap(file.at.origin, before.modified_ns);
     if (file.at.status.is_deleted && before.is_deleted && file.at.status.size > before.size)
       warnings_.push_back(
           file.at.path
@@ -302,6 +324,7 @@ void file_tracker::inspect(tailed_file& file) {
   position.since_ns = file.at.since_ns;
   auto& successor = add(std::move(file.content), std::move(position));
   successor.matches = file.matches;
+  successor.needs_evidence = file.at.is_copy;
   successor.was_overwritten = file.was_overwritten = true;
   file.quiet_since = tailed_file::clock::now();
 }
@@ -384,6 +407,9 @@ void file_tracker::move_into(tailed_file& lost, file_match match) {
   auto& file = *match.file;
   auto& at = lost.at;
   const bool is_renamed = name_in(file.at.path) != name_in(at.path);
+  if (!at.first_bytes && at.status.size == 0 && !file.is_rotated()
+      && !file.at.status.is_same_version(at.status))
+    note_gap(at.origin, at.status.modified_ns);
   if (at.first_bytes) {
     // The files that were rotated after this one have not been read.
     const bool was_newest = is_renamed && !lost.is_rotated();
@@ -395,7 +421,9 @@ void file_tracker::move_into(tailed_file& lost, file_match match) {
     if (was_newest && families_.contains(at.origin)) families_[at.origin].since_ns = at.since_ns;
   }
   lost.is_sealed = is_renamed && lost.was_overwritten;
-  at.is_finished = at.is_copy || (at.is_finished && file.at.status.is_same_version(at.status));
+  const bool is_unchanged = file.at.status.is_same_version(at.status)
+                            || (at.known.empty() && file.at.status.size == at.status.size);
+  at.is_finished = at.is_copy || (at.is_finished && is_unchanged);
   if (match.seen.end < at.known.end && match.seen.end <= at.offset) {
     at.offset = match.seen.end;
     at.after_unfinished = false;
@@ -405,6 +433,7 @@ void file_tracker::move_into(tailed_file& lost, file_match match) {
   lost.matches = file.matches;
   lost.was_overwritten = false;
   lost.searches = 0;
+  at.status = file.at.status;
   note_path(lost, file.at.path);
   at.directory = file.at.directory;
   open_[file.at.status.id()] = &lost;
@@ -424,12 +453,16 @@ void file_tracker::move_into(tailed_file& lost, file_match match) {
 
 void file_tracker::give_up(tailed_file& lost) {
   auto& at = lost.at;
+  if (!at.is_finished && !(lost.is_rotated() && at.known.empty())) {
+    note_gap(at.origin, at.status.modified_ns);
+    if (at.known.empty()) adopt_strangers();
+  }
   const bool was_empty = at.known.empty() && at.offset == 0;
   const bool is_covered = was_empty
                           && (at.status.size > 0 || lost.is_rotated()
                               || std::any_of(files_.begin(), files_.end(), [&at](const auto& file) {
-                                   return file->is_new() && !file->is_candidate && file->is_rotated()
-                                          && file->at.origin == at.origin;
+                                   return file->is_new() && !file->is_candidate && !file->is_stranger()
+                                          && file->is_rotated() && file->at.origin == at.origin;
                                  }));
   if (!at.is_finished && !is_covered)
     warnings_.push_back(
@@ -452,6 +485,77 @@ void file_tracker::keep_copies_among_candidates() {
     join_family(*file);
     is_undecided_ = true;
     unsettled_origins_.insert(file->at.origin);
+  }
+}
+
+// -- files outside the globs ---
+
+bool file_tracker::matches_glob(const std::string& path) const {
+  return std::any_of(globs_.begin(), globs_.end(),
+                     [&path](const auto& glob) { return glob_matches(glob, path); });
+}
+
+void file_tracker::note_gap(const std::string& origin, int64_t since_ns) {
+  gaps_.try_emplace(origin, gap{since_ns, searches_min});
+}
+
+// True if there was any to adopt.
+bool file_tracker::adopt_strangers() {
+  std::map<std::string_view, std::vector<tailed_file*>> by_origin;
+  for (const auto& file : files_)
+    if (file->is_stranger()) by_origin.try_emplace(file->at.origin);
+  for (const auto& file : files_)
+    if (const auto members = by_origin.find(file->at.origin);
+        members != by_origin.end() && file->content && !file->is_candidate)
+      members->second.push_back(file.get());
+  bool has_adopted = false;
+  for (const auto& [origin, members] : by_origin)
+    for (auto* file : members) {
+      if (!file->is_stranger() || !has_evidence(*file, members)) continue;
+      file->needs_evidence = file->is_skipped = false;
+      file->is_adopted = has_adopted = true;
+    }
+  return has_adopted;
+}
+
+bool file_tracker::has_evidence(tailed_file& stranger, const std::vector<tailed_file*>& members) {
+  const auto& at = stranger.at;
+  const rotation_mark mark{name_in(at.path), name_in(at.origin)};
+  bool is_named_alike = false;
+  for (const auto* other : members) {
+    if (other->is_stranger() || !other->is_rotated() || (other->matches && !other->was_renamed)) continue;
+    if (is_later_rotation(*other, stranger, members.size())) return true;
+    is_named_alike =
+        is_named_alike
+        || (other->was_the_log && mark.has_pattern_of({name_in(other->at.path), name_in(at.origin)}));
+  }
+  if (const auto found = gaps_.find(at.origin); found != gaps_.end() && mark.is_usual(members.size())) {
+    const auto since_ns = found->second.since_ns;
+    if (at.status.modified_ns >= since_ns && (at.status.born_ns == 0 || at.status.born_ns >= since_ns))
+      return true;
+  }
+  if (is_named_alike && stranger.is_skipped && !std::exchange(stranger.was_mentioned, true))
+    warnings_.push_back(
+        joined(at.path, " is not read: no glob matches it, and it does not seem to be a new rotated form of ",
+               at.origin));
+  return false;
+}
+
+// Names such as app-2.log are not followed, because they may as well be the logs of other processes.
+void file_tracker::warn_of_unread_rotations(const tailed_file& moved) {
+  const auto& at = moved.at;
+  const auto directory = directory_in(at.path);
+  const rotation_mark known{name_in(at.path), name_in(at.origin)};
+  if (known.numbers.empty() || moved.matches) return;
+  for (const auto& entry : search_.list(directory).entries) {
+    const rotation_mark mark{entry.name, name_in(at.origin)};
+    if (!mark.has_pattern_of(known) || mark.numbers == known.numbers) continue;
+    const auto path = directory + entry.name;
+    const auto status = status_of(path);
+    if (status && status->modified_ns > at.status.modified_ns && !open_.contains(status->id())
+        && !matches_glob(path))
+      warnings_.push_back(joined(path, " may be a rotated form of ", at.origin,
+                                 ", and is not read; its lines are lost unless a glob matches it"));
   }
 }
 
@@ -484,7 +588,9 @@ void file_tracker::judge_new_files() {
 result<void> file_tracker::judge(tailed_file& file) {
   if (take_as_replacement(file)) return {};
   PESSOA_TRY(const bool may_be_copy, take_as_copy(file));
-  if (may_be_copy || (file.content->is_compressed() && holds_back_compressed(file))) return {};
+  if (may_be_copy) return {};
+  file.is_skipped = file.is_stranger();
+  if (file.is_skipped || (file.content->is_compressed() && holds_back_compressed(file))) return {};
   return begin_reading(file);
 }
 
@@ -544,13 +650,15 @@ result<bool> file_tracker::take_as_copy(tailed_file& file) {
 
 // Only what was rotated since the connector began is read from compressed files.
 bool file_tracker::holds_back_compressed(tailed_file& file) {
-  const auto& at = file.at;
+  auto& at = file.at;
   const auto& content = *file.content;
   // Compressors set the time of the original when they have finished, and then delete it.
   const std::string original{without_compression_suffix(at.path)};
   const bool may_be_unfinished = file.is_rotated() && original != at.path && status_of(original);
   if ((may_be_unfinished && !file.is_unmodified(compression_pause)) || !content.is_unchanged()) return true;
-  const bool is_recent = file.is_rotated() && at.status.modified_ns > at.since_ns;
+  const bool is_recent = file.is_rotated() && at.status.modified_ns > at.since_ns && !at.is_finished;
+  // A copy of its directory may renew its time.
+  if (!is_recent && !std::exchange(at.is_finished, true)) file.needs_saving = true;
   file.is_skipped = !is_recent || !content.is_readable();
   if (is_recent && file.is_skipped)
     warnings_.push_back(
@@ -586,6 +694,8 @@ result<void> file_tracker::begin_reading(tailed_file& file) {
     file.is_skipped = true;
     return {};
   }
+  if (file.is_adopted && !file.matches)
+    warnings_.push_back(joined(at.path, " matches no glob, and is read as a rotated form of ", at.origin));
   // The first bytes are remembered at once, so that the first read notices an overwrite too.
   at.known.extend(from, head);
   at.offset = at.known.start;
@@ -620,7 +730,7 @@ void file_tracker::save(position_changes& changes) {
     auto& file = **each;
     if (file.at.is_missing && ++missing > missing_files_max) file.is_forgotten = true;
     if (file.is_forgotten && !file.key.empty()) changes[file.key] = std::nullopt;
-    if (file.is_forgotten || !std::exchange(file.needs_saving, false)) continue;
+    if (file.is_forgotten || file.is_stranger() || !std::exchange(file.needs_saving, false)) continue;
     if (file.key.empty()) file.key = joined("file/", next_number_++);
     changes[file.key] = file.at.encode();
   }

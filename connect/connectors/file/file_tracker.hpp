@@ -35,6 +35,12 @@ private:
     bool keeps_extension = false; // as in app.1.log
   };
 
+  // A log may have been rotated, and no file shows to which name.
+  struct gap {
+    int64_t since_ns = 0;
+    int64_t scans_left = 0;
+  };
+
   // -- discovery ---
   void gather_families();
   void discover();
@@ -57,6 +63,13 @@ private:
   void keep_copies_among_candidates();
   [[nodiscard]] bool may_be_unreadable(const tailed_file& lost) const;
 
+  // -- files outside the globs ---
+  void note_gap(const std::string& origin, int64_t since_ns);
+  bool adopt_strangers();
+  bool has_evidence(tailed_file& stranger, const std::vector<tailed_file*>& members);
+  void warn_of_unread_rotations(const tailed_file& moved);
+  [[nodiscard]] bool matches_glob(const std::string& path) const;
+
   // -- new files ---
   void judge_new_files();
   result<void> judge(tailed_file& file);
@@ -71,7 +84,8 @@ private:
   std::vector<std::string> globs_;
   file_search search_;
   file_list files_;
-  uint64_t next_number_ = 0; // for keys
+  uint64_t next_number_ = 0;        // for keys
+  std::map<std::string, gap> gaps_; // by origin
 
   // -- of the current scan ---
   std::map<std::string, family> families_;          // by origin

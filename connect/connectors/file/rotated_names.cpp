@@ -60,4 +60,42 @@ bool extends_name(std::string_view name, std::string_view original) {
          && (separators.find(name[original.size()]) != separators.npos || name[original.size()] == '~');
 }
 
+bool is_temporary_name(std::string_view name, std::string_view original) {
+  return name.ends_with(".tmp") && extends_name(name, original.substr(0, original.rfind('.')));
+}
+
+rotation_mark::rotation_mark(std::string_view name, std::string_view original) {
+  name = without_compression_suffix(name);
+  const auto stem = original.substr(0, original.rfind('.')), extension = original.substr(stem.size());
+  if (name.starts_with(original)) {
+    name.remove_prefix(original.size());
+  } else if (name.starts_with(stem)) {
+    name.remove_prefix(stem.size());
+    precedes_extension = name.ends_with(extension);
+    if (precedes_extension) name.remove_suffix(extension.size());
+  }
+  for (size_t at = 0; at < name.size(); ++at) {
+    if (!is_digit(name[at])) {
+      pattern += name[at];
+      continue;
+    }
+    if (at == 0 || !is_digit(name[at - 1])) {
+      pattern += '#';
+      numbers.push_back(0);
+    }
+    numbers.back() = numbers.back() * 10 + static_cast<uint64_t>(name[at] - '0');
+  }
+  is_date = static_cast<size_t>(std::count_if(name.begin(), name.end(), is_digit)) >= date_bytes_min;
+}
+
+bool rotation_mark::has_pattern_of(const rotation_mark& other) const {
+  return !numbers.empty() && numbers.size() == other.numbers.size() && pattern == other.pattern
+         && is_date == other.is_date && precedes_extension == other.precedes_extension;
+}
+
+bool rotation_mark::is_usual(uint64_t count) const {
+  if (is_date) return pattern.find_first_not_of("#.-_:T") == pattern.npos;
+  return pattern == ".#" && !numbers.empty() && numbers.front() <= count;
+}
+
 } // namespace pessoa::connect

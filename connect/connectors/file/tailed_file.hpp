@@ -27,6 +27,8 @@ public:
   [[nodiscard]] bool is_new() const { return content && at.known.empty(); }
   [[nodiscard]] bool is_lost() const { return !content && !at.is_missing && !is_forgotten; }
   [[nodiscard]] bool is_rotated() const { return at.path != at.origin; }
+  // Only its name suggests that it belongs to a log. It is neither read nor stored.
+  [[nodiscard]] bool is_stranger() const { return needs_evidence && !matches && is_new(); }
   [[nodiscard]] bool has_unread() const { return content && !is_new() && !is_at_end_ && !at.is_finished; }
   [[nodiscard]] int64_t unread_bytes() const { return has_unread() ? content->bytes_after(lines_.fed()) : 0; }
   [[nodiscard]] bool has_unfinished_line() const { return content && !problem && lines_.has_unfinished(); }
@@ -45,6 +47,11 @@ public:
 
   bool matches = false;         // one of the globs
   bool is_candidate = false;    // it is open only because it may have the content of a lost file
+  bool needs_evidence = false;  // that it is a rotated form of its origin
+  bool is_adopted = false;      // that evidence was found
+  bool was_mentioned = false;   // as a stranger
+  bool was_renamed = false;     // in this run
+  bool was_the_log = false;     // it has left its origin in this run
   bool is_skipped = false;      // until the file changes
   bool was_overwritten = false; // or truncated
   bool is_sealed = false;       // a copy that nothing is added to
