@@ -129,6 +129,28 @@ class RotatedNames(ConnectWorld):
         self.run_once("app*.log")
         self.expect("a", "after 1", "after 2")
 
+    def test_missed_rotations_of_log4j_are_reported(self):
+        self.write("app.log", "a")
+        worker = self.start_worker("app.log")
+        self.read("logs", 1)
+        self.move("app.log", "app-1.log")
+        self.write("app-1.log", "b")
+        self.await_line("b")
+        with self.paused(worker):
+            self.move("app-1.log", "app-1.log.gz")
+            self.write("app.log", "missed")
+            self.move("app.log", "app-2.log.gz")
+            self.write("app.log", "c")
+        self.until(lambda: "app-2.log.gz may be a rotated form of" in worker.log(), "the worker warns")
+        self.await_line("c")
+        self.assertEqual(worker.stop(), 0)
+        self.assertNotIn("app-1.log.gz", worker.log())
+        self.run_once("app.log")
+        self.write("app.log", "missed too")
+        self.move("app.log", "app-3.log.gz")
+        self.write("app.log", "d")
+        self.assertRegex(self.run_once("app.log"), "app.log was .* the rest is lost")
+
     # -- files from before the first run ---
 
     def test_old_file_is_not_read_when_it_is_compressed(self):
@@ -150,13 +172,15 @@ class RotatedNames(ConnectWorld):
         self.move("app.log.2", "app.log.2.gz")
         self.write("app.log.1", "old")
         self.write("app.log", *identity.numbered(0, 200))
-        self.run_once("app.log", "*.gz")
+        self.write("short.log.1", "old")
+        self.write("short.log", "like a new file")
+        self.run_once("*.log", "*.gz")
         time.sleep(CLOCK_TICK)
         shutil.copytree(self.logs, self.path("copy"), copy_function=shutil.copyfile)
         shutil.rmtree(self.logs)
         os.rename(self.path("copy"), self.logs)
-        self.run_once("app.log", "*.gz")
-        self.expect(*identity.numbered(0, 200))
+        self.run_once("*.log", "*.gz")
+        self.expect(*identity.numbered(0, 200), *["like a new file"] * 2)
 
     def test_file_that_the_earlier_release_has_read_is_not_repeated(self):
         self.write("0.log.20240130-100000", "read")

@@ -30,6 +30,9 @@ bool is_in_family(const file_position& file) {
   return is_rotated_name(name_in(file.path), name_in(file.origin));
 }
 
+// In a copy of a directory, all files look new.
+bool has_its_directory(const file_position& file) { return file.directory == directory_hash(file.path); }
+
 // A rotated file whose log is still there has expired. Any other may come back.
 void mark_missing(tailed_file& file) {
   auto& at = file.at;
@@ -95,6 +98,8 @@ void file_tracker::scan(source_batch& batch) {
   for (auto each = gaps_.begin(); each != gaps_.end();)
     each = --each->second.scans_left > 0 ? std::next(each) : gaps_.erase(each);
   for (const auto& file : files_) {
+    if (file->was_the_log && file->content && !file->matches && !is_in_family(file->at))
+      warn_of_unread_rotations(*file);
     retire(*file);
     if (file->problem && !file->is_forgotten && !file->at.status.is_deleted)
       problems_.emplace(file->at.path, *file->problem);
@@ -145,12 +150,10 @@ void file_tracker::note_path(tailed_file& file, const std::string& path) {
   const auto spelled = has_same_directory ? directory_in(at.origin).append(name_in(path)) : path;
   if (spelled == at.path) return;
   const bool has_new_name = name_in(spelled) != name_in(at.path);
-  const bool leaves_origin = has_new_name && !file.is_rotated();
   file.was_renamed = file.was_renamed || has_new_name;
-  file.was_the_log = file.was_the_log || leaves_origin;
+  file.was_the_log = file.was_the_log || (has_new_name && !file.is_rotated());
   at.path = spelled;
   at.directory = directory_hash(path);
-  if (leaves_origin && !is_in_family(at)) warn_of_unread_rotations(file);
   if (file.matches && !is_in_family(at) && !extends_name(name_in(path), name_in(at.origin))
       && !is_temporary_name(name_in(path), name_in(at.origin)))
     at.origin = at.path;
@@ -307,7 +310,7 @@ void file_tracker::inspect(tailed_file& file) {
   }
   if (*is_intact) {
     const auto& now = file.at.status;
-    if ((now.is_deleted && !before.is_deleted && !is_in_family(file.at))
+    if ((now.is_deleted && !before.is_deleted && !is_in_family(file.at) && has_its_directory(file.at))
         || (before.size == 0 && !now.is_same_version(before) && !file.is_rotated()))
       note_gap(file.at.origin, before.modified_ns);
     if (file.at.status.is_deleted && before.is_deleted && file.at.status.size > before.size)
@@ -408,6 +411,7 @@ void file_tracker::move_into(tailed_file& lost, file_match match) {
   auto& at = lost.at;
   const bool is_renamed = name_in(file.at.path) != name_in(at.path);
   if (!at.first_bytes && at.status.size == 0 && !file.is_rotated()
+      && (has_its_directory(at) || at.status.inode == file.at.status.inode)
       && !file.at.status.is_same_version(at.status))
     note_gap(at.origin, at.status.modified_ns);
   if (at.first_bytes) {
@@ -433,7 +437,6 @@ void file_tracker::move_into(tailed_file& lost, file_match match) {
   lost.matches = file.matches;
   lost.was_overwritten = false;
   lost.searches = 0;
-  at.status = file.at.status;
   note_path(lost, file.at.path);
   at.directory = file.at.directory;
   open_[file.at.status.id()] = &lost;
@@ -454,7 +457,7 @@ void file_tracker::move_into(tailed_file& lost, file_match match) {
 void file_tracker::give_up(tailed_file& lost) {
   auto& at = lost.at;
   if (!at.is_finished && !(lost.is_rotated() && at.known.empty())) {
-    note_gap(at.origin, at.status.modified_ns);
+    if (has_its_directory(at)) note_gap(at.origin, at.status.modified_ns);
     if (at.known.empty()) adopt_strangers();
   }
   const bool was_empty = at.known.empty() && at.offset == 0;
@@ -546,10 +549,14 @@ void file_tracker::warn_of_unread_rotations(const tailed_file& moved) {
   const auto& at = moved.at;
   const auto directory = directory_in(at.path);
   const rotation_mark known{name_in(at.path), name_in(at.origin)};
-  if (known.numbers.empty() || moved.matches) return;
+  if (known.numbers.empty()) return;
+  std::set<std::vector<uint64_t>> followed;
+  for (const auto& file : files_)
+    if (file->at.origin == at.origin && !file->is_candidate)
+      followed.insert(rotation_mark{name_in(file->at.path), name_in(at.origin)}.numbers);
   for (const auto& entry : search_.list(directory).entries) {
     const rotation_mark mark{entry.name, name_in(at.origin)};
-    if (!mark.has_pattern_of(known) || mark.numbers == known.numbers) continue;
+    if (!mark.has_pattern_of(known) || followed.contains(mark.numbers)) continue;
     const auto path = directory + entry.name;
     const auto status = status_of(path);
     if (status && status->modified_ns > at.status.modified_ns && !open_.contains(status->id())
