@@ -13,9 +13,14 @@ namespace {
 // Longer than the transaction of a dead worker stays open.
 constexpr std::chrono::seconds transaction_wait_max{30};
 
+struct followed_partition {
+  int64_t next = 0;
+  std::optional<client::consumer> uncommitted, committed; // the second one fetches ahead between calls
+};
+
 struct followed_state {
   std::string topic_id;
-  std::map<int32_t, int64_t> next_offsets;
+  std::map<int32_t, followed_partition> partitions;
   stored_state state;
 };
 
@@ -23,29 +28,40 @@ result<client::consumer> make_reader(const client::cluster& cluster, const char*
   client::settings given;
   PESSOA_CHECK(given.set("isolation.level", isolation));
   PESSOA_CHECK(given.set("auto.offset.reset", "earliest"));
+  PESSOA_CHECK(given.set("fetch.max.bytes", "1048576"));
   return client::consumer::create(cluster, given);
 }
 
 // A transaction's records can be readable in another topic before they are in this one. So the end is the high watermark.
+// A source writes here only just before it commits, so an open transaction ends soon unless its worker has died.
 result<void> read_new_records(const client::cluster& cluster, const client::topic_partition& at,
                               followed_state& into) {
-  PESSOA_TRY(const auto uncommitted, make_reader(cluster, "read_uncommitted"));
-  PESSOA_TRY(const auto range, uncommitted.offsets(at));
-  auto& next = into.next_offsets[at.partition];
+  auto& from = into.partitions[at.partition];
+  auto& next = from.next;
+  if (!from.uncommitted) {
+    PESSOA_TRY(from.uncommitted, make_reader(cluster, "read_uncommitted"));
+  }
+  PESSOA_TRY(const auto range, from.uncommitted->offsets(at));
   next = std::max(next, range.start);
   if (next >= range.end) return {};
-  PESSOA_TRY(auto reader, make_reader(cluster, "read_committed"));
-  PESSOA_CHECK(reader.assign({at}));
-  PESSOA_CHECK(reader.seek(at, next));
+  // After an error, the next call makes a new reader.
+  auto kept = std::exchange(from.committed, std::nullopt);
+  if (!kept) {
+    PESSOA_TRY(kept, make_reader(cluster, "read_committed"));
+    PESSOA_CHECK(kept->assign({at}));
+    PESSOA_CHECK(kept->seek(at, next));
+  }
+  auto& reader = *kept;
   for (const auto until = std::chrono::steady_clock::now() + transaction_wait_max; next < range.end;) {
     if (std::chrono::steady_clock::now() > until)
       return unavailable("topic " + at.topic
                          + " could not be read to its end; a transaction may be open in it");
-    PESSOA_TRY(const auto polled, reader.poll(std::chrono::milliseconds{10}));
+    PESSOA_TRY(const auto polled, reader.poll(std::chrono::milliseconds{1}));
     for (const auto& record : polled)
       PESSOA_CHECK(into.state.apply(record));
     PESSOA_TRY(next, reader.position(at));
   }
+  from.committed = std::move(kept);
   return {};
 }
 
