@@ -36,11 +36,12 @@ class SinkWorld(ConnectWorld):
         table = {} if "source" in more else {"table": "t"}
         return {"sink.copy": {"type": "postgres", "url": self.server.url(self.database), "topics": ["shop.t"], **table, **more}}
 
-    def describe(self, topic, columns, key=("id",), former=(), schema="public", name=None):
+    def describe(self, topic, columns, key=("id",), former=(), schema="public", name=None, superseded_before=0):
         """As the source `shop` would. A column's value is its type, or its type and the fallback."""
         listed = [{"name": column, "type": kind, "fallback": kind} if isinstance(kind, str) else
                   {"name": column, "type": kind[0], "fallback": kind[1]} for column, kind in columns.items()]
-        described = {"schema": schema, "name": name or topic.split(".")[-1], "columns": listed, "key": key, "former_columns": former}
+        described = {"schema": schema, "name": name or topic.split(".")[-1], "columns": listed, "key": key, "former_columns": former,
+                     "origin": "", "superseded_before": superseded_before}
         self.put_records("connect.shop", (f"position/columns/{topic}", json.dumps(described)))
 
 
@@ -277,12 +278,111 @@ class OnPostgres(SinkWorld):
         self.assertEqual(self.sql("SELECT s_old1 FROM t WHERE id = 1"), ["abc"])
 
     def test_records_from_before_a_migration_do_not_block_a_new_copy(self):
-        self.describe("shop.t", {"id": "integer", "s": "integer"}, former=["gone"])
+        self.describe("shop.t", {"id": "integer", "s": "integer"}, former=["gone"], superseded_before=2)
         self.put({"id": 1, "s": "abc", "gone": 1}, {"id": 2, "s": "2", "gone": 1})
         self.put({"id": 1, "s": 3}, op="snapshot", lsn="0/2")
         self.put_records("shop.t", (None, '{"id":3,"s":"not from the source"}'))
         self.is_blocked(self.sink(source="shop", create=True), "bad record at .*offset 3")
         self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1|3", "2|2"])
+
+    def test_refused_records_are_left_out_only_if_they_have_a_successor(self):
+        self.sql("""CREATE TYPE e AS ENUM ('new');
+                    CREATE TABLE t (id int PRIMARY KEY, v e, n int NOT NULL CHECK (n > 0), up int REFERENCES t INITIALLY DEFERRED)""")
+        self.describe("shop.t", {"id": "integer", "v": ("public.e", "text"), "n": "integer", "up": "integer"}, superseded_before=16)
+        self.put({"id": 1, "v": "old", "n": 1}, {"id": 2}, {"id": 3, "n": 1}, {"id": 4, "n": 0}, {"id": 5, "n": 1, "up": 99},
+                 {"id": 6, "n": 1, "unknown": 1}, lsn="0/F")
+        self.put({"id": 1, "v": "new", "n": 1}, {"id": 7, "n": "no number"}, {"id": 8, "n": 1}, op="snapshot", lsn="0/10")
+        self.assertIn("3 records written, 5 filtered out, 1 bad", self.catch_up(self.sink(source="shop", on_bad_record="dead-letter")))
+        self.assertEqual(self.sql("SELECT id, v FROM t ORDER BY id"), ["1|new", "3|", "8|"])
+        self.assert_reasons({7: "22P02"})
+
+    def test_tombstone_is_done_if_no_row_can_have_its_key_but_is_never_outdated(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2); CREATE TABLE r AS SELECT 2 AS id;"
+                 "ALTER TABLE r ADD FOREIGN KEY (id) REFERENCES t")
+        self.describe("shop.t", {"id": "integer"}, superseded_before=16)
+        headers = [{"key": "op", "value": "delete"}, {"key": "lsn", "value": "0/1"}]
+        self.put_records("shop.t", *({"key": json.dumps({"id": key}), "value": None, "headers": headers} for key in (5 * 10**9, 1, "x", 2)))
+        self.is_blocked(self.sink(source="shop"), "offset 3: .*foreign key")
+        self.assertEqual(self.sql("TABLE t"), ["2"])
+
+    def test_tombstone_deletes_only_its_own_spelling_of_a_key(self):
+        self.sql("""CREATE EXTENSION citext; CREATE TABLE t (id citext PRIMARY KEY); CREATE TABLE n (id numeric PRIMARY KEY);
+                    CREATE TABLE wide (id numeric(9, 2) PRIMARY KEY)""")
+        for table, kind, old, new, gone in (("t", ("public.citext", "text"), "User1", "user1", "User2"), ("n", "numeric", "1", "1.0", "2"),
+                                            ("wide", "integer", 3, 1, 2)):
+            self.describe(f"shop.{table}", {"id": kind})
+            self.put({"id": old}, {"id": gone}, {"id": new}, topic=f"shop.{table}")
+            self.put_records(f"shop.{table}", *((json.dumps({"id": key}), None) for key in (old, gone)))
+        self.catch_up(self.sink(source="shop", topics=["shop.t", "shop.n", "shop.wide"]))
+        self.assertEqual(self.sql("TABLE t; TABLE n; TABLE wide"), ["user1", "1.0", "1.00"])
+
+    def test_described_column_that_a_record_lacks_is_null(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, n int DEFAULT 5, own int DEFAULT 6); INSERT INTO t VALUES (1, 1, 1)")
+        self.describe("shop.t", {"id": "integer", "n": "integer"})
+        self.put({"id": 1}, {"id": 2})
+        self.catch_up(self.sink(source="shop"))
+        self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1||1", "2||6"])
+
+    def test_new_types_apply_to_the_next_record_although_the_old_ones_take_it(self):
+        columns = {"id": "integer", "x": "real", "zip": "integer", "s": "character varying(5)"}
+        self.describe("shop.t", columns)
+        self.put({"id": 0})
+        self.worker(self.config(self.sink(source="shop", create=True)))
+        self.await_rows("SELECT to_regclass('t')", ["t"])
+        self.await_rows("SELECT id FROM t", ["0"])
+        changes = (("x", "double precision", 0.123456789012), ("zip", "character varying(9)", "01234"),
+                   ("s", "character varying(20)", "hello "))
+        for row, (name, kind, value) in enumerate(changes, 1):
+            columns[name] = kind
+            self.describe("shop.t", columns)
+            self.put({"id": row, name: value})
+            self.await_rows("SELECT max(id) FROM t", [str(row)])
+            self.assertEqual(self.sql(f"SELECT {name} || '.' FROM t WHERE id = {row}"), [f"{value}."])
+
+    def test_source_table_itself_is_refused(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
+        source = {"source.shop": {"type": "postgres", "url": self.server.url(self.database), "tables": ["t"], "topic": "shop.{table}"}}
+        self.check_finds({**source, **self.sink(source="shop")}, "is the source's own table")
+        self.sql("UPDATE t SET v = 2")
+        self.check_finds(self.sink(source="shop", create=True), "is the source's own table")
+        self.assertEqual(self.sql("TABLE t"), ["1|2"])
+        self.catch_up({**source, **self.sink(source="shop", create=True, table="other")})
+        self.assertEqual(self.sql("TABLE other"), ["1|2"])
+
+    def test_create_keeps_wider_types_and_says_how_to_fill_a_new_column(self):
+        self.sql("CREATE TABLE t (id bigint PRIMARY KEY, s varchar(9), n smallint); INSERT INTO t VALUES (5000000000, 'long one', 1)")
+        self.describe("shop.t", {"id": "integer", "s": "character varying(2)", "n": "integer", "v": "integer"})
+        self.put({"id": 1})
+        sink, advice = self.sink(source="shop", create=True), 'ADD COLUMN "v".*fill it with: pessoa connect snapshot FILE shop'
+        self.assertRegex(self.ok("connect", "check", self.config(sink)).out.decode(), advice)
+        self.assertRegex(self.catch_up(sink), "differed from the source's.*" + advice)
+        self.assertEqual(self.types(), ["id bigint", "s character varying(9)", "n integer", "v integer"])
+
+    def test_strings_do_not_keep_json_or_longer_strings(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, j text, s varchar(5))")
+        self.describe("shop.t", {"id": "integer", "j": "jsonb", "s": "text"})
+        self.put({"id": 1, "j": "quoted", "s": "hello "})
+        self.check_finds(self.sink(source="shop"), '(?s)column "j" .* can change .*column "s" .* can change')
+
+    def test_view_that_prevents_a_change_of_type_is_found(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, v int); CREATE VIEW ids AS SELECT id FROM t; CREATE VIEW w AS TABLE t")
+        self.describe("shop.t", {"id": "integer", "v": "bigint"})
+        self.put({"id": 1})
+        self.check_finds(self.sink(source="shop", create=True), "cannot get type bigint while a view or a rule uses it: w")
+        self.sql("DROP VIEW w")
+        self.catch_up(self.sink(source="shop", create=True))
+
+    def test_table_in_another_schema_is_not_created_with_only_the_later_rows(self):
+        sink = self.sink(source="shop", create=True)
+        self.describe("shop.t", {"id": "integer"})
+        self.put({"id": 1})
+        self.catch_up(sink)
+        self.describe("shop.t", {"id": "integer"}, schema="z")
+        self.put({"id": 2})
+        self.check_finds(sink, 'no table "z"."t", although the sink has written')
+        self.ok("connect", "reset", self.config(sink), "copy", "--yes")
+        self.catch_up(sink)
+        self.assertEqual(self.sql("TABLE z.t ORDER BY id"), ["1", "2"])
 
     def test_without_create_the_printed_statements_make_the_table_fit(self):
         self.sql("CREATE TABLE t (id bigint, n numeric(6, 1), f real, at timestamp, wide numeric, s text, own int NOT NULL)")

@@ -1,11 +1,8 @@
 #include "connect/connectors/postgres/column_types.hpp"
 
-#include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
-#include "tools/common/program/values.hpp"
 
 #include <algorithm>
-#include <span>
 
 namespace pessoa::connect {
 
@@ -42,6 +39,8 @@ struct type_parts {
     return name == "smallint" || name == "integer" || name == "bigint";
   }
   [[nodiscard]] bool is_string() const { return name == "text" || name == "character varying"; }
+  // Of a string.
+  [[nodiscard]] int length() const { return modifiers.empty() ? INT_MAX : std::atoi(modifiers.c_str() + 1); }
 };
 
 // Empty if the server has no such type.
@@ -78,26 +77,6 @@ bool keeps_elements(const type_parts& to, const type_parts& from) {
   return to.name.starts_with("json") && from.name.starts_with("json");
 }
 
-result<void> bisect_rows(pg_connection& server, const std::string& sql,
-                         std::span<const std::pair<size_t, std::string_view>> rows,
-                         std::set<size_t>& outdated) {
-  if (rows.empty()) return {};
-  std::string array = "[";
-  for (const auto& [index, row] : rows)
-    array.append(row).push_back(',');
-  array.back() = ']';
-  const auto converted = server.query(sql, {array});
-  if (converted) return {};
-  if (!server.error_state().starts_with("22")) return converted.error();
-  if (rows.size() > 1) {
-    PESSOA_CHECK(bisect_rows(server, sql, rows.first(rows.size() / 2), outdated));
-    return bisect_rows(server, sql, rows.subspan(rows.size() / 2), outdated);
-  }
-  // A json column can hold \u0000, although it cannot be converted.
-  if (server.error_state() != "22P05") outdated.insert(rows.front().first);
-  return {};
-}
-
 } // namespace
 
 result<table_description> with_local_types(pg_connection& server, table_description described) {
@@ -116,21 +95,19 @@ result<table_description> with_local_types(pg_connection& server, table_descript
 
 bool keeps_values(const target_table::column& target, const table_description::column& source) {
   const type_parts to{target.base_type}, from{source.fallback};
-  if (target.type == source.type || target.is_enum || (to.is_string() && (from.is_array || !to.is_array)))
-    return true;
+  if (target.type == source.type || target.is_enum) return true;
+  // A JSON string would lose its quotes, and a varchar that is too short cuts off trailing spaces.
+  if (to.is_string() && from.name.starts_with("json") && !from.is_array) return false;
+  if (to.is_string() && from.is_string() && to.is_array == from.is_array) return to.length() >= from.length();
+  if (to.is_string() && (from.is_array || !to.is_array)) return true;
   return to.is_array == from.is_array && keeps_elements(to, from);
 }
 
-result<std::set<size_t>> find_outdated_rows(pg_connection& server, const table_description& local,
-                                            const std::vector<std::pair<size_t, std::string_view>>& rows) {
-  std::vector<std::string> definitions;
-  for (const auto& column : local.columns)
-    definitions.push_back(joined(quote_identifier(column.name), ' ', column.fallback));
-  const auto sql =
-      joined("SELECT count(*) FROM json_to_recordset($1) AS given(", cli::join(definitions, ", "), ')');
-  std::set<size_t> outdated;
-  PESSOA_CHECK(bisect_rows(server, sql, rows, outdated));
-  return outdated;
+bool is_wide_enough(const target_table::column& target, const table_description::column& source) {
+  const type_parts to{target.type}, from{source.type};
+  if (to.is_array != from.is_array) return false;
+  if (to.is_string() && from.is_string()) return to.length() >= from.length();
+  return to.is_integer() && from.is_integer() && (to.name == "bigint" || from.name == "smallint");
 }
 
 } // namespace pessoa::connect

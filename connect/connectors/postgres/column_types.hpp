@@ -13,9 +13,7 @@ result<table_description> with_local_types(pg_connection& server, table_descript
 // Whether the target stores each value of the source's column unchanged, or else refuses it.
 bool keeps_values(const target_table::column& target, const table_description::column& source);
 
-// Those of the rows, which are JSON objects, that the described table could not hold: they are older than a change of its types.
-// Not within a transaction.
-result<std::set<size_t>> find_outdated_rows(pg_connection& server, const table_description& local,
-                                            const std::vector<std::pair<size_t, std::string_view>>& rows);
+// Whether both are integers or both are strings, and the target has room for every value of the source's column.
+bool is_wide_enough(const target_table::column& target, const table_description::column& source);
 
 } // namespace pessoa::connect

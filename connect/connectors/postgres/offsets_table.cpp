@@ -106,10 +106,11 @@ result<void> offsets_table::forget() {
 }
 
 result<std::set<std::string>> schemas_with_offsets(pg_connection& server) {
-  PESSOA_TRY(const auto rows,
-             server.query(joined(
-                 "SELECT nspname", offsets_tables,
-                 " AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'DELETE')")));
+  PESSOA_TRY(
+      const auto rows,
+      server.query(joined("SELECT nspname", offsets_tables,
+                          " AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')"
+                          " AND has_table_privilege(c.oid, 'DELETE')")));
   std::set<std::string> schemas;
   for (int i = 0; i < rows.size(); ++i)
     schemas.insert(rows.text(i, 0));

@@ -35,7 +35,7 @@ private:
   std::string name_, connector_;
 };
 
-// The schemas with a table pessoa_offsets from which the user may delete.
+// The schemas with a table pessoa_offsets in which the user may read and delete.
 result<std::set<std::string>> schemas_with_offsets(pg_connection& server);
 
 } // namespace pessoa::connect

@@ -2,8 +2,10 @@
 #include "client/worker/remedy.hpp"
 #include "connect/command/config_file.hpp"
 #include "connect/connectors/built_in.hpp"
+#include "connect/connectors/postgres/capture_rules.hpp"
 #include "connect/connectors/postgres/column_types.hpp"
 #include "connect/connectors/postgres/offsets_table.hpp"
+#include "connect/connectors/postgres/pgoutput.hpp"
 #include "connect/connectors/postgres/row_writer.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
@@ -27,6 +29,20 @@ std::string_view header_of(const client::received& record, std::string_view name
 }
 
 bool is_from_snapshot(const client::received& record) { return header_of(record, "op") == "snapshot"; }
+
+// A snapshot does not repeat tombstones, so they have no successor.
+std::set<size_t> superseded_records(const sink_batch& batch, const table_description& source) {
+  std::set<size_t> out;
+  for (size_t i = 0; i < batch.records.size(); ++i)
+    if (const auto position = pgoutput::parse_lsn(header_of(batch.records[i], "lsn"));
+        batch.records[i].value && position && *position < source.superseded_before)
+      out.insert(i);
+  return out;
+}
+
+bool has_tombstones(const sink_batch& batch) {
+  return std::ranges::any_of(batch.records, [](const client::received& record) { return !record.value; });
+}
 
 // All problems of a table in one error.
 error as_one_error(const check_report& report) {
@@ -93,14 +109,12 @@ private:
   using clock = pg_connection::clock;
 
   struct target {
-    struct progress {
-      int64_t prepared_until = -1; // the records below this offset existed when the description was read
-      std::string snapshot;        // the header lsn of the last record from a snapshot
-    };
+    std::string stored_description;
     std::optional<table_description> source; // with local types
     target_table table;
     bool is_ready = false, has_rounded = false;
-    std::map<int32_t, progress> partitions;
+    // By partition: lower offsets existed when the description was read, and when a refusal had the catalogue read.
+    std::map<int32_t, int64_t> described_until, surveyed_until;
     std::set<std::string> seen_fields;
     std::optional<clock::time_point> undescribed_since;
   };
@@ -125,27 +139,38 @@ private:
 
   // -- the table of a topic ---
 
-  // None without the setting source. Error: not_found, if the source has stored none.
-  result<std::optional<table_description>> describe(const std::string& topic) {
-    if (source_.empty()) return std::optional<table_description>{};
-    PESSOA_TRY(const auto stored, read_positions_(source_));
+  // Error: not_found, if the source has stored none.
+  result<std::string> read_description(const std::string& topic) {
+    PESSOA_TRY(auto stored, read_positions_(source_));
     const auto found = stored.find(table_description::position_key(topic));
-    if (found == stored.end())
-      return client::with_remedy(ec::not_found,
-                                 "connector " + source_ + " has not described the table of topic " + topic,
-                                 "source must name the PostgreSQL source that writes the topic, and that "
-                                 "source must be able to run, and have no value expression");
-    const auto described = table_description::decode(found->second);
+    if (found != stored.end()) return std::move(found->second);
+    return client::with_remedy(ec::not_found,
+                               "connector " + source_ + " has not described the table of topic " + topic,
+                               "source must name the PostgreSQL source that writes the topic, and that "
+                               "source must be able to run, and have no value or key expression");
+  }
+
+  result<bool> is_description_current(const std::string& topic, const target& to) {
+    if (source_.empty()) return true;
+    const auto stored = read_description(topic);
+    if (!stored && stored.error().code != ec::not_found) return stored.error();
+    return stored && *stored == to.stored_description;
+  }
+
+  result<void> describe(const std::string& topic, target& to) {
+    if (source_.empty()) return {};
+    PESSOA_TRY(auto stored, read_description(topic));
+    const auto described = table_description::decode(stored);
     if (!described)
       return blocked("connector " + source_ + " has stored a description of topic " + topic
                          + " that this release cannot read",
                      "run the source and the sink with the same release");
-    PESSOA_TRY(auto local, with_local_types(*server_, *described));
-    return std::optional{std::move(local)};
+    PESSOA_TRY(to.source, with_local_types(*server_, *described));
+    to.stored_description = std::move(stored);
+    return {};
   }
 
-  result<void> find_table(const std::string& topic, target& to) {
-    PESSOA_TRY(to.source, describe(topic));
+  result<void> locate(const std::string& topic, target& to) {
     PESSOA_TRY(const auto place,
                pattern_ ? table_for_topic(*pattern_, topic) : table_name{to.source->schema, to.source->name});
     PESSOA_TRY(to.table, target_table::find(*server_, place));
@@ -155,7 +180,8 @@ private:
   // Changes nothing. `partitions` are some of the topic's.
   result<table_plan> survey(const std::string& topic, target& to,
                             const std::vector<sink_partition>& partitions) {
-    PESSOA_CHECK(find_table(topic, to));
+    PESSOA_CHECK(describe(topic, to));
+    PESSOA_CHECK(locate(topic, to));
     for (const auto& [other, each] : targets_)
       if (to.source && other != topic && each.table.name == to.table.name)
         return blocked(joined("the keys of topics ", std::min(topic, other), " and ", std::max(topic, other),
@@ -164,23 +190,31 @@ private:
     auto plan = plan_table(to.table, to.source, rules_);
     auto offsets = offsets_of(to);
     PESSOA_TRY(const bool has_offsets, offsets.check(to.table, rules_, plan));
-    if (!has_offsets || partitions.empty()) return plan;
     for (const auto& partition : partitions)
-      if (const auto fits = offsets.check_restore(partition); !fits)
+      if (const auto fits = has_offsets ? offsets.check_restore(partition) : result<void>{}; !fits)
         plan.report.problems.push_back(fits.error());
-    if (to.source && !to.table.exists()) PESSOA_CHECK(check_never_written(to, partitions.front().topic));
+    if (to.source && !to.table.exists() && !partitions.empty())
+      PESSOA_CHECK(check_never_written(to, partitions.front().topic, has_offsets));
     return plan;
   }
 
-  // A new table would lack the rows that the sink has written before.
-  result<void> check_never_written(const target& to, const client::topic_info& topic) {
-    PESSOA_TRY(const bool has_written, offsets_of(to).has_written(topic));
+  // A new table would lack the rows that the sink has written before, also if the source's table had another schema then.
+  result<void> check_never_written(const target& to, const client::topic_info& topic, bool has_offsets) {
+    std::set<std::string> schemas;
+    if (!pattern_) {
+      PESSOA_TRY(schemas, schemas_with_offsets(*server_));
+    }
+    if (has_offsets) schemas.insert(to.table.place.schema);
+    bool has_written = false;
+    for (auto schema = schemas.begin(); schema != schemas.end() && !has_written; ++schema) {
+      PESSOA_TRY(has_written, offsets_table(*server_, *schema, name_).has_written(topic));
+    }
     if (!has_written) return {};
     PESSOA_TRY(const auto now, target_table::find(*server_, to.table.place));
     if (now.exists()) return unavailable("another worker has just created " + to.table.name);
     return blocked("there is no table " + to.table.name + ", although the sink has written records of topic "
                        + topic.name,
-                   "restore or rename the table, or copy all records again: " + reset_command(name_));
+                   "restore, rename or move the table, or copy all records again: " + reset_command(name_));
   }
 
   result<void> check_topic(const std::string& topic, const check_context& context, check_report& all) {
@@ -195,23 +229,34 @@ private:
     append(all.notes, plan.report.notes);
     append(all.statements, plan.report.statements);
     for (const auto& change : plan.changes)
-      all.notes.push_back("the sink will run " + change.statement);
+      all.notes.push_back("the sink will run " + change.statement + advice_after(change.statement));
     return {};
   }
 
-  // Without a description the schema is unknown, so then it is any that has offsets.
+  // The sink cannot tell whether a snapshot will follow.
+  [[nodiscard]] std::string advice_after(const std::string& statements) const {
+    if (statements.find(" ADD COLUMN ") == std::string::npos) return {};
+    return "; a new column is NULL in the rows that are already copied, so if the source has values there "
+           "and "
+           "takes no snapshot by itself, fill it with: "
+           + snapshot_command(source_);
+  }
+
+  // Without the setting table, the source's tables may have had any schema that has offsets.
   result<std::set<std::string>> find_schemas() {
     std::set<std::string> schemas;
+    if (!pattern_) {
+      PESSOA_TRY(schemas, schemas_with_offsets(*server_));
+    }
     for (const auto& topic : topics_) {
-      PESSOA_TRY(auto place, pattern_ ? table_for_topic(*pattern_, topic) : table_name{});
+      target to;
       if (!pattern_) {
-        const auto source = describe(topic);
-        if (!source)
-          return source.error().code == ec::not_found ? schemas_with_offsets(*server_) : source.error();
-        place = {(*source)->schema, (*source)->name};
+        const auto described = describe(topic, to);
+        if (!described && described.error().code == ec::not_found) continue;
+        PESSOA_CHECK(described);
       }
-      PESSOA_TRY(const auto table, target_table::find(*server_, place));
-      schemas.insert(table.place.schema);
+      PESSOA_CHECK(locate(topic, to));
+      schemas.insert(to.table.place.schema);
     }
     return schemas;
   }
@@ -239,8 +284,8 @@ private:
         return blocked(applied.front().statement + " has had no effect",
                        "change the table yourself, and leave create out");
       // Another worker may have followed a newer description before the catalogue was read.
-      PESSOA_TRY(const auto newest, describe(topic));
-      if (newest != to.source) continue;
+      PESSOA_TRY(const bool is_current, is_description_current(topic, to));
+      if (!is_current) continue;
       PESSOA_TRY(const auto done, apply_changes(*server_, to.table, plan->changes));
       if (done.empty()) continue;
       applied = plan->changes;
@@ -252,9 +297,10 @@ private:
   void report_changes(const sink_partition& partition, const target& to,
                       const std::vector<std::string>& done) {
     events_.counts["table_changes"] += static_cast<int64_t>(done.size());
-    if (to.table.exists())
-      events_.warnings.push_back("the source's columns have changed, so the sink has run: "
-                                 + cli::join(done, "; "));
+    if (const auto statements = cli::join(done, "; "); to.table.exists())
+      events_.warnings.push_back(joined("the columns of ", to.table.name,
+                                        " differed from the source's, so the sink has run: ", statements,
+                                        advice_after(statements)));
     else if (partition.group_offset > 0)
       events_.warnings.push_back(
           joined("the new table ", to.table.name, " gets partition ", partition.index, " from offset ",
@@ -265,7 +311,8 @@ private:
   result<std::optional<int64_t>> read_offset(const sink_partition& partition) {
     PESSOA_CHECK(connect());
     auto& to = targets_[partition.topic.name];
-    to.partitions.erase(partition.index);
+    to.described_until.erase(partition.index);
+    to.surveyed_until.erase(partition.index);
     PESSOA_CHECK(prepare(partition, to));
     PESSOA_TRY(const auto stored, offsets_of(to).open(partition));
     return std::optional{stored};
@@ -273,45 +320,35 @@ private:
 
   // -- writing ---
 
-  // After a change of its columns, a source sends the table again.
-  static bool begins_snapshot(target::progress& at, const sink_batch& batch) {
-    bool begins = false;
-    for (const auto& record : batch.records) {
-      if (!is_from_snapshot(record) || header_of(record, "lsn") == at.snapshot) continue;
-      at.snapshot = header_of(record, "lsn");
-      begins = true;
-    }
-    return begins;
-  }
-
-  // A source can widen a numeric column without a snapshot, so a value that would be rounded may mean that the description is
-  // stale. If it is not, the value is older than a snapshot.
+  // With a description, the plan has compared the types.
   [[nodiscard]] bool refuses_rounding(const target& to, const sink_batch& batch) const {
-    const auto is_tombstone = [](const client::received& record) { return !record.value; };
-    if (warns_of_rounding_) return !to.has_rounded && std::ranges::none_of(batch.records, is_tombstone);
-    if (!to.source) return !rules_.allows_rounding;
-    return may_be_stale(to, batch) && (rules_.creates || !rules_.allows_rounding);
+    if (warns_of_rounding_) return !to.has_rounded && !has_tombstones(batch);
+    return !to.source && !rules_.allows_rounding;
   }
 
-  static bool may_be_stale(const target& to, const sink_batch& batch) {
-    return batch.next > to.partitions.at(batch.of.index).prepared_until;
+  // A source commits a description no later than the first record that needs it.
+  result<void> follow_description(target& to, const sink_batch& batch) {
+    auto& until = to.described_until[batch.of.index];
+    if (to.is_ready && !batch.records.empty() && batch.next > until) {
+      PESSOA_TRY(to.is_ready, is_description_current(batch.of.topic.name, to));
+    }
+    if (!to.is_ready) PESSOA_CHECK(prepare(batch.of, to));
+    if (!batch.records.empty()) until = std::max(until, batch.next);
+    return {};
   }
 
   result<rejections> store(const sink_batch& batch) {
     PESSOA_CHECK(connect());
     auto& to = targets_[batch.of.topic.name];
-    auto& at = to.partitions[batch.of.index];
-    const auto refresh = [&] {
-      at.prepared_until = std::max(at.prepared_until, batch.next);
-      return prepare(batch.of, to);
-    };
-    if (!to.is_ready || (to.source && begins_snapshot(at, batch) && may_be_stale(to, batch)))
-      PESSOA_CHECK(refresh());
+    PESSOA_CHECK(follow_description(to, batch));
     auto outcome = transact(to, batch, {});
-    if ((outcome ? !outcome->records.empty() : outcome.error().code != ec::disconnected)
-        && may_be_stale(to, batch)) {
+    // A new right, policy or trigger does not change the table's version.
+    if (const bool has_failed =
+            outcome ? !outcome->records.empty() : outcome.error().code != ec::disconnected;
+        has_failed && batch.next > to.surveyed_until[batch.of.index]) {
+      to.surveyed_until[batch.of.index] = batch.next;
       if (!outcome) PESSOA_CHECK(server_->query("ROLLBACK"));
-      PESSOA_CHECK(refresh());
+      PESSOA_CHECK(prepare(batch.of, to));
       outcome = transact(to, batch, {});
     }
     if (outcome && outcome->is == refusal::cause::rounding && warns_of_rounding_) {
@@ -321,13 +358,13 @@ private:
       to.has_rounded = true;
       outcome = transact(to, batch, {});
     }
-    if (outcome && outcome->is == refusal::cause::value && to.source)
+    if (outcome && !outcome->records.empty() && to.source)
       outcome = transact_without_outdated(to, batch, *outcome);
     PESSOA_CHECK(outcome);
     return outcome->records.empty() ? rejections{} : answer(to, batch, *outcome);
   }
 
-  result<refusal> transact(target& to, const sink_batch& batch, const std::set<size_t>& left_out) {
+  result<void> begin(target& to, const sink_batch& batch) {
     for (int round = 0;; ++round) {
       PESSOA_CHECK(server_->query("BEGIN"));
       PESSOA_TRY(const bool is_unchanged, batch.records.empty() ? true : to.table.lock(*server_));
@@ -336,27 +373,30 @@ private:
       PESSOA_CHECK(server_->query("ROLLBACK"));
       PESSOA_CHECK(prepare(batch.of, to));
     }
-    PESSOA_CHECK(offsets_of(to).advance(batch));
-    const auto ignored = to.source ? to.source->former_columns : std::set<std::string>{};
-    row_writer writer{*server_, to.table, ignored, refuses_rounding(to, batch)};
+    return offsets_of(to).advance(batch);
+  }
+
+  result<refusal> transact(target& to, const sink_batch& batch, const std::set<size_t>& left_out) {
+    PESSOA_CHECK(begin(to, batch));
+    row_writer writer{*server_, to.table, to.source, refuses_rounding(to, batch)};
     return writer.store(batch.records, left_out, to.seen_fields);
   }
 
-  // The snapshot that follows a change of types replaces the records that no longer fit.
   result<refusal> transact_without_outdated(target& to, const sink_batch& batch, const refusal& before) {
-    std::vector<std::pair<size_t, std::string_view>> rows;
-    for (size_t i = 0; i < batch.records.size(); ++i)
-      if (const auto& record = batch.records[i]; record.value && !header_of(record, "lsn").empty())
-        rows.emplace_back(i, *record.value);
-    PESSOA_TRY(const auto outdated, find_outdated_rows(*server_, *to.source, rows));
-    if (outdated.empty()) return before;
-    PESSOA_TRY(auto outcome, transact(to, batch, outdated));
-    if (!outcome.records.empty()) return outcome;
+    const auto superseded = superseded_records(batch, *to.source);
+    if (superseded.empty() && !has_tombstones(batch)) return before;
+    PESSOA_CHECK(begin(to, batch));
+    row_writer writer{*server_, to.table, to.source, false};
+    PESSOA_TRY(const auto left_out, writer.find_dispensable(batch.records, superseded));
+    if (left_out.empty()) return before;
+    PESSOA_TRY(auto outcome, transact(to, batch, left_out));
+    const auto outdated =
+        std::ranges::count_if(left_out, [&](size_t index) { return superseded.contains(index); });
+    if (!outcome.records.empty() || outdated == 0) return outcome;
     for (const auto* name : {"outdated_records", "records_filtered"})
-      events_.counts[name] += static_cast<int64_t>(outdated.size());
-    events_.warnings.push_back("records of topic " + batch.of.topic.name
-                               + " that do not fit the source's present column types are left out; its later "
-                                 "snapshot replaces them");
+      events_.counts[name] += outdated;
+    events_.warnings.push_back(joined("records of topic ", batch.of.topic.name, " that ", to.table.name,
+                                      " refuses are left out where a later snapshot replaces them"));
     return outcome;
   }
 
@@ -373,7 +413,8 @@ private:
       if (column.is_required && !to.seen_fields.contains(column.name)
           && (why.column.empty() ? column.type != column.base_type : why.column == column.name))
         return "no record has had the field " + quote_identifier(column.name)
-               + ": give that column a default, or let it be NULL";
+               + (to.source ? ": let that column be NULL"
+                            : ": give that column a default, or let it be NULL");
     return {};
   }
 

@@ -8,11 +8,14 @@
 #include "tools/common/program/values.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <unordered_set>
 
 namespace pessoa::connect {
 
 namespace {
+
+constexpr const char* undo_attempt = "ROLLBACK TO attempt; RELEASE attempt";
 
 error bad_row(std::string reason) { return {ec::invalid_record, std::move(reason)}; }
 
@@ -24,9 +27,8 @@ std::optional<refusal::cause> cause_of(const std::string& state, const std::stri
   if (state == "23514" && routine == "ExecFindPartition") return cause::missing_partition;
   if (state == "23502") return cause::missing_value;
   if (state == "23505" || state == "23P01" || state == "23503" || state == "23001") return cause::other_rows;
-  if (state.starts_with("22")) return cause::value;
-  // Constraints; two keys that only the server finds equal; check options; limits of size; exceptions in triggers.
-  constexpr std::string_view of_rows[] = {"23", "21", "44", "54000", "54001",
+  // Values; constraints; two keys that only the server finds equal; check options; limits of size; exceptions in triggers.
+  constexpr std::string_view of_rows[] = {"22", "23", "21", "44",    "54000", "54001",
                                           "09", "20", "27", "38000", "P0"};
   if (std::ranges::any_of(of_rows, [&](auto prefix) { return state.starts_with(prefix); }))
     return cause::record;
@@ -34,6 +36,16 @@ std::optional<refusal::cause> cause_of(const std::string& state, const std::stri
 }
 
 } // namespace
+
+row_writer::row_writer(pg_connection& server, const target_table& table,
+                       const std::optional<table_description>& source, bool refuses_rounding)
+    : server_(server), table_(table), source_(source), is_described_(table.columns.size()),
+      was_given_(table.columns.size()), refuses_rounding_(refuses_rounding) {
+  if (!source) return;
+  for (const auto& column : source->columns)
+    if (const auto found = table.index_of.find(column.name); found != table.index_of.end())
+      is_described_[found->second] = true;
+}
 
 // -- records ---
 
@@ -51,7 +63,7 @@ result<std::string> row_writer::key_object(const client::received& tombstone) co
   return out + '}';
 }
 
-result<row_writer::parsed_row> row_writer::parse(const client::received& record) const {
+result<row_writer::parsed_row> row_writer::parse(const client::received& record) {
   parsed_row out{.deletes = !record.value};
   if (record.value) {
     PESSOA_TRY(out.object, cli::validate_json_object(*record.value));
@@ -63,7 +75,7 @@ result<row_writer::parsed_row> row_writer::parse(const client::received& record)
   for (const auto& member : cli::json_members(out.object)) {
     if (const auto found = table_.index_of.find(member.name); found != table_.index_of.end())
       values[found->second] = member.text;
-    else if (!ignored_.contains(member.name))
+    else if (!source_ || !source_->former_columns.contains(member.name))
       return bad_row(table_.name + " has no column " + pessoa::quoted(member.name));
   }
   for (const auto index : table_.key) {
@@ -72,20 +84,22 @@ result<row_writer::parsed_row> row_writer::parse(const client::received& record)
     out.key.append(values[index]).push_back(',');
   }
   if (out.deletes) out.fields = table_.key;
-  for (size_t i = 0; i < values.size() && !out.deletes; ++i)
-    if (!values[i].empty() && !columns[i].is_generated) out.fields.push_back(i);
+  // A described column that the record lacks was added later, and is NULL in that row.
+  for (size_t i = 0; i < values.size() && !out.deletes; ++i) {
+    if (!values[i].empty()) was_given_[i] = true;
+    if ((!values[i].empty() || is_described_[i]) && !columns[i].is_generated) out.fields.push_back(i);
+  }
   if (out.fields.empty()) return bad_row("it has no field to store");
   return out;
 }
 
 // A statement ends where the operation or the fields change, or a key repeats.
 std::vector<row_writer::statement> row_writer::statements_for(const std::vector<client::received>& records,
-                                                              const std::set<size_t>& left_out,
-                                                              rejections& refused) const {
+                                                              std::span<const size_t> chosen,
+                                                              rejections& refused) {
   std::vector<statement> out;
   std::unordered_set<std::string> keys;
-  for (size_t i = 0; i < records.size(); ++i) {
-    if (left_out.contains(i)) continue;
+  for (const auto i : chosen) {
     auto row = parse(records[i]);
     if (!row) {
       refused.push_back({i, row.error().message});
@@ -110,6 +124,9 @@ std::vector<row_writer::statement> row_writer::statements_for(const std::vector<
 bool row_writer::may_round(size_t field) const {
   return refuses_rounding_ && !table_.columns[field].exact_type.empty();
 }
+
+// Two spellings of a key are two keys of the topic, and the old one's tombstone can follow the new one's row.
+bool row_writer::minds_spelling(size_t field) const { return source_ && table_.columns[field].has_spellings; }
 
 // The relation `given`: cN for column N of the table, and the row's place from 1 on. A value that may be rounded stays text.
 std::string row_writer::given_rows(const statement& of) const {
@@ -143,8 +160,10 @@ std::string row_writer::is_exact(size_t field) const {
 std::string row_writer::same_key() const {
   std::vector<std::string> conditions;
   for (const auto field : table_.key) {
-    conditions.push_back("target." + quote_identifier(table_.columns[field].name) + " = "
-                         + given_value(field));
+    const auto stored = "target." + quote_identifier(table_.columns[field].name);
+    conditions.push_back(joined(stored, " = ", given_value(field)));
+    if (minds_spelling(field))
+      conditions.push_back(joined("concat(", stored, R"() COLLATE "C" = concat()", given_value(field), ')'));
     if (may_round(field)) conditions.push_back(is_exact(field));
   }
   return cli::join(conditions, " AND ");
@@ -157,7 +176,7 @@ std::string row_writer::upsert(const statement& of) const {
   for (const auto field : of.fields) {
     const auto& name = names.emplace_back(quote_identifier(table_.columns[field].name));
     if (may_round(field)) exact += " AND " + is_exact(field);
-    if (std::ranges::find(table_.key, field) != table_.key.end()) continue;
+    if (std::ranges::count(table_.key, field) > 0 && !minds_spelling(field)) continue;
     if (table_.columns[field].is_always_identity)
       same_identity += " AND target." + name + " = excluded." + name;
     else
@@ -251,18 +270,29 @@ result<rejections> row_writer::execute(const statement& next) {
   return next.deletes ? find_undeleted(next) : find_unwritten(next);
 }
 
-result<refusal> row_writer::judge(const error& failure, const statement* of) {
+// The SQLSTATE with which the columns' types refuse a value; empty if they take all.
+result<std::string> row_writer::conversion_failure(const statement& of) {
+  const auto convert = "SELECT count(*) FROM " + given_rows(of);
+  PESSOA_CHECK(server_.query("SAVEPOINT attempt"));
+  const auto converted = server_.query(convert, {of.rows});
+  auto state = converted ? std::string{} : server_.error_state();
+  if (!converted && converted.error().code == ec::disconnected && state != "XX000") return converted.error();
+  PESSOA_CHECK(server_.query(undo_attempt));
+  if (!converted) PESSOA_CHECK(server_.query(convert, {"[]"}));
+  return state;
+}
+
+// Runs `undo`, which must leave a transaction open if there is a statement.
+result<refusal> row_writer::judge(const error& failure, const statement* of, const char* undo) {
   const auto state = server_.error_state();
   auto cause = cause_of(state, server_.error_routine());
   refusal out{{{std::nullopt, failure.message}}, {}, server_.error_column()};
   if (failure.code == ec::disconnected && state != "XX000") return failure;
-  PESSOA_CHECK(server_.query("ROLLBACK"));
+  PESSOA_CHECK(server_.query(undo));
   // The input functions of some types, such as tsquery and those of extensions, report a wrong value with any SQLSTATE.
-  if (!cause && of != nullptr) {
-    const auto convert = "SELECT count(*) FROM " + given_rows(*of);
-    if (!server_.query(convert, {of->rows}) && server_.error_state() == state
-        && server_.query(convert, {"[]"}))
-      cause = refusal::cause::record;
+  if (!cause && of != nullptr && !state.empty()) {
+    PESSOA_TRY(const auto unconverted, conversion_failure(*of));
+    if (unconverted == state) cause = refusal::cause::record;
   }
   if (!cause) return failure;
   out.is = *cause;
@@ -271,20 +301,83 @@ result<refusal> row_writer::judge(const error& failure, const statement* of) {
 
 result<refusal> row_writer::store(const std::vector<client::received>& records,
                                   const std::set<size_t>& left_out, std::set<std::string>& seen) {
+  std::vector<size_t> chosen;
+  for (size_t i = 0; i < records.size(); ++i)
+    if (!left_out.contains(i)) chosen.push_back(i);
   rejections refused;
-  const auto statements = statements_for(records, left_out, refused);
-  for (const auto& each : statements)
-    for (const auto field : each.fields)
-      seen.insert(table_.columns[field].name);
+  const auto statements = statements_for(records, chosen, refused);
+  for (size_t field = 0; field < was_given_.size(); ++field)
+    if (was_given_[field]) seen.insert(table_.columns[field].name);
   for (auto next = statements.begin(); next != statements.end() && refused.empty(); ++next) {
     auto passed_over = execute(*next);
-    if (!passed_over) return judge(passed_over.error(), &*next);
+    if (!passed_over) {
+      PESSOA_TRY(auto why, judge(passed_over.error(), &*next, "ROLLBACK AND CHAIN"));
+      PESSOA_CHECK(server_.query("ROLLBACK"));
+      return why;
+    }
     refused = std::move(*passed_over);
   }
   // Deferred constraints fail here.
   if (const auto ended = server_.query(refused.empty() ? "COMMIT" : "ROLLBACK"); !ended)
-    return judge(ended.error(), nullptr);
+    return judge(ended.error(), nullptr, "ROLLBACK");
   return refusal{std::move(refused), has_found_rounding_ ? refusal::cause::rounding : refusal::cause::record};
+}
+
+// -- records that a copy can do without ---
+
+// False: one was refused, and none has had an effect.
+result<bool> row_writer::try_records(const std::vector<client::received>& records,
+                                     std::span<const size_t> chosen) {
+  rejections refused;
+  const auto statements = statements_for(records, chosen, refused);
+  if (!refused.empty()) return false;
+  PESSOA_CHECK(server_.query("SAVEPOINT attempt"));
+  for (const auto& each : statements) {
+    const auto passed_over = execute(each);
+    if (passed_over && passed_over->empty()) continue;
+    if (passed_over) PESSOA_CHECK(server_.query(undo_attempt));
+    if (!passed_over) PESSOA_CHECK(judge(passed_over.error(), &each, undo_attempt));
+    return false;
+  }
+  PESSOA_CHECK(server_.query("RELEASE attempt"));
+  return true;
+}
+
+result<bool> row_writer::has_impossible_key(const std::vector<client::received>& records, size_t index) {
+  rejections refused;
+  const auto statements = statements_for(records, {&index, 1}, refused);
+  if (statements.empty() || !statements.front().deletes) return false;
+  PESSOA_TRY(const auto state, conversion_failure(statements.front()));
+  return !state.empty();
+}
+
+// False: it has met a refused record that is needed.
+result<bool> row_writer::sift(const std::vector<client::received>& records, std::span<const size_t> chosen,
+                              const std::set<size_t>& superseded, std::set<size_t>& dispensable) {
+  PESSOA_TRY(const bool is_taken, try_records(records, chosen));
+  if (is_taken) return true;
+  if (chosen.size() > 1) {
+    PESSOA_TRY(const bool goes_on, sift(records, chosen.first(chosen.size() / 2), superseded, dispensable));
+    if (!goes_on) return false;
+    return sift(records, chosen.subspan(chosen.size() / 2), superseded, dispensable);
+  }
+  if (!superseded.contains(chosen.front())) {
+    PESSOA_TRY(const bool is_impossible, has_impossible_key(records, chosen.front()));
+    if (!is_impossible) return false;
+  }
+  dispensable.insert(chosen.front());
+  return true;
+}
+
+result<std::set<size_t>> row_writer::find_dispensable(const std::vector<client::received>& records,
+                                                      const std::set<size_t>& superseded) {
+  std::vector<size_t> all(records.size());
+  std::iota(all.begin(), all.end(), size_t{0});
+  std::set<size_t> dispensable;
+  PESSOA_CHECK(server_.query("SET CONSTRAINTS ALL IMMEDIATE"));
+  PESSOA_CHECK(sift(records, all, superseded, dispensable));
+  PESSOA_CHECK(server_.query("ROLLBACK"));
+  return dispensable;
 }
 
 } // namespace pessoa::connect

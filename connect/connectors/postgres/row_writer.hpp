@@ -1,14 +1,16 @@
 // Stores records in a target table, and tells which of them it has refused. Names come from the catalogue; values are parameters.
 #pragma once
 
+#include "connect/connectors/postgres/table_description.hpp"
 #include "connect/connectors/postgres/target_table.hpp"
+
+#include <span>
 
 namespace pessoa::connect {
 
 struct refusal {
   enum class cause : uint8_t {
     record,
-    value, // a data exception
     rounding,
     other_rows,        // a unique index, an exclusion constraint or a foreign key
     missing_value,     // in a column that is NOT NULL
@@ -21,15 +23,19 @@ struct refusal {
 
 class row_writer {
 public:
-  // Fields in `ignored` need no column.
-  row_writer(pg_connection& server, const target_table& table, const std::set<std::string>& ignored,
-             bool refuses_rounding)
-      : server_(server), table_(table), ignored_(ignored), refuses_rounding_(refuses_rounding) {}
+  // `source` describes the records, if it has a value.
+  row_writer(pg_connection& server, const target_table& table, const std::optional<table_description>& source,
+             bool refuses_rounding);
 
   // Within a transaction, which it commits, or rolls back for a refusal. An error is the destination's fault.
   // The names of the columns that the records have are added to `seen`.
   result<refusal> store(const std::vector<client::received>& records, const std::set<size_t>& left_out,
                         std::set<std::string>& seen);
+
+  // Within a transaction, which it rolls back. The refused records that a copy can do without: those in `superseded`, and
+  // tombstones whose key no row can have. The search ends at the first other refusal.
+  result<std::set<size_t>> find_dispensable(const std::vector<client::received>& records,
+                                            const std::set<size_t>& superseded);
 
 private:
   struct parsed_row {
@@ -45,12 +51,13 @@ private:
     std::string rows = "["; // its parameter: a JSON array
   };
 
-  [[nodiscard]] result<parsed_row> parse(const client::received& record) const;
+  result<parsed_row> parse(const client::received& record);
   [[nodiscard]] result<std::string> key_object(const client::received& tombstone) const;
   std::vector<statement> statements_for(const std::vector<client::received>& records,
-                                        const std::set<size_t>& left_out, rejections& refused) const;
+                                        std::span<const size_t> chosen, rejections& refused);
 
   [[nodiscard]] bool may_round(size_t field) const;
+  [[nodiscard]] bool minds_spelling(size_t field) const;
   [[nodiscard]] std::string given_rows(const statement& of) const;
   [[nodiscard]] std::string given_values(const statement& of) const;
   [[nodiscard]] std::string given_value(size_t field) const;
@@ -63,11 +70,18 @@ private:
   result<rejections> find_rounded(const statement& done);
   result<rejections> find_unwritten(const statement& done);
   result<rejections> find_undeleted(const statement& done);
-  result<refusal> judge(const error& failure, const statement* of);
+  result<std::string> conversion_failure(const statement& of);
+  result<refusal> judge(const error& failure, const statement* of, const char* undo);
+
+  result<bool> try_records(const std::vector<client::received>& records, std::span<const size_t> chosen);
+  result<bool> has_impossible_key(const std::vector<client::received>& records, size_t index);
+  result<bool> sift(const std::vector<client::received>& records, std::span<const size_t> chosen,
+                    const std::set<size_t>& superseded, std::set<size_t>& dispensable);
 
   pg_connection& server_;
   const target_table& table_;
-  const std::set<std::string>& ignored_;
+  const std::optional<table_description>& source_;
+  std::vector<bool> is_described_, was_given_; // by column
   bool refuses_rounding_;
   bool has_found_rounding_ = false;
 };

@@ -96,6 +96,13 @@ void plan_column(const target_table& table, const table_description::column& wan
     return;
   }
   if (found->is_generated || found->type == wanted.type || found->type == wanted.fallback) return;
+  if (rules.creates ? is_wide_enough(*found, wanted) : rules.allows_rounding || keeps_values(*found, wanted))
+    return;
+  if (!found->views.empty())
+    plan.report.problems.push_back(
+        blocked(joined("column ", name, " of ", table.name, " cannot get type ", wanted.type,
+                       " while a view or a rule uses it: ", found->views),
+                "drop that view or rule, and create it again when the type has changed"));
   const auto retype =
       joined(alter, " ALTER COLUMN ", name, " TYPE ", wanted.type, " USING ", name, "::", wanted.type);
   if (rules.creates) {
@@ -104,7 +111,7 @@ void plan_column(const target_table& table, const table_description::column& wan
       change.otherwise = {
           joined(alter, " RENAME COLUMN ", name, " TO ", quote_identifier(unused_name(table, wanted.name))),
           add};
-  } else if (!rules.allows_rounding && !keeps_values(*found, wanted)) {
+  } else {
     plan.require(joined("column ", name, " of ", table.name, " has type ", found->type,
                         ", which can change the source's values of type ", wanted.type),
                  {retype});
@@ -199,6 +206,10 @@ table_plan plan_table(const target_table& table, const std::optional<table_descr
     plan.report.problems.push_back(
         blocked("there is no table " + table.name + ": that is a view or another kind of relation",
                 "name an ordinary or a partitioned table"));
+  } else if (source && source->origin == table.origin) {
+    plan.report.problems.push_back(
+        blocked(table.name + " is the source's own table, whose rows the sink would overwrite",
+                "set url to another database, or table to another table"));
   } else {
     plan_access(table, plan);
     if (source) plan_columns(table, *source, rules, plan);

@@ -1,5 +1,6 @@
 #include "connect/connectors/postgres/target_table.hpp"
 
+#include "connect/connectors/postgres/table_description.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 
@@ -14,7 +15,7 @@ constexpr const char* version_of_table = R"(c.oid || concat(' ', c.xmin,
 
 // Always one row. to_regclass() would fail for a schema that the user may not use.
 std::string target_query() {
-  return joined("SELECT c.oid, ", version_of_table, R"(, wanted.schema, current_user,
+  return joined("SELECT c.oid, ", version_of_table, ", wanted.schema, current_user, ", table_origin_sql, R"(,
     n.oid IS NOT NULL, has_schema_privilege(n.oid, 'USAGE'),
     coalesce(has_schema_privilege(n.oid, 'CREATE'), has_database_privilege(current_database(), 'CREATE')),
     c.relkind IN ('r', 'p'), pg_has_role(c.relowner, 'USAGE'), has_table_privilege(c.oid, 'INSERT'),
@@ -44,7 +45,11 @@ constexpr const char* target_columns_query = R"(
               THEN format_type(base.id, NULL) END,
          base.is_enum, attgenerated <> '', attidentity = 'a',
          (attnotnull OR base.is_not_null) AND NOT atthasdef AND attidentity = '' AND own.typdefault IS NULL,
-         EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisprimary AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]))
+         EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisprimary AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])),
+         base.id <> ALL ('{int2,int4,int8,uuid,text,varchar,bytea,bool,date,timestamp,timestamptz}'::regtype[])
+           OR EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic),
+         (SELECT string_agg(DISTINCT ev_class::regclass::text, ', ') FROM pg_depend JOIN pg_rewrite r ON r.oid = objid
+          WHERE classid = 'pg_rewrite'::regclass AND refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum)
   FROM pg_attribute JOIN pg_type own ON own.oid = atttypid, LATERAL (
     WITH RECURSIVE chain(id, modifier, is_not_null) AS (
       SELECT atttypid, atttypmod, false
@@ -63,7 +68,8 @@ result<target_table> target_table::find(pg_connection& server, const table_name&
   out.schema = quote_identifier(out.place.schema);
   out.name = out.schema + '.' + quote_identifier(wanted.name);
   out.user = quote_identifier(found.view(0, 3));
-  int next = 4;
+  out.origin = found.text(0, 4);
+  int next = 5;
   for (auto* flag :
        {&out.schema_exists, &out.may_use_schema, &out.may_create, &out.is_table, &out.may_alter,
         &out.may_insert, &out.may_change, &out.rule_replaces_inserts, &out.policies_refuse_inserts,
@@ -76,7 +82,8 @@ result<target_table> target_table::find(pg_connection& server, const table_name&
     if (columns.flag(i, 8)) out.key.push_back(out.columns.size());
     out.index_of[columns.text(i, 0)] = out.columns.size();
     out.columns.push_back({columns.text(i, 0), columns.text(i, 1), columns.text(i, 2), columns.text(i, 3),
-                           columns.flag(i, 4), columns.flag(i, 5), columns.flag(i, 6), columns.flag(i, 7)});
+                           columns.flag(i, 4), columns.flag(i, 5), columns.flag(i, 6), columns.flag(i, 7),
+                           columns.flag(i, 9), columns.text(i, 10)});
   }
   return out;
 }

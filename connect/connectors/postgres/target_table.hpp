@@ -12,7 +12,9 @@ struct target_table {
     std::string base_type;  // of a domain; else the same
     std::string exact_type; // for a type that rounds its input: one that does not
     bool is_enum = false, is_generated = false, is_always_identity = false;
-    bool is_required = false; // NOT NULL, without a default
+    bool is_required = false;   // NOT NULL, without a default
+    bool has_spellings = false; // equal values can have different texts, as 1 and 1.0
+    std::string views = {};     // the views that use it, or the tables of such rules
   };
 
   static result<target_table> find(pg_connection& server, const table_name& wanted);
@@ -27,6 +29,7 @@ struct target_table {
   table_name place;
   std::string schema, name, user; // quoted; the name is qualified
   std::string version;            // differs after a change of its columns, constraints or rules
+  std::string origin;             // see table_origin_sql
   std::vector<column> columns;
   std::map<std::string, size_t> index_of;
   std::vector<size_t> key;
