@@ -2,14 +2,12 @@
 import json
 import os
 import subprocess
-import threading
 import unittest
-from http.server import ThreadingHTTPServer
 from pathlib import Path
 
-from connect_http_test import Handler
 from connect_servers import Postgres
 from connect_world import ConnectWorld
+from local_server import LocalServer
 from world import PATIENCE
 
 FILES = Path(os.environ["PESSOA_EXAMPLE_SOURCES"], "connect")
@@ -36,14 +34,10 @@ class Connectors(ConnectWorld):
         self.assertCountEqual([json.loads(line)["value"] for line in archived.splitlines()], ["old", "new", "newer"])
 
     def test_large_orders_reach_the_webhook(self):
-        server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        server.answer, server.requests = lambda _: (204, ""), []
-        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
-        self.addCleanup(server.server_close)
-        self.addCleanup(server.shutdown)
+        server = LocalServer(self.addCleanup, lambda _: (204, ""))
         self.produce("shop.orders", [{"cents": 100_000}, {"cents": 100_001}])
         self.env["WEBHOOK_TOKEN"] = "t0ken"
-        self.run_file("http-sink.toml", {"localhost:8080": f"127.0.0.1:{server.server_port}"})
+        self.run_file("http-sink.toml", {"localhost:8080": server.url.removeprefix("http://")})
         self.assertEqual([(each.method, each.path, each.headers["Authorization"], json.loads(each.body)) for each in server.requests],
                          [("POST", "/orders", "Bearer t0ken", {"cents": 100_001})])
 
