@@ -194,6 +194,10 @@ void restores::restore(const nodes& which, bool detectable) {
   for (auto* node : which) {
     world_.say_fault("the directory of " + node->name() + " goes back to its copy");
     node->disk().restore(node->settings().data, backups_.at(node));
+    // The files of a real copy have other inodes, so that its boot note no longer fits, and the others wait for a late
+    // node. A simulated disk has no inodes: it is like a snapshot that is rolled back in place, which they cannot tell.
+    if (const auto note = node->settings().data + "/boot"; has_other_faults_ && node->disk().content(note))
+      node->disk().flip_bit(note, 0);
   }
   backups_.clear();
   checks_.restores().after_restore(which);
