@@ -30,7 +30,6 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     profile_command.cpp
     records/assignment_wait.cpp
     records/atomic_write.cpp
-    records/compaction_catch_up.cpp
     records/consume.cpp
     records/consume_command.cpp
     records/consume_group.cpp
@@ -92,6 +91,7 @@ pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
     streams/preview.cpp
     streams/run.cpp
     streams/totals.cpp
+    streams/worker_command.cpp
   LINK pessoa_cli_worker pessoa_cli_stream_reports)
 add_executable(pessoa-streams streams/main.cpp)
 target_link_libraries(pessoa-streams PRIVATE -Wl,--as-needed pessoa_cli_streams)

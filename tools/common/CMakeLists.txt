@@ -7,6 +7,7 @@ pessoa_library(pessoa_cli_words
   SOURCES
     formats/csv_input.cpp
     formats/csv_layout.cpp
+    formats/csv_output.cpp
     formats/csv_parser.cpp
     formats/csv_table.cpp
     formats/embedded_json.cpp
@@ -23,7 +24,7 @@ pessoa_library(pessoa_cli_words
     program/suggestions.cpp
     program/table.cpp
     program/values.cpp
-  LINK pessoa_schema nlohmann_json::nlohmann_json fmt::fmt)
+  LINK pessoa_sql_text nlohmann_json::nlohmann_json fmt::fmt)
 
 pessoa_precompiled(pessoa_cli_headers PRIVATE_LINK nlohmann_json::nlohmann_json fmt::fmt
   HEADERS ${PESSOA_COMMON_HEADERS} <nlohmann/json.hpp> <fmt/format.h>)
@@ -46,6 +47,7 @@ target_compile_definitions(pessoa_cli_base PUBLIC PESSOA_VERSION="${PROJECT_VERS
 # What the commands and the HTTP API both report.
 pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
   SOURCES
+    reports/compaction_catch_up.cpp
     reports/event_order.cpp
     reports/group_progress.cpp
     reports/partition_choice.cpp
@@ -63,5 +65,5 @@ pessoa_library(pessoa_cli_worker PRECOMPILED pessoa_cli_headers
   SOURCES
     worker/metrics_page.cpp
     worker/record_query.cpp
-  LINK pessoa_cli_base pessoa_node_io
+  LINK pessoa_cli_base pessoa_node_io pessoa_sql_zones
   PRIVATE_LINK pessoa_sqlite)

@@ -1,10 +1,10 @@
 // pessoa consume TOPIC...: prints records. Follows, unless -e, -n or an end in -o says where to stop.
 #include "tools/cli/records/consume.hpp"
-#include "tools/cli/records/compaction_catch_up.hpp"
 #include "tools/cli/records/growth_watch.hpp"
 #include "tools/cli/records/latest_records.hpp"
 #include "tools/common/program/interrupt.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/compaction_catch_up.hpp"
 
 #include <fmt/format.h>
 

@@ -5,9 +5,8 @@
 #include "tools/cli/streams/commands.hpp"
 #include "tools/cli/streams/pipeline.hpp"
 #include "tools/cli/streams/preview.hpp"
-#include "tools/common/program/connection.hpp"
+#include "tools/cli/streams/worker_command.hpp"
 #include "tools/common/program/values.hpp"
-#include "tools/common/worker/metrics_page.hpp"
 
 #include <algorithm>
 
@@ -16,12 +15,9 @@ namespace pessoa::cli {
 namespace {
 
 struct run_options {
-  connection_options connection;
   pipeline_options pipeline;
+  worker_flags worker;
   std::optional<std::string> to;
-  streams::settings settings;
-  std::map<std::string, std::string> client_settings;
-  std::optional<host_port> metrics_address;
   bool ends = false;
 };
 
@@ -47,33 +43,6 @@ std::string in_terms_of_flags(streams::remedy_code code) {
   return {};
 }
 
-client::result<void> work(const streams::topology& app, const client::cluster& cluster, const run_options& o,
-                          console& term, const interrupts& signals) {
-  std::unique_ptr<metrics_page> page;
-  if (o.metrics_address) {
-    PESSOA_TRY(page, metrics_page::start(*o.metrics_address));
-    term.say("metrics at http://" + page->address() + "/metrics");
-  }
-  streams::metrics last;
-  auto settings = o.settings;
-  settings.log = [&term](const std::string& line) { term.say(line); };
-  settings.on_metrics = [&](const streams::metrics& now) {
-    last = now;
-    if (page)
-      page->update(to_prometheus(now, o.pipeline.application),
-                   now.running_tasks < now.tasks ? "tasks are restoring their state" : "");
-  };
-  std::stop_source stop;
-  const end_watch watch{signals, -1, [&stop] { stop.request_stop(); }};
-  announce(term, cluster);
-  auto ended = streams::run(app, cluster, settings, stop.get_token());
-  if (ended || last.commits > 0)
-    term.say(format_count(last.records_read) + " records read, " + format_count(last.records_written)
-             + " written; " + format_count(last.late_records) + " late, " + format_count(last.null_records)
-             + " null, " + format_count(last.bad_records) + " bad");
-  return ended;
-}
-
 int run_application(console& term, const run_options& o) {
   auto contradiction = find_contradiction(o.pipeline);
   if (o.ends && o.to)
@@ -81,25 +50,21 @@ int run_application(console& term, const run_options& o) {
         "-e is for a preview: a worker cannot know that its input has ended; see --close-when-idle";
   if (o.to && std::ranges::find(o.pipeline.from, *o.to) != o.pipeline.from.end())
     contradiction = "--to is one of the --from topics: its results would be read for ever";
-  if (o.metrics_address && !o.to) contradiction = "--metrics-listen needs --to";
+  if (o.worker.metrics_address && !o.to) contradiction = "--metrics-listen needs --to";
   if (contradiction) return term.usage(*contradiction, "pessoa streams run");
   const auto to = o.to.value_or("pessoa-streams-preview");
   const auto app = make_pipeline(o.pipeline, to);
   if (!app) return term.refuse(exit_usage, app.error().message, app.error().hint);
 
-  const auto where = resolve(o.connection, term);
-  if (!where) return fail(term, where.error());
-  auto client_settings = settings_for(*where);
-  if (const auto set = client_settings.set_all(o.client_settings); !set)
-    return term.usage(set.error().message, "pessoa streams run");
-  const auto cluster = client::cluster::connect(client_settings);
+  const auto cluster = connect(o.worker, term);
   if (!cluster) return fail(term, cluster.error());
   streams::set_remedy_wording(in_terms_of_flags);
   const interrupts signals;
   const bool has_keys = o.pipeline.key || !o.pipeline.aggregates.empty();
-  const auto ended =
-      o.to ? work(*app, *cluster, o, term, signals)
-           : preview(*app, *cluster, {o.pipeline.from, to, o.settings, has_keys, o.ends}, term, signals);
+  const auto ended = o.to
+                         ? run_worker(*app, *cluster, o.worker, term, signals)
+                         : preview(*app, *cluster, {o.pipeline.from, to, o.worker.settings, has_keys, o.ends},
+                                   term, signals);
   return ended ? exit_ok : fail_at_runtime(term, ended.error());
 }
 
@@ -145,50 +110,6 @@ void add_pipeline_flags(command app, pipeline_options& o) {
   app.add_text("--emit", o.emit, "final: each window once (default); updates: after each record");
 }
 
-void add_worker_flags(command app, run_options& o) {
-  using to_text = result<std::string> (*)(const std::string&);
-  auto add_setting = [&](const char* flag, const char* key, to_text convert, const char* about) {
-    app.add_taken(
-        flag,
-        [&o, key, convert](const std::string& text) -> result<void> {
-          PESSOA_TRY(const auto value, convert(text));
-          const auto set = o.settings.set(key, value);
-          return set ? result<void>{}
-                     : error{ec::invalid_argument, set.error().message + ": " + set.error().hint};
-        },
-        about);
-  };
-  const to_text as_is = [](const std::string& text) -> result<std::string> { return text; };
-  const to_text as_ms = [](const std::string& text) -> result<std::string> {
-    PESSOA_TRY(const auto span, parse_duration(text));
-    return std::to_string(span.count());
-  };
-  const to_text as_bytes = [](const std::string& text) -> result<std::string> {
-    PESSOA_TRY(const auto amount, parse_amount(text, "a size for --memory"));
-    return std::to_string(amount);
-  };
-  add_setting("--close-when-idle", "close.when.idle.ms", as_ms,
-              "After this long without input, windows close by the wall clock (never)");
-  add_setting("--on-bad-record", "on.bad.record", as_is,
-              "stop (default), skip, or dead-letter: write it to APP.dead");
-  add_setting("--commit-interval", "commit.interval.ms", as_ms,
-              "The time between a task's transactions (100ms)");
-  add_setting("--memory", "memory.bytes", as_bytes, "For all buffers and caches (64MiB)");
-  add_setting("--state-dir", "state.dir", as_is,
-              "For the local copy of state (~/.local/state/pessoa/streams)");
-  add_setting("--replicas", "replication.factor", as_is,
-              "Of the topics that it creates (the cluster's default)");
-  app.add_parsed("--metrics-listen", o.metrics_address, parse_host_port, "HOST:PORT for Prometheus");
-  app.add_each_taken(
-      "--client-config",
-      [&o](const std::string& text) -> result<void> {
-        PESSOA_TRY(const auto setting, parse_pair(text, "--client-config"));
-        o.client_settings[setting.first] = setting.second;
-        return {};
-      },
-      "KEY=VALUE of the client's settings, such as session.timeout.ms; may be repeated");
-}
-
 } // namespace
 
 void add_streams_run(command root, invocation& inv) {
@@ -201,8 +122,7 @@ void add_streams_run(command root, invocation& inv) {
                "The output topic. Without it, a preview: results are printed, and nothing is stored");
   app.add_flag("-e,--exit-at-end", o->ends, "End a preview at the end of the input, and close all windows");
   add_pipeline_flags(app, o->pipeline);
-  add_worker_flags(app, *o);
-  add_connection(app, o->connection);
+  add_worker_flags(app, o->worker, "For all buffers and caches (64MiB)");
   app.footer("EXPR is an SQLite expression over key, value, timestamp and topic. value->>'a' is the member a "
              "of a JSON value as text or\n"
              "a number, for comparing and computing; value->'a' is its JSON, for copying.\n"

@@ -1,4 +1,4 @@
-// Tells `consume --latest` how much further to read. While a partition is read, compaction may remove a record in favour of
+// Tells a reader of latest values how much further to read. While a partition is read, compaction may remove a record in favour of
 // one beyond the end of the range, and that key would be missing.
 #pragma once
 

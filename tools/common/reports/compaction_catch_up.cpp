@@ -1,4 +1,4 @@
-#include "tools/cli/records/compaction_catch_up.hpp"
+#include "tools/common/reports/compaction_catch_up.hpp"
 
 #include "schema/batch/stored_batches.hpp"
 #include "schema/limits.hpp"

@@ -1,0 +1,89 @@
+#include "tools/cli/streams/worker_command.hpp"
+
+#include "pessoa/streams/topology.hpp"
+#include "tools/common/program/values.hpp"
+#include "tools/common/worker/metrics_page.hpp"
+
+namespace pessoa::cli {
+
+void add_worker_flags(command app, worker_flags& flags, const char* about_memory) {
+  using to_text = result<std::string> (*)(const std::string&);
+  auto add_setting = [&](const char* flag, const char* key, to_text convert, const char* about) {
+    app.add_taken(
+        flag,
+        [&flags, key, convert](const std::string& text) -> result<void> {
+          PESSOA_TRY(const auto value, convert(text));
+          const auto set = flags.settings.set(key, value);
+          return set ? result<void>{}
+                     : error{ec::invalid_argument, set.error().message + ": " + set.error().hint};
+        },
+        about);
+  };
+  const to_text as_is = [](const std::string& text) -> result<std::string> { return text; };
+  const to_text as_ms = [](const std::string& text) -> result<std::string> {
+    PESSOA_TRY(const auto span, parse_duration(text));
+    return std::to_string(span.count());
+  };
+  const to_text as_bytes = [](const std::string& text) -> result<std::string> {
+    PESSOA_TRY(const auto amount, parse_amount(text, "a size for --memory"));
+    return std::to_string(amount);
+  };
+  add_setting("--close-when-idle", "close.when.idle.ms", as_ms,
+              "After this long without input, windows close by the wall clock (never)");
+  add_setting("--on-bad-record", "on.bad.record", as_is,
+              "stop (default), skip, or dead-letter: write it to APP.dead");
+  add_setting("--commit-interval", "commit.interval.ms", as_ms,
+              "The time between a task's transactions (100ms)");
+  add_setting("--memory", "memory.bytes", as_bytes, about_memory);
+  add_setting("--state-dir", "state.dir", as_is,
+              "For the local copy of state (~/.local/state/pessoa/streams)");
+  add_setting("--replicas", "replication.factor", as_is,
+              "Of the topics that it creates (the cluster's default)");
+  app.add_parsed("--metrics-listen", flags.metrics_address, parse_host_port, "HOST:PORT for Prometheus");
+  app.add_each_taken(
+      "--client-config",
+      [&flags](const std::string& text) -> result<void> {
+        PESSOA_TRY(const auto setting, parse_pair(text, "--client-config"));
+        flags.client_settings[setting.first] = setting.second;
+        return {};
+      },
+      "KEY=VALUE of the client's settings, such as session.timeout.ms; may be repeated");
+  add_connection(app, flags.connection);
+}
+
+client::result<client::cluster> connect(const worker_flags& flags, console& term) {
+  PESSOA_TRY(const auto where, resolve(flags.connection, term));
+  auto settings = settings_for(where);
+  PESSOA_CHECK(settings.set_all(flags.client_settings));
+  return client::cluster::connect(settings);
+}
+
+client::result<void> run_worker(const streams::topology& app, const client::cluster& cluster,
+                                const worker_flags& flags, console& term, const interrupts& signals,
+                                std::stop_source stop) {
+  std::unique_ptr<metrics_page> page;
+  if (flags.metrics_address) {
+    PESSOA_TRY(page, metrics_page::start(*flags.metrics_address));
+    term.say("metrics at http://" + page->address() + "/metrics");
+  }
+  streams::metrics last;
+  auto settings = flags.settings;
+  settings.log = [&term](const std::string& line) { term.say(line); };
+  settings.on_metrics = [&](const streams::metrics& now) {
+    last = now;
+    if (flags.settings.on_metrics) flags.settings.on_metrics(now);
+    if (page)
+      page->update(to_prometheus(now, app.internals().application),
+                   now.running_tasks < now.tasks ? "tasks are restoring their state" : "");
+  };
+  const end_watch watch{signals, -1, [&stop] { stop.request_stop(); }};
+  announce(term, cluster);
+  auto ended = streams::run(app, cluster, settings, stop.get_token());
+  if (ended || last.commits > 0)
+    term.say(format_count(last.records_read) + " records read, " + format_count(last.records_written)
+             + " written; " + format_count(last.late_records) + " late, " + format_count(last.null_records)
+             + " null, " + format_count(last.bad_records) + " bad");
+  return ended;
+}
+
+} // namespace pessoa::cli
