@@ -50,6 +50,7 @@ pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
     reports/compaction_catch_up.cpp
     reports/event_order.cpp
     reports/group_progress.cpp
+    reports/open_transactions.cpp
     reports/partition_choice.cpp
     reports/rule_text.cpp
     reports/seek_plan.cpp
