@@ -7,3 +7,42 @@ pessoa_library(pessoa_sql_text
   PRIVATE_LINK fmt::fmt)
 # A library of its own, so that a node does not link cctz.
 pessoa_library(pessoa_sql_zones SOURCES text/time_zone.cpp LINK pessoa_sql_text PRIVATE_LINK pessoa_cctz)
+
+# The language: parser, planner and operators, without I/O.
+find_package(Boost 1.81 REQUIRED CONFIG)
+pessoa_library(pessoa_sql
+  SOURCES
+    evaluator/aggregate.cpp
+    evaluator/arithmetic.cpp
+    evaluator/casts.cpp
+    evaluator/expression.cpp
+    evaluator/functions.cpp
+    evaluator/json_paths.cpp
+    evaluator/operators.cpp
+    evaluator/patterns.cpp
+    evaluator/text_functions.cpp
+    evaluator/time_functions.cpp
+    execution/finite_query.cpp
+    execution/group.cpp
+    execution/group_table.cpp
+    execution/memory_budget.cpp
+    execution/result_grid.cpp
+    execution/result_row.cpp
+    execution/result_sorter.cpp
+    execution/row_mapper.cpp
+    execution/row_reader.cpp
+    execution/row_table.cpp
+    parser/parser.cpp
+    parser/statement_text.cpp
+    parser/syntax.cpp
+    planner/group_scope.cpp
+    planner/joins.cpp
+    planner/names.cpp
+    planner/planner.cpp
+    planner/row_scope.cpp
+    values/comparison.cpp
+    values/decimal.cpp
+    values/value.cpp
+    values/value_codec.cpp
+  LINK pessoa_sql_zones pessoa_client
+  PRIVATE_LINK pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

@@ -9,6 +9,11 @@ namespace pessoa::streams {
 namespace {
 
 constexpr size_t driver_rounds_max = 1'000'000;
+constexpr size_t stored_entry_overhead = 160;
+
+size_t stored_size(std::optional<std::string_view> key, std::optional<std::string_view> value) {
+  return stored_entry_overhead + key.value_or("").size() + value.value_or("").size();
+}
 
 template <class T>
 T or_throw(result<T> outcome) {
@@ -33,11 +38,15 @@ public:
   void apply(const client::record_ref& change, std::optional<uint64_t> replaces) {
     const auto former = get(*change.key);
     PESSOA_ASSERT(replaces == (former ? std::optional{digest(*change.key, *former)} : std::nullopt));
+    if (former) bytes -= stored_size(change.key, former);
+    if (change.value) bytes += stored_size(change.key, change.value);
     if (change.value)
       entries_.insert_or_assign(std::string{*change.key}, std::string{*change.value});
     else
       entries_.erase(std::string{*change.key});
   }
+
+  size_t bytes = 0;
 
 private:
   std::map<std::string, std::string, std::less<>> entries_;
@@ -149,6 +158,18 @@ public:
     return std::exchange(outputs_[topic], {});
   }
 
+  [[nodiscard]] size_t stored_bytes() const {
+    size_t bytes = 0;
+    for (const auto& each : tasks_)
+      for (const auto& store : each.state)
+        bytes += store.bytes;
+    for (const auto& [topic, partitions] : inputs_)
+      for (const auto& each : partitions)
+        for (const auto& [offset, record] : each.records)
+          bytes += stored_size(record->key, record->value);
+    return bytes;
+  }
+
   streams::metrics totals;
 
 private:
@@ -231,5 +252,6 @@ void test_driver::finish() { runner_->finish(); }
 void test_driver::restart() { runner_->restart(); }
 std::vector<client::record> test_driver::records(const std::string& topic) { return runner_->take(topic); }
 const metrics& test_driver::metrics() const { return runner_->totals; }
+size_t test_driver::stored_bytes() const { return runner_->stored_bytes(); }
 
 } // namespace pessoa::streams

@@ -53,11 +53,13 @@ private:
       record_key(from_, other_space, *record.key, earliest);
       append_sortable(record_key(until_, other_space, *record.key, end - 1), never);
       while (const auto other = state_.first_in(from_, until_, earliest)) {
-        matched = true;
-        const element result{record.key, nullptr, std::max(record.time, other->time), record.headers};
-        emit(result, is_left ? value : other->value.get(), is_left ? other->value.get() : value);
-        if (!is_left && node_.keeps_unmatched && std::exchange(other->extra, 1) == 0) state_.changed(other);
         from_.assign(other.key()) += '\0';
+        const void *left = is_left ? value : other->value.get(),
+                   *right = is_left ? other->value.get() : value;
+        if (node_.matches && !node_.matches(left, right)) continue;
+        matched = true;
+        emit({record.key, nullptr, std::max(record.time, other->time), record.headers}, left, right);
+        if (!is_left && node_.keeps_unmatched && std::exchange(other->extra, 1) == 0) state_.changed(other);
       }
       earliest = end;
     }

@@ -43,6 +43,9 @@ protected:
       record_.value = value;
       from_.forward(to_, record_);
     }
+    void emit_with_key(std::optional<std::string_view> key, const void* value) override {
+      from_.forward(to_, {key, value, record_.time, record_.headers});
+    }
 
   private:
     const stream_operator& from_;

@@ -129,6 +129,8 @@ bool task::step(timestamp wall) {
   task_input* oldest = nullptr;
   for (auto& each : inputs_) {
     if (each.empty()) continue;
+    is_held_ = each.is_held();
+    if (is_held_) return false;
     if (!each.decode_next(wall)) return true;
     auto rank = [](const task_input& of) { return std::pair{of.next_time(), !of.feeds_table()}; };
     if (oldest == nullptr || rank(each) < rank(*oldest)) oldest = &each;

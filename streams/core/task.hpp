@@ -33,6 +33,8 @@ public:
   // Returns the number of steps. After an error the task must be dropped; it may commit first if intact().
   result<size_t> run(timestamp wall, const limits& limit);
   [[nodiscard]] bool intact() const { return intact_; }
+  // The last run() ended at a closed gate, whose opening no event announces.
+  [[nodiscard]] bool is_held() const { return is_held_; }
   // The end of all inputs is final for as long as this is set.
   void set_finishing(bool finishing) { context_.finishing = finishing; }
 
@@ -59,6 +61,7 @@ private:
   std::deque<task_input> inputs_;
   std::vector<std::optional<int64_t>> committed_positions_;
   bool intact_ = true; // no record is half processed
+  bool is_held_ = false;
 };
 
 } // namespace pessoa::streams

@@ -22,6 +22,8 @@ public:
   }
 
   // -- for the task ---
+  // Whether the source's gate holds the next record back. Requires: !empty().
+  [[nodiscard]] bool is_held() const { return !head_ && node_.gate && !node_.gate(records_[next_]); }
   // Decodes the next record unless that is done. False: it was rejected or skipped, and is gone. Requires: !empty().
   bool decode_next(timestamp wall);
   // Require: decode_next() was true.

@@ -11,7 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr size_t commit_bytes_min = 64 << 10, commit_bytes_max = 8 << 20;
-constexpr duration deletion_interval = 10s;
+constexpr duration deletion_interval = 10s, gate_interval = 1ms;
 
 } // namespace
 
@@ -100,7 +100,8 @@ routine<void> task_runner::serve() {
     for (size_t i = 0; i < at.readers.size(); ++i)
       at.readers[i].pause(*steps == 0 && !at.core->input(i).empty());
     const auto until_commit = at.core->has_changes() ? commit_due - cluster.now() : duration::max();
-    PESSOA_AWAIT_CHECK(cluster.yield(*steps > 0 || commits ? duration::zero() : until_commit));
+    const auto wait = at.core->is_held() ? std::min(until_commit, gate_interval) : until_commit;
+    PESSOA_AWAIT_CHECK(cluster.yield(*steps > 0 || commits ? duration::zero() : wait));
   }
 }
 

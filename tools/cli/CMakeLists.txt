@@ -35,7 +35,6 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     records/consume_group.cpp
     records/delivery_log.cpp
     records/growth_watch.cpp
-    records/input_source.cpp
     records/latest_records.cpp
     records/output_queue.cpp
     records/produce.cpp
@@ -93,6 +92,15 @@ pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
     streams/totals.cpp
     streams/worker_command.cpp
   LINK pessoa_cli_worker pessoa_cli_stream_reports)
+# `pessoa sql`, in the same program.
+pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers
+  SOURCES
+    sql/command.cpp
+    sql/continuous.cpp
+    sql/followed_tables.cpp
+    sql/result_printer.cpp
+    sql/topology.cpp
+  LINK pessoa_cli_streams pessoa_cli_query)
 add_executable(pessoa-streams streams/main.cpp)
-target_link_libraries(pessoa-streams PRIVATE -Wl,--as-needed pessoa_cli_streams)
+target_link_libraries(pessoa-streams PRIVATE -Wl,--as-needed pessoa_cli_sql)
 set_target_properties(pessoa-streams PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -35,6 +35,7 @@ pessoa_library(pessoa_cli_base PRECOMPILED pessoa_cli_headers
     program/connection.cpp
     program/console.cpp
     program/files.cpp
+    program/input_source.cpp
     program/interrupt.cpp
     program/options.cpp
     program/profile.cpp
@@ -60,6 +61,13 @@ pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
 pessoa_library(pessoa_cli_stream_reports PRECOMPILED pessoa_cli_headers
   SOURCES reports/application_json.cpp
   LINK pessoa_cli_base pessoa_streams)
+
+# Runs SQL over a cluster's topics, for the command and the console.
+pessoa_library(pessoa_cli_query PRECOMPILED pessoa_cli_headers
+  SOURCES
+    query/query.cpp
+    query/topic_reader.cpp
+  LINK pessoa_cli_reports pessoa_sql)
 
 # Expressions and a metrics page, for the workers of streams and connectors.
 pessoa_library(pessoa_cli_worker PRECOMPILED pessoa_cli_headers

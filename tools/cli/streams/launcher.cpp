@@ -1,13 +1,18 @@
-// pessoa streams: runs pessoa-streams with the same arguments. A separate program, so that a node does not link SQLite.
+// pessoa streams and pessoa sql: run pessoa-streams with the same arguments. A separate program, so that a node links
+// neither SQLite nor the parser of SQL.
 #include "tools/cli/command/sibling.hpp"
 
 namespace pessoa::cli {
 
 void add_streams(command root, invocation& inv) {
+  constexpr const char* remedy =
+      "install the package pessoa again; in a source tree, scripts/build pessoa-streams";
+  add_sibling(root, inv,
+              {"sql", "pessoa-streams", "Query topics with SQL, once or continuously",
+               "pessoa sql is not installed", remedy});
   add_sibling(root, inv,
               {"streams", "pessoa-streams", "Filter, aggregate and window JSON records, exactly once",
-               "pessoa streams is not installed",
-               "install the package pessoa again; in a source tree, scripts/build pessoa-streams"});
+               "pessoa streams is not installed", remedy});
 }
 
 } // namespace pessoa::cli

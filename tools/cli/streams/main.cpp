@@ -1,4 +1,5 @@
-// The program behind `pessoa streams`.
+// The program behind `pessoa streams` and `pessoa sql`. The name that it is called by tells which.
+#include "tools/cli/sql/command.hpp"
 #include "tools/cli/streams/commands.hpp"
 
 #include <csignal>
@@ -8,6 +9,9 @@ int main(int argc, char** argv) {
   using namespace pessoa::cli;
   std::signal(SIGPIPE, SIG_IGN);
   console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, process_environment()};
+  if (argc > 0 && std::string_view{argv[0]} == "pessoa sql")
+    return run_program("pessoa sql", "Query topics with SQL, once or continuously", add_sql,
+                       {argv + 1, argv + argc}, term);
   auto add_all = [](command root, invocation& inv) {
     root.require_subcommand();
     add_streams_run(root, inv);

@@ -50,6 +50,7 @@ public:
       const bool done = options_.ends && at_end();
       if (done) driver.finish();
       print(driver);
+      if (options_.check) PESSOA_CHECK(options_.check(driver.metrics(), driver.stored_bytes()));
       if (done) break;
     }
     return {};

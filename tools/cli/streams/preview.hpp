@@ -17,6 +17,8 @@ struct preview_options {
   streams::settings settings;
   bool prints_keys = false;
   bool ends = false; // at the present end of the input, after closing all windows
+  // Called often, with the memory of the state and the waiting records. Its error ends the preview.
+  std::function<client::result<void>(const streams::metrics&, size_t stored_bytes)> check = {};
 };
 
 client::result<void> preview(const streams::topology& app, const client::cluster& cluster,

@@ -21,28 +21,6 @@ struct run_options {
   bool ends = false;
 };
 
-// The library's remedies speak of its own settings and calls.
-std::string in_terms_of_flags(streams::remedy_code code) {
-  using streams::remedy_code;
-  switch (code) {
-  case remedy_code::accept_record:
-    return "change the expressions";
-  case remedy_code::tolerate_bad_records:
-    return "give --on-bad-record skip or dead-letter";
-  case remedy_code::set_state_dir:
-    return "give --state-dir";
-  case remedy_code::change_state_dir:
-    return "choose another --state-dir";
-  case remedy_code::repartition_one_input:
-    return "run an application for each";
-  case remedy_code::repartition_growing_input:
-    return "with --key, an input may grow";
-  case remedy_code::undo_topology_change:
-    return "use the former flags, or another application id";
-  }
-  return {};
-}
-
 int run_application(console& term, const run_options& o) {
   auto contradiction = find_contradiction(o.pipeline);
   if (o.ends && o.to)

@@ -43,6 +43,7 @@ struct element {
 class emitter {
 public:
   virtual void emit(const void* value) = 0;
+  virtual void emit_with_key(std::optional<std::string_view> key, const void* value) = 0;
 
 protected:
   ~emitter() = default;
@@ -71,6 +72,7 @@ struct source_node {
   std::string repartition; // the name of the key_by() that writes the topic, if one does
   bool accepts_null_keys = false;
   std::function<decoded(const client::received&)> decode;
+  std::function<bool(const client::received&)> gate = {};
 };
 
 struct transform_node {
@@ -125,6 +127,7 @@ struct stream_join_node {
   state_type left, right;
   unwrapper unwrap_left = nullptr, unwrap_right = nullptr;
   joiner join;
+  std::function<bool(const void* left, const void* right)> matches = {}; // none: all pairs do
 };
 
 struct process_node {

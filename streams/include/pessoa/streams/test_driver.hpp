@@ -73,6 +73,8 @@ public:
   }
 
   [[nodiscard]] const streams::metrics& metrics() const;
+  // An estimate for the committed state and the records that wait; memory.bytes bounds the rest.
+  [[nodiscard]] size_t stored_bytes() const;
 
 private:
   template <class T>

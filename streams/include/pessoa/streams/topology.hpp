@@ -48,6 +48,11 @@ struct read_options {
   std::function<int64_t(const V&)> time = {};
   // Instead of codec<V>; it sees null values too. An exception from either function makes a bad record.
   std::function<V(const client::received&)> decode = {};
+  // Skips and counts null values instead of passing them to `decode`.
+  bool skips_null_values = false;
+  // While it is false for the next record of a partition, that task waits, and asks again every millisecond. It must not
+  // block.
+  std::function<bool(const client::received&)> gate = {};
 };
 
 template <class K, class V>
@@ -73,15 +78,21 @@ struct handle {
 
 template <class K, class V>
 source_node make_source(std::string topic, read_options<V> options) {
+  auto gate = std::move(options.gate);
   auto decode_record = [options = std::move(options)](const client::received& in) -> source_node::decoded {
     if constexpr (!std::is_same_v<content_t<K>, std::string>)
       if (in.key) decode<K>(in.key);
-    if (!in.value && !is_optional<V> && !options.decode) return {{}, options.time ? 0 : in.timestamp_ms};
+    if (!in.value && (options.skips_null_values || (!is_optional<V> && !options.decode)))
+      return {{}, options.time ? 0 : in.timestamp_ms};
     auto value = make_box<V>(options.decode ? options.decode(in) : decode<V>(in.value));
     const auto time = options.time ? options.time(as<V>(value.get())) : in.timestamp_ms;
     return {std::move(value), time};
   };
-  return {std::move(topic), {}, is_optional<K> || std::is_same_v<K, unkeyed>, std::move(decode_record)};
+  return {std::move(topic),
+          {},
+          is_optional<K> || std::is_same_v<K, unkeyed>,
+          std::move(decode_record),
+          std::move(gate)};
 }
 
 template <class K>
@@ -265,6 +276,15 @@ public:
     return stream<detail::content_t<Key>, V>{{at_.of, at_.of->add({std::move(source), {}})}};
   }
 
+  // Changes the key for write(), without a repartition. `f` returns text, or a std::optional of it.
+  template <class F>
+  [[nodiscard]] stream<unkeyed, V> with_key(F f) const {
+    auto apply = [f = std::move(f)](const detail::element& record, detail::emitter& out) {
+      detail::call_with<K, V>(f, record, [&](const auto& key) { out.emit_with_key(key, record.value); });
+    };
+    return stream<unkeyed, V>{at_.then(detail::transform_node{std::move(apply)})};
+  }
+
   // A missing topic is created. Records keep their time as their timestamp.
   void write(std::string topic) const { at_.then(detail::sink_node{std::move(topic), detail::encode<V>}); }
 
@@ -317,17 +337,21 @@ public:
 
   // -- stream joins ---
 
+  // A further condition on a pair with equal keys and close times. A pair that fails it is no match.
+  template <class Right>
+  using match_condition = std::function<bool(const content&, const detail::content_t<Right>&)>;
+
   // f(const V&, const Right&)
   template <class Right, class F>
-  [[nodiscard]] auto join(std::string name, const stream<K, Right>& right, join_window w,
-                          F f) const requires detail::keyed<K> {
-    return join_stream<false>(std::move(name), right, w, std::move(f));
+  [[nodiscard]] auto join(std::string name, const stream<K, Right>& right, join_window w, F f,
+                          match_condition<Right> matches = {}) const requires detail::keyed<K> {
+    return join_stream<false>(std::move(name), right, w, std::move(f), std::move(matches));
   }
   // f(const V&, const Right*), with nullptr for a record that has found no match in time
   template <class Right, class F>
-  [[nodiscard]] auto left_join(std::string name, const stream<K, Right>& right, join_window w,
-                               F f) const requires detail::keyed<K> {
-    return join_stream<true>(std::move(name), right, w, std::move(f));
+  [[nodiscard]] auto left_join(std::string name, const stream<K, Right>& right, join_window w, F f,
+                               match_condition<Right> matches = {}) const requires detail::keyed<K> {
+    return join_stream<true>(std::move(name), right, w, std::move(f), std::move(matches));
   }
 
   // -- anything else ---
@@ -372,7 +396,8 @@ private:
   }
 
   template <bool KeepsUnmatched, class Right, class F>
-  auto join_stream(std::string name, const stream<K, Right>& right, join_window w, F f) const {
+  auto join_stream(std::string name, const stream<K, Right>& right, join_window w, F f,
+                   match_condition<Right> matches) const {
     using match = detail::content_t<Right>;
     detail::stream_join_node node{std::move(name),
                                   w.within.ms,
@@ -383,6 +408,10 @@ private:
                                   detail::unwrap<V>,
                                   detail::unwrap<Right>,
                                   detail::make_joiner<content, match, KeepsUnmatched>(std::move(f))};
+    if (matches)
+      node.matches = [matches = std::move(matches)](const void* one, const void* other) {
+        return matches(detail::as<content>(one), detail::as<match>(other));
+      };
     return joined_stream<K, detail::join_result_t<content, match, KeepsUnmatched, F>, V, Right>{
         at_.then(std::move(node), right.at_)};
   }

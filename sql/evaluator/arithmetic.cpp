@@ -1,0 +1,118 @@
+// The operators + - * / % on numbers, times and intervals.
+#include "sql/evaluator/operators.hpp"
+
+namespace pessoa::sql {
+
+namespace {
+
+int64_t within_64_bits(__int128_t number, const char* what) {
+  if (number > INT64_MAX || number < INT64_MIN) throw data_error{std::string{what} + " does not fit 64 bits"};
+  return static_cast<int64_t>(number);
+}
+
+template <class Number>
+Number compute(char sign, const Number& a, const Number& b) {
+  switch (sign) {
+  case '+':
+    return a + b;
+  case '-':
+    return a + -b;
+  case '*':
+    return a * b;
+  case '/':
+    return a / b;
+  default:
+    return a % b;
+  }
+}
+
+value compute_integers(char sign, const value& a, const value& b) {
+  const __int128_t left = std::get<int64_t>(a), right = std::get<int64_t>(b);
+  if (right == 0 && (sign == '/' || sign == '%')) throw data_error{"division by zero"};
+  return within_64_bits(compute(sign, left, right), "a bigint");
+}
+
+value compute_decimals(char sign, const value& a, const value& b) {
+  return compute(sign, std::get<decimal>(a), std::get<decimal>(b));
+}
+
+__int128_t micros_of(const value& of) {
+  const auto* time = std::get_if<time_value>(&of);
+  return time != nullptr ? time->micros : std::get<interval_value>(of).micros;
+}
+
+value compute_time(char sign, const value& a, const value& b) {
+  return make_time(compute(sign, micros_of(a), micros_of(b)));
+}
+
+value compute_interval(char sign, const value& a, const value& b) {
+  return interval_value{within_64_bits(compute(sign, micros_of(a), micros_of(b)), "an interval")};
+}
+
+value scale_interval(char sign, const value& a, const value& b) {
+  if (std::holds_alternative<decimal>(a)) return scale_interval(sign, b, a);
+  return interval_value{
+      make_integer(compute(sign, decimal{std::get<interval_value>(a).micros}, std::get<decimal>(b)))};
+}
+
+struct signature {
+  std::string_view signs;
+  type left, right, result;
+  value (*apply)(char sign, const value& a, const value& b);
+};
+
+// The first that fits is taken: a member is a number if it can be, a time beside an interval or before a time, and an
+// interval after a plus behind a time.
+constexpr signature signatures[] = {{"+-*/%", type::bigint, type::bigint, type::bigint, compute_integers},
+                                    {"+-*/%", type::numeric, type::numeric, type::numeric, compute_decimals},
+                                    {"-", type::timestamp, type::timestamp, type::interval, compute_interval},
+                                    {"+-", type::timestamp, type::interval, type::timestamp, compute_time},
+                                    {"+", type::interval, type::timestamp, type::timestamp, compute_time},
+                                    {"+-", type::interval, type::interval, type::interval, compute_interval},
+                                    {"*/", type::interval, type::numeric, type::interval, scale_interval},
+                                    {"*", type::numeric, type::interval, type::interval, scale_interval}};
+
+bool fits(const expression& operand, type wanted) {
+  if (operand.of == type::member) return wanted != type::bigint;
+  if (operand.of != type::literal)
+    return operand.of == wanted || operand.of == type::null
+           || (operand.of == type::bigint && wanted == type::numeric);
+  const auto text = to_text(operand.evaluate({}));
+  if (wanted == type::bigint && text.find_first_of(".eE") != std::string::npos) return false;
+  try {
+    return !is_null(convert(text, wanted, {}));
+  } catch (const data_error&) {
+    return false;
+  }
+}
+
+} // namespace
+
+value add_intervals(const value& a, const value& b) { return compute_interval('+', a, b); }
+value divide_interval(const value& span, const decimal& divisor) {
+  return scale_interval('/', span, divisor);
+}
+
+expression compile_arithmetic(const syntax& node, expressions arguments,
+                              const expression_compiler& compiler) {
+  if (arguments.size() == 1)
+    arguments.insert(arguments.begin(), arguments[0].of == type::interval
+                                            ? make_constant(type::interval, interval_value{})
+                                            : make_constant(type::bigint, int64_t{0}));
+  const char sign = node.name.front();
+  for (const auto& each : signatures) {
+    if (each.signs.find(sign) == std::string_view::npos || !fits(arguments[0], each.left)
+        || !fits(arguments[1], each.right))
+      continue;
+    arguments[0] = compiler.coerce(std::move(arguments[0]), each.left);
+    arguments[1] = compiler.coerce(std::move(arguments[1]), each.right);
+    return make_strict(each.result, std::move(arguments),
+                       [sign, apply = each.apply](auto& given) { return apply(sign, given[0], given[1]); });
+  }
+  throw refusal{node.position,
+                node.name + " does not apply to " + name_of(arguments[0].of) + " and "
+                    + name_of(arguments[1].of),
+                "cast text as in x::numeric, join it with ||, and move a time as in at + interval '1 hour'"};
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,72 @@
+// A compiled expression, and the compiler that checks types and inserts conversions.
+//
+// Compiling throws refusal; evaluating throws data_error. An expression has no state, so any thread may evaluate it.
+#pragma once
+
+#include "sql/parser/syntax.hpp"
+#include "sql/values/value.hpp"
+
+#include <array>
+#include <functional>
+
+namespace pessoa::sql {
+
+// The values of each source. A null pointer gives NULL in all columns, as a left join without a match does.
+using row = std::array<const value*, sources_max>;
+
+struct expression {
+  type of = type::null;
+  std::function<value(const row&)> evaluate;
+  bool is_constant = false;
+  size_t position = 0;
+  std::string label = {}; // of a column, for messages
+
+  [[nodiscard]] bool holds(const row& in) const {
+    const auto result = evaluate(in);
+    return !is_null(result) && std::get<bool>(result);
+  }
+};
+using expressions = std::vector<expression>;
+
+expression make_constant(type of, value constant);
+expression make_column(type of, size_t source, size_t slot, std::string label = {});
+// Stops at the first condition that is false or NULL, so that one can guard the next.
+bool all_hold(const expressions& conditions, const row& in);
+
+// Converts as convert() does, and names the column in its errors.
+struct converter {
+  type to;
+  time_zone zone;
+  std::string label;
+  value operator()(const value& from) const;
+};
+
+class expression_compiler {
+public:
+  // Gets each node first, and must take all columns, stars, headers and aggregates.
+  using resolver = std::function<std::optional<expression>(const syntax&)>;
+
+  // `now_micros`: none in a continuous query.
+  expression_compiler(time_zone zone, std::optional<int64_t> now_micros, resolver resolve)
+      : zone_(std::move(zone)), now_micros_(now_micros), resolve_(std::move(resolve)) {}
+
+  [[nodiscard]] expression compile(const syntax& node) const;
+  [[nodiscard]] expression compile_as(const syntax& node, type wanted) const {
+    return coerce(compile(node), wanted);
+  }
+  // The conversions that need no cast. Nothing converts to an untyped type.
+  [[nodiscard]] expression coerce(expression from, type to) const;
+
+  [[nodiscard]] const time_zone& zone() const { return zone_; }
+  [[nodiscard]] const std::optional<int64_t>& now_micros() const { return now_micros_; }
+
+private:
+  time_zone zone_;
+  std::optional<int64_t> now_micros_;
+  resolver resolve_;
+};
+
+// The type in which two operands are compared; type::member if their values decide.
+type comparison_type(const expression& a, const expression& b, bool orders, size_t position);
+
+} // namespace pessoa::sql

@@ -1,0 +1,184 @@
+#include "sql/evaluator/json_paths.hpp"
+
+#include <rapidjson/error/en.h>
+#include <rapidjson/reader.h>
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+// The reader recurses.
+constexpr size_t json_depth_max = 200;
+
+std::string without_white_space(std::string_view json) {
+  std::string out;
+  out.reserve(json.size());
+  bool in_string = false;
+  for (size_t i = 0; i < json.size(); ++i) {
+    const char c = json[i];
+    if (in_string || (c != ' ' && c != '\n' && c != '\r' && c != '\t')) out += c;
+    if (in_string && c == '\\') out += json[++i];
+    if (c == '"') in_string = !in_string;
+  }
+  return out;
+}
+
+// Turns the reader's events into values. A Visitor has a `place` for each value, which is false where none is wanted, and:
+//   place member(place, name), place element(place, index), bool wants(place), void take(place, value).
+template <class Visitor>
+class json_walk : public rapidjson::BaseReaderHandler<rapidjson::UTF8<>, json_walk<Visitor>> {
+public:
+  using place = typename Visitor::place;
+
+  // Strings are decoded inside `buffer`.
+  json_walk(std::string_view text, std::string& buffer, Visitor& visitor, place root)
+      : text_(text), stream_(buffer.assign(text).data()), visitor_(visitor), next_(root) {}
+
+  void run(const char* subject) {
+    rapidjson::Reader reader;
+    const auto parsed =
+        reader.Parse<rapidjson::kParseInsituFlag | rapidjson::kParseNumbersAsStringsFlag>(stream_, *this);
+    if (parsed.Code() == rapidjson::kParseErrorTermination)
+      throw data_error{std::string{subject} + " is nested more than " + std::to_string(json_depth_max)
+                       + " deep"};
+    if (parsed.IsError() || stream_.Tell() != text_.size())
+      throw data_error{std::string{subject} + " is not JSON at byte "
+                       + std::to_string(parsed.IsError() ? parsed.Offset() : stream_.Tell()) + ": "
+                       + describe(std::string{text_})};
+  }
+
+  bool Null() {
+    return scalar([] { return value{}; });
+  }
+  bool Bool(bool truth) {
+    return scalar([truth] { return value{truth}; });
+  }
+  bool RawNumber(const char* text, rapidjson::SizeType size, bool) {
+    return scalar([=] { return value{json_number{{text, size}}}; });
+  }
+  bool String(const char* text, rapidjson::SizeType size, bool) {
+    return scalar([=] { return value{std::in_place_type<std::string>, text, size}; });
+  }
+  bool Key(const char* text, rapidjson::SizeType size, bool) {
+    const auto& parent = open_[depth_ - 1];
+    next_ = parent.at ? visitor_.member(parent.at, {text, size}) : place{};
+    return true;
+  }
+  bool StartObject() { return open(-1); }
+  bool StartArray() { return open(0); }
+  bool EndObject(rapidjson::SizeType) { return close(); }
+  bool EndArray(rapidjson::SizeType) { return close(); }
+
+private:
+  struct container {
+    place at;
+    size_t begin;
+    int32_t next_index; // -1 in an object
+  };
+
+  place next_place() {
+    if (depth_ == 0 || open_[depth_ - 1].next_index < 0) return next_;
+    auto& array = open_[depth_ - 1];
+    return array.at ? visitor_.element(array.at, array.next_index++) : place{};
+  }
+
+  template <class Make>
+  bool scalar(Make make) {
+    if (const auto at = next_place(); at && visitor_.wants(at)) visitor_.take(at, make());
+    return true;
+  }
+
+  bool open(int32_t first_index) {
+    if (depth_ == json_depth_max) return false;
+    const auto at = next_place();
+    open_[depth_++] = {at, stream_.Tell() - 1, first_index};
+    return true;
+  }
+
+  // A whole text keeps its spaces, if it has one line.
+  bool close() {
+    const auto& closed = open_[--depth_];
+    if (!closed.at || !visitor_.wants(closed.at)) return true;
+    const auto json = text_.substr(closed.begin, stream_.Tell() - closed.begin);
+    const bool stays = depth_ == 0 && json.find('\n') == json.npos && json.find('\r') == json.npos;
+    visitor_.take(closed.at, json_tree{stays ? std::string{json} : without_white_space(json)});
+    return true;
+  }
+
+  std::string_view text_;
+  rapidjson::InsituStringStream stream_;
+  Visitor& visitor_;
+  place next_;
+  size_t depth_ = 0;
+  container open_[json_depth_max];
+};
+
+struct slot_filler {
+  using place = const json_paths::node*;
+
+  static place member(place parent, std::string_view name) {
+    for (const auto& each : parent->children)
+      if (each.step.name == name && !each.step.index) return &each;
+    return nullptr;
+  }
+  static place element(place parent, int32_t index) {
+    for (const auto& each : parent->children)
+      if (each.step.index == index) return &each;
+    return nullptr;
+  }
+  static bool wants(place at) { return at->slot.has_value(); }
+  void take(place at, value&& member) const {
+    out[*at->slot] = std::move(member);
+    found[*at->slot] = true;
+  }
+
+  values& out;
+  std::vector<bool>& found;
+};
+
+struct member_lister {
+  enum place { elsewhere, object, in_object };
+
+  place member(place parent, std::string_view name) {
+    if (parent != object) return elsewhere;
+    out.emplace_back(name, value{});
+    return in_object;
+  }
+  static place element(place, int32_t) { return elsewhere; }
+  static bool wants(place at) { return at == in_object; }
+  void take(place, value&& member) { out.back().second = std::move(member); }
+
+  named_values out;
+};
+
+} // namespace
+
+void json_paths::add(const member_path& path, size_t slot) {
+  auto* at = &root_;
+  for (const auto& step : path) {
+    const auto known = std::ranges::find(at->children, step, &node::step);
+    at = known != at->children.end() ? &*known : &at->children.emplace_back(node{step});
+  }
+  at->slot = slot;
+}
+
+void json_paths::extract(std::string_view text, const char* subject, values& out, std::vector<bool>& found) {
+  slot_filler filler{out, found};
+  json_walk{text, buffer_, filler, &root_}.run(subject);
+  const char first = text[text.find_first_not_of(" \t\r\n")];
+  if (first == '{') return;
+  if (first != '[' || root_.slot
+      || !std::ranges::all_of(root_.children, [](auto& each) { return each.step.index.has_value(); }))
+    throw data_error{std::string{subject} + " is not a JSON object: " + describe(std::string{text})};
+}
+
+named_values members_of(const std::string& object) {
+  std::string buffer;
+  member_lister lister;
+  json_walk{object, buffer, lister, member_lister::object}.run("a value");
+  return std::move(lister.out);
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,45 @@
+// Takes a row of the first source through the joins and WHERE. Queries that end and continuous ones share it.
+#pragma once
+
+#include "sql/execution/row_table.hpp"
+
+namespace pessoa::sql {
+
+// The outcome of a joined row: a result (result_row.hpp), or if the query groups, a group's input (group.hpp).
+// Throws data_error.
+values make_item(const plan& of, const row& in);
+
+// For an error behind an aggregate or a join of streams, where no single record can be skipped.
+query_failure fail_result(const std::string& subject, const data_error& cause);
+
+class row_mapper {
+public:
+  using item_sink = std::function<void(values)>;
+
+  // `joined` has an entry for each source behind the first. `on_match` is called before each row that a table offers,
+  // and may throw.
+  row_mapper(const plan& of, std::vector<const row_table*> joined, std::function<void()> on_match = {})
+      : plan_(of), joined_(std::move(joined)), on_match_(std::move(on_match)) {}
+
+  // Throws data_error for a bad record, possibly after some of its items, and query_failure.
+  void map(const source_row& first, const item_sink& add);
+
+  // For a join of streams whose rows are kept elsewhere. `second` is null where a left join has no match. Both throw
+  // query_failure.
+  [[nodiscard]] bool matches(const source_row& first, const source_row& second);
+  void map_pair(const source_row& first, const source_row* second, const item_sink& add);
+
+private:
+  void join_from(size_t source, const item_sink& add);
+  void place(size_t source, const source_row* at);
+  template <class Work>
+  auto naming_records(Work work);
+
+  const plan& plan_;
+  std::vector<const row_table*> joined_;
+  std::function<void()> on_match_;
+  row row_{};
+  std::array<std::optional<record_origin>, sources_max> origins_;
+};
+
+} // namespace pessoa::sql

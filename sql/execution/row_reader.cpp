@@ -1,0 +1,114 @@
+#include "sql/execution/row_reader.hpp"
+
+#include "schema/base/joined.hpp"
+#include "sql/text/time_text.hpp"
+#include "sql/values/comparison.hpp"
+
+namespace pessoa::sql {
+
+namespace {
+
+constexpr size_t sampled_records = 1000, listed_names_max = 20;
+
+value text_or_null(const std::optional<std::string_view>& bytes) {
+  return bytes ? value{std::string{*bytes}} : value{};
+}
+
+value metadata_of(const client::received& record, const field& wanted) {
+  switch (wanted.from) {
+  case field::origin::key:
+    return text_or_null(record.key);
+  case field::origin::value:
+    return text_or_null(record.value);
+  case field::origin::time:
+    return record.timestamp_ms < 0 ? value{} : make_time(__int128_t{record.timestamp_ms} * micros_per_ms);
+  case field::origin::partition:
+    return int64_t{record.partition};
+  case field::origin::offset:
+    return record.offset;
+  default:
+    for (auto at = record.headers.rbegin(); at != record.headers.rend(); ++at)
+      if (at->key == wanted.path.front().name) return text_or_null(at->value);
+    return {};
+  }
+}
+
+std::string list_names(const std::string& object) {
+  std::string out;
+  size_t count = 0;
+  for (const auto& [name, member] : object.empty() ? named_values{} : members_of(object))
+    if (++count <= listed_names_max) out += (count == 1 ? "; the first record has " : ", ") + describe(name);
+  return count > listed_names_max ? out + " and more" : out;
+}
+
+} // namespace
+
+std::string describe(const std::string& topic, record_origin of) {
+  return joined("topic ", topic, ", partition ", of.partition, ", offset ", of.offset);
+}
+
+row_reader::row_reader(const plan& of, size_t source)
+    : source_(of.sources[source]), index_(source), found_(source_.fields.size()) {
+  for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
+    const auto& each = source_.fields[slot];
+    if (each.from == field::origin::member || each.from == field::origin::key_member) {
+      (each.from == field::origin::member ? in_value_ : in_key_).add(each.path, slot);
+    } else {
+      metadata_slots_.push_back(slot);
+      found_[slot] = true;
+    }
+  }
+}
+
+bool row_reader::read(const client::received& record, source_row& out) {
+  out.origin = {record.partition, record.offset};
+  out.columns.assign(source_.fields.size(), value{});
+  if (!in_value_.empty()) in_value_.extract(*record.value, "its value", out.columns, found_);
+  if (!in_key_.empty() && record.key) in_key_.extract(*record.key, "its key", out.columns, found_);
+  for (const auto slot : metadata_slots_)
+    out.columns[slot] = metadata_of(record, source_.fields[slot]);
+  if (++records_ == 1 && !in_value_.empty()) first_value_ = *record.value;
+  if (records_ == sampled_records) found_in_sample_ = found_;
+  return all_hold(source_.filter, alone(out));
+}
+
+row row_reader::alone(const source_row& of) const {
+  row out{};
+  out[index_] = of.columns.data();
+  return out;
+}
+
+std::vector<std::string> row_reader::take_warnings(bool at_end) {
+  std::vector<std::string> out;
+  if (has_warned_ || records_ < (at_end ? 1 : sampled_records)) return out;
+  has_warned_ = true;
+  const auto& found = records_ < sampled_records ? found_ : found_in_sample_;
+  const auto count = std::min(records_, sampled_records);
+  for (size_t slot = 0; slot < found.size(); ++slot)
+    if (!found[slot])
+      out.push_back(joined(source_.fields[slot].name, " is NULL so far: the first ", count,
+                           count == 1 ? " record of " : " records of ", source_.topic,
+                           count == 1 ? " has" : " have", " no such member", list_names(first_value_)));
+  first_value_ = {};
+  return out;
+}
+
+int64_t event_time(const expression& time, const row& in) {
+  const auto result = time.evaluate(in);
+  if (is_null(result))
+    throw data_error{(time.label.empty() ? "its time" : "its time " + time.label)
+                     + " is NULL; WHERE can leave such records out"};
+  return std::get<time_value>(result).micros;
+}
+
+std::optional<std::string> join_key(const expressions& keys, const row& in) {
+  std::string out;
+  for (const auto& each : keys) {
+    const auto key = each.evaluate(in);
+    if (is_null(key)) return std::nullopt;
+    append_join_key(out, key);
+  }
+  return out;
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,51 @@
+// Turns the records of one source into rows, and notices members that no record has.
+#pragma once
+
+#include "pessoa/record.hpp"
+#include "sql/evaluator/json_paths.hpp"
+#include "sql/planner/plan.hpp"
+
+namespace pessoa::sql {
+
+struct record_origin {
+  int32_t partition = 0;
+  int64_t offset = 0;
+};
+// "topic orders, partition 3, offset 17"
+std::string describe(const std::string& topic, record_origin of);
+
+struct source_row {
+  values columns;
+  record_origin origin;
+};
+
+class row_reader {
+public:
+  // `of` outlives it.
+  row_reader(const plan& of, size_t source);
+
+  // False if the row fails the source's filter. Throws data_error. Requires: the record has a value.
+  bool read(const client::received& record, source_row& out);
+  // The columns of that row, without those of other sources.
+  [[nodiscard]] row alone(const source_row& of) const;
+
+  // One for each member that the first 1,000 records lack. With `at_end` fewer records suffice. They are given once.
+  std::vector<std::string> take_warnings(bool at_end);
+
+private:
+  const source_plan& source_;
+  size_t index_;
+  json_paths in_value_, in_key_;
+  std::vector<size_t> metadata_slots_;
+  std::vector<bool> found_, found_in_sample_;
+  size_t records_ = 0;
+  std::string first_value_; // for the names that it has
+  bool has_warned_ = false;
+};
+
+// Throws data_error if the time is NULL.
+int64_t event_time(const expression& time, const row& in);
+// None if a key is NULL, which matches nothing.
+std::optional<std::string> join_key(const expressions& keys, const row& in);
+
+} // namespace pessoa::sql

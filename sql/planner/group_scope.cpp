@@ -1,0 +1,126 @@
+#include "sql/planner/group_scope.hpp"
+
+#include "sql/planner/joins.hpp"
+#include "sql/planner/names.hpp"
+#include "sql/text/time_text.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+constexpr int64_t window_days_max = 36'500, hops_per_window_max = 10'000;
+
+int64_t window_span_ms(const syntax& node, const expression_compiler& compiler) {
+  const auto compiled = compiler.compile(node);
+  const bool is_span = compiled.is_constant && !is_number(compiled.of);
+  const auto span = is_span ? compiler.coerce(compiled, type::interval).evaluate({}) : value{};
+  const auto micros = is_null(span) ? 0 : std::get<interval_value>(span).micros;
+  if (micros <= 0 || micros % micros_per_ms != 0 || micros > window_days_max * micros_per_day)
+    throw refusal{node.position,
+                  "a window's length is a constant interval of whole milliseconds, up to 100 years",
+                  "write '1 minute'"};
+  return micros / micros_per_ms;
+}
+
+} // namespace
+
+bool is_grouped(const statement& of) {
+  auto has_aggregate = [](const auto& item) { return contains(item.value, is_aggregate); };
+  return !of.group_by.empty() || of.having || std::ranges::any_of(of.select, has_aggregate)
+         || std::ranges::any_of(of.order_by, has_aggregate);
+}
+
+group_scope::group_scope(const statement& resolved, const row_scope& rows, plan& out)
+    : statement_(resolved), rows_(rows.compiler()), plan_(out), out_(out.grouping.emplace()),
+      is_continuous_(!rows_.now_micros()),
+      compiler_(rows_.zone(), rows_.now_micros(), [this](const syntax& node) { return resolve(node); }) {
+  if (is_continuous_ && out.sources.front().is_table)
+    throw refusal{
+        resolved.sources.front().position,
+        out.sources.front().topic
+            + " is a table, and a continuous aggregate cannot take back rows that change or are deleted",
+        "run it as a SELECT that ends; or, if rows are only ever inserted, aggregate every change with FROM "
+        "changes(\""
+            + out.sources.front().topic + "\")"};
+  for (const auto& each : resolved.group_by)
+    is_window(each) ? plan_window(each) : add_key(each);
+  if (out_.window) out_.key_names.push_back(unique_name("window_start", out_.key_names));
+}
+
+void group_scope::plan_window(const syntax& call) {
+  const auto& arguments = call.arguments;
+  if (out_.window) throw refusal{call.position, "a query has one window", "run a query for each"};
+  if (plan_.stream_join)
+    throw refusal{call.position, "a join of two streams cannot have a window",
+                  "write the join to a topic with INSERT INTO, and aggregate that"};
+  if (arguments.size() != (call.name == "hop" ? 3 : 2) || call.is_distinct || call.has_filter)
+    throw refusal{call.position, call.name + " does not take these arguments",
+                  "write tumble(at, '1 minute'), hop(at, '5 minutes', every => '1 minute') or session(at, "
+                  "'30 seconds')"};
+  if (is_continuous_ && sources_of(arguments[0]) != 1)
+    throw refusal{arguments[0].position, "the time of a continuous window comes from the stream alone",
+                  "use one of its members, or its _time"};
+  out_.window = {call.name == "session", rows_.compile_as(arguments[0], type::timestamp),
+                 window_span_ms(arguments[1], rows_), window_span_ms(arguments.back(), rows_)};
+  if (out_.window->advance_ms > out_.window->size_ms
+      || out_.window->size_ms / out_.window->advance_ms > hops_per_window_max)
+    throw refusal{arguments.back().position,
+                  "the advance of hop lies between 1/10,000 of its size and its size",
+                  "write hop(at, '5 minutes', every => '1 minute')"};
+  time_text_ = "; time " + to_text(arguments[0]);
+}
+
+void group_scope::add_key(const syntax& key) {
+  key_texts_.push_back(to_text(key));
+  out_.keys.push_back(rows_.compile(key));
+  auto name = default_name(key);
+  const auto selected = std::ranges::find_if(statement_.select, [this](const select_item& item) {
+    return item.alias && to_text(item.value) == key_texts_.back();
+  });
+  if (selected != statement_.select.end()) name = *selected->alias;
+  out_.key_names.push_back(unique_name(name.empty() ? "key" : name, out_.key_names));
+}
+
+std::optional<expression> group_scope::resolve(const syntax& node) {
+  if (node.of == syntax::kind::window_bound)
+    return make_column(type::timestamp, 2, node.name == "window_end" ? 1 : 0);
+  const auto text = to_text(node);
+  if (is_aggregate(node)) {
+    if (node.is_distinct && is_continuous_)
+      throw refusal{node.position, "a continuous query has no DISTINCT: its state would grow without end",
+                    "group by that column too, or run it as a SELECT that ends"};
+    const auto& added =
+        totals_.try_emplace(text, grouping_plan::total{{node, rows_}, totals_.size()}).first->second;
+    return make_column(added.of.result_type(), 1, added.slot, text);
+  }
+  if (sources_of(node) == 0) return std::nullopt;
+  for (size_t i = 0; i < key_texts_.size(); ++i)
+    if (key_texts_[i] == text) return make_column(out_.keys[i].of, 0, i, out_.keys[i].label);
+  if (!node.reads_record()) return std::nullopt;
+  const bool is_alias =
+      node.of == syntax::kind::column && std::ranges::any_of(statement_.select, [&](const auto& item) {
+        return item.alias == text && to_text(item.value) != text;
+      });
+  throw refusal{node.position, text + " is neither in GROUP BY nor inside an aggregate",
+                node.of == syntax::kind::star ? "name the columns"
+                : is_alias ? "an alias of the select list cannot be used here: repeat its expression"
+                           : "add it to GROUP BY, or write min(" + text + ")"};
+}
+
+void group_scope::finish() {
+  out_.definition = define_inputs(plan_) + "; group by";
+  // The names make the keys of a changelog, whose earlier records would not be replaced after a change.
+  for (size_t i = 0; i < key_texts_.size(); ++i)
+    out_.definition +=
+        " " + key_texts_[i]
+        + (out_.window || out_.key_names[i] == key_texts_[i] ? "" : " as " + out_.key_names[i]);
+  out_.definition += time_text_ + "; aggregates";
+  for (auto& [text, total] : totals_) {
+    out_.definition += " " + text;
+    out_.totals.push_back(std::move(total));
+  }
+}
+
+} // namespace pessoa::sql

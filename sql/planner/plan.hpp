@@ -1,0 +1,86 @@
+// A checked statement, with everything compiled that running it needs. It holds no state.
+//
+//   record -> columns of its source -> filter -> joins -> where -> select list
+//                                                               -> group -> having -> select list
+#pragma once
+
+#include "sql/evaluator/aggregate.hpp"
+
+namespace pessoa::sql {
+
+// A column of a source.
+struct field {
+  enum class origin : uint8_t { member, key_member, key, value, time, partition, offset, header };
+  origin from = origin::member;
+  member_path path; // of a member; a header's name is its one step
+  std::string name; // for messages
+};
+
+struct source_plan {
+  std::string topic;
+  bool is_table = false;
+  std::vector<field> fields = {};
+  expressions filter = {}; // needs no other source
+  // -- of all but the first ---
+  bool is_left_join = false;
+  expressions keys = {}, probe_keys = {}; // equal in pairs; the latter are of earlier sources
+  expressions condition = {};             // has the equalities too
+};
+
+// Two records can match only if the second's time minus the first's lies in [lower, upper], in microseconds.
+struct stream_join_plan {
+  std::array<expression, 2> times;
+  int64_t lower = 0, upper = 0;
+  std::string definition = {}; // of its stored state
+};
+
+struct window_plan {
+  bool is_session = false;
+  expression time;
+  int64_t size_ms = 0, advance_ms = 0; // of a session, the size is the gap
+};
+
+// The rows of its results have the keys at index 0, the aggregates' results at 1, and the window's bounds at 2.
+struct grouping_plan {
+  struct total {
+    sql::aggregate of;
+    size_t slot; // among the results
+  };
+  expressions keys;
+  std::vector<std::string> key_names;
+  std::optional<window_plan> window;
+  std::vector<total> totals;
+  expressions having;
+  std::string definition; // of its stored state
+};
+
+struct output_column {
+  std::string name; // of a star: the prefix for names that are taken, or for all if there are several stars
+  expression value;
+  bool is_star = false;
+};
+
+struct order_key {
+  expression value;
+  bool descends = false, nulls_first = false;
+};
+
+struct plan {
+  time_zone zone;
+  std::vector<source_plan> sources = {};
+  std::optional<stream_join_plan> stream_join = {};
+  expressions where = {};
+  std::optional<grouping_plan> grouping = {};
+  std::vector<output_column> columns = {};
+  bool is_distinct = false;
+  std::vector<order_key> order = {};
+  std::optional<uint64_t> limit = {};
+
+  [[nodiscard]] const window_plan* window() const {
+    return grouping && grouping->window ? &*grouping->window : nullptr;
+  }
+  // Whether a continuous result replaces the earlier one with its key.
+  [[nodiscard]] bool writes_table() const { return grouping ? !grouping->window : sources.front().is_table; }
+};
+
+} // namespace pessoa::sql

@@ -1,0 +1,94 @@
+#include "sql/planner/planner.hpp"
+
+#include "sql/parser/statement_text.hpp"
+#include "sql/planner/group_scope.hpp"
+#include "sql/planner/joins.hpp"
+#include "sql/planner/names.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+void check_continuous(const statement& of) {
+  constexpr const char* remedy = "leave it out, or run the query as a SELECT that ends";
+  if (of.sources.empty())
+    throw refusal{0, "a continuous query needs FROM", "write single records with 'pessoa produce'"};
+  if (of.is_distinct)
+    throw refusal{of.select.front().value.position, "a continuous query has no DISTINCT", "use GROUP BY"};
+  if (!of.order_by.empty())
+    throw refusal{of.order_by.front().value.position, "a continuous query has no ORDER BY", remedy};
+  if (of.limit) throw refusal{of.limit->position, "a continuous query has no LIMIT", remedy};
+  for (const auto& each : of.sources)
+    if (each.topic == of.target)
+      throw refusal{each.position, "the query would read its own results", "insert into another topic"};
+}
+
+void add_sources(const statement& of, const plan_options& options, plan& out) {
+  using reading = source_syntax::reading;
+  for (const auto& each : of.sources)
+    out.sources.push_back({.topic = each.topic,
+                           .is_table = each.read_as == reading::by_topic
+                                           ? options.compacted.contains(each.topic)
+                                           : each.read_as == reading::latest,
+                           .is_left_join = each.is_left_join});
+}
+
+void add_order(const statement& of, const expression_compiler& compiler, plan& out) {
+  for (const auto& key : of.order_by) {
+    auto has_key = [&key, text = to_text(key.value)](const select_item& item) {
+      return item.value.of == syntax::kind::star ? sources_of(item.value) == sources_of(key.value)
+                                                 : to_text(item.value) == text;
+    };
+    if (of.is_distinct && std::ranges::none_of(of.select, has_key))
+      throw refusal{key.value.position, "with DISTINCT, ORDER BY takes only items of the select list",
+                    "select it too"};
+    out.order.push_back({compiler.compile(key.value), key.descends, key.nulls_first});
+  }
+}
+
+std::optional<uint64_t> limit_of(const syntax& node, const expression_compiler& compiler) {
+  if (sources_of(node) == 0) {
+    const auto count = compiler.compile_as(node, type::bigint).evaluate({});
+    if (is_null(count)) return std::nullopt;
+    if (std::get<int64_t>(count) >= 0) return std::get<int64_t>(count);
+  }
+  throw refusal{node.position, "LIMIT takes a constant from 0 on", "write LIMIT 10"};
+}
+
+void compile_statement(statement& of, const plan_options& options, plan& out) {
+  if (!options.now_micros) check_continuous(of);
+  resolve_names(of, of.target.has_value());
+  add_sources(of, options, out);
+  const row_scope rows{of, options, out};
+  plan_joins(of, rows, out);
+  std::optional<group_scope> groups;
+  if (is_grouped(of)) groups.emplace(of, rows, out);
+  const auto& compiler = groups ? groups->compiler() : rows.compiler();
+  for (const auto& item : of.select)
+    if (item.value.of == syntax::kind::star && !groups)
+      out.columns.push_back({*of.sources[item.value.source].alias + ".", rows.column(item.value), true});
+    else
+      out.columns.push_back({item.alias.value_or(""), compiler.compile(item.value)});
+  for (const auto& condition : conjuncts_of(of.having))
+    out.grouping->having.push_back(compiler.compile_as(condition, type::boolean));
+  out.is_distinct = of.is_distinct;
+  add_order(of, compiler, out);
+  if (of.limit) out.limit = limit_of(*of.limit, rows.compiler());
+  if (groups) groups->finish();
+}
+
+} // namespace
+
+client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options) {
+  auto out = std::make_shared<plan>(plan{options.zone});
+  try {
+    compile_statement(parsed, options, *out);
+  } catch (const refusal& why) {
+    return explain(why, parsed);
+  }
+  return std::shared_ptr<const plan>{std::move(out)};
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,18 @@
+// Checks a statement against the rules of the subset, and compiles it.
+#pragma once
+
+#include "pessoa/error.hpp"
+#include "sql/planner/plan.hpp"
+
+namespace pessoa::sql {
+
+struct plan_options {
+  std::set<std::string> compacted = {}; // those of the statement's topics that are
+  time_zone zone = {};
+  std::optional<int64_t> now_micros = {}; // of a query that ends; none: the query is continuous
+};
+
+// Error: invalid_argument, with the position and a form that works.
+client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options);
+
+} // namespace pessoa::sql

@@ -1,0 +1,31 @@
+// Compiles the expressions that read records, before any aggregate. Throws refusal.
+#pragma once
+
+#include "sql/planner/planner.hpp"
+
+#include <map>
+
+namespace pessoa::sql {
+
+class row_scope {
+public:
+  // Gives each source of `out` the fields that the resolved statement reads, in an order that only depends on their names.
+  row_scope(const statement& resolved, const plan_options& options, plan& out);
+  row_scope(const row_scope&) = delete;
+  row_scope& operator=(const row_scope&) = delete;
+
+  [[nodiscard]] const expression_compiler& compiler() const { return compiler_; }
+  // Also for a star, whose value is the record's whole object.
+  [[nodiscard]] expression column(const syntax& node) const;
+
+private:
+  [[nodiscard]] std::optional<expression> resolve(const syntax& node) const;
+
+  std::map<std::string, size_t> slots_; // by the column's text
+  expression_compiler compiler_;
+};
+
+// The operands of a chain of AND.
+std::vector<syntax> conjuncts_of(const std::optional<syntax>& condition);
+
+} // namespace pessoa::sql

@@ -1,0 +1,105 @@
+#include "sql/values/comparison.hpp"
+
+#include "sql/values/value_codec.hpp"
+
+namespace pessoa::sql {
+
+namespace {
+
+int compare_integers(int64_t a, int64_t b) { return a < b ? -1 : a > b ? 1 : 0; }
+
+// Booleans, numbers, times, text, and then objects and arrays.
+int rank_of(const value& of) {
+  constexpr int ranks[std::variant_size_v<value>] = {8, 0, 1, 2, 5, 3, 4, 6, 7};
+  return ranks[of.index()];
+}
+
+bool is_empty_text(const value& of) {
+  const auto* text = std::get_if<std::string>(&of);
+  return text != nullptr && text->empty();
+}
+
+std::string_view without_trailing_zeros(std::string_view plain_number) {
+  if (plain_number.find('.') != std::string_view::npos) {
+    plain_number = plain_number.substr(0, plain_number.find_last_not_of('0') + 1);
+    if (plain_number.ends_with('.')) plain_number.remove_suffix(1);
+  }
+  return plain_number == "-0" ? "0" : plain_number;
+}
+
+} // namespace
+
+int compare(const value& a, const value& b) {
+  if (a.index() != b.index()) return rank_of(a) - rank_of(b);
+  if (const auto* number = std::get_if<decimal>(&a)) return number->compare(std::get<decimal>(b));
+  if (const auto* text = text_in(a)) return text->compare(*text_in(b));
+  if (const auto* whole = std::get_if<int64_t>(&a)) return compare_integers(*whole, std::get<int64_t>(b));
+  if (const auto* time = std::get_if<time_value>(&a))
+    return compare_integers(time->micros, std::get<time_value>(b).micros);
+  if (const auto* span = std::get_if<interval_value>(&a))
+    return compare_integers(span->micros, std::get<interval_value>(b).micros);
+  return is_null(a) ? 0 : compare_integers(std::get<bool>(a), std::get<bool>(b));
+}
+
+value sort_key(const value& member, const time_zone& zone) {
+  const auto* text = text_in(member);
+  if (text == nullptr) return member;
+  // A string such as the hash 12e4567 is too large for a number, and stays text.
+  if (const auto number = split_number(*text);
+      number
+      && (std::holds_alternative<json_number>(member)
+          || std::ssize(*text) + std::abs(number->exponent) <= decimal::digits_max))
+    return decimal{*number};
+  if (const auto time = zone.parse_calendar(*text)) return time_value{*time};
+  return member;
+}
+
+bool are_equal_members(const value& a, const value& b) {
+  if (a.index() == b.index() && !std::holds_alternative<json_number>(a)) return compare(a, b) == 0;
+  const auto *left = text_in(a), *right = text_in(b);
+  if (left == nullptr) return right != nullptr && parse_boolean(*right) == std::get<bool>(a);
+  if (right == nullptr) return parse_boolean(*left) == std::get<bool>(b);
+  const auto first = split_number(*left), second = split_number(*right);
+  return first && second && decimal{*first}.compare(decimal{*second}) == 0;
+}
+
+std::optional<int> compare_members(const value& a, const value& b, const time_zone& zone) {
+  const auto left = sort_key(a, zone), right = sort_key(b, zone);
+  if (left.index() == right.index()) return compare(left, right);
+  if (is_empty_text(left) || is_empty_text(right)) return std::nullopt;
+  throw data_error{describe(a) + " and " + describe(b) + " are of different kinds; cast both to one type"};
+}
+
+value normalized(const value& of) {
+  if (const auto* number = std::get_if<json_number>(&of)) {
+    const auto parts = split_number(number->text);
+    if (!parts) return of;
+    if (!parts->is_plain) return normalized(decimal{*parts});
+  } else if (!std::holds_alternative<decimal>(of)) {
+    return of;
+  }
+  return json_number{std::string{without_trailing_zeros(to_text(of))}};
+}
+
+void append_group_key(std::string& out, const value& of) {
+  if (const auto* text = std::get_if<std::string>(&of)) return append_bytes(out += 's', *text);
+  if (is_null(of))
+    out += 'n';
+  else
+    append_bytes(out += std::holds_alternative<json_tree>(of) ? 'j' : 's', to_text(normalized(of)));
+}
+
+void append_join_key(std::string& out, const value& of) {
+  const auto* text = std::get_if<std::string>(&of);
+  if (const auto number = text != nullptr ? split_number(*text) : std::nullopt; number && number->is_plain)
+    return append_bytes(out += 's', without_trailing_zeros(*text));
+  append_group_key(out, of);
+}
+
+void append_ordered(std::string& out, int64_t number) {
+  const auto bits = static_cast<uint64_t>(number) ^ uint64_t { 1 } << 63;
+  for (int shift = 56; shift >= 0; shift -= 8)
+    out += static_cast<char>(bits >> shift);
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,151 @@
+#include "tools/cli/sql/command.hpp"
+
+#include "sql/parser/parser.hpp"
+#include "tools/cli/sql/continuous.hpp"
+#include "tools/cli/sql/result_printer.hpp"
+#include "tools/common/formats/text_encoding.hpp"
+#include "tools/common/program/input_source.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <fmt/format.h>
+
+namespace pessoa::cli {
+
+namespace {
+
+constexpr const char* program_name = "pessoa sql";
+constexpr size_t memory_bytes_default = 256 << 20, file_bytes_max = 1 << 20;
+constexpr std::chrono::milliseconds progress_interval{200};
+
+struct sql_options {
+  std::optional<std::string> statement, file;
+  std::optional<result_format> output;
+  bool has_exact_cells = false, follows = false;
+  sql::time_zone zone;
+  continuous_options continuous;
+};
+
+result<std::string> read_statement(const sql_options& o, console& term) {
+  if (o.statement) return *o.statement;
+  std::optional<open_file> file;
+  if (o.file && o.file != "-") {
+    PESSOA_TRY(file, open_file::open(*o.file));
+  } else if (term.input_is_terminal()) {
+    term.say("type a statement, and end it with Ctrl-D");
+  }
+  const auto bytes =
+      make_source(file ? file->descriptor() : term.input(), file ? *o.file : "standard input", {});
+  utf8_source source{*bytes};
+  std::string text;
+  char piece[4096];
+  for (size_t size = 1; size > 0 && text.size() < file_bytes_max; text.append(piece, size)) {
+    PESSOA_TRY(size, source.read(piece, sizeof piece));
+  }
+  return text;
+}
+
+std::optional<std::string> find_contradiction(const sql_options& o, command app, bool inserts) {
+  if (inserts && o.follows) return "--follow previews a SELECT: leave out INSERT INTO, or --follow";
+  if (o.has_exact_cells && o.output != result_format::csv) return "--exact-cells needs --output csv";
+  if (inserts && o.output) return "an INSERT prints no results: leave out --output";
+  if (o.follows && o.output && o.output != result_format::json_lines)
+    return "--follow prints JSON Lines only";
+  if (inserts) return std::nullopt;
+  for (const char* flag : {"--name", "--commit-interval", "--state-dir", "--replicas", "--metrics-listen"})
+    if (app.given(flag)) return std::string{flag} + " needs INSERT INTO";
+  if (o.continuous.worker.settings.on_bad_record == streams::bad_record_policy::dead_letter)
+    return "--on-bad-record dead-letter needs INSERT INTO: a SELECT writes nothing";
+  for (const char* flag : {"--grace", "--close-when-idle"})
+    if (!o.follows && app.given(flag))
+      return std::string{flag} + " needs INSERT INTO or --follow: in a query that ends, no record is late";
+  return std::nullopt;
+}
+
+int run_select(const client::cluster& cluster, const planned_query& query, const sql_options& o,
+               console& term) {
+  const auto& settings = o.continuous.worker.settings;
+  sql::memory_budget memory{settings.memory_bytes, "or raise --memory"};
+  result_printer printer{*query.plan, o.output.value_or(result_format::table),
+                         o.has_exact_cells ? csv_cells::exact : csv_cells::guarded, memory, term};
+  auto shown_at = std::chrono::steady_clock::now();
+  auto check = [&](double share) -> client::result<void> {
+    const auto now = std::chrono::steady_clock::now();
+    if (now - shown_at < progress_interval) return {};
+    shown_at = now;
+    term.end_progress();
+    if (!term.flush() || term.reader_gone()) return {ec::shutting_down, "the output is closed"};
+    term.progress(fmt::format("{:.0f} % of the input read", 100 * share));
+    return {};
+  };
+  auto emit = [&](sql::values result) {
+    term.end_progress();
+    printer.add(std::move(result));
+  };
+  const auto summary =
+      run_query(cluster, query, memory, settings.on_bad_record == streams::bad_record_policy::skip,
+                {emit, [&term](const auto& text) { term.say(text); },
+                 [&term](const auto& text) { term.warn(text); }, check});
+  term.end_progress();
+  // The program reports an output that has failed.
+  if (!summary)
+    return summary.error().code == ec::shutting_down && !term.flush()
+               ? exit_ok
+               : fail_at_runtime(term, summary.error());
+  printer.finish();
+  if (summary->tombstones > 0) term.say("tombstones skipped: " + format_count(summary->tombstones));
+  if (summary->bad_records > 0)
+    term.warn("bad records skipped: " + format_count(summary->bad_records) + ", the first in "
+              + summary->first_bad_record);
+  return exit_ok;
+}
+
+int run_statement(console& term, const sql_options& o, command app) {
+  if (o.statement && o.file) return term.usage("give a statement or --file, not both", program_name);
+  if (o.statement && o.statement->ends_with(".sql") && o.statement->find(' ') == std::string::npos)
+    return term.refuse(exit_usage, "the argument is a statement, not a file", "pessoa sql --file FILE");
+  auto text = read_statement(o, term);
+  if (!text) return term.fail(text.error());
+  auto parsed = sql::parse_statement(std::move(*text));
+  if (!parsed) return fail(term, parsed.error());
+  const auto target = parsed->target;
+  if (const auto contradiction = find_contradiction(o, app, target.has_value()))
+    return term.usage(*contradiction, program_name);
+  const auto cluster = connect(o.continuous.worker, term);
+  if (!cluster) return fail(term, cluster.error());
+  const auto query = plan_query(*cluster, std::move(*parsed), o.zone, target || o.follows);
+  if (!query) return fail(term, query.error());
+  return target || o.follows ? run_continuous(*cluster, *query, target, o.continuous, term)
+                             : run_select(*cluster, *query, o, term);
+}
+
+} // namespace
+
+void add_sql(command root, invocation& inv) {
+  auto o = std::make_shared<sql_options>();
+  o->continuous.worker.settings.memory_bytes = memory_bytes_default;
+  root.add_text("STATEMENT", o->statement, "SELECT, or INSERT INTO ... SELECT (standard input)");
+  root.add_text("--file", o->file, "Read the statement from this file");
+  root.add_parsed("--output", o->output, parse_result_format,
+                  "How a SELECT prints: table (default), jsonl or csv");
+  root.add_flag("--exact-cells", o->has_exact_cells,
+                "In CSV, put no apostrophe before text that a spreadsheet would take for a formula");
+  root.add_parsed("--time-zone", o->zone, sql::time_zone::find,
+                  "Of times without a zone, and of date_trunc and extract, such as Europe/Lisbon (UTC)");
+  root.add_flag("--follow", o->follows, "Run a SELECT continuously, and print what an INSERT would write");
+  root.add_parsed("--grace", o->continuous.grace, parse_duration,
+                  "How long continuous windows and joins of streams wait for records that are out of order");
+  root.add_text("--name", o->continuous.name, "The application id of an INSERT (sql-TOPIC)");
+  add_worker_flags(root, o->continuous.worker, "For tables, and for the state of a SELECT (256MiB)");
+  root.footer(
+      "The dialect is a subset of PostgreSQL's, and JSON members are columns. A compacted topic is a table "
+      "of its\n"
+      "latest values. A SELECT ends; an INSERT runs until Ctrl-C, exactly once.\n"
+      "Examples:\n"
+      "  pessoa sql \"SELECT shop, sum(amount) FROM orders WHERE amount > 100 GROUP BY shop ORDER BY 2 "
+      "DESC\"\n"
+      "  pessoa sql --grace 10s \"INSERT INTO revenue SELECT shop, window_start, sum(amount) AS total\n"
+      "                          FROM orders GROUP BY shop, tumble(at, '1 minute')\"");
+  inv.run = [&term = inv.term, o, root] { return run_statement(term, *o, root); };
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,191 @@
+#include "tools/cli/sql/continuous.hpp"
+
+#include "streams/core/remedies.hpp"
+#include "tools/cli/sql/topology.hpp"
+#include "tools/cli/streams/preview.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <algorithm>
+
+namespace pessoa::cli {
+
+namespace {
+
+using namespace std::chrono_literals;
+using std::chrono::steady_clock;
+
+constexpr const char* preview_name = "sql-preview";
+constexpr auto quiet_time = 3s, silent_loading_time = 1s;
+constexpr size_t worker_memory_bytes_min = 16 << 20;
+
+std::string in_terms_of_sql(streams::remedy_code code) {
+  using streams::remedy_code;
+  if (code == remedy_code::accept_record) return "change the statement";
+  if (code == remedy_code::undo_topology_change)
+    return "use the former statement and --grace, or a new --name";
+  return in_terms_of_flags(code);
+}
+
+// The results of a table replace each other, so its topic is compacted.
+client::result<void> prepare_table_target(const client::cluster& cluster, const planned_query& query,
+                                          const std::string& target, const streams::settings& settings,
+                                          console& term) {
+  const auto partitions = static_cast<int32_t>(query.topics.front().partitions.size());
+  auto found = cluster.topic(target);
+  if (!found && found.error().code == ec::unknown_topic) {
+    found = client::admin{cluster}.create_topic(
+        {target, partitions, settings.replicas, {{"cleanup.policy", "compact"}}});
+    if (found)
+      term.say("created the compacted output topic " + target + " with " + std::to_string(partitions)
+               + " partitions");
+    // Another worker may have been first.
+    if (!found && found.error().code == ec::topic_exists) return {};
+  }
+  if (!found) return found.error();
+  if (found->config["cleanup.policy"].find("compact") == std::string::npos)
+    term.warn("each result replaces the earlier one with its key, but " + target
+              + " is not compacted, so a query sees them all; read it as latest(\"" + target + "\")");
+  return {};
+}
+
+void warn_of_compacted_target(const client::cluster& cluster, const std::string& target, console& term) {
+  if (auto found = cluster.topic(target);
+      found && found->config["cleanup.policy"].find("compact") != std::string::npos)
+    term.warn(
+        target
+        + " is compacted, so it keeps one result for each key, and refuses those without one; results keep "
+          "the keys of their input records");
+}
+
+class continuous_run {
+public:
+  continuous_run(const client::cluster& cluster, const planned_query& query,
+                 const continuous_options& options, console& term)
+      : cluster_(cluster), query_(query), plan_(*query.plan), options_(options), flags_(options.worker),
+        memory_bytes_(flags_.settings.memory_bytes), term_(term) {
+    flags_.settings.memory_bytes =
+        std::max(memory_bytes_ / 4, std::min(memory_bytes_, worker_memory_bytes_min));
+  }
+
+  client::result<void> run(const std::optional<std::string>& target) {
+    PESSOA_CHECK(load_tables());
+    if (signals_.raised()) return {};
+    topology_.emplace(plan_, target ? options_.name.value_or("sql-" + *target) : preview_name,
+                      target.value_or(preview_name), options_.grace.value_or(0ms), tables_.get());
+    auto ended = target ? insert(*target) : follow();
+    report(true);
+    return ended;
+  }
+
+private:
+  client::result<void> load_tables() {
+    if (plan_.sources.size() < 2 || plan_.stream_join) return {};
+    PESSOA_TRY(tables_,
+               followed_tables::start(cluster_, query_, memory_bytes_,
+                                      flags_.settings.on_bad_record != streams::bad_record_policy::stop));
+    const auto began = steady_clock::now();
+    for (bool has_said = false; !tables_->is_loaded() && signals_.wait_for(5ms);) {
+      if (steady_clock::now() - began > silent_loading_time && !std::exchange(has_said, true))
+        term_.say("reading the joined tables");
+      for (const auto& each : tables_->take_warnings())
+        term_.warn(each);
+    }
+    return check_tables();
+  }
+
+  [[nodiscard]] client::result<void> check_tables() const {
+    const auto failure = tables_ ? tables_->failure() : std::nullopt;
+    return failure ? *failure : client::result<void>{};
+  }
+
+  client::result<void> insert(const std::string& target) {
+    if (plan_.writes_table())
+      PESSOA_CHECK(prepare_table_target(cluster_, query_, target, flags_.settings, term_));
+    else if (!plan_.grouping)
+      warn_of_compacted_target(cluster_, target, term_);
+    std::stop_source stop;
+    flags_.settings.on_metrics = [this, &stop](const streams::metrics& now) {
+      if (!check_tables()) stop.request_stop();
+      watch(now.records_read, now.tasks > 0 && now.running_tasks == now.tasks && now.lag == 0);
+    };
+    PESSOA_CHECK(run_worker(topology_->application(), cluster_, flags_, term_, signals_, stop));
+    return check_tables();
+  }
+
+  client::result<void> follow() {
+    preview_options options{
+        .to = preview_name, .settings = flags_.settings, .prints_keys = plan_.writes_table()};
+    for (size_t i = 0; i < (plan_.stream_join ? 2 : 1); ++i)
+      options.from.push_back(plan_.sources[i].topic);
+    sql::memory_budget memory{memory_bytes_, "or raise --memory"};
+    auto& state = memory.open("the state of the preview", "run it as an INSERT, whose state is on disk");
+    size_t counted = 0;
+    options.check = [&](const streams::metrics& now, size_t stored_bytes) -> client::result<void> {
+      try {
+        state.resize(std::exchange(counted, stored_bytes), stored_bytes);
+      } catch (const sql::query_failure& failure) {
+        return failure.why;
+      }
+      watch(now.records_read, true);
+      return check_tables();
+    };
+    return preview(topology_->application(), cluster_, options, term_, signals_);
+  }
+
+  void watch(uint64_t records_read, bool is_at_end) {
+    const auto now = steady_clock::now();
+    if (std::exchange(records_read_, records_read) != records_read || !is_at_end) busy_at_ = now;
+    const bool is_quiet = now - busy_at_ >= quiet_time;
+    report(is_quiet);
+    const bool holds_results =
+        plan_.window() != nullptr || (plan_.stream_join && plan_.sources[1].is_left_join);
+    if (is_quiet && holds_results && !flags_.settings.close_when_idle
+        && !std::exchange(has_named_idleness_, true))
+      term_.say(std::string{"the input has stopped, and "}
+                + (plan_.stream_join ? "the latest records without a match are held back"
+                                     : "the latest windows remain open")
+                + " until later records arrive; --close-when-idle lets the clock close them");
+  }
+
+  void report(bool at_end) {
+    for (const auto& each : topology_->take_warnings(at_end))
+      term_.warn(each);
+    if (const auto notice = plan_.zone.take_notice()) term_.say(*notice);
+  }
+
+  const client::cluster& cluster_;
+  const planned_query& query_;
+  const sql::plan& plan_;
+  const continuous_options& options_;
+  worker_flags flags_;
+  size_t memory_bytes_;
+  console& term_;
+  const interrupts signals_;
+  std::unique_ptr<followed_tables> tables_;
+  std::optional<sql_topology> topology_;
+  uint64_t records_read_ = 0;
+  steady_clock::time_point busy_at_ = steady_clock::now();
+  bool has_named_idleness_ = false;
+};
+
+} // namespace
+
+int run_continuous(const client::cluster& cluster, const planned_query& query,
+                   const std::optional<std::string>& target, const continuous_options& options,
+                   console& term) {
+  const bool has_event_time = query.plan->window() != nullptr || query.plan->stream_join;
+  if (has_event_time && !options.grace)
+    return term.refuse(
+        exit_usage, "a continuous window or join of streams needs --grace",
+        "say how long it waits for records that are out of order, such as --grace 10s or --grace 0s");
+  if (!has_event_time && (options.grace || options.worker.settings.close_when_idle))
+    return term.usage("--grace and --close-when-idle need a window or a join of streams", "pessoa sql");
+  streams::set_remedy_wording(in_terms_of_sql);
+  continuous_run run{cluster, query, options, term};
+  const auto ended = run.run(target);
+  // The thread of the tables may be waiting for a node.
+  client::cluster{cluster}.close();
+  return ended ? exit_ok : fail_at_runtime(term, ended.error());
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,20 @@
+// Runs a continuous query: an INSERT as a worker of its stream application, or a SELECT as a preview of that.
+#pragma once
+
+#include "tools/cli/streams/worker_command.hpp"
+#include "tools/common/query/query.hpp"
+
+namespace pessoa::cli {
+
+struct continuous_options {
+  worker_flags worker; // its memory is that of --memory
+  std::optional<std::string> name;
+  std::optional<std::chrono::milliseconds> grace;
+};
+
+// Returns the exit status, after a signal or an error.
+int run_continuous(const client::cluster& cluster, const planned_query& query,
+                   const std::optional<std::string>& target, const continuous_options& options,
+                   console& term);
+
+} // namespace pessoa::cli

@@ -1,0 +1,168 @@
+#include "tools/cli/sql/followed_tables.hpp"
+
+#include "tools/common/program/values.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+constexpr std::chrono::seconds idle_round_interval{1};
+// A shorter pass leaves a record no time to be written, closed in a segment and compacted.
+constexpr std::chrono::milliseconds compaction_time_min{100};
+
+bool is_temporary(const client::error& why) {
+  if (why.code == ec::unknown_topic || why.code == ec::unknown_topic_id) return false;
+  return why.code == ec::timed_out || why.code == ec::disconnected || why.retriable();
+}
+
+} // namespace
+
+client::result<std::unique_ptr<followed_tables>> followed_tables::start(const client::cluster& cluster,
+                                                                        planned_query query,
+                                                                        size_t memory_bytes,
+                                                                        bool skips_bad_records) {
+  PESSOA_TRY(auto source, make_uncommitted_consumer(cluster));
+  std::unique_ptr<followed_tables> out{
+      new followed_tables{cluster, std::move(query), std::move(source), memory_bytes, skips_bad_records}};
+  auto* self = out.get();
+  auto say = [self](const std::string& text) {
+    const auto held = self->lock();
+    self->warnings_.push_back(text);
+  };
+  auto reject = [self](const std::string& topic, sql::record_origin at, const std::string& reason) {
+    self->reject(sql::describe(topic, at), reason);
+  };
+  const auto& topics = self->query_.topics;
+  for (size_t i = 1; i < topics.size(); ++i) {
+    PESSOA_TRY(auto reader, topic_reader::open(cluster, topics[i], fetch_bytes_beside(self->memory_), say));
+    self->tables_.push_back(
+        {std::move(reader), std::make_unique<sql::row_table>(*self->query_.plan, i, self->memory_, reject)});
+  }
+  self->thread_ = std::jthread{[self](const std::stop_token& stop) { self->follow(stop); }};
+  return out;
+}
+
+followed_tables::followed_tables(client::cluster cluster, planned_query query, client::consumer source,
+                                 size_t memory_bytes, bool skips_bad_records)
+    : cluster_(std::move(cluster)), query_(std::move(query)), source_(std::move(source)),
+      skips_bad_records_(skips_bad_records), memory_(memory_bytes, "or raise --memory") {}
+
+// -- for the worker ---
+
+bool followed_tables::is_loaded() const {
+  const auto held = lock();
+  return is_loaded_ || failure_;
+}
+
+bool followed_tables::admits(const client::received& record) {
+  const auto held = lock();
+  if (failure_) return false;
+  if (record.offset < admitted_[record.partition]) return true;
+  wanted_[record.partition] = record.offset + 1;
+  wake_.notify_one();
+  return false;
+}
+
+std::vector<const sql::row_table*> followed_tables::tables() const {
+  std::vector<const sql::row_table*> out;
+  out.reserve(tables_.size());
+  for (const auto& each : tables_)
+    out.push_back(each.rows.get());
+  return out;
+}
+
+std::vector<std::string> followed_tables::take_warnings() {
+  const auto held = lock();
+  // At each doubling, so that a table with many bad rows does not flood the log.
+  if (bad_records_ > 2 * reported_bad_records_) {
+    reported_bad_records_ = bad_records_;
+    warnings_.push_back("bad rows left out of joined tables: " + format_count(bad_records_)
+                        + " so far, the last in " + last_bad_record_);
+  }
+  return std::exchange(warnings_, {});
+}
+
+std::optional<client::error> followed_tables::failure() const {
+  const auto held = lock();
+  return failure_;
+}
+
+// -- the thread ---
+
+void followed_tables::follow(const std::stop_token& stop) {
+  while (!stop.stop_requested()) {
+    const auto next_round = std::chrono::steady_clock::now() + idle_round_interval;
+    client::result<void> ended;
+    try {
+      ended = run_round(stop);
+    } catch (const sql::query_failure& failure) {
+      const auto held = lock();
+      failure_ = failure.why;
+      return;
+    }
+    auto held = lock();
+    if (!ended && !is_temporary(ended.error())) {
+      failure_ = ended.error();
+      return;
+    }
+    if (!ended && !is_retrying_)
+      warnings_.push_back("the joined tables cannot be read, so the query waits: "
+                          + client::to_string(ended.error()));
+    is_retrying_ = !ended;
+    wake_.wait_until(held, stop, next_round, [this] { return !is_retrying_ && !wanted_.empty(); });
+  }
+}
+
+client::result<void> followed_tables::run_round(const std::stop_token& stop) {
+  // A record that the worker has seen is written, whatever a node that is behind says of its partition.
+  auto ends = [this] {
+    const auto held = lock();
+    return wanted_;
+  }();
+  auto partitions = partitions_of(query_.topics.front());
+  for (auto index = static_cast<int32_t>(partitions.size()); !ends.empty() && index <= ends.rbegin()->first;
+       ++index)
+    partitions.push_back({partitions.front().topic, index});
+  PESSOA_TRY(const auto ranges, source_.offsets_of(partitions));
+  for (size_t i = 0; i < ranges.size(); ++i)
+    ends[partitions[i].partition] = std::max(ends[partitions[i].partition], ranges[i].end);
+  for (auto& each : tables_)
+    PESSOA_CHECK(catch_up(each, stop));
+  if (stop.stop_requested()) return {};
+  const auto held = lock();
+  for (const auto& [partition, end] : ends)
+    admitted_[partition] = std::max(admitted_[partition], end);
+  std::erase_if(wanted_, [this](const auto& each) { return each.second <= admitted_[each.first]; });
+  is_loaded_ = true;
+  return {};
+}
+
+client::result<void> followed_tables::catch_up(table& behind, const std::stop_token& stop) {
+  auto& [reader, rows] = behind;
+  const auto began = std::chrono::steady_clock::now();
+  auto apply = [this, &behind](const client::received& record) {
+    const auto held = lock();
+    behind.rows->apply(record);
+  };
+  PESSOA_CHECK(reader.note_ends());
+  while (!reader.is_at_ends()) {
+    if (stop.stop_requested()) return {};
+    PESSOA_CHECK(reader.read(apply, true));
+    if (reader.is_at_ends() && std::chrono::steady_clock::now() - began > compaction_time_min)
+      PESSOA_CHECK(reader.extend_past_compaction());
+  }
+  const auto held = lock();
+  rows->settle();
+  for (auto& each : rows->take_warnings(true))
+    warnings_.push_back(std::move(each));
+  return {};
+}
+
+// Requires: the lock.
+void followed_tables::reject(const std::string& place, const std::string& reason) {
+  if (!skips_bad_records_) throw fail_record(place, reason);
+  ++bad_records_;
+  last_bad_record_ = place + ": " + reason;
+}
+
+} // namespace pessoa::cli

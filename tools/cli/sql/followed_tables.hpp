@@ -1,0 +1,69 @@
+// The joined tables of a continuous query, whole and in memory, and the thread that follows their topics.
+//
+// It works in rounds: it notes the ends of the query's first source, reads each table to its high watermarks, and only
+// then admits the source's records below those ends. So a record sees every row that was committed before it was written.
+#pragma once
+
+#include "sql/execution/row_table.hpp"
+#include "tools/common/query/query.hpp"
+#include "tools/common/query/topic_reader.hpp"
+
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+namespace pessoa::cli {
+
+class followed_tables {
+public:
+  // Requires: the query joins tables.
+  static client::result<std::unique_ptr<followed_tables>>
+  start(const client::cluster& cluster, planned_query query, size_t memory_bytes, bool skips_bad_records);
+
+  // Whether the first round has ended, or following has failed.
+  [[nodiscard]] bool is_loaded() const;
+  // The gate of the first source. A record that it holds back starts a round.
+  bool admits(const client::received& record);
+
+  // For the sources behind the first. They may be read only with the lock.
+  [[nodiscard]] std::vector<const sql::row_table*> tables() const;
+  [[nodiscard]] std::unique_lock<std::mutex> lock() const { return std::unique_lock{mutex_}; }
+
+  std::vector<std::string> take_warnings();
+  // After it, no further record is admitted.
+  [[nodiscard]] std::optional<client::error> failure() const;
+
+private:
+  struct table {
+    topic_reader reader;
+    std::unique_ptr<sql::row_table> rows;
+  };
+
+  followed_tables(client::cluster cluster, planned_query query, client::consumer source, size_t memory_bytes,
+                  bool skips_bad_records);
+  void follow(const std::stop_token& stop);
+  client::result<void> run_round(const std::stop_token& stop);
+  client::result<void> catch_up(table& behind, const std::stop_token& stop);
+  void reject(const std::string& place, const std::string& reason);
+
+  client::cluster cluster_;
+  planned_query query_;
+  client::consumer source_; // for its high watermarks
+  bool skips_bad_records_;
+  sql::memory_budget memory_;
+  std::vector<table> tables_;
+  bool is_retrying_ = false;
+
+  mutable std::mutex mutex_; // for the tables' rows, and all that follows
+  std::condition_variable_any wake_;
+  std::map<int32_t, int64_t> admitted_, wanted_; // ends, by partition
+  bool is_loaded_ = false;
+  uint64_t bad_records_ = 0, reported_bad_records_ = 0;
+  std::string last_bad_record_;
+  std::vector<std::string> warnings_;
+  std::optional<client::error> failure_;
+
+  std::jthread thread_;
+};
+
+} // namespace pessoa::cli

@@ -1,0 +1,130 @@
+#include "tools/common/query/query.hpp"
+
+#include "sql/execution/finite_query.hpp"
+#include "sql/planner/planner.hpp"
+#include "tools/common/query/topic_reader.hpp"
+
+#include <algorithm>
+
+namespace pessoa::cli {
+
+namespace {
+
+constexpr uint64_t steps_per_check = 256;
+
+class query_run {
+public:
+  query_run(const planned_query& query, sql::memory_budget& memory, bool skips_bad_records,
+            const query_hooks& hooks)
+      : plan_(*query.plan), hooks_(hooks), skips_bad_records_(skips_bad_records),
+        query_(plan_, memory,
+               {hooks.emit,
+                [this](const std::string& topic, sql::record_origin at, const std::string& reason) {
+                  reject(sql::describe(topic, at), reason);
+                },
+                [this] { step(); }}) {}
+
+  client::result<query_summary> run(const client::cluster& cluster, const planned_query& query,
+                                    size_t fetch_bytes) {
+    // The first source's ends are noted first, so that its records find the rows that were written before them.
+    for (const auto& topic : query.topics) {
+      PESSOA_TRY(auto reader, topic_reader::open(cluster, topic, fetch_bytes, hooks_.say));
+      PESSOA_CHECK(readers_.emplace_back(std::move(reader)).note_ends());
+    }
+    for (; !readers_.empty(); readers_.pop_back()) {
+      PESSOA_CHECK(read_source(readers_.size() - 1));
+      offsets_done_ += readers_.back().offsets_wanted();
+    }
+    query_.finish();
+    if (const auto notice = plan_.zone.take_notice()) hooks_.say(*notice);
+    summary_.tombstones = query_.skipped_tombstones();
+    return summary_;
+  }
+
+private:
+  client::result<void> read_source(size_t source) {
+    auto& reader = readers_[source];
+    auto add = [this, source](const client::received& record) {
+      if (query_.is_satisfied()) return;
+      ++summary_.records;
+      query_.add(source, record);
+      step();
+    };
+    while (!reader.is_at_ends() && !query_.is_satisfied()) {
+      PESSOA_CHECK(reader.read(add, false));
+      if (reader.is_at_ends() && plan_.sources[source].is_table)
+        PESSOA_CHECK(reader.extend_past_compaction());
+      std::ranges::for_each(query_.take_warnings(source, false), hooks_.warn);
+      PESSOA_CHECK(hooks_.check(share_read()));
+    }
+    std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);
+    query_.end_source(source);
+    return {};
+  }
+
+  [[nodiscard]] double share_read() const {
+    auto read = offsets_done_, wanted = offsets_done_;
+    for (const auto& each : readers_) {
+      read += each.offsets_read();
+      wanted += each.offsets_wanted();
+    }
+    return wanted == 0 ? 1 : static_cast<double>(read) / static_cast<double>(wanted);
+  }
+
+  void step() {
+    if (++steps_ % steps_per_check != 0) return;
+    if (const auto checked = hooks_.check(share_read()); !checked) throw sql::query_failure{checked.error()};
+  }
+
+  void reject(const std::string& place, const std::string& reason) {
+    if (!skips_bad_records_) throw fail_record(place, reason);
+    if (++summary_.bad_records == 1) summary_.first_bad_record = place + ": " + reason;
+  }
+
+  const sql::plan& plan_;
+  const query_hooks& hooks_;
+  bool skips_bad_records_;
+  uint64_t steps_ = 0;
+  int64_t offsets_done_ = 0; // of the sources that are finished
+  std::deque<topic_reader> readers_;
+  query_summary summary_;
+  sql::finite_query query_;
+};
+
+} // namespace
+
+client::result<planned_query> plan_query(const client::cluster& cluster, sql::statement parsed,
+                                         const sql::time_zone& zone, bool is_continuous) {
+  planned_query out;
+  sql::plan_options options{.zone = zone};
+  for (const auto& source : parsed.sources) {
+    PESSOA_TRY(auto topic, cluster.topic(source.topic));
+    if (topic.config["cleanup.policy"].find("compact") != std::string::npos)
+      options.compacted.insert(topic.name);
+    out.topics.push_back(std::move(topic));
+  }
+  if (!is_continuous)
+    options.now_micros = std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};
+  PESSOA_TRY(out.plan, sql::make_plan(std::move(parsed), options));
+  return out;
+}
+
+client::result<query_summary> run_query(const client::cluster& cluster, const planned_query& query,
+                                        sql::memory_budget& memory, bool skips_bad_records,
+                                        const query_hooks& hooks) {
+  try {
+    return query_run{query, memory, skips_bad_records, hooks}.run(cluster, query, fetch_bytes_beside(memory));
+  } catch (const sql::query_failure& failure) {
+    return failure.why;
+  }
+}
+
+size_t fetch_bytes_beside(const sql::memory_budget& memory) {
+  return std::clamp<size_t>(memory.bytes_max() / 64, 1 << 20, 8 << 20);
+}
+
+sql::query_failure fail_record(const std::string& place, const std::string& reason) {
+  return {ec::invalid_record, place + ": " + reason, "change the statement, or give --on-bad-record skip"};
+}
+
+} // namespace pessoa::cli

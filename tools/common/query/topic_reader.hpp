@@ -1,0 +1,59 @@
+// Reads the committed records of a topic from its start up to high watermarks that it has noted.
+#pragma once
+
+#include "tools/common/reports/compaction_catch_up.hpp"
+
+#include <functional>
+
+namespace pessoa::cli {
+
+class topic_reader {
+public:
+  // It fetches about `fetch_bytes` ahead. `say` gets the reasons for which it waits.
+  static client::result<topic_reader> open(const client::cluster& cluster, client::topic_info topic,
+                                           size_t fetch_bytes, std::function<void(const std::string&)> say);
+
+  // Moves the ends to the present high watermarks, also of new partitions. Error also: unknown_topic_id.
+  client::result<void> note_ends();
+  [[nodiscard]] bool is_at_ends() const { return unread_.empty(); }
+  // Passes on the records that come within a short time. An open transaction below an end holds it up. With `overshoots`
+  // it passes on those beyond the ends too, which suits a caller that will move the ends again.
+  client::result<void> read(const std::function<void(const client::received&)>& visit, bool overshoots);
+  // For a table, at its ends: moves them on if compaction may have replaced an unread record by one beyond them.
+  client::result<void> extend_past_compaction();
+
+  // Offsets, since it was opened.
+  [[nodiscard]] int64_t offsets_read() const;
+  [[nodiscard]] int64_t offsets_wanted() const;
+
+private:
+  struct partition {
+    int64_t start = 0, position = 0, end = 0;
+    int64_t pass_start = 0; // where the reading up to `end` began
+    bool needs_seek = true;
+  };
+  using clock = std::chrono::steady_clock;
+
+  topic_reader(client::cluster cluster, client::topic_info topic, client::consumer committed,
+               client::consumer uncommitted, std::function<void(const std::string&)> say);
+  void move_end(int32_t index, int64_t end);
+  client::result<void> start_fetching();
+  client::result<void> explain_wait();
+
+  client::cluster cluster_;
+  client::topic_info topic_;
+  client::consumer committed_, uncommitted_;
+  std::function<void(const std::string&)> say_;
+  std::vector<partition> partitions_;
+  std::vector<int32_t> unread_;
+  std::optional<compaction_catch_up> catch_up_;
+  size_t assigned_ = 0;
+  std::optional<clock::time_point> quiet_since_;
+  bool has_explained_ = false; // the present wait
+};
+
+// A consumer whose offsets_of() gives high watermarks.
+client::result<client::consumer> make_uncommitted_consumer(const client::cluster& cluster);
+std::vector<client::topic_partition> partitions_of(const client::topic_info& topic);
+
+} // namespace pessoa::cli
