@@ -84,7 +84,9 @@ expression compile_cast(const syntax& node, expressions arguments, const express
   const converter to_type{target.of, compiler.zone(), arguments[0].label};
   return make_strict(target.of, std::move(arguments), [=, max = target.max](auto& given) -> value {
     auto& operand = given[0];
-    if (from == type::boolean && to_type.to == type::bigint) return int64_t{std::get<bool>(operand)};
+    if (to_type.to == type::bigint && !needs_digits)
+      if (const auto word = to_text(operand); word == "true" || word == "false")
+        return int64_t{word == "true"};
     if (auto* text = std::get_if<std::string>(&operand); text != nullptr && to_type.to != type::text) {
       *text = trimmed(*text, " \t\r\n", true, true);
       if (needs_digits && text->find_first_of(".eE") != std::string::npos)

@@ -1,0 +1,145 @@
+"""Continuous queries: keys and tombstones, bad records, joined tables, changed statements, and previews."""
+import json
+import subprocess
+import unittest
+import zlib
+
+from sql_world import SqlWorld
+from tier import long_test
+from world import BINARY, PATIENCE
+
+
+class Insert(SqlWorld):
+    def test_a_query_over_a_table_keeps_its_keys_and_deletes_rows(self):
+        self.table("people", [("1", {"name": "Ana", "land": "PT"}), ("1", {"name": "Ana", "land": "SE"}), ("2", {"name": "Bo", "land": "PT"}),
+                              ("3", {"name": "Cy", "land": "PT"}), ("3", None)])
+        self.insert("INSERT INTO portuguese SELECT name FROM people WHERE land = 'PT'")
+        self.assertEqual(self.await_written("portuguese", 5),
+                         [("1", {"name": "Ana"}), ("1", None), ("2", {"name": "Bo"}), ("3", {"name": "Cy"}), ("3", None)])
+        self.assertEqual(self.column("SELECT name FROM portuguese"), ["Bo"])
+
+    def test_a_group_that_ceases_to_satisfy_having_gets_a_tombstone(self):
+        self.stream("moves", [{"account": account, "n": n} for account, n in ((7, 1), ("7", 9), (None, 8), (7.0, -9), (7, -1), (7, 6))])
+        self.insert("INSERT INTO rich (id, total) SELECT account, sum(n) FROM moves GROUP BY account HAVING sum(n) > 5")
+        self.assertEqual(self.await_written("rich", 4), [('{"id":7}', {"id": 7, "total": 10}), ('{"id":null}', {"id": None, "total": 8}),
+                                                         ('{"id":7}', None), ('{"id":7}', {"id": 7, "total": 6})])
+        self.assertEqual(self.column("SELECT total FROM rich ORDER BY 1"), [6, 8])
+
+    def test_bad_records_follow_the_policy_and_errors_behind_an_aggregate_stop(self):
+        self.stream("t", [{"n": 1}, {"n": "n/a"}, {"n": -1}])
+        self.put("t", [("gone", None)])
+        self.fails(1, "topic t, partition 0, offset 1: .*n: 'n/a' is not a number", "sql", "INSERT INTO a SELECT n + 1 AS m FROM t")
+        worker = self.insert("INSERT INTO a SELECT n + 1 AS m FROM t", "--on-bad-record", "dead-letter")
+        self.assertEqual(self.await_written("a", 2), [(None, {"m": 2}), (None, {"m": 0})])
+        self.assertEqual(self.await_written("sql-a.dead", 1), [(None, {"n": "n/a"})])
+        self.await_log(worker, "skipped for a null key or value: 1")
+        self.fails(1, "cannot be computed: division by zero", "sql", "--on-bad-record", "skip", "INSERT INTO b SELECT 1 / sum(n) AS x FROM t")
+
+    def test_a_changed_statement_continues_only_if_its_state_fits(self):
+        self.stream("t", [{"k": "a", "n": 1}])
+        worker = self.insert("INSERT INTO out SELECT k, sum(n), count(*) FROM t GROUP BY k")
+        self.await_written("out", 1)
+        self.assertEqual(worker.stop(), 0)
+        self.fails(1, r"(?s)was: .*count\(\*\) sum\(n\).* is: .*max\(n\).*--name", "sql", "INSERT INTO out SELECT k, max(n) FROM t GROUP BY k")
+        self.produce("t", [{"k": "a", "n": 100}, {"k": "a", "n": 2}])
+        self.insert("insert into out select count(*) as rows, x.k, SUM(x.n) * 2 as twice from t x where n < 9 group by 2")
+        self.assertEqual(self.await_written("out", 2)[1:], [('{"k":"a"}', {"rows": 2, "k": "a", "twice": 6})])
+
+    def test_a_quiet_worker_says_that_windows_remain_open(self):
+        self.stream("t", [{"at": 1767607200}, {"at": 1767607201.5}])
+        statement = "INSERT INTO out SELECT window_end, count(*), count(typo) AS none FROM t GROUP BY tumble(at, '1 second')"
+        worker = self.insert(statement, "--grace", "0s")
+        self.await_log(worker, "--close-when-idle")
+        self.assertIn("warning: typo is NULL", worker.log())
+        self.assertEqual(self.await_written("out", 1),
+                         [('{"window_start":"2026-01-05T10:00:00Z"}', {"window_end": "2026-01-05T10:00:01Z", "count": 1, "none": 0})])
+        self.assertEqual(worker.stop(), 0)
+        self.insert(statement, "--grace", "0s", "--close-when-idle", "200ms")
+        self.assertEqual(len(self.await_written("out", 2)), 2)
+
+    def test_a_preview_prints_and_stores_nothing(self):
+        self.stream("orders", [{"customer": 1}, {"customer": 2}], 3)
+        self.table("people", [("1", {"id": 1, "land": "PT"})], 2)
+        preview = self.spawn([BINARY, "sql", "--follow", "SELECT c.land, count(*) FROM orders o JOIN people c ON c.id = o.customer GROUP BY 1"])
+        self.await_log(preview, '{"land":"PT"}\t{"land":"PT","count":1}')
+        self.put("people", [("3", {"id": 3, "land": "PT"})])
+        self.produce("orders", [{"customer": 3}])
+        self.await_log(preview, '"count":2}')
+        self.assertEqual(preview.stop(), 0)
+        self.assertNotIn("sql-", self.ok("topic", "list").out.decode())
+        self.produce("orders", [{"customer": i} for i in range(20_000)])
+        self.fails(1, "the state of the preview", "sql", "--follow", "--memory", "1MiB", "SELECT count(*) FROM orders GROUP BY customer")
+
+    def test_a_record_waits_for_its_table_and_sees_the_present_row(self):
+        self.stream("orders")
+        self.table("people", [("1", {"id": 1, "name": "old"})])
+        worker = self.insert("INSERT INTO out SELECT c.name FROM orders o LEFT JOIN people c ON c.id = o.customer")
+        self.produce("orders", [{"customer": 1}])
+        self.await_written("out", 1)
+        writer = subprocess.Popen([BINARY, "produce", "people", "--atomic", "--transactional-id", "slow", "-k", "2"], stdin=subprocess.PIPE,
+                                  stderr=subprocess.DEVNULL, env=self.env)
+        self.addCleanup(writer.kill)
+        writer.stdin.write(b'{"id":2,"name":"second"}\n')
+        writer.stdin.flush()
+        self.await_log(worker, "held back by transaction 'slow'")
+        self.put("people", [("1", {"id": 1, "name": "new"})])
+        self.produce("orders", [{"customer": 1}, {"customer": 2}, {}])
+        writer.communicate(timeout=PATIENCE)
+        self.await_written("out", 4)
+        self.ok("topic", "alter", "people", "-p", "2")
+        self.put("people", [{"key": "3", "value": '{"id":3,"name":"third"}', "partition": 1}, {"key": "1", "value": None, "partition": 0}])
+        self.produce("orders", [{"customer": 3}, {"customer": 1}])
+        self.assertEqual([value["name"] for _, value in self.await_written("out", 6)], ["old", "new", "second", None, "third", None])
+        self.ok("topic", "delete", "people", "--yes")
+        self.assertEqual(worker.process.wait(PATIENCE), 4)
+        self.assertRegex(worker.log(), "error: .*people")
+
+    def test_a_row_of_a_table_with_several_matches_is_bad(self):
+        self.table("people", [("1", {"land": "PT"})])
+        self.table("cities", [("Porto", {"land": "PT"}), ("Faro", {"land": "PT"})])
+        self.fails(1, "topic people, partition 0, offset 0: .*the join gives 2 rows", "sql",
+                   "INSERT INTO out SELECT c._key FROM people p JOIN cities c ON c.land = p.land")
+
+    def test_a_query_continues_after_a_restore(self):
+        self.stream("t", [{"n": 1}])
+        statement = "INSERT INTO out SELECT sum(n) FROM t"
+        worker = self.insert(statement)
+        self.await_written("out", 1)
+        self.assertEqual(worker.stop(), 0)
+        self.ok("backup", self.path("backup"))
+        self.start(self.path("other"))
+        self.ok("restore", self.path("backup"))
+        self.produce("t", [{"n": 2}])
+        self.insert(statement)
+        self.assertEqual(self.await_written("out", 2), [("{}", {"sum": 1}), ("{}", {"sum": 3})])
+
+    def join_fresh_customers(self, count):
+        """Each order is sent when its customer is acknowledged. Odd customers go where librdkafka's partitioner puts them."""
+        self.stream("orders", partitions=3)
+        self.table("customers", partitions=5)
+        statement = "INSERT INTO joined SELECT o.id, c.id AS found FROM orders o LEFT JOIN customers c ON c.id = o.id"
+        worker = self.insert(statement)
+        self.await_log(worker, "has 3 tasks")
+        with open(self.path("customers.json"), "w") as file:
+            for i in range(count):
+                place = {"partition": zlib.crc32(str(i).encode()) % 5} if i % 2 else {}
+                print(json.dumps({"key": str(i), "value": f'{{"id":{i}}}', **place}), file=file)
+        writers = self.spawn(["bash", "-o", "pipefail", "-c", """"$0" produce customers -f json --rate 10000 --report '%k %v' "$1" |
+                              "$0" produce orders -f '%k %v\\n'""", BINARY, self.path("customers.json")])
+        self.ok("consume", "joined", "-o", "start", "-n", str(count // 10))
+        self.assertEqual(worker.stop(), 0)
+        self.insert(statement)
+        self.assertEqual(writers.process.wait(PATIENCE), 0, writers.log())
+        self.until(lambda: self.column("SELECT count(*) FROM joined") >= [count], "all orders are joined")
+        self.assertEqual(self.column("SELECT count(*), count(DISTINCT id), count(*) FILTER (WHERE found = id) FROM joined"), [count] * 3)
+
+    def test_orders_written_just_after_their_customers_find_them(self):
+        self.join_fresh_customers(20_000)
+
+    @long_test
+    def test_100000_orders_find_their_customers(self):
+        self.join_fresh_customers(100_000)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,59 @@
+"""Generated statements give PostgreSQL's rows, or fail in both. PESSOA_STATEMENTS and PESSOA_SEED choose them."""
+import os
+import random
+import unittest
+
+from connect_servers import Postgres
+from rows import as_record, make_rows, rows_of
+from sql_world import SqlWorld, parse
+from statements import SCHEMA, Generator, quoted
+
+COUNT = int(os.environ.get("PESSOA_STATEMENTS", "400"))
+SEED = int(os.environ.get("PESSOA_SEED", "1"))
+ATTEMPT = """CREATE FUNCTION attempt(query text) RETURNS text LANGUAGE plpgsql AS $$
+    DECLARE result text;
+    BEGIN EXECUTE 'SELECT coalesce(jsonb_agg(t), ''[]'') FROM (' || query || ') t' INTO result; RETURN result;
+    EXCEPTION WHEN OTHERS THEN RETURN to_json(SQLSTATE || ' ' || SQLERRM); END $$;"""
+
+
+class AgainstPostgres(SqlWorld):
+    def load(self, server, rng):
+        server.sql("postgres", "CREATE DATABASE oracle TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C.UTF-8'")
+        for name, rows in make_rows(rng).items():
+            values = ",".join("(" + ",".join("NULL" if each is None else quoted(str(each)) for each in row.values()) + ")" for row in rows)
+            server.sql("oracle", f"CREATE TABLE {name} ({','.join(map(' '.join, SCHEMA[name].items()))}); INSERT INTO {name} VALUES {values}")
+            if name == "customers":
+                outdated = [(str(i), {"id": i, "credit": "n/a"}) for i in range(1, 15)] + [("13", None), ("14", None)]
+                self.table(name, outdated + [(str(row["id"]), as_record(row, rng)) for row in rows], 3)
+            else:
+                self.stream(name, partitions=2)
+                self.put(name, [(str(row["id"]), as_record(row, rng)) for row in rows])
+
+    def test_generated_statements(self):
+        rng = random.Random(SEED)
+        server = Postgres(self.addCleanup, "fsync=off", "timezone=UTC", "jit=off")
+        self.load(server, rng)
+        generator = Generator(rng)
+        statements = [generator.statement() for _ in range(COUNT)]
+        answers = server.sql("oracle", ATTEMPT + "".join(f"SELECT attempt({quoted(each.theirs)});\n" for each in statements))
+        differences, failures, rows = [], 0, 0
+        for statement, theirs in zip(statements, map(parse, answers), strict=True):
+            ours = self.run_command("sql", "--output", "jsonl", statement.ours)
+            if isinstance(theirs, str) or ours.status != 0:
+                # Class 22 has the errors in data.
+                failures += 1
+                if not (isinstance(theirs, str) and theirs.startswith("22") and ours.status == 1):
+                    differences.append(f"{statement.ours}\n  PostgreSQL: {str(theirs)[:200]}\n  Pessoa: {ours.status} {ours.err[:400]}")
+                continue
+            expected, found = rows_of(theirs, statement), rows_of(map(parse, ours.out.splitlines()), statement)
+            rows += len(expected)
+            if found != expected:
+                first = next(pair for pair in zip([*expected, None], [*found, None]) if pair[0] != pair[1])
+                differences.append(f"{statement.ours}\n  PostgreSQL: {first[0]}\n  Pessoa:     {first[1]}")
+        print(f"PostgreSQL {server.version}, seed {SEED}: {COUNT} statements, {failures} failed, {rows} rows, {len(differences)} differ")
+        self.assertFalse(bool(differences), "\n".join(sorted(differences, key=len)[:12]))
+        self.assertTrue(0 < failures < COUNT / 5 and rows > 5 * COUNT)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,179 @@
+"""Queries that end: the command, refusals, conversions, tables, transactions and memory."""
+import csv
+import io
+import json
+import subprocess
+import unittest
+from decimal import Decimal
+from pathlib import Path
+
+from sql_world import SqlWorld
+from world import BINARY, PATIENCE
+
+ORDERS = [{"id": 1, "shop": "Porto", "amount": "121.50", "at": "2026-01-05T10:00:05Z", "items": [{"Sku": "a"}], "my-name": 1},
+          {"id": 2, "shop": "Évora", "amount": 9, "at": 1767607220, "Time": "T"},
+          {"id": 3, "shop": "Porto", "amount": "", "at": "2026-01-05 11:01:30.5+01"}]
+BOUND = "ON a.id = b.id AND b.at BETWEEN a.at AND a.at + interval '1 hour'"
+# The statement with a ^ before the place that the error must name, and a part of the error.
+REFUSED = [
+    ("SELECT * FROM my^-topic", '"my-topic"'), ("SELECT ^user FROM orders", '"user"'), ("SELECT * FROM ^order", '"order"'),
+    ("SELECT 'é', id,\n  ^end FROM orders", '"end"'), ("SELECT value^->>'a' FROM orders", "members are columns"),
+    ("^WITH a AS (SELECT 1) SELECT * FROM a", "INSERT INTO"), ("SELECT id FROM orders ^UNION SELECT 1", "each part"),
+    ("SELECT ^(SELECT 1)", "subqueries"), ("SELECT ^sum(id) OVER () FROM orders", "tumble"), ("^DELETE FROM orders", "only SELECT"),
+    ("SELECT id FROM orders LIMIT 1 ^OFFSET 1", "OFFSET"), ("SELECT ^DISTINCT ON (id) id FROM orders", "latest"),
+    ("SELECT * FROM orders a^, orders b", "JOIN"), ("SELECT * FROM orders a RIGHT JOIN ^people b ON a.id = b.id", "LEFT JOIN"),
+    ("SELECT * FROM orders a JOIN ^people b USING (id)", "needs ON"), ("SELECT * FROM orders a JOIN ^people b ON a.id < b.id", "equality"),
+    ("SELECT ^id FROM orders a JOIN people b ON a.id = b.id", "alias"), ("SELECT * FROM orders a JOIN ^orders b ON a.id = b.id", "BETWEEN"),
+    (f"SELECT count(*) FROM orders a JOIN orders b {BOUND} GROUP BY ^tumble(a.at, '1 s')", "cannot have a window"),
+    ("SELECT id::^float FROM orders", "numeric"), ("SELECT at + ^interval '1 month' FROM orders", "weeks or smaller"),
+    ("SELECT ^shop, count(*) FROM orders", "GROUP BY"), ("SELECT id FROM orders WHERE ^count(*) > 1", "HAVING"),
+    ("SELECT sum(id) AS total FROM orders HAVING ^total > 1", "repeat its expression"), ("SELECT ^median(id) FROM orders", "avg"),
+    ("SELECT lower(shop) ^> 5 FROM orders", "cast"), ("SELECT 1^/0 FROM orders", "division by zero"), ("SELECT 1;^ SELECT 2", "one at a time"),
+    ("SELECT shop ~ ^'(' FROM orders", "RE2"), ("SELECT id FROM orders ORDER BY ^2", "position"), ("SELECT id FROM orders ^FOR UPDATE", "lock"),
+    ("SELECT count(*) FROM orders GROUP BY ^hop(at, '1 min', '5 min')", "every =>"), ("SELECT ^sum(DISTINCT id) FROM orders", "only count"),
+    ("INSERT INTO out SELECT id FROM orders ORDER BY ^id", "SELECT that ends"), ("INSERT INTO out SELECT ^now() FROM orders", "_time"),
+    ("INSERT INTO out SELECT ^count(DISTINCT id) FROM orders", "DISTINCT"), ("INSERT INTO out SELECT id ^+ 1 FROM orders", "AS"),
+    ("INSERT INTO out SELECT count(*) FROM ^people", 'changes("people")'), ("INSERT INTO orders SELECT * FROM ^orders", "own results"),
+    ("INSERT INTO out ^VALUES (1)", "pessoa produce"), ("INSERT INTO out SELECT id FROM orders ON ^CONFLICT DO NOTHING", "leave it out")]
+
+
+class Select(SqlWorld):
+    def test_statements_outside_the_subset_are_refused_with_their_position(self):
+        self.stream("orders", ["not JSON, and never read"])
+        self.table("people")
+        for marked, remedy in REFUSED:
+            with self.subTest(marked):
+                before = marked.partition("^")[0].split("\n")
+                ended = self.fails(2, rf"line {len(before)}, column {len(before[-1]) + 1}: (?s:.*)try: ", "sql", marked.replace("^", ""))
+                self.assertIn(remedy, ended.err.decode())
+        self.assertEqual(self.column("SELECT 0" + " + 1" * 990), [990])
+        self.fails(2, "more than 2000 tokens", "sql", "SELECT 0" + " + 1" * 5000)
+        self.fails(4, "no topic 'ordrs'", "sql", "SELECT * FROM ordrs")
+        self.fails(2, "no record is late", "sql", "--grace", "1s", "SELECT 1")
+        self.fails(2, "--grace 10s", "sql", "INSERT INTO out SELECT count(*) FROM orders GROUP BY tumble(at, '1 s')")
+        self.assertNotIn("out", self.ok("topic", "list").out.decode().split())
+
+    def test_a_statement_comes_from_an_argument_a_file_or_stdin(self):
+        text = "-- a comment\r\nSELECT 'é' AS Name;\r\n"
+        for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+            Path(self.path("query.sql")).write_bytes(text.encode(encoding))
+            self.assertEqual(self.ok("sql", "--file", self.path("query.sql")).out.decode(), "Name\né\n")
+        self.assertEqual(self.ok("sql", stdin=text.encode()).out.decode(), "Name\né\n")
+        self.fails(2, "--file", "sql", "query.sql")
+        self.fails(2, "empty", "sql")
+
+    def test_formats(self):
+        self.stream("orders", [*ORDERS[:2], {"shop": "=1+1\x1b[0m", "amount": -5, "id": None}])
+        self.assertEqual(self.ok("sql", "SELECT shop, amount FROM orders").out.decode().splitlines(),
+                         ["shop           amount", "Porto          121.50", "Évora               9", "=1+1\\u001b[0m      -5"])
+        rows = list(csv.DictReader(io.StringIO(self.ok("sql", "--output", "csv", "SELECT * FROM orders").out.decode())))
+        self.assertEqual([(row["shop"], row["amount"], row["items"], row["Time"]) for row in rows],
+                         [("Porto", "121.50", '[{"Sku":"a"}]', ""), ("Évora", "9", "", "T"), ("'=1+1\x1b[0m", "-5", "", "")])
+        self.assertIn(b"\n=1+1", self.ok("sql", "--output", "csv", "--exact-cells", "SELECT shop FROM orders").out)
+        self.assertEqual(self.ok("sql", "--output", "csv", "SELECT id, shop FROM orders WHERE false").out, b"id,shop\n")
+        with open("/dev/full", "wb") as full:
+            self.assertEqual(subprocess.run([BINARY, "sql", "SELECT * FROM orders"], stdout=full, stderr=subprocess.DEVNULL, env=self.env,
+                                            timeout=PATIENCE).returncode, 1)
+
+    def test_columns_keep_their_case_and_reach_inside(self):
+        long = "Long" * 20
+        self.stream("Shop.orders", [])
+        self.put("Shop.orders", [{"key": '{"id":7}', "value": json.dumps({**ORDERS[0], long: 1, "_key": 2, "Time": 3}, indent=1),
+                                  "timestamp": 1500, "headers": [{"key": "trace", "value": "x"}]}])
+        self.assertEqual(self.select(f"""SELECT items[0].Sku, items[1], "my-name", {long}, orders.Time, _key.id, _value._key, _time, _partition,
+                                         _offset, header('trace'), id AS ID, id FROM Shop.orders"""),
+                         [{"Sku": "a", "items": None, "my-name": 1, long: 1, "Time": 3, "id": 7, "_key": 2, "_partition": 0, "_offset": 0,
+                           "_time": "1970-01-01T00:00:01.5Z", "trace": "x", "ID": 1, "id_2": 1}])
+        [row] = self.select("SELECT *, 5 AS id FROM Shop.orders")
+        self.assertEqual((row["id"], row["orders.id"]), (5, 1))
+        self.assertEqual(len(self.select("SELECT * FROM Shop.orders")), 1)
+        self.assertRegex(self.ok("sql", "SELECT Shop FROM Shop.orders").err.decode(), "warning: Shop is NULL.*'shop'")
+
+    def test_members_convert_as_their_use_requires(self):
+        self.stream("orders", ORDERS)
+        self.assertEqual(self.column("SELECT id FROM orders WHERE amount > 100"), [1])
+        self.assertEqual(self.column("SELECT id FROM orders WHERE amount < '100'"), [2])
+        self.assertEqual(self.column("SELECT id FROM orders WHERE amount <> ''"), [1, 2])
+        self.assertEqual(self.column("SELECT id FROM orders WHERE at = '2026-01-05 10:00:20Z'"), [2])
+        self.assertEqual(self.column("SELECT sum(amount), min(amount), max(amount), count(amount::numeric) FROM orders"),
+                         [Decimal("130.50"), 9, "121.50", 2])
+        self.stream("keys", [{"k": k} for k in (7, 7.0, "7", "07", "1.1", "1.10", None, "2026-01-05", "b", 10)])
+        self.assertEqual(self.column("SELECT count(*) FROM keys WHERE k IN (k) OR k IS NULL GROUP BY k ORDER BY 1 DESC LIMIT 2"), [3, 1])
+        self.assertEqual(self.column("SELECT k FROM keys ORDER BY k DESC LIMIT 4"), [None, "b", "2026-01-05", 10])
+        self.table("names", [("a", {"k": "7.0"}), ("b", {"k": "1.1"})])
+        self.assertEqual(self.column("SELECT a._offset FROM keys a JOIN names b ON a.k = b.k"), [0, 1, 4])
+        self.stream("flags", [{"on": value} for value in (True, "true", False)])
+        self.assertEqual(self.column('SELECT sum("on"::int) FROM flags'), [2])
+
+    def test_times_without_a_zone(self):
+        self.stream("t", [{"at": "2026-07-01 00:30"}])
+        self.assertIn(b"read as UTC", self.ok("sql", "SELECT at::timestamptz FROM t").err)
+        self.assertEqual(self.column("SELECT at::timestamptz, date_trunc('day', at), extract(hour from at) FROM t", "--time-zone",
+                                     "Europe/Lisbon"), ["2026-06-30T23:30:00Z", "2026-06-30T23:00:00Z", 0])
+        self.fails(2, "not a time zone", "sql", "--time-zone", "Lisbon", "SELECT 1")
+
+    def test_a_bad_record_is_named_or_skipped_and_counted(self):
+        self.stream("t", [{"n": 4}, {"n": "21,53"}, {"n": 0}, "{", "[1]", '{"n":1e999}'])
+        self.put("t", [("gone", None)])
+        self.fails(1, "topic t, partition 0, offset 1: n: '21,53' is not a number", "sql", "SELECT 8 / n FROM t")
+        ended = self.ok("sql", "--on-bad-record", "skip", "--output", "csv", "SELECT count(*), sum(8 / n)::int FROM t")
+        self.assertEqual(ended.out, b"count,sum\n1,2\n")
+        self.assertRegex(ended.err.decode(), r"tombstones skipped: 1\nwarning: bad records skipped: 5, the first in .* offset 1")
+        self.fails(1, "cannot be computed: division by zero", "sql", "--on-bad-record", "skip", "SELECT 1 / (count(*) - 6) FROM t")
+        self.assertEqual(self.column("SELECT count(*) FROM t WHERE _value LIKE '{%'"), [5])
+
+    def test_a_compacted_topic_is_a_table(self):
+        rows = [("1", "not JSON"), ("1", {"n": 1}), ("2", {"n": 2}), ("2", None), ("3", {"n": 3}), ("3", {"n": 30})]
+        self.table("table", rows, 2)
+        self.stream("log")
+        self.put("log", rows)
+        for source in ('"table"', "latest(log)"):
+            self.assertEqual(self.column(f"SELECT n FROM {source} WHERE n < 10"), [1])
+        self.assertEqual(self.column('SELECT count(*) FROM changes("table")'), [5])
+        self.put("table", [{"key": "4", "value": '{"n":%d}' % n, "partition": n % 2, "timestamp": n} for n in (41, 40)])
+        self.assertEqual(self.column('SELECT n FROM "table" WHERE n > 30'), [41])
+        self.assertIn(b"is in partitions", self.ok("sql", 'SELECT * FROM "table"').err)
+
+    def test_it_waits_for_an_open_transaction_and_leaves_out_aborted_records(self):
+        self.stream("t", [{"n": 1}])
+        writer = subprocess.Popen([BINARY, "produce", "t", "--atomic", "--transactional-id", "loader"], stdin=subprocess.PIPE,
+                                  stderr=subprocess.DEVNULL, env=self.env)
+        self.addCleanup(writer.communicate, timeout=PATIENCE)
+        self.addCleanup(writer.kill)
+        writer.stdin.write(b'{"n":10}\n')
+        writer.stdin.flush()
+        self.until(lambda: "loader" in self.ok("txn", "list", "--open").out.decode(), "the transaction is open")
+        self.until(lambda: self.ok("topic", "describe", "t", "--output", "json").json()["partitions"][0]["highWatermark"] == 2, "it wrote")
+        self.produce("t", [{"n": 100}])
+        query = self.spawn([BINARY, "sql", "SELECT sum(n) FROM t"])
+        self.await_log(query, "held back by transaction 'loader'")
+        self.produce("t", [{"n": 1000}])
+        self.ok("txn", "abort", "loader", "--yes")
+        self.assertEqual(query.process.wait(PATIENCE), 0)
+        self.assertIn("sum\n101\n", query.log())
+
+    def test_limits_of_stored_state_do_not_apply(self):
+        self.stream("t", [{"id": f"{i:060}", "born": "1950-01-01T10:00:00Z"} for i in range(30_000)] + [{"id": "x" * 5000}])
+        self.assertEqual(self.column("SELECT count(DISTINCT id) FROM t"), [30_001])
+        self.assertEqual(self.column("SELECT length(id) FROM t GROUP BY id ORDER BY 1 DESC LIMIT 1"), [5000])
+        self.assertEqual(self.column("SELECT window_start FROM t WHERE born IS NOT NULL GROUP BY tumble(born, '1 day')"),
+                         ["1950-01-01T00:00:00Z"])
+
+    def test_an_oversized_query_stops_and_names_what_grew(self):
+        limit = 2
+        self.stream("t", partitions=3)
+        self.ok("produce", "t", "-f", "%k %v\n", stdin="".join(f'{i} {{"id":{i},"text":"{i:0100}"}}\n' for i in range(limit * 9000)).encode())
+        for statement, grew in (("SELECT * FROM t", "the rows of the output"), ("SELECT * FROM latest(t) LIMIT 1", "the table t"),
+                                ("SELECT id FROM t ORDER BY text", "ORDER BY"), ("SELECT id, max(text) FROM t GROUP BY 1", "the groups"),
+                                ("SELECT count(DISTINCT text) FROM t", "the groups"), ("SELECT DISTINCT text FROM t", "DISTINCT"),
+                                ("SELECT a.id FROM t a JOIN t b ON a.id = b.id AND b._time BETWEEN a._time AND a._time", "joined stream t"),
+                                ("INSERT INTO out SELECT a.id FROM t a JOIN latest(t) b ON a.id = b.id", "the table t")):
+            with self.subTest(statement):
+                query = self.spawn([BINARY, "sql", "--memory", f"{limit}MiB", statement])
+                self.assertEqual(query.process.wait(PATIENCE), 1)
+                self.assertRegex(query.log(), f"more than {limit} MiB of memory, with .* for .*{grew}.*\n.*--memory")
+        self.assertEqual(self.column("SELECT id FROM t ORDER BY text DESC LIMIT 1", "--memory", "1MiB"), [limit * 9000 - 1])
+
+
+if __name__ == "__main__":
+    unittest.main()

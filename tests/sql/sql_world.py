@@ -1,0 +1,50 @@
+"""A world with one node, for `pessoa sql`."""
+import json
+from decimal import Decimal
+
+from stream_world import StreamWorld
+from world import BINARY
+
+
+def parse(line):
+    """Numbers keep their digits."""
+    return json.loads(line, parse_float=Decimal, parse_int=Decimal)
+
+
+class SqlWorld(StreamWorld):
+    def stream(self, topic, values=(), partitions=1):
+        self.ok("topic", "create", topic, "-p", str(partitions))
+        self.produce(topic, values)
+
+    def table(self, topic, rows=(), partitions=1):
+        self.ok("topic", "create", topic, "-p", str(partitions), "-c", "cleanup.policy=compact")
+        self.put(topic, rows)
+
+    def put(self, topic, rows):
+        """Pairs of a key and a value, or dictionaries as `consume -f json` prints them. None is a tombstone."""
+        def record(key, value):
+            return {"key": key, "value": value if value is None or isinstance(value, str) else json.dumps(value)}
+
+        self.produce(topic, [each if isinstance(each, dict) else record(*each) for each in rows], "-f", "json")
+
+    def select(self, statement, *flags):
+        return [parse(line) for line in self.ok("sql", "--output", "jsonl", *flags, statement).out.decode().split("\n")[:-1]]
+
+    def column(self, statement, *flags):
+        return [value for row in self.select(statement, *flags) for value in row.values()]
+
+    def insert(self, statement, *flags):
+        """A killed worker's session ends soon."""
+        return self.spawn([BINARY, "sql", "--client-config", "session.timeout.ms=2000", *flags, statement])
+
+    def written(self, topic):
+        """Its committed keys and parsed values; nothing while it does not exist."""
+        lines = self.run_command("consume", topic, "-o", "start", "-e", "-f", "json").out.decode().split("\n")[:-1]
+        return [(each["key"], each["value"] and parse(each["value"])) for each in map(json.loads, lines)]
+
+    def await_written(self, topic, count):
+        self.until(lambda: len(self.written(topic)) >= count, f"{count} records in {topic}")
+        return self.written(topic)
+
+    def await_log(self, worker, text):
+        self.until(lambda: text in worker.log(), f"the worker says {text!r}")
