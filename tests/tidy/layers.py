@@ -37,12 +37,14 @@ WITHOUT_CAF = ("api/", "kafka/", "node/kafka/", "node/rpc/")
 SEES_ALL = {"simulations", "tests", "bench"}
 
 LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), "leveldb": ("leveldb/",),
-             "re2": ("re2/",), "sqlite": ("sqlite3.h",), "libpq": ("libpq-fe.h",), "curl": ("curl/",), "boost": ("boost/",)}
+             "re2": ("re2/",), "sqlite": ("sqlite3.h",), "libpq": ("libpq-fe.h",), "curl": ("curl/",), "boost": ("boost/",),
+             "pg_query": ("pg_query",), "cctz": ("cctz/",)}
 
-# Libraries that a single source wraps; no other file includes them.
-WRAPPED_BY = {"re2": "protocol/group/topic_pattern.cpp", "sqlite": "tools/common/worker/record_query.cpp",
-              "libpq": "connect/connectors/postgres/pg_connection.cpp", "curl": "connect/connectors/http/http_client.cpp",
-              "boost": "tools/console/http/request_parser.cpp"}
+# Libraries that a single source wraps for each purpose; no other file includes them.
+WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "sql/evaluator/patterns.cpp"),
+              "sqlite": ("tools/common/worker/record_query.cpp",), "libpq": ("connect/connectors/postgres/pg_connection.cpp",),
+              "curl": ("connect/connectors/http/http_client.cpp",), "pg_query": ("sql/parser/parser.cpp",),
+              "boost": ("tools/console/http/request_parser.cpp", "sql/values/decimal.cpp"), "cctz": ("sql/text/time_zone.cpp",)}
 
 # Libraries a folder's files do not include themselves.
 NOT_DIRECTLY = {
@@ -56,6 +58,7 @@ NOT_DIRECTLY = {
     "streams": {"caf", "leveldb"},
     **{f"tools/{tool}": {"caf", "leveldb"} for tool in ("common", "console", "dev", "cli")},
     "connect": {"caf", "leveldb"},
+    "sql": {"caf", "capnp", "kj", "leveldb"},
 }
 
 
@@ -161,8 +164,8 @@ def libraries(tree: Tree, report: Report) -> None:
             library = library_of(include.name)
             if library in banned:
                 report(file.path, include.line, f"{file.folder} does not include {library}")
-            elif library in WRAPPED_BY and file.path != WRAPPED_BY[library]:
-                report(file.path, include.line, f"only {WRAPPED_BY[library]} includes {library}")
+            elif library in WRAPPED_BY and file.path not in WRAPPED_BY[library]:
+                report(file.path, include.line, f"only {' or '.join(WRAPPED_BY[library])} includes {library}")
         wanted = never_reached_from(file)
         if wanted:
             for library, route in reached(tree, file).items():

@@ -9,7 +9,7 @@ import re
 from tree import File, Report, Rule, Tree
 
 FOLDERS = ("schema/", "protocol/", "persistence/", "actors/", "api/", "kafka/", "client/core/", "streams/core/", "streams/worker/",
-           "client/worker/", "connect/runtime/")
+           "client/worker/", "connect/runtime/", "sql/")
 
 _POSIX = (r"(?<![\w>])::(?:open|openat|creat|read|write|pread|pwrite|preadv|pwritev|readv|writev|fsync|fdatasync|ftruncate|"
           r"truncate|fallocate|posix_fallocate|mmap|unlink|unlinkat|rename|renameat|mkdir|rmdir|stat|fstat|statvfs|flock|"
