@@ -1,5 +1,6 @@
 #include "tools/common/program/local_time.hpp"
 
+#include "sql/text/time_text.hpp"
 #include "tools/common/program/values.hpp"
 
 #include <ctime>
@@ -27,20 +28,16 @@ int64_t local_to_utc(int64_t local_ms) {
 } // namespace
 
 std::optional<timestamp> parse_local_time(std::string_view text, timestamp now) {
-  // The text is completed to RFC 3339: 2026-12-25T18:00:00Z.
-  constexpr size_t date_end = 10, minutes_end = 16;
+  constexpr size_t date_size = 10;
   std::string full{text};
   if (full.find(':') == 1) full.insert(full.begin(), '0');
   if (full.find(':') == 2)
-    full.insert(0, format_time(timestamp{now.value() + zone_offset_ms(now.value())}).substr(0, date_end + 1));
-  if (full.size() == date_end) full += "T00:00";
-  if (full.size() < minutes_end || full[4] != '-') return std::nullopt;
-  if (full.size() == minutes_end || full[minutes_end] != ':')
-    full = full.substr(0, minutes_end).append(":00").append(full, minutes_end);
-  bool has_zone = full.find_first_of("Zz+-", minutes_end) != std::string::npos;
-  auto parsed = parse_time(has_zone ? full : full + "Z", now);
-  if (!parsed) return std::nullopt;
-  return has_zone ? *parsed : timestamp{local_to_utc(parsed->value())};
+    full.insert(0,
+                format_time(timestamp{now.value() + zone_offset_ms(now.value())}).substr(0, date_size + 1));
+  const auto time = sql::parse_calendar_time(full);
+  if (!time) return std::nullopt;
+  const auto millis = sql::floor_div(time->micros, sql::micros_per_ms);
+  return timestamp{time->has_zone ? millis : local_to_utc(millis)};
 }
 
 } // namespace pessoa::cli

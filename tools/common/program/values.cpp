@@ -2,6 +2,7 @@
 
 #include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
+#include "sql/text/time_text.hpp"
 
 #include <fmt/format.h>
 
@@ -21,68 +22,14 @@ error bad(std::string_view text, const error& why) {
   return {why.code, pessoa::quoted(text) + " is " + why.message};
 }
 
-// Reads exactly `count` digits at the front of `text` and takes them away.
-std::optional<int> digits(std::string_view& text, size_t count) {
-  if (text.size() < count) return std::nullopt;
-  int value = 0;
-  for (size_t i = 0; i < count; ++i) {
-    if (text[i] < '0' || text[i] > '9') return std::nullopt;
-    value = value * 10 + (text[i] - '0');
-  }
-  text.remove_prefix(count);
-  return value;
-}
-bool take(std::string_view& text, std::string_view any_of) {
-  if (text.empty() || any_of.find(text.front()) == std::string_view::npos) return false;
-  text.remove_prefix(1);
-  return true;
-}
+timestamp from_micros(int64_t micros) { return timestamp{sql::floor_div(micros, sql::micros_per_ms)}; }
 
 } // namespace
 
 std::optional<timestamp> parse_rfc3339(std::string_view text) {
-  namespace ch = std::chrono;
-  auto year = digits(text, 4);
-  if (!year || !take(text, "-")) return std::nullopt;
-  auto month = digits(text, 2);
-  if (!month || !take(text, "-")) return std::nullopt;
-  auto day = digits(text, 2);
-  if (!day || !take(text, "Tt ")) return std::nullopt;
-  auto hour = digits(text, 2);
-  if (!hour || !take(text, ":")) return std::nullopt;
-  auto minute = digits(text, 2);
-  if (!minute || !take(text, ":")) return std::nullopt;
-  auto second = digits(text, 2);
-  if (!second) return std::nullopt;
-  int64_t millis = 0;
-  if (take(text, ".")) {
-    int64_t scale = 100;
-    bool any = false;
-    while (!text.empty() && text.front() >= '0' && text.front() <= '9') {
-      millis += (text.front() - '0') * scale;
-      scale /= 10;
-      any = true;
-      text.remove_prefix(1);
-    }
-    if (!any) return std::nullopt;
-  }
-  int64_t zone_minutes = 0;
-  if (!take(text, "Zz")) {
-    bool west = !text.empty() && text.front() == '-';
-    if (!take(text, "+-")) return std::nullopt;
-    auto zone_hour = digits(text, 2);
-    if (!zone_hour || !take(text, ":")) return std::nullopt;
-    auto zone_minute = digits(text, 2);
-    if (!zone_minute || *zone_hour > 23 || *zone_minute > 59) return std::nullopt;
-    zone_minutes = (*zone_hour * 60 + *zone_minute) * (west ? -1 : 1);
-  }
-  ch::year_month_day date{ch::year{*year}, ch::month{static_cast<unsigned>(*month)},
-                          ch::day{static_cast<unsigned>(*day)}};
-  // A leap second is taken as the first instant after it.
-  if (!text.empty() || !date.ok() || *hour > 23 || *minute > 59 || *second > 60) return std::nullopt;
-  int64_t days = ch::sys_days{date}.time_since_epoch().count();
-  int64_t minutes = (days * 24 + *hour) * 60 + *minute - zone_minutes;
-  return timestamp{(minutes * 60 + *second) * 1000 + millis};
+  const auto time = sql::parse_calendar_time(text);
+  if (!time || !time->has_zone) return std::nullopt;
+  return from_micros(time->micros);
 }
 
 result<int64_t> parse_integer(std::string_view text, int64_t min, int64_t max, std::string_view what) {
@@ -126,14 +73,9 @@ result<timestamp> parse_time(std::string_view text, timestamp now) {
     if (!back) return refused;
     return timestamp{std::max<int64_t>(0, now.value() - back->count())};
   }
-  int64_t number = 0;
-  auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (!text.empty() && parsed.ec == std::errc{} && parsed.ptr == text.data() + text.size()) {
-    // Between these lie the seconds from 1973 to 5138; as milliseconds they would all be of the first weeks of 1970 to 1973.
-    constexpr int64_t seconds_begin = 100'000'000, seconds_end = 100'000'000'000;
-    return timestamp{number >= seconds_begin && number < seconds_end ? number * 1000 : number};
-  }
-  if (auto date = parse_rfc3339(text)) return *date;
+  if (const auto micros = sql::parse_epoch_time(text)) return from_micros(*micros);
+  if (const auto millis = parse_integer(text, 0, INT64_MAX, "")) return timestamp{*millis};
+  if (const auto date = parse_rfc3339(text)) return *date;
   return refused;
 }
 

@@ -23,9 +23,10 @@ result<std::chrono::milliseconds> parse_duration(std::string_view text);
 result<uint64_t> parse_amount(std::string_view text, std::string_view what);
 // Records per second: 1000, 10k, 2.5/s, 1000/s. Above 0.
 result<double> parse_rate(std::string_view text);
-// 2026-11-20T10:43:00.5+01:00, with the zone; nullopt for anything else.
+// 2026-11-20T10:43:00.5+01:00, or another form of sql/text/time_text.hpp with a zone; nullopt for anything else.
 std::optional<timestamp> parse_rfc3339(std::string_view text);
-// An RFC 3339 time, seconds or milliseconds since 1970 (their size tells), or a duration back from `now` ("-1h").
+// An RFC 3339 time, a number since 1970 (its size tells the unit; a small one is milliseconds), or
+// a duration back from `now` ("-1h").
 result<timestamp> parse_time(std::string_view text, timestamp now);
 // "k=v", split at the first '='. `what` is for the message.
 result<std::pair<std::string, std::string>> parse_pair(std::string_view text, std::string_view what);
