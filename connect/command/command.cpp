@@ -20,8 +20,10 @@ void add_verbs(cli::command root, cli::invocation& inv, const registry& types) {
     verb.callback([&inv, &types, o, path, action] {
       inv.run = [&term = inv.term, &types, o, path, action] {
         const auto config = load_config(*path, types);
-        return config ? action(term, *o, *config)
-                      : term.refuse(cli::exit_usage, config.error().message, config.error().hint);
+        if (!config) return term.refuse(cli::exit_usage, config.error().message, config.error().hint);
+        for (const auto& warning : config->warnings)
+          term.warn(warning);
+        return action(term, *o, *config);
       };
     });
     return verb;

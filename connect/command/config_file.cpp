@@ -10,6 +10,7 @@
 #include "tools/common/formats/text_encoding.hpp"
 #include "tools/common/program/files.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/worker/expression_tokens.hpp"
 
 #include <algorithm>
 #include <toml++/toml.h>
@@ -147,7 +148,8 @@ find_maker(const std::map<std::string, std::function<std::unique_ptr<Connector>(
   }};
 }
 
-result<definition> define(settings given, const std::string& section, const registry& types) {
+result<definition> define(settings given, const std::string& section, const registry& types,
+                          std::vector<std::string>& warnings) {
   definition out{given.name(), section + ' ' + given.text("type", ""), routing_digest(given.entries())};
   if (section == "source") {
     std::unique_ptr<source> first;
@@ -170,7 +172,7 @@ result<definition> define(settings given, const std::string& section, const regi
   out.on_bad_record = policy == "stop"   ? bad_record_policy::stop
                       : policy == "skip" ? bad_record_policy::skip
                                          : bad_record_policy::dead_letter;
-  out.transform = read_expressions(given);
+  out.transform = read_expressions(given, warnings);
   PESSOA_CHECK(given.verdict());
   return out;
 }
@@ -193,8 +195,8 @@ result<void> add_connectors(const std::string& path, const std::string& section,
     entries given;
     flatten(*body.as_table(), "", path, given);
     settings own{path, section, name, std::move(given)};
-    PESSOA_TRY(auto made, define(own, section, types));
-    if (own.has("key") && reads_value(own.text("key"))) out.keyed_by_value.insert(name);
+    PESSOA_TRY(auto made, define(own, section, types, out.warnings));
+    if (own.has("key") && cli::find_column_uses(own.text("key")).reads_value) out.keyed_by_value.insert(name);
     out.connectors.push_back(std::make_shared<definition>(std::move(made)));
   }
   return {};

@@ -13,6 +13,7 @@ struct config_file {
   size_t memory_bytes = 64 << 20;
   std::map<std::string, std::string> client_settings;
   std::set<std::string> keyed_by_value; // connectors whose `key` expression reads `value`
+  std::vector<std::string> warnings;
 };
 
 // Errors, with the line: invalid_config; those of reading the file.

@@ -6,47 +6,60 @@ namespace pessoa::connect {
 
 namespace {
 
-using query_ptr = std::shared_ptr<cli::record_query>;
+struct prepared_expression {
+  std::shared_ptr<cli::record_query> query; // null if the setting is not given
+  cli::column_uses uses;
 
-query_ptr prepare_expression(settings& given, const std::string& key) {
-  if (!given.has(key)) return nullptr;
-  const cli::expression wanted{"is no expression", given.text(key)};
-  auto query = key == "where" ? cli::record_query::prepare({}, wanted)
-                              : cli::record_query::prepare({wanted}, std::nullopt);
-  if (!query) given.refuse(key, query.error().message + "; " + query.error().hint);
-  return query ? *query : nullptr;
+  [[nodiscard]] cli::sql_value of(const client::received& record) const {
+    query->evaluate(record);
+    return query->column(0);
+  }
+};
+
+prepared_expression prepare_expression(settings& given, const std::string& key,
+                                       std::vector<std::string>& warnings) {
+  if (!given.has(key)) return {};
+  const cli::expression wanted{"expression", given.text(key)};
+  const auto query = key == "where" ? cli::record_query::prepare({}, wanted)
+                                    : cli::record_query::prepare({wanted}, std::nullopt);
+  if (!query) {
+    given.refuse(key, "is no " + query.error().message + "; " + query.error().hint);
+    return {};
+  }
+  for (const auto& warning : (*query)->warnings())
+    warnings.push_back(given.name() + ": the " + key + " " + warning);
+  return {*query, cli::find_column_uses(wanted.text)};
 }
 
-std::optional<std::string> computed(const query_ptr& query, const char* name, const client::received& record,
-                                    std::optional<std::string_view> unchanged) {
-  if (!query) return std::optional<std::string>{unchanged};
-  query->evaluate(record);
-  return cli::bytes_of(query->column(0), name);
+std::optional<std::string> new_key(const prepared_expression& key, const client::received& record) {
+  if (!key.query) return std::optional<std::string>{record.key};
+  if (record.value) return cli::bytes_of(key.of(record), "key");
+  return cli::key_of_tombstone(key.of(record), key.uses, "the key expression");
+}
+
+// A deletion becomes a row only if the expression asks for tombstones.
+std::optional<std::string> new_value(const prepared_expression& value, const client::received& record) {
+  if (!value.query || (!record.value && !value.uses.tests_value))
+    return std::optional<std::string>{record.value};
+  return cli::bytes_of(value.of(record), "value");
 }
 
 } // namespace
 
-record_transform read_expressions(settings& given) {
-  const auto where = prepare_expression(given, "where"), key = prepare_expression(given, "key"),
-             value = prepare_expression(given, "value");
-  if (!where && !key && !value) return {};
+record_transform read_expressions(settings& given, std::vector<std::string>& warnings) {
+  const auto where = prepare_expression(given, "where", warnings),
+             key = prepare_expression(given, "key", warnings),
+             value = prepare_expression(given, "value", warnings);
+  if (!where.query && !key.query && !value.query) return {};
   return [where, key, value](const client::received& record) -> result<std::optional<key_and_value>> {
     try {
-      if (where && record.value && !where->evaluate(record)) return std::optional<key_and_value>{};
-      return std::optional{
-          key_and_value{computed(key, "key", record, record.key),
-                        computed(record.value ? value : nullptr, "value", record, record.value)}};
+      const bool is_filtered = where.query && (record.value || !where.uses.needs_value());
+      if (is_filtered && !where.query->evaluate(record)) return std::optional<key_and_value>{};
+      return std::optional{key_and_value{new_key(key, record), new_value(value, record)}};
     } catch (const std::runtime_error& e) {
       return {ec::invalid_record, std::string{"an expression fails: "} + e.what()};
     }
   };
-}
-
-// SQLite refuses the expression if it names a column that two tables have.
-bool reads_value(const std::string& expression) {
-  const cli::expression probe{"key",
-                              "SELECT (" + expression + "\n) FROM (SELECT 1 AS value), (SELECT 2 AS value)"};
-  return !cli::record_query::prepare({probe}, std::nullopt);
 }
 
 } // namespace pessoa::connect

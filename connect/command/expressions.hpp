@@ -6,10 +6,7 @@
 
 namespace pessoa::connect {
 
-// Empty if none is given. A tombstone passes `where` and `value` unchanged.
-record_transform read_expressions(settings& given);
-
-// Of a valid expression.
-bool reads_value(const std::string& expression);
+// Empty if none is given. Adds a warning for each expression that runs without checks.
+record_transform read_expressions(settings& given, std::vector<std::string>& warnings);
 
 } // namespace pessoa::connect

@@ -74,7 +74,7 @@ class Preview(Orders):
         self.assertEqual(self.preview("--value", "topic || ':' || value"), ["orders:'); DROP TABLE x; --"])
 
     def test_a_failing_expression_makes_a_bad_record(self):
-        cases = [("{", "malformed JSON"), ('{"n":"7"}', "instead of a number"), ('{"n":1e999}', "infinite"),
+        cases = [("{", "malformed JSON"), ('{"n":"7 m"}', "instead of a number"), ('{"n":1e999}', "infinite"),
                  ('{"n":1,"s":"a\\u0000"}', "u0000")]
         flags = ["--key", "1", "--sum", "n=value->>'n'"]
         for offset, (value, reason) in enumerate(cases):

@@ -86,6 +86,8 @@ set_target_properties(pessoa PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_
 pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
   SOURCES
     streams/administration.cpp
+    streams/event_time.cpp
+    streams/key_sample.cpp
     streams/pipeline.cpp
     streams/preview.cpp
     streams/run.cpp

@@ -72,7 +72,12 @@ pessoa_library(pessoa_cli_query PRECOMPILED pessoa_cli_headers
 # Expressions and a metrics page, for the workers of streams and connectors.
 pessoa_library(pessoa_cli_worker PRECOMPILED pessoa_cli_headers
   SOURCES
+    worker/checked_sql.cpp
+    worker/expression_parser.cpp
+    worker/expression_rewriter.cpp
+    worker/expression_tokens.cpp
     worker/metrics_page.cpp
+    worker/operand_text.cpp
     worker/record_query.cpp
   LINK pessoa_cli_base pessoa_node_io pessoa_sql_zones
   PRIVATE_LINK pessoa_sqlite)

@@ -1,8 +1,10 @@
 #include "tools/cli/streams/pipeline.hpp"
 
 #include "schema/topic_config.hpp"
+#include "tools/cli/streams/event_time.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/worker/expression_tokens.hpp"
 #include "tools/common/worker/record_query.hpp"
 
 #include <cmath>
@@ -66,21 +68,22 @@ std::string json_of(const sql_value& value, const std::string& flag) {
   }
 }
 
-int64_t time_of(const sql_value& value) {
-  if (const auto* whole = std::get_if<int64_t>(&value)) return *whole;
-  if (const auto* real = std::get_if<double>(&value); real != nullptr && std::abs(*real) < 1e18)
-    return std::llround(*real);
-  const auto* text = std::get_if<sql_text>(&value);
-  if (const auto parsed = text != nullptr ? parse_rfc3339(text->bytes) : std::nullopt) return parsed->value();
-  throw std::runtime_error{"--time gives " + (text != nullptr ? pessoa::quoted(text->bytes) : "no time")
-                           + " instead of milliseconds since 1970 or an RFC 3339 time"};
+// The expressions of --select make one value, so a test for NULL in any of them speaks for all.
+bool payload_needs_value(const pipeline_options& options) {
+  auto all = options.value.value_or("");
+  for (const auto& [name, text] : options.select)
+    all += text + "\n, ";
+  return find_column_uses(all).needs_value();
 }
 
+// Copies share their queries and what they have noticed.
 class evaluator {
 public:
-  static client::result<evaluator> make(const pipeline_options& options) {
-    evaluator out{options};
-    if (options.time) out.columns_.push_back({"--time", *options.time});
+  static client::result<evaluator> make(const pipeline_options& options, const warning_sink& warn,
+                                        std::shared_ptr<key_sample> keys) {
+    evaluator out{options, warn};
+    out.keys_ = std::move(keys);
+    if (options.time) out.columns_.push_back({"--time", *options.time, expression_use::scalar});
     if (options.time && options.where) {
       PESSOA_TRY(out.time_alone_, record_query::prepare(out.columns_, std::nullopt));
     }
@@ -92,38 +95,71 @@ public:
     }
     for (const auto& column : options.aggregates)
       out.columns_.push_back({"the aggregate " + column.name,
-                              column.of == aggregate_column::function::count ? "NULL" : column.expression});
+                              column.of == aggregate_column::function::count ? "NULL" : column.expression,
+                              expression_use::number});
     const auto condition =
         options.where ? std::optional{expression{"--where", *options.where}} : std::nullopt;
     PESSOA_TRY(out.query_, record_query::prepare(out.columns_, condition));
+    for (const auto& warning : out.query_->warnings())
+      warn(warning);
+    if (options.aggregates.empty()) PESSOA_CHECK(out.prepare_for_tombstones(condition));
     return out;
   }
 
   evaluated operator()(const client::received& record) const {
-    if (!record.value && !options_.aggregates.empty())
-      return {}; // counted as a null, by key_by() or the aggregate
+    if (!record.value) return of_tombstone(record);
     if (!query_->evaluate(record)) return {.kept = false, .time = time_of_dropped(record)};
     size_t next = 0;
-    evaluated out{.time = options_.time ? time_of(query_->column(next++)) : record.timestamp_ms};
+    evaluated out{.time = options_.time ? times_->read(query_->column(next++)) : record.timestamp_ms};
     if (options_.key) out.key = bytes_of(query_->column(next++), "--key");
-    out.payload = payload_of(record, next);
+    out.payload = payload_of(*query_, record, next);
+    if (keys_) keys_->add(record);
     return out;
   }
 
 private:
-  explicit evaluator(pipeline_options options) : options_(std::move(options)) {}
+  evaluator(pipeline_options options, const warning_sink& warn)
+      : options_(std::move(options)),
+        times_(std::make_shared<event_time_reader>(options_.time_zone, options_.time_unit, warn)) {}
 
-  [[nodiscard]] std::optional<std::string> payload_of(const client::received& record, size_t first) const {
-    if (options_.value) return bytes_of(query_->column(first), "--value");
+  // The same columns, without the expressions that a tombstone passes.
+  client::result<void> prepare_for_tombstones(std::optional<expression> condition) {
+    if (condition && find_column_uses(condition->text).needs_value()) condition.reset();
+    auto columns = columns_;
+    size_t next = 0;
+    tombstones_keep_time_ = options_.time && find_column_uses(columns[next++].text).needs_value();
+    if (tombstones_keep_time_) columns[0].text = "NULL";
+    if (options_.key) key_uses_ = find_column_uses(columns[next++].text);
+    tombstones_stay_ = payload_needs_value(options_);
+    if (tombstones_stay_) columns.resize(next);
+    PESSOA_TRY(tombstone_query_, record_query::prepare(columns, condition));
+    return {};
+  }
+
+  [[nodiscard]] evaluated of_tombstone(const client::received& record) const {
+    if (!options_.aggregates.empty()) return {}; // counted as a null, by key_by() or the aggregate
+    if (!tombstone_query_->evaluate(record)) return {.kept = false, .time = time_of_dropped(record)};
+    size_t next = options_.time ? 1 : 0;
+    evaluated out{.time = options_.time && !tombstones_keep_time_
+                              ? times_->read(tombstone_query_->column(0))
+                              : std::max<int64_t>(0, record.timestamp_ms)};
+    if (options_.key) out.key = key_of_tombstone(tombstone_query_->column(next++), key_uses_, "--key");
+    if (!tombstones_stay_) out.payload = payload_of(*tombstone_query_, record, next);
+    return out;
+  }
+
+  [[nodiscard]] std::optional<std::string> payload_of(const record_query& query,
+                                                      const client::received& record, size_t first) const {
+    if (options_.value) return bytes_of(query.column(first), "--value");
     if (first == columns_.size())
       return record.value ? std::optional<std::string>{*record.value} : std::nullopt;
     numbers to_aggregate;
     std::string object;
     for (auto i = first; i < columns_.size(); ++i)
       if (options_.select.empty())
-        to_aggregate.values.push_back(number_of(query_->column(i), columns_[i].flag));
+        to_aggregate.values.push_back(number_of(query.column(i), columns_[i].flag));
       else
-        object += member_prefixes_[i - first] + json_of(query_->column(i), columns_[i].flag);
+        object += member_prefixes_[i - first] + json_of(query.column(i), columns_[i].flag);
     return options_.select.empty() ? to_aggregate.encode() : object + "}";
   }
 
@@ -131,16 +167,20 @@ private:
   [[nodiscard]] int64_t time_of_dropped(const client::received& record) const {
     if (!time_alone_) return std::max<int64_t>(0, record.timestamp_ms);
     try {
-      return time_alone_->evaluate(record) ? std::max<int64_t>(0, time_of(time_alone_->column(0))) : 0;
+      return time_alone_->evaluate(record) ? std::max<int64_t>(0, times_->read(time_alone_->column(0))) : 0;
     } catch (const std::runtime_error&) {
       return 0;
     }
   }
 
   pipeline_options options_;
+  std::shared_ptr<event_time_reader> times_;
   std::vector<expression> columns_;
   std::vector<std::string> member_prefixes_;
-  std::shared_ptr<record_query> query_, time_alone_;
+  std::shared_ptr<record_query> query_, time_alone_, tombstone_query_;
+  std::shared_ptr<key_sample> keys_;
+  column_uses key_uses_;
+  bool tombstones_keep_time_ = false, tombstones_stay_ = false;
 };
 
 std::string describe_aggregates(const pipeline_options& options) {
@@ -188,6 +228,8 @@ std::optional<std::string> find_contradiction(const pipeline_options& o) {
   if (o.value && !o.select.empty()) return "--value and --select both make the value: choose one";
   if (!o.aggregates.empty() && (o.value || !o.select.empty()))
     return "with an aggregate, the results are the value: leave out --value and --select";
+  if (!o.time && (o.time_unit || !o.time_zone.name().empty()))
+    return "--time-zone and --time-unit need --time";
   if (o.window && o.session) return "choose --window or --session";
   if (windowed && o.aggregates.empty())
     return "a window needs an aggregate: --count, --sum, --min, --max or --mean";
@@ -210,8 +252,10 @@ std::optional<std::string> find_contradiction(const pipeline_options& o) {
   return std::nullopt;
 }
 
-client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to) {
-  PESSOA_TRY(const auto evaluate, evaluator::make(options));
+client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to,
+                                                const warning_sink& warn,
+                                                const std::shared_ptr<key_sample>& keys) {
+  PESSOA_TRY(const auto evaluate, evaluator::make(options, warn, keys));
   streams::topology app{options.application};
   auto read = [&](const std::string& topic) {
     return app.read<std::optional<std::string>, evaluated>(topic,

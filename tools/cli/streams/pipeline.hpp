@@ -3,6 +3,9 @@
 
 #include "pessoa/error.hpp"
 #include "pessoa/streams/topology.hpp"
+#include "sql/text/time_text.hpp"
+#include "sql/text/time_zone.hpp"
+#include "tools/cli/streams/key_sample.hpp"
 #include "tools/cli/streams/totals.hpp"
 
 namespace pessoa::cli {
@@ -13,6 +16,8 @@ struct pipeline_options {
   std::string application;
   std::vector<std::string> from;
   std::optional<std::string> where, key, value, time;
+  sql::time_zone time_zone;
+  std::optional<sql::time_unit> time_unit;
   std::vector<std::pair<std::string, std::string>> select; // names and expressions
   std::vector<aggregate_column> aggregates;
   span window, advance, session, grace;
@@ -22,7 +27,12 @@ struct pipeline_options {
 // Why the flags do not go together, if they do not.
 std::optional<std::string> find_contradiction(const pipeline_options& options);
 
+using warning_sink = std::function<void(const std::string&)>;
+
+// `warn` is called now, and while the topology runs. `keys`, unless it is null, gets the records that pass --where.
 // Error: invalid_argument, for an expression.
-client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to);
+client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to,
+                                                const warning_sink& warn,
+                                                const std::shared_ptr<key_sample>& keys);
 
 } // namespace pessoa::cli

@@ -3,6 +3,7 @@
 
 #include "streams/core/remedies.hpp"
 #include "tools/cli/streams/commands.hpp"
+#include "tools/cli/streams/event_time.hpp"
 #include "tools/cli/streams/pipeline.hpp"
 #include "tools/cli/streams/preview.hpp"
 #include "tools/cli/streams/worker_command.hpp"
@@ -31,13 +32,18 @@ int run_application(console& term, const run_options& o) {
   if (o.worker.metrics_address && !o.to) contradiction = "--metrics-listen needs --to";
   if (contradiction) return term.usage(*contradiction, "pessoa streams run");
   const auto to = o.to.value_or("pessoa-streams-preview");
-  const auto app = make_pipeline(o.pipeline, to);
+  const warning_sink warn = [&term](const std::string& text) { term.warn(text); };
+  const bool groups_by_partition = !o.pipeline.aggregates.empty() && !o.pipeline.key;
+  const auto keys = groups_by_partition ? std::make_shared<key_sample>(warn) : nullptr;
+  const auto app = make_pipeline(o.pipeline, to, warn, keys);
   if (!app) return term.refuse(exit_usage, app.error().message, app.error().hint);
 
   const auto cluster = connect(o.worker, term);
   if (!cluster) return fail(term, cluster.error());
   streams::set_remedy_wording(in_terms_of_flags);
   const interrupts signals;
+  // The worker reports an input that cannot be read, with its remedy.
+  if (keys && o.to) (void)keys->add_recent(*cluster, o.pipeline.from);
   const bool has_keys = o.pipeline.key || !o.pipeline.aggregates.empty();
   const auto ended = o.to
                          ? run_worker(*app, *cluster, o.worker, term, signals)
@@ -50,8 +56,13 @@ void add_pipeline_flags(command app, pipeline_options& o) {
   using function = aggregate_column::function;
   app.add_text("--where", o.where, "EXPR that a record must satisfy");
   app.add_text("--key", o.key, "EXPR for the new key, by which records are grouped (the record's key)");
-  app.add_text("--time", o.time,
-               "EXPR for the event time: milliseconds since 1970, or RFC 3339 (the record's timestamp)");
+  app.add_text(
+      "--time", o.time,
+      "EXPR for the event time: a date with a time, or a number since 1970 (the record's timestamp)");
+  app.add_parsed("--time-zone", o.time_zone, sql::time_zone::find,
+                 "Of times that name none, such as Europe/Lisbon or +01:00 (UTC)");
+  app.add_parsed("--time-unit", o.time_unit, parse_time_unit,
+                 "Of times that are numbers: s, ms, us or ns (their size tells)");
   app.add_text("--value", o.value, "EXPR for the new value (unchanged)");
   app.add_each_taken(
       "--select",

@@ -1,0 +1,245 @@
+// The oracle is SQLite itself, with the expression as it was written.
+#include "tests/cli/expression_fixture.hpp"
+
+#include <sqlite3.h>
+
+#include <random>
+
+namespace pessoa::cli::testing {
+
+namespace {
+
+// In a form, N is a number, T a text that is no number, and A either. Lower case is SQL.
+const std::vector<std::string_view> number_leaves = {"value->>'i'",
+                                                     "value->>'j'",
+                                                     "value ->> 'r'",
+                                                     "value->>'b'",
+                                                     "value->>'none'",
+                                                     "value->>'$.o.k'",
+                                                     "value->>'o.k'",
+                                                     "value->'l'->>1",
+                                                     "value->>'l[0]'",
+                                                     "json_extract(value, '$.i')",
+                                                     "\"value\"->>'j'",
+                                                     "timestamp",
+                                                     "0",
+                                                     "1",
+                                                     "2",
+                                                     "7",
+                                                     "2.5",
+                                                     ".5",
+                                                     "1e+2",
+                                                     "0x1e",
+                                                     "9223372036854775807",
+                                                     "null",
+                                                     "true",
+                                                     "false"};
+const std::vector<std::string_view> text_leaves = {
+    "value->>'s'", "value->>'u'", "value->>'o.s'", "value->>'a b'", "value->>'none'", "topic", "'porto'",
+    "'it''s'",     "'p%'",        "'a--b'",        "null"};
+const std::vector<std::string_view> number_forms = {"(N)",
+                                                    "- N",
+                                                    "+ N",
+                                                    "~ N",
+                                                    "N + N",
+                                                    "N - N",
+                                                    "N * N",
+                                                    "N / N",
+                                                    "N % N",
+                                                    "N & N",
+                                                    "N | N",
+                                                    "N << 2",
+                                                    "N >> 1",
+                                                    "N = N",
+                                                    "N == N",
+                                                    "N != N",
+                                                    "N <> N",
+                                                    "N < N",
+                                                    "N <= N",
+                                                    "N > N",
+                                                    "N >= N",
+                                                    "N is N",
+                                                    "N is not N",
+                                                    "N is distinct from N",
+                                                    "N is not distinct from N",
+                                                    "N is true",
+                                                    "N is not (false)",
+                                                    "N isnull",
+                                                    "N notnull",
+                                                    "N not null",
+                                                    "not N",
+                                                    "N and N",
+                                                    "N or N",
+                                                    "N and N or N",
+                                                    "N /* and */ or -- not\n N",
+                                                    "N between (N) and N",
+                                                    "N not between (N) and N",
+                                                    "N in ()",
+                                                    "N in (N, N)",
+                                                    "N not in (N, N, N)",
+                                                    "(T = T)",
+                                                    "(T != T)",
+                                                    "(T < T)",
+                                                    "(T >= T)",
+                                                    "(T is T)",
+                                                    "(T is null)",
+                                                    "((A) = (A))",
+                                                    "((A) is not + (A))",
+                                                    "((A) in (A, A, A))",
+                                                    "((A) not in (A, A))",
+                                                    "(T between T and T)",
+                                                    "(T in (T, T))",
+                                                    "(T like T)",
+                                                    "(T not like T escape '!')",
+                                                    "(T glob T)",
+                                                    "(value->'s' = T)",
+                                                    "(value->'s' < '\"p')",
+                                                    "value->'j' * 2",
+                                                    "(T = upper(T) collate nocase)",
+                                                    "(T collate nocase < upper(T))",
+                                                    "(T collate nocase in (upper(T), T))",
+                                                    "case when N then N end",
+                                                    "case when N then N when N then N else N end",
+                                                    "case N when N then N else N end",
+                                                    "case A when A then N when A then N end",
+                                                    "iif(N, N, N)",
+                                                    "coalesce(N, N)",
+                                                    "ifnull(N, N)",
+                                                    "nullif(N, A)",
+                                                    "min(N, N)",
+                                                    "max(N, N, N)",
+                                                    "abs(N)",
+                                                    "round(N)",
+                                                    "round(N, 1)",
+                                                    "sign(N)",
+                                                    "floor(N)",
+                                                    "pow(N, 2)",
+                                                    "length(A)",
+                                                    "instr(T, T)",
+                                                    "cast(N as integer)",
+                                                    "cast(N as real)",
+                                                    "cast(N as decimal(10, 2))",
+                                                    "cast((N) || ' ms' as real)"};
+const std::vector<std::string_view> text_forms = {"(T)",
+                                                  "('x' || (A))",
+                                                  "upper(T)",
+                                                  "('x' || substr(T, N))",
+                                                  "coalesce(T, T)",
+                                                  "nullif(T, A)",
+                                                  "min(T, T)",
+                                                  "max(T, T, T)",
+                                                  "iif(N, T, T)",
+                                                  "case when N then T else T end",
+                                                  "case T when T then T end",
+                                                  "cast(T as text)",
+                                                  "typeof(A)",
+                                                  "json_array(coalesce(value->'s', T))",
+                                                  "json_array(nullif(value->'o', T))",
+                                                  "json_object('a', A)",
+                                                  "json_array(A, value->'o.k', value->'l')",
+                                                  "printf('x%d %s %.1f', N, A, N)"};
+
+class expression_generator {
+public:
+  explicit expression_generator(uint32_t seed) : random_(seed) {}
+
+  // Numbers get no parentheses, so that precedence matters.
+  std::string make(char type, int depth) {
+    const bool is_number = type == 'N' || (type == 'A' && random_() % 2 == 0);
+    if (depth == 0 || random_() % 5 == 0) return std::string{pick(is_number ? number_leaves : text_leaves)};
+    std::string out;
+    for (const char c : pick(is_number ? number_forms : text_forms)) {
+      const bool is_operand = c == 'N' || c == 'T' || c == 'A';
+      // A sign binds tighter than ->>, and would apply to the whole value.
+      const bool follows_sign = out == "- " || out == "~ ";
+      out += !is_operand    ? std::string{c}
+             : follows_sign ? "(" + make(c, depth - 1) + ")"
+                            : make(c, depth - 1);
+    }
+    return out;
+  }
+
+private:
+  std::string_view pick(const std::vector<std::string_view>& from) { return from[random_() % from.size()]; }
+
+  std::mt19937 random_;
+};
+
+class plain_sqlite {
+public:
+  plain_sqlite() { sqlite3_open(":memory:", &database_); }
+  plain_sqlite(const plain_sqlite&) = delete;
+  plain_sqlite& operator=(const plain_sqlite&) = delete;
+  ~plain_sqlite() {
+    sqlite3_finalize(statement_);
+    sqlite3_close(database_);
+  }
+
+  bool prepare(const std::string& text, expression_use use) {
+    is_condition_ = use == expression_use::condition;
+    const auto sql = "SELECT (" + (is_condition_ ? "1" : text)
+                     + ") FROM (SELECT ?1 AS value, 1000 AS timestamp, "
+                       "'orders' AS topic) WHERE ("
+                     + (is_condition_ ? text : "1") + ")";
+    sqlite3_finalize(statement_);
+    return sqlite3_prepare_v2(database_, sql.c_str(), -1, &statement_, nullptr) == SQLITE_OK;
+  }
+
+  // None if the expression fails.
+  std::optional<std::string> result(const char* value) {
+    sqlite3_reset(statement_);
+    sqlite3_bind_text(statement_, 1, value, -1, SQLITE_STATIC);
+    const int status = sqlite3_step(statement_);
+    if (status != SQLITE_ROW && status != SQLITE_DONE) return std::nullopt;
+    if (is_condition_) return status == SQLITE_ROW ? "passes" : "fails";
+    auto* column = sqlite3_column_value(statement_, 0);
+    const int type = sqlite3_value_type(column);
+    if (type == SQLITE_NULL) return literal_of({});
+    if (type == SQLITE_INTEGER) return literal_of(static_cast<int64_t>(sqlite3_value_int64(column)));
+    if (type == SQLITE_FLOAT) return literal_of(sqlite3_value_double(column));
+    return literal_of(sql_text{reinterpret_cast<const char*>(sqlite3_value_text(column)),
+                               sqlite3_value_subtype(column) == 'J'});
+  }
+
+private:
+  sqlite3* database_ = nullptr;
+  sqlite3_stmt* statement_ = nullptr;
+  bool is_condition_ = false;
+};
+
+} // namespace
+
+TEST_CASE("expressions: 10,000 generated ones give SQLite's own results for well-typed records",
+          "[expressions]") {
+  constexpr uint32_t seed = 60;
+  constexpr int expression_count = 10'000;
+  const char* const values[] = {
+      R"({"i":7,"j":2,"r":2.5,"b":true,"s":"porto","u":"Porto","a b":"faro","o":{"k":1,"s":"a"},"l":[7,0]})",
+      R"({"i":-3,"j":-3,"r":-3.0,"b":false,"s":"faro","u":"faro","a b":"é","o":{"k":0.5,"s":"porto"},"l":[1,2]})",
+      R"({"i":9007199254740993,"j":0,"r":9007199254740992.0,"b":null,"s":"it's","u":null,"o":{},"l":[]})",
+      "{}"};
+  expression_generator generator{seed};
+  plain_sqlite oracle;
+  int compared = 0, results = 0;
+  for (int tried = 0; compared < expression_count && tried < 2 * expression_count; ++tried) {
+    const auto use = tried % 3 == 0 ? expression_use::condition : expression_use::any;
+    const auto text =
+        generator.make(use == expression_use::condition || tried % 2 == 0 ? 'N' : 'A', 1 + tried / 6 % 3);
+    if (!oracle.prepare(text, use)) continue;
+    ++compared;
+    CAPTURE(seed, text);
+    const auto query = prepared(text, use);
+    REQUIRE(query->warnings().empty());
+    for (const auto* value : values) {
+      const auto expected = oracle.result(value);
+      if (!expected) continue;
+      ++results;
+      CAPTURE(value);
+      REQUIRE(result_of(*query, use, value) == *expected);
+    }
+  }
+  CHECK(compared == expression_count);
+  CHECK(results > 3 * expression_count);
+}
+
+} // namespace pessoa::cli::testing
