@@ -250,6 +250,8 @@ record_query::compile(const std::string& columns, const std::string& condition, 
 }
 
 client::result<void> record_query::open() {
+  // The statistics take a global lock for each allocation.
+  [[maybe_unused]] static const int configured = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
   sqlite3* raw = nullptr;
   const int status = sqlite3_open_v2(":memory:", &raw, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nullptr);
   database_.reset(raw);
