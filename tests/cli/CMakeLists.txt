@@ -4,4 +4,4 @@ pessoa_test(cli
           csv_input_test.cpp json_input_test.cpp
           consume_test.cpp output_queue_test.cpp setting_units_test.cpp manifest_test.cpp
   LINK pessoa_cli_core)
-pessoa_test(expressions SOURCES expressions_test.cpp generated_expressions_test.cpp LINK pessoa_cli_worker pessoa_sqlite)
+pessoa_test(expressions SOURCES expressions_test.cpp generated_expressions_test.cpp LINK pessoa_cli_worker)

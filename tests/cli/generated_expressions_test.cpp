@@ -1,8 +1,6 @@
 // The oracle is SQLite itself, with the expression as it was written.
 #include "tests/cli/expression_fixture.hpp"
 
-#include <sqlite3.h>
-
 #include <random>
 
 namespace pessoa::cli::testing {
@@ -165,47 +163,15 @@ private:
   std::mt19937 random_;
 };
 
-class plain_sqlite {
-public:
-  plain_sqlite() { sqlite3_open(":memory:", &database_); }
-  plain_sqlite(const plain_sqlite&) = delete;
-  plain_sqlite& operator=(const plain_sqlite&) = delete;
-  ~plain_sqlite() {
-    sqlite3_finalize(statement_);
-    sqlite3_close(database_);
-  }
-
-  bool prepare(const std::string& text, expression_use use) {
-    is_condition_ = use == expression_use::condition;
-    const auto sql = "SELECT (" + (is_condition_ ? "1" : text)
-                     + ") FROM (SELECT ?1 AS value, 1000 AS timestamp, "
-                       "'orders' AS topic) WHERE ("
-                     + (is_condition_ ? text : "1") + ")";
-    sqlite3_finalize(statement_);
-    return sqlite3_prepare_v2(database_, sql.c_str(), -1, &statement_, nullptr) == SQLITE_OK;
-  }
-
-  // None if the expression fails.
-  std::optional<std::string> result(const char* value) {
-    sqlite3_reset(statement_);
-    sqlite3_bind_text(statement_, 1, value, -1, SQLITE_STATIC);
-    const int status = sqlite3_step(statement_);
-    if (status != SQLITE_ROW && status != SQLITE_DONE) return std::nullopt;
-    if (is_condition_) return status == SQLITE_ROW ? "passes" : "fails";
-    auto* column = sqlite3_column_value(statement_, 0);
-    const int type = sqlite3_value_type(column);
-    if (type == SQLITE_NULL) return literal_of({});
-    if (type == SQLITE_INTEGER) return literal_of(static_cast<int64_t>(sqlite3_value_int64(column)));
-    if (type == SQLITE_FLOAT) return literal_of(sqlite3_value_double(column));
-    return literal_of(sql_text{reinterpret_cast<const char*>(sqlite3_value_text(column)),
-                               sqlite3_value_subtype(column) == 'J'});
-  }
-
-private:
-  sqlite3* database_ = nullptr;
-  sqlite3_stmt* statement_ = nullptr;
-  bool is_condition_ = false;
-};
+// A subquery keeps the whole expression from being rewritten. Null if SQLite refuses it.
+std::shared_ptr<record_query> prepared_unchanged(const std::string& text, expression_use use) {
+  const expression given{"oracle", "CASE WHEN (SELECT 1) THEN " + text + " END"};
+  const auto query = use == expression_use::condition ? record_query::prepare({}, given)
+                                                      : record_query::prepare({given}, std::nullopt);
+  if (!query) return nullptr;
+  REQUIRE((*query)->warnings().size() == 1);
+  return *query;
+}
 
 } // namespace
 
@@ -219,23 +185,23 @@ TEST_CASE("expressions: 10,000 generated ones give SQLite's own results for well
       R"({"i":9007199254740993,"j":0,"r":9007199254740992.0,"b":null,"s":"it's","u":null,"o":{},"l":[]})",
       "{}"};
   expression_generator generator{seed};
-  plain_sqlite oracle;
   int compared = 0, results = 0;
   for (int tried = 0; compared < expression_count && tried < 2 * expression_count; ++tried) {
     const auto use = tried % 3 == 0 ? expression_use::condition : expression_use::any;
     const auto text =
         generator.make(use == expression_use::condition || tried % 2 == 0 ? 'N' : 'A', 1 + tried / 6 % 3);
-    if (!oracle.prepare(text, use)) continue;
+    const auto oracle = prepared_unchanged(text, use);
+    if (!oracle) continue;
     ++compared;
     CAPTURE(seed, text);
     const auto query = prepared(text, use);
     REQUIRE(query->warnings().empty());
     for (const auto* value : values) {
-      const auto expected = oracle.result(value);
-      if (!expected) continue;
+      const auto expected = result_of(*oracle, use, value);
+      if (expected.starts_with("bad: ")) continue;
       ++results;
       CAPTURE(value);
-      REQUIRE(result_of(*query, use, value) == *expected);
+      REQUIRE(result_of(*query, use, value) == expected);
     }
   }
   CHECK(compared == expression_count);
