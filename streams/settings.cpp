@@ -24,6 +24,7 @@ constexpr int64_t day_ms = 86'400'000;
 constexpr setting_range commit_interval_range{"commit.interval.ms", 0, day_ms, range_unit::milliseconds},
     memory_range{"memory.bytes", 1 << 20, 1LL << 40, range_unit::bytes},
     close_when_idle_range{"close.when.idle.ms", 1, 366 * day_ms, range_unit::milliseconds},
+    wait_after_idle_range{"wait.after.idle.ms", 0, day_ms, range_unit::milliseconds},
     replicas_range{"replication.factor", 1, 32767};
 
 error out_of_range(const setting_range& range, std::string_view value) {
@@ -71,6 +72,9 @@ result<void> settings::set(std::string_view key, std::string_view value) {
   } else if (key == close_when_idle_range.key) {
     PESSOA_TRY(const auto ms, parse_in_range(close_when_idle_range, value));
     close_when_idle = std::chrono::milliseconds{ms};
+  } else if (key == wait_after_idle_range.key) {
+    PESSOA_TRY(const auto ms, parse_in_range(wait_after_idle_range, value));
+    wait_after_idle = std::chrono::milliseconds{ms};
   } else if (key == memory_range.key) {
     PESSOA_TRY(const auto bytes, parse_in_range(memory_range, value));
     memory_bytes = static_cast<size_t>(bytes);
@@ -84,7 +88,7 @@ result<void> settings::set(std::string_view key, std::string_view value) {
   } else {
     return with_remedy(ec::invalid_config, "streams have no setting " + pessoa::quoted(key),
                        "there are commit.interval.ms, close.when.idle.ms, memory.bytes, on.bad.record, "
-                       "replication.factor and state.dir");
+                       "replication.factor, state.dir and wait.after.idle.ms");
   }
   return {};
 }
@@ -93,6 +97,7 @@ result<void> check_settings(const settings& given) {
   PESSOA_CHECK(check_range(commit_interval_range, given.commit_interval.count()));
   PESSOA_CHECK(check_range(memory_range, static_cast<int64_t>(given.memory_bytes)));
   if (given.close_when_idle) PESSOA_CHECK(check_range(close_when_idle_range, given.close_when_idle->count()));
+  PESSOA_CHECK(check_range(wait_after_idle_range, given.wait_after_idle.count()));
   return check_range(replicas_range, given.replicas.value_or(1));
 }
 

@@ -101,10 +101,15 @@ public:
       std::vector<committed_state*> state;
       for (auto& store : each.state)
         state.push_back(&store);
-      each.running = or_throw(task::open({plan_, each.stage, each.partition,
-                                          std::vector(plan_->stages.size(), options_.partitions),
-                                          options_.settings.on_bad_record, options_.settings.close_when_idle},
-                                         state));
+      const auto& given = options_.settings;
+      task_options wanted{plan_,
+                          each.stage,
+                          each.partition,
+                          std::vector(plan_->stages.size(), options_.partitions),
+                          given.on_bad_record,
+                          given.close_when_idle};
+      wanted.wait_after_idle = given.wait_after_idle;
+      each.running = or_throw(task::open(std::move(wanted), state));
     }
     failure_.reset();
   }

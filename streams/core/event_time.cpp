@@ -79,6 +79,7 @@ void upstream_marks::summarise() {
     if (!task.idle) least = std::min(least, task.time);
     greatest = std::max(greatest, task.time);
   }
+  least_time_ = tasks_.empty() ? no_time : std::ranges::min(tasks_, {}, &upstream::time).time;
   idle_ = !tasks_.empty() && least == never;
   time_ = least == never ? greatest : least;
 }

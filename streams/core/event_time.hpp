@@ -49,6 +49,8 @@ public:
   bool apply(const mark& next);
   // The least time of the active tasks; if all are idle, the greatest. A task without a mark counts as active.
   [[nodiscard]] int64_t time() const { return time_; }
+  // Of all tasks, idle or not.
+  [[nodiscard]] int64_t least_time() const { return least_time_; }
   [[nodiscard]] bool idle() const { return idle_; }
 
 private:
@@ -61,7 +63,7 @@ private:
 
   store& state_;
   std::vector<upstream> tasks_;
-  int64_t time_ = no_time;
+  int64_t time_ = no_time, least_time_ = no_time;
   bool idle_ = false;
 };
 

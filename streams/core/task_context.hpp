@@ -2,6 +2,7 @@
 #pragma once
 
 #include "pessoa/streams/settings.hpp"
+#include "schema/seams/clock.hpp"
 #include "streams/core/event_time.hpp"
 #include "streams/core/plan.hpp"
 
@@ -19,6 +20,7 @@ struct task_options {
   std::chrono::milliseconds idle_after = default_idle_after;
   // An empty input is waited for unless it was at its end at most this long before the other's record arrived.
   std::chrono::milliseconds end_validity{0};
+  std::chrono::milliseconds wait_after_idle{0};
 };
 
 // The records of one commit, by what became of them.
@@ -48,7 +50,15 @@ public:
   // Whether an operator with state can take a record with this key and value. Counts or rejects it otherwise.
   bool admits(const std::optional<std::string_view>& key, const void* value);
 
+  // Records that were written together reach the upstream tasks at different moments. Without this wait, the first task
+  // to leave idleness would make the records of the others late.
+  [[nodiscard]] bool waits_for_idle_tasks() const {
+    return !finishing && woken_at && now - *woken_at < options.wait_after_idle;
+  }
+
   const task_options options;
+  instant now{};                   // of the latest feed
+  std::optional<instant> woken_at; // the first feed, or the latest mark that ended an input's idleness
   origin present;
   const client::received* original = nullptr; // of `present`; null while windows close
   outbox out;

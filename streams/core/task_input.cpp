@@ -22,7 +22,8 @@ void task_input::feed(client::records records, std::optional<int64_t> position,
   records_ = std::move(records);
   next_ = 0;
   position_ = position;
-  fed_at_ = now;
+  fed_at_ = context_.now = now;
+  if (!context_.woken_at) context_.woken_at = now;
   at_end_as_of_ = at_end_as_of;
   if (at_end_as_of && !quiet_since_) quiet_since_ = now;
 }
@@ -88,6 +89,7 @@ void task_input::process_next() {
   take_in_hand();
   const auto& record = records_[next_];
   if (const auto upstream = std::exchange(head_mark_, std::nullopt)) {
+    if (marks_ && marks_->idle() && !upstream->idle) context_.woken_at = context_.now;
     if (marks_ && marks_->apply(*upstream)) quiet_since_.reset();
   } else {
     ++context_.counts.read;
@@ -110,6 +112,8 @@ progress task_input::current() const {
   progress out{.time = time_, .quiet_ms = 0};
   const bool at_end = empty() && at_end_as_of_ && quiet_since_;
   if (at_end) out.quiet_ms = std::max<int64_t>(0, (*at_end_as_of_ - *quiet_since_) / milliseconds{1});
+  if (marks_ && context_.waits_for_idle_tasks())
+    return {marks_->least_time(), marks_->least_time(), false, out.quiet_ms};
   if (marks_) return {marks_->time(), marks_->idle() ? never : marks_->time(), marks_->idle(), out.quiet_ms};
   const auto idle_after = std::min(options.idle_after, options.close_when_idle.value_or(milliseconds::max()));
   out.idle = context_.finishing || (at_end && out.quiet_ms >= idle_after.count());

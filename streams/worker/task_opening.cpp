@@ -111,7 +111,7 @@ result<void> task_runner::start(session& at, const std::vector<client::group_pos
       std::chrono::duration_cast<std::chrono::milliseconds>(3 * worker_.cluster.config().fetch_wait);
   PESSOA_TRY(at.core, task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,
                                   worker_.options.on_bad_record, worker_.options.close_when_idle,
-                                  worker_.idle_after, end_validity},
+                                  worker_.idle_after, end_validity, worker_.options.wait_after_idle},
                                  state));
   for (const auto& input : stage_.inputs) {
     const client::topic_partition from{input.topic, partition_};

@@ -57,6 +57,21 @@ class Insert(SqlWorld):
         self.insert(statement, "--grace", "0s", "--close-when-idle", "200ms")
         self.assertEqual(len(self.await_written("out", 2)), 2)
 
+    def test_a_backlog_after_idleness_is_not_late(self):
+        def write(seconds):
+            self.put("t", [{"value": json.dumps({"at": 1767607200 + second}), "partition": second % 4} for second in seconds])
+
+        self.stream("t", partitions=4)
+        write(range(4))
+        statement = "INSERT INTO out SELECT count(*) FROM t GROUP BY tumble(at, '1 second')"
+        worker = self.insert(statement, "--grace", "0s", "--close-when-idle", "200ms")
+        self.await_written("out", 4)
+        self.assertEqual(worker.stop(), 0)
+        write(range(100, 20_100))
+        worker = self.insert(statement, "--grace", "0s")
+        self.until(lambda: "late records" in worker.log() or self.column("SELECT count(*) FROM out") == [20_000], "the backlog is read")
+        self.assertNotIn("late records", worker.log())
+
     def test_a_preview_prints_and_stores_nothing(self):
         self.stream("orders", [{"customer": 1}, {"customer": 2}], 3)
         self.table("people", [("1", {"id": 1, "land": "PT"})], 2)

@@ -111,4 +111,21 @@ TEST_CASE("streams: the last window closes by the wall clock only if that is ask
   CHECK(driver.metrics().late_records == 0);
 }
 
+TEST_CASE("streams: when input resumes, idle tasks hold event time back for wait.after.idle.ms",
+          "[streams]") {
+  const auto wait = GENERATE(0s, 2s);
+  driver_options options{.partitions = 3};
+  options.settings.wait_after_idle = wait;
+  test_driver driver{counts_by_value(), options};
+  driver.advance(11s);
+  send_to(driver, "in", 0, "a", 500'000);
+  driver.advance(1s);
+  send_to(driver, "in", 1, "a", 1'000);
+  CHECK(driver.metrics().late_records == (wait == 0s ? 1 : 0));
+  send_to(driver, "in", 1, "a", 500'000);
+  CHECK(results(driver).empty());
+  driver.advance(1s);
+  CHECK(results(driver) == (wait == 0s ? texts{} : texts{"a=0-60000:1@1000"}));
+}
+
 } // namespace pessoa::streams::test

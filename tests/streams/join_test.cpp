@@ -118,4 +118,40 @@ TEST_CASE("streams: a join deletes expired records a few at a time, with two cha
   CHECK(changes < 2 * count);
 }
 
+TEST_CASE("streams: a pair that fails a join's condition is no match", "[streams]") {
+  topology app{"app"};
+  app.read<text, text>("left")
+      .left_join(
+          "join", app.read<text, text>("right"), {5ms, 0ms},
+          [](const text& left, const text* right) { return left + "+" + (right != nullptr ? *right : ""); },
+          [](const text& left, const text& right) { return left < right; })
+      .with_key([](const text& pair) { return pair.substr(0, 1); })
+      .write("out");
+  test_driver driver{app};
+  driver.send("left", "k", "a", at(1ms));
+  driver.send("left", "k", "z", at(1ms));
+  driver.send("right", "k", "m", at(2ms));
+  driver.send("left", "k", "y", at(3ms));
+  CHECK(driver.stored_bytes() > 0);
+  driver.finish();
+  CHECK(results(driver) == texts{"a=a+m@2", "z=z+@1", "y=y+@3"});
+}
+
+TEST_CASE("streams: a gate holds records back, undecoded and in order", "[streams]") {
+  int64_t admitted = 1, decoded = 0;
+  topology app{"app"};
+  app.read<text, text>(
+         "in", {.decode = [&](const client::received& record) { return ++decoded, text{*record.value}; },
+                .gate = [&](const client::received& record) { return record.offset < admitted; }})
+      .write("out");
+  test_driver driver{app};
+  for (const char* value : {"a", "b", "c"})
+    driver.send("in", "k", value);
+  CHECK(driver.values<text>("out") == texts{"a"});
+  CHECK(decoded == 1);
+  admitted = 3;
+  driver.process();
+  CHECK(driver.values<text>("out") == texts{"b", "c"});
+}
+
 } // namespace pessoa::streams::test

@@ -63,7 +63,7 @@ class Expressions(StreamWorld):
 
 
 class Numbers(Expressions):
-    def test_of_3000_csv_orders_the_flags_and_a_connector_pass_the_rows_that_python_computes(self):
+    def test_of_3000_csv_orders_sql_the_flags_and_a_connector_pass_the_rows_that_python_computes(self):
         chance = random.Random(60)
         orders = [{"id": str(number), "amount": f"{chance.randrange(20000) / 100:.2f}", "qty": str(chance.randint(1, 12)),
                    "stock": str(chance.randint(1, 120)), "paid": chance.choice(["true", "false"]),
@@ -83,6 +83,10 @@ class Numbers(Expressions):
             with self.subTest(flag=condition):
                 lines = self.preview("orders", "--where", condition).out.splitlines()
                 self.assertTrue(sorted(json.loads(line)["id"] for line in lines) == expected, f"{len(lines)} rows")
+            with self.subTest(sql=condition):
+                statement = "SELECT id FROM orders WHERE " + condition.replace("value->>", "").replace("'", "")
+                lines = self.ok("sql", "--output", "csv", statement).out.decode().split()[1:]
+                self.assertTrue(sorted(lines) == expected, f"{len(lines)} rows")
             with self.subTest(connector=condition):
                 ended, records = self.sink("orders", where=condition)
                 self.assertEqual(ended.status, 0, ended)

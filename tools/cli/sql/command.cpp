@@ -55,7 +55,7 @@ std::optional<std::string> find_contradiction(const sql_options& o, command app,
     if (app.given(flag)) return std::string{flag} + " needs INSERT INTO";
   if (o.continuous.worker.settings.on_bad_record == streams::bad_record_policy::dead_letter)
     return "--on-bad-record dead-letter needs INSERT INTO: a SELECT writes nothing";
-  for (const char* flag : {"--grace", "--close-when-idle"})
+  for (const char* flag : {"--grace", "--close-when-idle", "--wait-after-idle"})
     if (!o.follows && app.given(flag))
       return std::string{flag} + " needs INSERT INTO or --follow: in a query that ends, no record is late";
   return std::nullopt;

@@ -51,6 +51,9 @@ void add_worker_flags(command app, worker_flags& flags, const char* about_memory
   };
   add_setting("--close-when-idle", "close.when.idle.ms", as_ms,
               "After this long without input, windows close by the wall clock (never)");
+  flags.settings.wait_after_idle = std::chrono::seconds{2};
+  add_setting("--wait-after-idle", "wait.after.idle.ms", as_ms,
+              "When input resumes, how long windows wait for the partitions that are still idle (2s)");
   add_setting("--on-bad-record", "on.bad.record", as_is,
               "stop (default), skip, or dead-letter: write it to APP.dead");
   add_setting("--commit-interval", "commit.interval.ms", as_ms,

@@ -45,6 +45,9 @@ struct settings {
   std::function<void(const std::string&)> log = {};
   std::function<void(const metrics&)> on_metrics = {}; // once a second, and at the end
 
+  // wait.after.idle.ms: after a start, and when input resumes, idle tasks hold event time back for this long
+  std::chrono::milliseconds wait_after_idle{0};
+
   // By the names above. Error: invalid_config.
   client::result<void> set(std::string_view key, std::string_view value);
 };

@@ -27,7 +27,7 @@ inline event_time at(std::chrono::milliseconds since_1970) { return {since_1970.
 
 struct driver_options {
   int32_t partitions = 1;              // of every input
-  streams::settings settings = {};     // on_bad_record, close_when_idle and memory_bytes have an effect
+  streams::settings settings = {};     // only the policy, the memory and those on idleness have an effect
   std::optional<int64_t> wall_ms = {}; // the wall clock at the start; none: no record is too far ahead
 };
 

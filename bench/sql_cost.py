@@ -1,0 +1,100 @@
+"""Records per CPU second of a worker, for the same queries as SQL and as flags; and the memory of oversized queries."""
+import argparse
+import json
+import os
+import random
+import statistics
+import subprocess
+import time
+
+from world import BINARY, World
+
+SHOPS, START_MS, WINDOW_MS = 100, 1_767_607_200_000, 60_000
+QUERIES = {
+    "filter": (["--where", "value->>'cents' > 9000"], ["INSERT INTO {} SELECT * FROM orders WHERE cents > 9000"]),
+    "windowed sum": (["--key", "value->>'shop'", "--time", "value->>'at'", "--window", "1m", "--grace", "0s", "--sum",
+                      "total=value->>'cents'"],
+                     ["--grace", "0s", "INSERT INTO {} SELECT shop, window_start, window_end, sum(cents) AS total FROM orders "
+                                       "GROUP BY shop, tumble(at, '1 minute')"])}
+OVERSIZED = ["SELECT * FROM orders", "SELECT * FROM latest(orders) LIMIT 1", "SELECT id FROM orders ORDER BY note",
+             "SELECT id, max(note) FROM orders GROUP BY 1", "SELECT count(DISTINCT _value) FROM orders", "SELECT DISTINCT * FROM orders",
+             "SELECT count(*) FROM orders GROUP BY id, session(at, '1 s')",
+             "INSERT INTO out SELECT a.id FROM orders a JOIN latest(orders) b ON a.id = b.id"]
+
+
+def write_orders(world: World, count: int) -> dict[str, int]:
+    """Returns the number of results of each query."""
+    chance, large, windows = random.Random(1), 0, set()
+    with open(world.path("orders"), "w") as file:
+        for i in range(count):
+            order = {"id": i, "shop": f"shop-{chance.randrange(SHOPS)}", "cents": (cents := chance.randrange(10_000)), "paid": True,
+                     "at": START_MS + i, "note": "x" * 60}
+            large += cents > 9000
+            windows.add((order["shop"], i // WINDOW_MS))
+            print(i, json.dumps(order, separators=(",", ":")), file=file)
+        # A later minute in every partition closes the others.
+        for i in range(count, count + 100):
+            print(i, json.dumps({"shop": "last", "cents": 0, "at": START_MS + count + 2 * WINDOW_MS}), file=file)
+    world.ok("topic", "create", "orders", "-p", "4")
+    world.ok("produce", "orders", "-f", "%k %v\n", world.path("orders"))
+    return {"filter": large, "windowed sum": len(windows)}
+
+
+def cpu_seconds(world: World, command: list[str], target: str, results: int) -> float:
+    world.ok("topic", "create", target, "-p", "4")
+    worker = subprocess.Popen(command, env=world.env, stderr=subprocess.DEVNULL)
+    try:
+        world.ok("consume", target, "-o", "start", "-n", str(results), "-f", "%o")
+    finally:
+        worker.terminate()
+    usage = os.wait4(worker.pid, 0)[2]
+    return usage.ru_utime + usage.ru_stime
+
+
+def compare(world: World, options: argparse.Namespace, results: dict[str, int]) -> None:
+    for name, (flags, sql) in QUERIES.items():
+        programs = {"SQL": BINARY, "flags": BINARY, **({"other flags": options.other} if options.other else {})}
+        rates: dict[str, list[float]] = {kind: [] for kind in programs}
+        for _ in range(options.rounds):
+            for kind, program in programs.items():
+                target = f"out{time.monotonic_ns()}"
+                words = (["sql", *(word.format(target) for word in sql)] if kind == "SQL"
+                         else ["streams", "run", target, "--from", "orders", "--to", target, *flags])
+                rates[kind].append(options.records / cpu_seconds(world, [program, *words], target, results[name]))
+        base = statistics.median(rates["other flags" if options.other else "flags"])
+        for kind, each in rates.items():
+            middle = statistics.median(each)
+            print(f"{name:13} {kind:12} {middle:9,.0f} records per CPU second ({min(each):,.0f} to {max(each):,.0f})  {middle / base:.2f}")
+
+
+def measure_memory(world: World, mebibytes: int) -> None:
+    for statement in OVERSIZED:
+        # A child of this process would inherit its peak.
+        ended = subprocess.run(["/usr/bin/time", "-q", "-f", "%M", BINARY, "sql", "--memory", f"{mebibytes}MiB", statement], env=world.env,
+                               stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, timeout=600)
+        outcome = "stopped" if "needs more than" in ended.stderr else "DID NOT STOP"
+        print(f"{int(ended.stderr.split()[-1]) / 1024 / mebibytes:.2f} times --memory, {outcome}: {statement}")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--records", type=int, default=1_000_000)
+    parser.add_argument("--other", metavar="PESSOA", help="another build, whose flags are the base of the ratios")
+    parser.add_argument("--memory", type=int, metavar="MIB", help="measure oversized queries instead; needs GNU time")
+    options = parser.parse_args()
+    world = World()
+    world.setUp()
+    try:
+        world.start()
+        results = write_orders(world, options.records)
+        if options.memory:
+            measure_memory(world, options.memory)
+        else:
+            compare(world, options, results)
+    finally:
+        world.clean()
+
+
+if __name__ == "__main__":
+    main()
