@@ -111,8 +111,10 @@ std::vector<topic_partition> consumer::assignment() const {
 
 result<void> consumer::pause(const std::vector<topic_partition>& partitions) {
   PESSOA_CHECK(state_->home->begin_call());
-  for (auto& at : partitions)
+  for (auto& at : partitions) {
     PESSOA_CHECK(state_->core->pause(at, true));
+    state_->overrun.erase(at);
+  }
   return {};
 }
 result<void> consumer::resume(const std::vector<topic_partition>& partitions) {
@@ -167,6 +169,7 @@ result<int64_t> consumer::position(const topic_partition& at) {
     auto seen = state_->core->changes();
     PESSOA_TRY(auto found, state_->core->position(at));
     if (found) return *found;
+    state_->release_overrun(); // the position of a paused partition is not looked up
     auto now = time.now();
     if (now >= deadline || state_->home->on_loop()) {
       client::error why{ec::timed_out, "the position of " + to_string(at) + " could not be found"};
@@ -235,6 +238,7 @@ consumer::offsets_at_time(const std::vector<topic_partition>& partitions, int64_
 result<records> consumer::poll(std::chrono::milliseconds timeout) {
   PESSOA_CHECK(state_->home->begin_call());
   state_->stopped = false;
+  state_->release_overrun();
   auto& time = *state_->home->time;
   auto deadline = time.now() + timeout;
   for (;;) {
@@ -274,6 +278,7 @@ result<void> consumer::process(size_t credit, const std::function<void(task)>& t
   if (state_->home->on_loop() || state_->processing)
     return {ec::invalid_argument, "process() waits for records: call it outside of callbacks"};
   state_->stopped = false;
+  state_->release_overrun();
   return hand_out{*state_}.run(credit, take);
 }
 
@@ -283,6 +288,7 @@ bool consumer::state::begin_loop() {
   failure.reset();
   stopped = false;
   if (auto here = home->begin_call(); !here.ok()) failure = here.error();
+  if (!failure) release_overrun();
   return !failure;
 }
 
@@ -309,10 +315,44 @@ consumer::range consumer::until_end() {
   }
   for (size_t i = 0; i < assigned.size(); ++i)
     r.begin_.ends_.emplace_back(assigned[i], (*found)[i].end);
+  std::ranges::sort(r.begin_.ends_);
   r.begin_.bounded_ = true;
   r.begin_.from_ = this;
   r.begin_.fill();
   return r;
+}
+
+records consumer::state::cut_at(records batch, const std::vector<std::pair<topic_partition, int64_t>>& ends) {
+  topic_partition at;
+  int64_t end = 0;
+  auto is_beyond = [&](const received& record) {
+    if (record.partition != at.partition || record.topic != at.topic) {
+      at = {std::string{record.topic}, record.partition};
+      const auto found = std::ranges::lower_bound(
+          ends, at, {}, [](auto& each) -> auto& { return each.first; });
+      end = found != ends.end() && found->first == at ? found->second : 0;
+    }
+    return record.offset >= end;
+  };
+  if (std::ranges::none_of(batch, is_beyond)) return batch;
+  std::vector<received> kept;
+  std::set<topic_partition> cut;
+  for (auto& record : batch) {
+    if (!is_beyond(record)) {
+      kept.push_back(record);
+    } else if (cut.insert(at).second) {
+      // Both fail only for a partition that is not assigned.
+      (void)core->pause(at, true);
+      (void)core->seek(at, record.offset);
+    }
+  }
+  overrun.merge(cut);
+  return {std::move(kept), {std::make_shared<const records>(std::move(batch))}};
+}
+
+void consumer::state::release_overrun() {
+  for (auto& at : std::exchange(overrun, {}))
+    (void)core->pause(at, false); // it may not be assigned any more
 }
 
 void consumer::state::add_ends(const records& batch, places& ends) const {
@@ -351,22 +391,25 @@ void consumer::iterator::fill() {
     state.failure = why;
     from_ = nullptr;
   };
+  auto is_at_end = [&] {
+    // One that is not done yet says enough: the others are looked at when it is.
+    auto done = [&](const auto& e) {
+      auto position = state.core->position(e.first);
+      return !position.ok() || (*position && **position >= e.second);
+    };
+    while (!ends_.empty() && done(ends_.back()))
+      ends_.pop_back();
+    return bounded_ && ends_.empty();
+  };
   for (;;) {
-    if (bounded_) {
-      // One that is not done yet says enough: the others are looked at when it is.
-      auto done = [&](const auto& e) {
-        auto position = state.core->position(e.first);
-        return !position.ok() || (*position && **position >= e.second);
-      };
-      while (!ends_.empty() && done(ends_.back()))
-        ends_.pop_back();
-      if (ends_.empty()) return end({});
-    }
+    if (is_at_end()) return end({});
     if (state.stopped) return end({});
     auto seen = state.core->changes();
     if (auto tended = state.tend(); !tended.ok()) return end(tended.error());
     auto taken = state.core->take();
     if (!taken.ok()) return end(taken.error());
+    const bool was_empty = taken->empty();
+    if (bounded_) *taken = state.cut_at(std::move(*taken), ends_);
     if (!taken->empty()) {
       hand_ = std::make_shared<in_hand>();
       hand_->batch = std::move(*taken);
@@ -375,7 +418,8 @@ void consumer::iterator::fill() {
       state.in_loop = hand_;
       return;
     }
-    state.core->wait_for_change(seen, wait_step);
+    // Markers and aborted records move the position too.
+    if (was_empty && !is_at_end()) state.core->wait_for_change(seen, wait_step);
   }
 }
 

@@ -53,14 +53,21 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   void add_ends(const records& batch, places& ends) const;
   void read_again(const first_unread& unread, const places& ends) const;
 
+  // -- until_end() ---
+  // The records below `ends`, which is sorted and lacks partitions that are done. A partition with later records goes back
+  // to the first of them, and is paused until release_overrun().
+  records cut_at(records batch, const std::vector<std::pair<topic_partition, int64_t>>& ends);
+  void release_overrun();
+
   std::shared_ptr<cluster::state> home;
   std::shared_ptr<consumer_engine> core;
   std::shared_ptr<group_engine> group; // null: the program says what to read
   std::atomic<bool> stopped{false};
   std::mutex stopping; // the program may destroy the consumer as soon as stop() has ended its loop
   std::optional<client::error> failure;
-  std::weak_ptr<in_hand> in_loop; // what a range-for loop walks through
-  hand_out* processing = nullptr; // what process() hands out
+  std::weak_ptr<in_hand> in_loop;    // what a range-for loop walks through
+  hand_out* processing = nullptr;    // what process() hands out
+  std::set<topic_partition> overrun; // paused by until_end(), not by the program
 
   std::deque<group_change> changes;             // of the group, not yet carried out
   std::deque<group_position> arriving;          // their offsets are still to be found

@@ -169,6 +169,33 @@ TEST_CASE("consumer: a loop to the end reads exactly what was there", "[client][
     FAIL(r.offset);
 }
 
+TEST_CASE("consumer: a loop to the end leaves records that were written meanwhile to the next reader",
+          "[client][consumer]") {
+  const bool leaves_early = GENERATE(false, true);
+  filled f{4, 2'000};
+  auto c = f.make({{"auto.offset.reset", "earliest"}, {"max.poll.records", "7"}});
+  c.assign("t").value();
+  std::map<int32_t, int64_t> next;
+  int count = 0;
+  for (auto& r : c.until_end()) {
+    if (count == 0)
+      for (int i = 0; i < 40; ++i)
+        f.p->send("t", {.value = "late", .partition = i % 4}).get().value();
+    REQUIRE(r.value != "late");
+    REQUIRE(r.offset == next[r.partition]++);
+    if (++count == 1'999 && leaves_early) break;
+  }
+  CHECK(count == (leaves_early ? 1'999 : 2'000));
+  for (int polls = 0; polls < 1'000 && count < 2'040; ++polls) {
+    const auto batch = c.poll(20ms).value();
+    for (auto& r : batch) {
+      REQUIRE(r.offset == next[r.partition]++);
+      ++count;
+    }
+  }
+  CHECK(count == 2'040);
+}
+
 TEST_CASE("consumer: stop ends a loop that follows, also from another thread", "[client][consumer]") {
   filled f{1, 10};
   auto c = f.make({{"auto.offset.reset", "earliest"}});
