@@ -121,15 +121,3 @@ TEST_CASE("offsets: a time without its @ is answered with the right spelling", "
   CHECK_THAT(refusal("2026-12-25"), Catch::Contains("write '@2026-12-25'"));
   CHECK(parsed("18:20").to == place{kind::exact, 20});
 }
-
-TEST_CASE("offsets: counting stops at the ends of the log", "[cli][offset]") {
-  log_bounds log{100, 150};
-  CHECK(locate({kind::start, 0}, log) == 100);
-  CHECK(locate({kind::end, 0}, log) == 150);
-  CHECK(locate({kind::from_start, 7}, log) == 107);
-  CHECK(locate({kind::from_start, 700}, log) == 150);
-  CHECK(locate({kind::from_end, 7}, log) == 143);
-  CHECK(locate({kind::from_end, INT64_MAX}, log) == 100);
-  CHECK(locate({kind::exact, 7}, log) == 7); // the node answers offset_out_of_range
-  CHECK_FALSE(locate({kind::time, 7}, log).has_value());
-}

@@ -8,6 +8,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from console_world import ROOT, ConsoleWorld
+from record_history import Transaction, counts_to_try, read_values, seeded, write_history
 
 RAW = {"Content-Type": "application/octet-stream"}
 
@@ -124,8 +125,27 @@ class Api(ConsoleWorld):
         resumed = self.api.request("GET", "topics/orders/records?offset=start&follow=true&limit=1", headers={"Last-Event-ID": cursor})
         self.assertEqual(resumed.json()["value"], "missed")
 
+    def test_the_last_records_are_counted_as_records(self):
+        values = write_history(self, "orders", 2, seeded())
+        for count in counts_to_try(values):
+            self.assertEqual(self.values(f"offset=-{count}&limit=9999"), sorted(values[0][-count:] + values[1][-count:]), count)
+        self.api.call("PUT", "groups/g/offsets", {"to": "-3", "topics": ["orders"]})
+        self.assertEqual([each["lag"] for each in self.api.get("groups/g")["offsets"]], [len(each[-3:]) for each in values])
+        self.api.call("DELETE", "topics/orders/records?before=-2")
+        self.assertEqual(read_values(self, "orders", 2), [each[-2:] for each in values])
+
+    def test_an_open_transaction_is_named(self):
+        transaction = Transaction(self, "orders", "loader")
+        transaction.write(["0 k open\n"])
+        self.produce_numbers(4)
+        blocked = [{"partition": 0, "lastStableOffset": 0, "endOffset": 3, "transactions": ["loader"]}]
+        for query, expected in ("offset=-10", blocked), ("offset=:end", blocked), ("partition=1", []), ("offset=0:0", []):
+            self.assertEqual(self.api.get("topics/orders/records?" + query)["blocked"], expected, query)
+        self.assertIn("'loader'", self.api.request("GET", "topics/orders/records?format=csv").headers["Pessoa-Blocked"])
+        self.assertIn("'loader'", self.api.call("PUT", "groups/g/offsets", {"to": "end", "topics": ["orders"]})["warnings"][0])
+
     def test_no_cell_of_an_export_is_a_formula(self):
-        formulas = ["=1+1", "+1", "-1", "@SUM(A1)", "\t1", "\r1", "  =1", "＝1"]
+        formulas = ["=1+1", "+A1", "-1+1", "@SUM(A1)", "\t1", "\r1", "  =1", "＝1"]
         self.api.call("POST", "topics/orders/records?partition=0", [{"key": text, "value": text, "headers": [{"key": text, "value": ""}]}
                                                                     for text in formulas + ['a,"b"\nc', 'a;=1;"=2\n=3']])
         answer = self.api.request("GET", "topics/orders/records?format=csv")

@@ -33,11 +33,17 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     records/consume.cpp
     records/consume_command.cpp
     records/consume_group.cpp
+    records/consume_plan.cpp
+    records/consume_printer.cpp
     records/delivery_log.cpp
     records/growth_watch.cpp
+    records/keyless_spread.cpp
     records/latest_records.cpp
     records/output_queue.cpp
+    records/periodic_request.cpp
     records/produce.cpp
+    records/produce_topic.cpp
+    records/transaction_watch.cpp
     recover.cpp
     set_aside.cpp
     simulate.cpp

@@ -7,6 +7,7 @@ pessoa_library(pessoa_cli_words
   SOURCES
     formats/csv_input.cpp
     formats/csv_layout.cpp
+    formats/csv_numbers.cpp
     formats/csv_output.cpp
     formats/csv_parser.cpp
     formats/csv_table.cpp
@@ -20,6 +21,7 @@ pessoa_library(pessoa_cli_words
     formats/record_input.cpp
     formats/record_json.cpp
     formats/text_encoding.cpp
+    formats/value_output.cpp
     program/local_time.cpp
     program/suggestions.cpp
     program/table.cpp
@@ -53,6 +55,9 @@ pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
     reports/group_progress.cpp
     reports/open_transactions.cpp
     reports/partition_choice.cpp
+    reports/place_offsets.cpp
+    reports/range_reader.cpp
+    reports/readable_logs.cpp
     reports/rule_text.cpp
     reports/seek_plan.cpp
     reports/state_json.cpp

@@ -16,22 +16,21 @@ public:
   consume_worker(client::cluster cluster, client::consumer consumer, bench_progress& progress, int64_t wanted)
       : cluster_(std::move(cluster)), consumer_(std::move(consumer)), progress_(progress), wanted_(wanted) {}
 
-  // Takes the partitions whose index leaves `rest` when divided by `clients`. Returns how many records they hold.
-  client::result<int64_t> take(const client::topic_info& topic, int64_t rest, int64_t clients) {
+  // Takes the partitions whose index leaves `rest` when divided by `clients`.
+  client::result<void> take(const client::topic_info& topic, int64_t rest, int64_t clients) {
     std::vector<client::topic_partition> mine;
     for (auto& p : topic.partitions)
       if (p.index % clients == rest) mine.push_back({topic.name, p.index});
     PESSOA_CHECK(consumer_.assign(mine));
     PESSOA_CHECK(consumer_.seek_to_start());
-    int64_t there = 0;
     PESSOA_TRY(auto logs, consumer_.offsets_of(mine));
-    for (auto& log : logs)
-      there += log.end - log.start;
-    return there;
+    for (size_t i = 0; i < mine.size(); ++i)
+      ends_.emplace_back(mine[i], logs[i].end);
+    return {};
   }
 
   void run() {
-    while (!progress_.stop.load(std::memory_order_relaxed)
+    while (!progress_.stop.load(std::memory_order_relaxed) && !is_at_end()
            && progress_.records.load(std::memory_order_relaxed) < static_cast<uint64_t>(wanted_)) {
       auto asked = nanoseconds_now();
       auto batch = consumer_.poll(std::chrono::milliseconds{100});
@@ -52,16 +51,25 @@ public:
       progress_.bytes.fetch_add(bytes, std::memory_order_relaxed);
     }
   }
-  void limit(int64_t wanted) { wanted_ = wanted; }
   void stop() { consumer_.stop(); }
   [[nodiscard]] const histogram& latency() const { return latency_; }
   [[nodiscard]] int64_t last_answer() const { return last_; }
 
 private:
+  // The difference of two offsets is no number of records, so only the positions tell that all were read.
+  bool is_at_end() {
+    for (; !ends_.empty(); ends_.pop_back())
+      if (const auto position = consumer_.position(ends_.back().first);
+          !position || *position < ends_.back().second)
+        return false;
+    return true;
+  }
+
   client::cluster cluster_;
   client::consumer consumer_;
   bench_progress& progress_;
   int64_t wanted_;
+  std::vector<std::pair<client::topic_partition, int64_t>> ends_; // not yet reached
   histogram latency_;
   int64_t last_ = 0;
 };
@@ -82,22 +90,13 @@ int bench_consume(console& term, bench_options& o) {
         fmt::format("{} has {} partitions: only that many clients have something to read", o.topic, clients));
   bench_progress progress;
   std::vector<std::unique_ptr<consume_worker>> workers;
-  int64_t there = 0;
   for (int64_t c = 0; c < clients; ++c) {
     if (c > 0) cluster = client::cluster::connect(settings);
     if (!cluster) return fail(term, cluster.error());
     auto consumer = client::consumer::create(*cluster, settings);
     if (!consumer) return fail(term, consumer.error());
     workers.push_back(std::make_unique<consume_worker>(*cluster, *consumer, progress, o.records));
-    auto held = workers.back()->take(*topic, c, clients);
-    if (!held) return fail(term, held.error());
-    there += *held;
-  }
-  if (there < o.records) {
-    term.say(fmt::format("{} holds {} records, fewer than {}: reading those", o.topic, there, o.records));
-    o.records = there;
-    for (auto& worker : workers)
-      worker->limit(there);
+    if (auto taken = workers.back()->take(*topic, c, clients); !taken) return fail(term, taken.error());
   }
   interrupts signals;
   bench_reporter reporter{term, o, progress};
@@ -106,7 +105,11 @@ int bench_consume(console& term, bench_options& o) {
                     for (auto& worker : workers)
                       worker->stop();
                   }};
-  return reporter.conclude(run_all(workers, [](consume_worker& worker, int64_t) { worker.run(); }));
+  const int status =
+      reporter.conclude(run_all(workers, [](consume_worker& worker, int64_t) { worker.run(); }));
+  if (const auto read = progress.records.load(); !progress.stop && read < static_cast<uint64_t>(o.records))
+    term.say(fmt::format("{} holds {} records, fewer than {}", o.topic, read, o.records));
+  return status;
 }
 
 } // namespace

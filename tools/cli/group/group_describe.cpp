@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <map>
+#include <set>
 
 namespace pessoa::cli {
 
@@ -38,11 +39,11 @@ std::string as_text(const client::group_description& group, const std::vector<pa
   return out + "\n" + places.text();
 }
 
-client::result<std::string> look(console& term, const client::cluster& cluster, const group_options& o) {
+client::result<std::string> look(const client::cluster& cluster, const group_options& o,
+                                 const warning_sink& warn) {
   auto group = client::admin{cluster}.describe_group(o.id);
   if (!group) return group.error();
-  PESSOA_TRY(const auto offsets,
-             measure_progress(cluster, *group, [&term](const std::string& text) { term.warn(text); }));
+  PESSOA_TRY(const auto offsets, measure_progress(cluster, *group, warn));
   return o.as_json ? print(group_as_json(*group, offsets)) + "\n" : as_text(*group, offsets);
 }
 
@@ -54,8 +55,12 @@ int describe_group(console& term, const group_options& o) {
   if (!cluster) return fail(term, cluster.error());
   std::optional<interrupts> signals;
   if (o.watch) signals.emplace();
+  std::set<std::string> warned; // by the look before
   for (std::string shown;;) {
-    auto now = look(term, *cluster, o);
+    auto now = look(*cluster, o, [&, before = std::exchange(warned, {})](const std::string& text) {
+      if (!before.contains(text)) term.warn(text);
+      warned.insert(text);
+    });
     if (!now) return fail(term, now.error());
     if (*now != shown) {
       if (!shown.empty() && !o.as_json) term.line("");

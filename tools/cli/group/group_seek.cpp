@@ -40,7 +40,9 @@ int seek_group(console& term, const group_options& o) {
     return term.refuse(exit_failed, "consumer group " + o.id + " has members: " + names,
                        "stop them first, or their commits would overwrite the new offsets");
   }
-  auto planned = plan_seek(*cluster, *group, {o.to, o.topics, o.partitions});
+  auto planned = plan_seek(
+      *cluster, *group, {o.to, o.topics, o.partitions}, [&term](const std::string& text) { term.warn(text); },
+      [] { return false; });
   if (!planned) return fail(term, planned.error());
   if (planned->empty())
     return term.refuse(exit_failed, "consumer group " + o.id + " has no committed offsets",

@@ -1,7 +1,9 @@
 // pessoa consume TOPIC...: prints records. Follows, unless -e, -n or an end in -o says where to stop.
 #include "tools/cli/records/consume.hpp"
+#include "tools/cli/records/consume_plan.hpp"
 #include "tools/cli/records/growth_watch.hpp"
 #include "tools/cli/records/latest_records.hpp"
+#include "tools/cli/records/transaction_watch.hpp"
 #include "tools/common/program/interrupt.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/compaction_catch_up.hpp"
@@ -12,25 +14,6 @@
 #include <map>
 
 namespace pessoa::cli {
-
-consume_printer::consume_printer(console& term, const consume_options& o)
-    : term_(term), o_(o),
-      explain_tombstone_(term.error_is_terminal() && !o.null_text && o.format->has_verb('v')) {}
-
-void consume_printer::append(std::string& out, const client::received& r) {
-  if (!r.value && std::exchange(explain_tombstone_, false))
-    term_.say(fmt::format(
-        "offset {} of {}-{} is a tombstone, which prints like an empty value; -Z NULL would mark it",
-        r.offset, r.topic, r.partition));
-  auto null = o_.null_text ? std::optional{as_bytes(*o_.null_text)} : std::nullopt;
-  record_view view;
-  view.time = timestamp{r.timestamp_ms};
-  view.key = r.key ? std::optional{as_bytes(*r.key)} : null;
-  view.value = r.value ? std::optional{as_bytes(*r.value)} : null;
-  for (auto& h : r.headers)
-    view.headers.push_back({h.key, h.value ? std::optional{as_bytes(*h.value)} : std::nullopt});
-  o_.format->append(out, {r.topic, partition_id{r.partition}, offset{r.offset}, &view});
-}
 
 client::result<opened_topics> open_topics(const client::settings& settings,
                                           const std::vector<std::string>& names) {
@@ -46,51 +29,41 @@ client::result<opened_topics> open_topics(const client::settings& settings,
 
 namespace {
 
+// A poll does not return for markers and aborted records, so an end behind them is noticed only between two polls.
+constexpr std::chrono::milliseconds end_check_interval{20}, trouble_interval{1000};
+
 // One partition's share of the run.
 struct share {
-  int64_t begin = 0;
-  std::optional<int64_t> end; // none: follow
-  [[nodiscard]] bool done_at(int64_t position) const { return end && position >= *end; }
+  int64_t begin = 0, end = consume_plan::no_end;
+  [[nodiscard]] bool done_at(int64_t position) const { return position >= end; }
 };
 
 class consume_run {
 public:
   consume_run(console& term, const consume_options& o, client::consumer consumer)
-      : term_(term), o_(o), consumer_(std::move(consumer)), printer_(term, o) {}
+      : term_(term), o_(o), consumer_(std::move(consumer)), printer_(term, o.output) {}
 
   // Decides where each partition begins and ends.
-  client::result<void> prepare(const std::vector<client::topic_info>& topics, const interrupts& signals) {
-    for (auto& topic : topics)
+  client::result<void> prepare(const opened_topics& opened, const interrupts& signals) {
+    for (auto& topic : opened.topics)
       sizes_.push_back(topic.partitions.size());
-    PESSOA_TRY(auto all, select_partitions(topics, o_.partitions));
+    const cancel_check is_cancelled = [&signals] { return signals.raised(); };
+    PESSOA_TRY(auto all, select_partitions(opened.topics, o_.partitions));
     PESSOA_CHECK(consumer_.assign(all));
-    if (o_.range.from == place{} && !o_.range.to && !o_.stop_at_end) return follow_from_start(all);
-    PESSOA_TRY(auto logs, consumer_.offsets_of(all));
-    PESSOA_TRY(auto begins, places_in(o_.range.from, all, logs));
-    std::vector<int64_t> ends;
-    if (o_.range.to) {
-      PESSOA_TRY(ends, places_in(*o_.range.to, all, logs));
-    }
+    PESSOA_TRY(plan_, plan_consume(opened.cluster, o_, all, is_cancelled));
+    if (printer_.takes_samples() && !plan_.waits && !o_.latest)
+      PESSOA_CHECK(sample_ranges(opened.cluster, is_cancelled));
     if (signals.raised()) return {};
     // Reading begins with the first seek: nothing may be left to ask by then.
-    for (size_t i = 0; i < all.size(); ++i) {
-      auto& log = logs[i];
-      if (begins[i] < log.start || begins[i] > log.end)
-        return client::error{ec::offset_out_of_range,
-                             fmt::format("offset {} is not in partition {} of {}, which holds {} to {}",
-                                         begins[i], all[i].partition, all[i].topic, log.start, log.end)};
-      share s{begins[i], std::nullopt};
-      if (o_.range.to) s.end = ends[i];
-      if (o_.stop_at_end) s.end = std::min(s.end.value_or(log.end), log.end);
-      if (s.done_at(s.begin))
-        PESSOA_CHECK(consumer_.pause({all[i]}));
+    for (const auto& [at, range] : plan_.ranges) {
+      if (range.start >= range.end)
+        PESSOA_CHECK(consumer_.pause({at}));
       else
-        open_[all[i]] = s;
+        open_[at] = {range.start, range.end};
       // Retention may move the start before the first fetch.
-      PESSOA_CHECK(o_.range.from == place{} ? consumer_.seek_to_start(all[i])
-                                            : consumer_.seek(all[i], s.begin));
+      PESSOA_CHECK(o_.range.from == place{} ? consumer_.seek_to_start(at) : consumer_.seek(at, range.start));
     }
-    follows_ = std::any_of(open_.begin(), open_.end(), [](auto& s) { return !s.second.end; });
+    follows_ = !o_.range.to && !o_.stop_at_end;
     return {};
   }
 
@@ -98,19 +71,28 @@ public:
   client::result<void> print_all(const growth_watch* growth) {
     if (follows_ && term_.error_is_terminal() && !o_.count)
       term_.say("following " + join(o_.topics, ", ") + "; Ctrl-C stops, -e would stop at the end");
-    while (!open_.empty() && !stopped_ && !enough()) {
+    const auto wait = plan_.waits ? trouble_interval : end_check_interval;
+    for (std::chrono::milliseconds idle{0}; !open_.empty() && !stopped_ && !enough();) {
       for (size_t topic = 0; growth != nullptr && topic < sizes_.size(); ++topic)
         if (auto size = growth->partitions(topic); size > sizes_[topic]) PESSOA_CHECK(take_in(topic, size));
       // Takes available records without waiting; before a wait everything is written out.
       auto batch = consumer_.poll(std::chrono::milliseconds{0});
       if (batch && batch->empty()) {
         if (!term_.flush()) return {};
-        batch = consumer_.poll(std::chrono::seconds{1});
-        if (batch && batch->empty()) idle();
+        batch = consumer_.poll(wait);
+        if (batch && batch->empty()) finish_passed();
+      }
+      idle = batch && batch->empty() ? idle + wait : idle.zero();
+      if (idle >= trouble_interval) {
+        report_troubles();
+        idle = idle.zero();
       }
       if (!batch) return batch.error();
+      if (printer_.takes_samples() && !o_.latest)
+        for (auto& record : *batch)
+          printer_.add_sample(record);
       for (auto& record : *batch) {
-        if (!take(record)) return {};
+        if (!take(record)) return outcome_;
       }
     }
     return {};
@@ -121,7 +103,7 @@ public:
     while (!open_.empty() && !stopped_) {
       compaction_catch_up::ranges read;
       for (const auto& [at, part] : open_)
-        read[at] = {part.begin, part.end.value_or(part.begin)};
+        read[at] = {part.begin, part.end};
       PESSOA_CHECK(print_all(nullptr));
       if (o_.range.to || !open_.empty()) break;
       PESSOA_TRY(const auto more, catch_up.next_ranges(read));
@@ -133,10 +115,23 @@ public:
     }
     // After an interruption the values that were found may not be the newest.
     if (stopped_) return {};
+    if (printer_.takes_samples())
+      latest_.for_each([this](const client::received& r) {
+        printer_.add_sample(r);
+        return true;
+      });
     latest_.for_each([this](const client::received& r) { return print(r) && !enough() && !stopped_; });
     if (auto count = latest_.without_key(); count > 0)
       term_.warn("--latest leaves out records without a key: " + format_count(count));
-    return {};
+    return outcome_;
+  }
+
+  // Ends the output, and reports the records that it lacks.
+  void conclude() {
+    term_.write(printer_.take_header()); // of a table without rows
+    term_.flush();
+    printer_.warn_of_omissions();
+    if (open_.empty() && !stopped_ && !plan_.early_end.empty()) term_.warn(plan_.early_end);
   }
 
   // From the watch's thread.
@@ -146,31 +141,18 @@ public:
   }
   // Of all partitions, without an end: those that come later belong to it.
   [[nodiscard]] bool grows() const { return follows_ && o_.partitions.empty(); }
+  [[nodiscard]] bool waits() const { return plan_.waits; }
 
 private:
-  // The end is not asked for: a leader that has lost its followers cannot report it, and still serves records.
-  client::result<void> follow_from_start(const std::vector<client::topic_partition>& all) {
-    for (auto& at : all)
-      open_[at] = {};
-    follows_ = true;
-    return consumer_.seek_to_start();
-  }
-
-  // The offsets that a place means in partitions whose logs are known.
-  client::result<std::vector<int64_t>> places_in(const place& where,
-                                                 const std::vector<client::topic_partition>& partitions,
-                                                 const std::vector<client::offset_range>& logs) {
-    std::vector<std::optional<int64_t>> found;
-    if (where.of == place::kind::time) {
-      PESSOA_TRY(found, consumer_.offsets_at_time(partitions, where.number));
-    }
-    std::vector<int64_t> out;
-    for (size_t i = 0; i < partitions.size(); ++i) {
-      log_bounds log{logs[i].start, logs[i].end};
-      auto known = where.of == place::kind::time ? found[i] : locate(where, log);
-      out.push_back(known.value_or(log.end));
-    }
-    return out;
+  // A table's header comes before its rows, so the records are read twice.
+  client::result<void> sample_ranges(const client::cluster& cluster, const cancel_check& is_cancelled) {
+    PESSOA_TRY(auto reader, range_reader::create(cluster, is_cancelled));
+    auto ranges = plan_.ranges;
+    std::map<client::topic_partition, int64_t> sampled;
+    return reader.read(ranges, [&](const auto& at, const auto& record) {
+      printer_.add_sample(record);
+      return !o_.count || !record.value || ++sampled[at] < *o_.count;
+    });
   }
 
   // Partitions that were added since: all that is in them is new.
@@ -194,7 +176,7 @@ private:
 
   [[nodiscard]] bool enough() const { return o_.count && printed_ >= *o_.count; }
 
-  // Returns false if stdout is closed or enough was printed.
+  // Returns false if printing has ended, or enough was printed.
   bool take(const client::received& r) {
     current_.topic = r.topic;
     current_.partition = r.partition;
@@ -212,11 +194,13 @@ private:
     return true;
   }
 
-  // Returns false if stdout is closed.
+  // Returns false if stdout is closed, or if the record cannot be shown.
   bool print(const client::received& r) {
-    printer_.append(term_.buffer(), r);
-    ++printed_;
-    return term_.settle();
+    term_.buffer() += printer_.take_header();
+    const auto appended = printer_.append(term_.buffer(), r);
+    if (!appended) outcome_ = appended.error();
+    if (appended && *appended) ++printed_;
+    return appended && term_.settle();
   }
 
   std::map<client::topic_partition, share>::iterator
@@ -226,16 +210,19 @@ private:
     return open_.erase(at);
   }
 
-  // No record for a while: the end may lie behind offsets without records, and connection problems are
-  // reported.
-  void idle() {
+  // The end may lie behind offsets without records.
+  void finish_passed() {
     for (auto at = open_.begin(); at != open_.end();) {
-      auto position = at->second.end ? consumer_.position(at->first) : client::result<int64_t>{-1};
+      const bool has_end = at->second.end != consume_plan::no_end;
+      auto position = has_end ? consumer_.position(at->first) : client::result<int64_t>{-1};
       if (position && at->second.done_at(*position))
         at = finish(at);
       else
         ++at;
     }
+  }
+
+  void report_troubles() {
     auto troubles = consumer_.troubles();
     if (!troubles.empty() && troubles.back() != told_) {
       told_ = troubles.back();
@@ -247,10 +234,12 @@ private:
   const consume_options& o_;
   client::consumer consumer_;
   consume_printer printer_;
+  consume_plan plan_;
   latest_records latest_;
   std::vector<size_t> sizes_;                     // the number of partitions of each topic
   client::topic_partition current_;               // reused, so that a record costs no allocation
   std::map<client::topic_partition, share> open_; // partitions that are not done
+  client::result<void> outcome_;                  // an error after a record that the format cannot show
   int64_t printed_ = 0;
   bool follows_ = false;
   std::atomic<bool> stopped_{false};
@@ -271,17 +260,19 @@ int consume_alone(console& term, const consume_options& o) {
 
   interrupts signals;
   consume_run run{term, o, opened->reader};
-  if (auto ready = run.prepare(opened->topics, signals); !ready) return fail(term, ready.error());
-  std::optional<growth_watch> growth;
-  if (run.grows()) growth.emplace(opened->cluster, o.topics);
+  if (auto ready = run.prepare(*opened, signals); !ready)
+    return signals.raised() ? exit_ok : fail(term, ready.error());
   auto ended = [&] {
+    std::optional<growth_watch> growth;
+    if (run.grows()) growth.emplace(opened->cluster, o.topics);
+    std::optional<transaction_watch> transactions;
+    if (run.waits() && !o.uncommitted) transactions.emplace(term, opened->cluster, o.topics, o.partitions);
     end_watch watch{signals, term.output(), [&run] { run.stop(); }};
     if (o.latest) return run.print_latest({opened->cluster, opened->topics});
     return run.print_all(growth ? &*growth : nullptr);
   }();
-  if (growth) growth->stop();
   if (!ended && !signals.raised()) return fail(term, ended.error());
-  term.flush();
+  run.conclude();
   return exit_ok;
 }
 

@@ -1,9 +1,9 @@
-// Options and output shared by consuming alone and as a member of a group.
+// Options and steps shared by consuming alone and as a member of a group.
 #pragma once
 
 #include "pessoa/consumer.hpp"
+#include "tools/cli/records/consume_printer.hpp"
 #include "tools/common/formats/offset_expression.hpp"
-#include "tools/common/formats/record_format.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/reports/partition_choice.hpp"
 
@@ -23,21 +23,11 @@ struct consume_options {
   bool latest = false;
   bool uncommitted = false;
   std::optional<std::string> group;
-  std::optional<record_printer> format;
-  std::optional<std::string> null_text;
+  print_options output;
 };
 
-// Prints records as the options say.
-class consume_printer {
-public:
-  consume_printer(console& term, const consume_options& o);
-  void append(std::string& out, const client::received& record);
-
-private:
-  console& term_;
-  const consume_options& o_;
-  bool explain_tombstone_; // the first one that looks like an empty value
-};
+// A transaction that is open when the command starts gets this long to end. Those of stream applications do.
+inline constexpr std::chrono::seconds open_transaction_wait{1};
 
 // The topics, and a reader for them.
 struct opened_topics {

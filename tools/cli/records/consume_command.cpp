@@ -12,12 +12,33 @@ namespace {
 // The options as they were typed.
 struct consume_arguments {
   consume_options options;
+  std::optional<output_format> format;
   bool output_json = false, embed_json = false, from_beginning = false, has_offset = false;
 };
 
 timestamp wall_clock() {
   auto now = std::chrono::system_clock::now().time_since_epoch();
   return timestamp{std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
+}
+
+result<void> choose_format(const consume_arguments& typed, print_options& output) {
+  using syntax = output_format::syntax;
+  auto refuse = [](std::string why) { return error{ec::invalid_argument, std::move(why)}; };
+  auto& format = output.format;
+  const bool wants_json = typed.output_json || typed.embed_json;
+  format = typed.format.value_or(output_format::parse(wants_json             ? "json"
+                                                      : typed.options.latest ? "%k\\t%v\\n"
+                                                                             : "%v\\n")
+                                     .value());
+  if (wants_json && !format.printer.json())
+    return refuse(std::string{typed.embed_json ? "--embed-json" : "--output json"}
+                  + " prints JSON: leave -f out");
+  if (output.null_text && (format.printer.json() || format.is == syntax::jsonl))
+    return refuse("-Z cannot be used with JSON, which prints null");
+  if ((output.exact_cells || !output.columns.empty()) && format.is != syntax::csv)
+    return refuse("--columns and --exact-cells need -f csv");
+  if (typed.embed_json) format.printer.embed_json_values();
+  return {};
 }
 
 int run_consume(console& term, const consume_arguments& typed) {
@@ -30,14 +51,7 @@ int run_consume(console& term, const consume_arguments& typed) {
   if (typed.from_beginning && typed.has_offset)
     return refuse("--from-beginning is -o start: give one of them");
   if (o.latest && o.group) return refuse("--latest cannot be used with -g: it has to read all partitions");
-  bool wants_json = typed.output_json || typed.embed_json;
-  if (!o.format)
-    o.format = record_printer::parse(wants_json ? "json" : o.latest ? "%k\\t%v\\n" : "%v\\n").value();
-  if (wants_json && !o.format->json())
-    return refuse(std::string{typed.embed_json ? "--embed-json" : "--output json"}
-                  + " prints JSON: leave -f out");
-  if (o.null_text && o.format->json()) return refuse("-Z cannot be used with JSON, which prints null");
-  if (typed.embed_json) o.format->embed_json_values();
+  if (auto chosen = choose_format(typed, o.output); !chosen) return refuse(chosen.error().message);
   o.stop_at_end = o.stop_at_end || o.latest;
   return o.group ? consume_in_group(term, o) : consume_alone(term, o);
 }
@@ -59,7 +73,8 @@ void add_consume(command parent, invocation& inv) {
   auto app = parent.add_subcommand("consume", "Print records of topics");
   app.footer("Formats: %t topic, %p partition, %o offset, %k key, %v value, %h headers, %d timestamp in "
              "milliseconds;\n"
-             "\\n \\t \\r \\0 \\\\ and %% stand for themselves. json prints one object per line.\n"
+             "\\n \\t \\r \\0 \\\\ and %% stand for themselves. json prints each record as an object.\n"
+             "jsonl prints values that are JSON objects, one per line. csv prints their fields as a table.\n"
              + std::string{offset_help}
              + "A:B reads from A up to, not including, B; B is taken as it is at the start.\n"
                "Example: pessoa consume orders -o @-1h -e -f '%o %k %v\\n'");
@@ -82,10 +97,15 @@ void add_consume(command parent, invocation& inv) {
   app.add_flag("--uncommitted", o.uncommitted, "Also print the records of open and aborted transactions");
   app.add_text("-g,--group", o.group, "Join this consumer group, and resume from its committed offsets");
   app.add_parsed(
-      "-f,--format", o.format, [](const std::string& t) { return record_printer::parse(t); },
-      "How to print a record, or json ('%v\\n')");
-  app.add_text("-Z,--null", o.null_text,
-               "Print this text for null keys and values, such as those of tombstones");
+      "-f,--format", typed->format, [](const std::string& t) { return output_format::parse(t); },
+      "How to print a record, or json, jsonl or csv ('%v\\n')");
+  app.add_parsed(
+      "--columns", o.output.columns, [](const std::string& t) { return parse_columns(t); },
+      "The columns of CSV: fields of the value, and %k, %o and so on, with commas (all fields)");
+  app.add_flag("--exact-cells", o.output.exact_cells,
+               "Do not put an apostrophe before CSV cells that a spreadsheet would take for formulas");
+  app.add_text("-Z,--null", o.output.null_text,
+               "Print this text for null keys, values and CSV cells, such as those of tombstones");
   app.add_flag("--embed-json", typed->embed_json,
                "Print JSON, with values that are JSON as they are, not as strings");
   add_output(app, typed->output_json);

@@ -4,8 +4,11 @@
 #include "tools/cli/records/assignment_wait.hpp"
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/output_queue.hpp"
+#include "tools/cli/records/transaction_watch.hpp"
 #include "tools/common/program/interrupt.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/place_offsets.hpp"
+#include "tools/common/reports/readable_logs.hpp"
 
 #include <atomic>
 #include <cerrno>
@@ -22,7 +25,7 @@ class member_run {
 public:
   member_run(console& term, const consume_options& o, const opened_topics& opened, const interrupts& signals)
       : term_(term), o_(o), signals_(signals), cluster_(opened.cluster), consumer_(opened.reader),
-        topics_(opened.topics), printer_(term, o), output_(term.output()),
+        topics_(opened.topics), printer_(term, o.output), output_(term.output()),
         wait_(opened.cluster, *o.group, o.topics) {}
   member_run(const member_run&) = delete;
   member_run& operator=(const member_run&) = delete;
@@ -31,14 +34,19 @@ public:
   client::result<void> join() {
     if (o_.stop_at_end) {
       auto all = partitions_of(topics_);
-      PESSOA_TRY(auto logs, consumer_.offsets_of(all));
+      PESSOA_TRY(const auto logs, find_readable_logs(cluster_, all, open_transaction_wait));
       for (size_t i = 0; i < all.size(); ++i)
-        ends_[all[i]] = logs[i].end;
+        ends_[all[i]] = logs.ranges[i].end;
+      early_end_ = describe_early_end(cluster_, logs.blocked);
+    } else if (!o_.uncommitted) {
+      transactions_.emplace(term_, cluster_, o_.topics, o_.partitions);
     }
+    output_.push_header(printer_.take_header());
     consumer_.begin_at([this](const client::topic_partition& at) -> client::result<int64_t> {
-      auto bounds = consumer_.offsets(at);
-      if (!bounds) return bounds.error();
-      return offset_of(consumer_, o_.range.from, at, {bounds->start, bounds->end});
+      PESSOA_TRY(const auto log, consumer_.offsets(at));
+      PESSOA_TRY(const auto found, offsets_of_place(cluster_, o_.range.from, {at}, {log},
+                                                    [this] { return signals_.raised(); }));
+      return found.front();
     });
     auto release = [this](const std::vector<client::topic_partition>& partitions) {
       revoked_ = true;
@@ -56,7 +64,7 @@ public:
                 + "; Ctrl-C leaves it");
     while (!stopped_ && !output_.closed()) {
       bool written = output_.write(output_timeout);
-      bool done = written && (enough() || (o_.stop_at_end && is_at_end()));
+      bool done = written && (!outcome_.ok() || enough() || (o_.stop_at_end && is_at_end()));
       if (done && output_.wait_until_read(output_timeout)) break;
       if (done || !written) on_unread_output();
       auto step = written && !done ? poll() : consumer_.keep_alive();
@@ -65,7 +73,10 @@ public:
       // The group may revoke the partitions of a deleted topic before a fetch has failed.
       if (std::exchange(revoked_, false) || !step) PESSOA_CHECK(check_topics());
     }
-    return {};
+    printer_.warn_of_omissions();
+    if (outcome_.ok() && !enough() && !stopped_ && !output_.closed() && !early_end_.empty())
+      term_.warn(early_end_);
+    return outcome_;
   }
 
   // The records that the reader has not taken go back to the group.
@@ -101,21 +112,32 @@ private:
   void enqueue(const client::records& batch) {
     std::set<client::topic_partition> rewound;
     client::topic_partition at;
+    if (printer_.takes_samples()) {
+      for (auto& record : batch)
+        printer_.add_sample(record);
+      output_.push_header(printer_.take_header());
+    }
     std::string text;
     for (auto& record : batch) {
       at.topic = record.topic;
       at.partition = record.partition;
       bool beyond = is_beyond(at, record.offset);
-      if (!beyond && !enough()) {
-        text.clear();
-        printer_.append(text, record);
-        output_.push(record, text);
-      } else if (rewound.insert(at).second) {
+      if (!beyond && !enough() && outcome_.ok() && print(record, text)) continue;
+      if (rewound.insert(at).second) {
         // Both fail only for a partition that is not assigned.
         (void)consumer_.seek(at, record.offset);
         if (beyond) (void)consumer_.pause({at});
       }
     }
+  }
+
+  // Returns false for a record that the format cannot show: it goes back to the group. `text` is a buffer.
+  bool print(const client::received& record, std::string& text) {
+    text.clear();
+    const auto appended = printer_.append(text, record);
+    if (!appended) outcome_ = appended.error();
+    if (appended && *appended) output_.push(record, text);
+    return appended.ok();
   }
 
   // With -e: records written after the start are left to the other members.
@@ -185,7 +207,7 @@ private:
   // Called after each timeout of the wait for the reader.
   void on_unread_output() {
     constexpr int quiet_timeouts = 50;
-    if ((!o_.stop_at_end && !o_.count) || ++unread_timeouts_ != quiet_timeouts) return;
+    if ((!o_.stop_at_end && !o_.count && outcome_.ok()) || ++unread_timeouts_ != quiet_timeouts) return;
     // A caller that reads the output only after this process has exited would wait for ever.
     if (output_.is_ignored_by_caller()) return output_.stop_tracking_reads();
     term_.say("waiting for the reader of the pipe: records are committed when it has taken them");
@@ -201,6 +223,9 @@ private:
   output_queue output_;
   assignment_wait wait_;
   std::map<client::topic_partition, int64_t> ends_; // with -e
+  std::string early_end_;                           // likewise: the warning of an open transaction
+  std::optional<transaction_watch> transactions_;   // without -e
+  client::result<void> outcome_;                    // an error after a record that the format cannot show
   int idle_seconds_ = 0, unread_timeouts_ = 0;
   bool unneeded_ = false; // the group has assigned all partitions to other members
   bool revoked_ = false;  // since the topics were checked

@@ -77,6 +77,12 @@ void output_queue::push(const client::received& record, std::string_view text) {
   ++records_;
 }
 
+void output_queue::push_header(std::string_view text) {
+  if (text.empty()) return;
+  entries_.push_back({nullptr, 0, end(), end() + text.size()});
+  buffer_.append(text);
+}
+
 bool output_queue::write(std::chrono::milliseconds timeout) {
   return advance(end(), 0, clock::now() + timeout);
 }

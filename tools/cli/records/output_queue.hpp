@@ -25,6 +25,8 @@ public:
   explicit output_queue(int descriptor);
 
   void push(const client::received& record, std::string_view text);
+  // Text that belongs to no record, and is never dropped.
+  void push_header(std::string_view text);
   // Both return false after a timeout, and when the output is closed.
   bool write(std::chrono::milliseconds timeout);
   bool wait_until_read(std::chrono::milliseconds timeout);
@@ -49,7 +51,7 @@ private:
   enum class kind : uint8_t { file, pipe, other };
   // Positions count the bytes of the whole output.
   struct entry {
-    const client::topic_partition* at; // null: released
+    const client::topic_partition* at; // null: released, or a header
     int64_t offset;
     uint64_t begin, end;
   };

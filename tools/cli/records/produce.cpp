@@ -1,7 +1,10 @@
 // pessoa produce TOPIC: records from stdin or files. Exit status 0 means that every record was acknowledged.
+#include "schema/base/text.hpp"
 #include "schema/limits.hpp"
 #include "tools/cli/records/atomic_write.hpp"
 #include "tools/cli/records/delivery_log.hpp"
+#include "tools/cli/records/keyless_spread.hpp"
+#include "tools/cli/records/produce_topic.hpp"
 #include "tools/cli/topic/topic.hpp"
 #include "tools/common/program/input_source.hpp"
 #include "tools/common/program/interrupt.hpp"
@@ -11,6 +14,7 @@
 #include <fmt/format.h>
 
 #include <csignal>
+#include <filesystem>
 
 namespace pessoa::cli {
 
@@ -41,9 +45,10 @@ struct produce_options {
 // One run: reads, sends, and knows how far it came.
 class produce_run {
 public:
-  produce_run(console& term, const produce_options& o, client::producer producer, size_t partitions)
-      : term_(term), o_(o), producer_(std::move(producer)), partitions_(partitions),
-        log_(term, o.topic, o.report) {}
+  produce_run(console& term, const produce_options& o, client::producer producer,
+              const client::topic_info& topic)
+      : term_(term), o_(o), producer_(std::move(producer)), partitions_(topic.partitions.size()),
+        spread_(topic), log_(term, o.topic, o.report) {}
 
   // Sends everything. The error: of the input; failures of records are in log().
   result<void> send_all(const interrupts& signals) {
@@ -166,6 +171,7 @@ private:
       out.partition = static_cast<int32_t>(*o_.partition);
     else if (from.partition)
       out.partition = place(*from.partition);
+    if (!out.partition && !out.key) out.partition = spread_.next_partition(out.value.value_or("").size());
     ++records_;
     bytes_ += (out.key ? out.key->size() : 0) + (out.value ? out.value->size() : 0);
     return producer_.send(o_.topic, out, log_.expect(out));
@@ -185,6 +191,7 @@ private:
   const produce_options& o_;
   client::producer producer_;
   size_t partitions_;
+  keyless_spread spread_;
   delivery_log log_;
   std::vector<client::header_ref> headers_; // of the record at hand
   uint64_t records_ = 0;
@@ -235,16 +242,21 @@ int conclude(console& term, const produce_options& o, const summary& s, const st
   return status;
 }
 
-client::result<client::topic_info> find_topic(console& term, const produce_options& o,
-                                              const client::cluster& cluster,
-                                              const client::producer& producer) {
-  if (!o.create) return producer.topic(o.topic); // which the node may create for a writer
-  auto topic = cluster.topic(o.topic);
-  if (topic || topic.error().code != ec::unknown_topic) return topic;
-  auto created = create_topic(term, cluster, {o.topic, {}, {}, {}});
-  // Another client has created it in the meantime.
-  if (!created && created.error().code == ec::topic_exists) return cluster.topic(o.topic);
-  return created;
+// Without -f every line is a record, which is hardly meant for a table or a JSON document.
+void warn_of_file_types(console& term, const std::vector<std::string>& files) {
+  for (const auto& file : files) {
+    std::error_code unknown;
+    const auto path =
+        file == "-" ? std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(term.input()), unknown)
+                    : std::filesystem::path{file};
+    const auto extension = lower_case(path.extension().string());
+    if (extension != ".csv" && extension != ".tsv" && extension != ".json") continue;
+    term.warn(fmt::format("each line of {} is stored as it is{}; -f '%v\\n' says that lines are meant",
+                          path.filename().string(),
+                          extension == ".json" ? "; -f jsonl stores each JSON object"
+                                               : ", its header too; -f csv reads it as a table"));
+    return;
+  }
 }
 
 // The rest of --delivery-timeout. It bounds all of the command, so every step gets what the ones before it
@@ -296,6 +308,7 @@ int produce(console& term, produce_options& o) {
   if (o.files.empty()) o.files.emplace_back("-");
   auto format = input_format::choose(o.format, o.input);
   if (!format) return term.usage(format.error().message, "pessoa produce");
+  if (!o.format && format->is(input_format::syntax::text)) warn_of_file_types(term, o.files);
   o.format = *format;
   if (o.key && (o.format->is(input_format::syntax::json) || o.format->reads('k') || o.input.key_field))
     return term.usage("-k gives every record one key, but the format reads keys from the input",
@@ -326,7 +339,7 @@ int produce(console& term, produce_options& o) {
   };
   auto producer = create();
   if (!producer) return ended(producer.error(), status_of(producer.error().code));
-  auto topic = find_topic(term, o, *cluster, *producer);
+  auto topic = find_topic_to_write(term, *cluster, *producer, o.topic, o.create);
   if (!topic) return ended(topic.error(), status_of(topic.error().code));
   if (left.limited()) producer = create(); // its records have what is left now
   if (!producer) return ended(producer.error(), status_of(producer.error().code));
@@ -337,7 +350,7 @@ int produce(console& term, produce_options& o) {
     return ended(open.error(), status_of(open.error().code));
 
   interrupts signals;
-  produce_run run{term, o, *producer, topic->partitions.size()};
+  produce_run run{term, o, *producer, *topic};
   auto read = run.send_all(signals);
   // Every record accepted is answered by its delivery timeout; the flush waits a little longer than that.
   auto flushed =
@@ -399,7 +412,7 @@ void add_produce(command parent, invocation& inv) {
       "last separator.\n"
       "json reads objects with key, value, headers and timestamp, as 'pessoa consume -f json' prints them.\n"
       "jsonl stores each JSON object as a value. Both also read an array of objects.\n"
-      "csv stores each row of a table as a JSON object of strings, named by the header row. The delimiter "
+      "csv stores each row of a table as a JSON object, with fields named by the header row. The delimiter "
       "and\n"
       "the header's line are detected.\n"
       "Examples: pessoa produce orders -f '%k\\t%v\\n' < orders.tsv\n"
@@ -419,6 +432,10 @@ void add_produce(command parent, invocation& inv) {
       "--header-line", o->input.header_line,
       [](const std::string& t) { return parse_integer(t, 1, INT64_MAX, "a line number"); },
       "The line of the CSV header; lines above it are skipped (detected)");
+  app.add_flag("--numbers", o->input.numbers,
+               "Store CSV cells such as 7 and -21.50 as numbers; 007 stays a string");
+  app.add_texts("--number-column", o->input.number_columns,
+                "Store this CSV column as numbers, and refuse other text in it; may be repeated");
   app.add_parsed(
       "--skip", o->skip,
       [](const std::string& t) { return parse_integer(t, 0, INT64_MAX, "a number of records"); },

@@ -1,6 +1,7 @@
 #include "tools/common/formats/csv_table.hpp"
 
 #include "schema/topic_config.hpp"
+#include "tools/common/formats/csv_numbers.hpp"
 #include "tools/common/formats/record_format.hpp"
 #include "tools/common/formats/record_json.hpp"
 #include "tools/common/formats/text_encoding.hpp"
@@ -122,6 +123,7 @@ result<void> csv_table::read_header(const csv_row& row) {
       return csv_error(row.line, "the header has no column " + pessoa::quoted(wanted) + " for --key-field; "
                                      + suggest_field(wanted, {names_.begin(), names_.end()}));
   }
+  PESSOA_CHECK(find_number_columns(row.line));
   if (auto& title = layout_.first_title) {
     auto cell = std::find_if(title->cells.begin(), title->cells.end(), [](auto& c) { return !c.blank(); });
     warnings_.push_back(fmt::format("line {} is taken as the header, and the text above it ({}) is skipped; "
@@ -131,6 +133,20 @@ result<void> csv_table::read_header(const csv_row& row) {
   if (layout_.single_column)
     warnings_.push_back("the table has one column, " + pessoa::quoted(names_.back())
                         + "; if it has more, give --delimiter");
+  return {};
+}
+
+result<void> csv_table::find_number_columns(uint64_t line) {
+  types_.resize(names_.size());
+  for (const auto& wanted : options_.number_columns) {
+    const bool is_index = wanted == index_column_name && names_.front().empty();
+    auto found = std::ranges::find(names_, wanted);
+    if (found == names_.end() && is_index) found = names_.begin();
+    if (found == names_.end())
+      return csv_error(line, "the header has no column " + pessoa::quoted(wanted) + " for --number-column; "
+                                 + suggest_field(wanted, {names_.begin(), names_.end()}));
+    types_[static_cast<size_t>(found - names_.begin())].needs_numbers = true;
+  }
   return {};
 }
 
@@ -170,6 +186,32 @@ void csv_table::warn_unless_data(const csv_row& row) {
                                     row.line, units ? "units" : "totals"));
 }
 
+result<void> csv_table::append_cell(std::string& out, size_t column, std::string_view text, uint64_t line) {
+  auto& types = types_[column];
+  if (types.needs_numbers) {
+    const auto digits = trim_blanks(text);
+    const auto number = digits.empty() ? std::optional<std::string>{"null"} : to_json_number(digits);
+    if (!number)
+      return csv_error(line, fmt::format("{} in column {} is not a number such as -1234.5; remove units and "
+                                         "separators, or name the text that stands for null with -Z",
+                                         pessoa::quoted(text, 40), pessoa::quoted(names_[column])));
+    out += *number;
+    return {};
+  }
+  const bool is_number = options_.numbers && is_plain_number(text);
+  if (is_number)
+    out += text;
+  else
+    append_json_string(out, text);
+  const bool is_new_type = !std::exchange(is_number ? types.has_numbers : types.has_strings, true);
+  if (is_new_type && types.has_numbers && types.has_strings)
+    warnings_.push_back(fmt::format(
+        "line {}: column {} has numbers and strings, as {} is stored as a {}; -Z '' makes empty "
+        "cells null, and --number-column chooses the columns with numbers",
+        line, pessoa::quoted(names_[column]), pessoa::quoted(text, 40), is_number ? "number" : "string"));
+  return {};
+}
+
 result<json_record> csv_table::to_record(const csv_row& row) {
   bool names_index = !std::exchange(has_records_, true) && names_[0].empty() && !row.cells[0].blank()
                      && std::find(names_.begin(), names_.end(), index_column_name) == names_.end();
@@ -196,7 +238,7 @@ result<json_record> csv_table::to_record(const csv_row& row) {
       object.append("null");
       continue;
     }
-    append_json_string(object, text);
+    PESSOA_CHECK(append_cell(object, i, text, row.line));
     if (key_column_ == i) record.key = text;
   }
   object.push_back('}');

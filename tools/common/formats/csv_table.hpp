@@ -1,7 +1,7 @@
 // Turns the rows of a table into records: each row becomes a JSON object with the header's names.
 //
-// Every cell becomes a string, so 007 and 1.10 keep their digits and a field has one type in all records. A row
-// that does not match the header is an error; no cell is dropped or moved to another column.
+// Unless the options ask for numbers, every cell becomes a string, so 007 stays and a field has one type in all records.
+// A row that does not match the header is an error; no cell is dropped or moved to another column.
 #pragma once
 
 #include "tools/common/formats/csv_layout.hpp"
@@ -25,6 +25,13 @@ public:
   std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
 
 private:
+  struct column_types {
+    bool needs_numbers = false;
+    bool has_numbers = false, has_strings = false; // so far
+  };
+
+  result<void> find_number_columns(uint64_t line);
+  result<void> append_cell(std::string& out, size_t column, std::string_view text, uint64_t line);
   result<void> read_header(const csv_row& row);
   [[nodiscard]] result<void> check_cell_count(const csv_row& row) const;
   [[nodiscard]] bool repeats_header(const csv_row& row) const;
@@ -35,6 +42,7 @@ private:
   input_options options_;
   csv_parser parser_;
   std::vector<std::string> names_; // empty for a column without a name, which must hold no values
+  std::vector<column_types> types_;
   std::optional<size_t> key_column_;
   bool padded_ = false; // the header has spaces at every delimiter, so spaces around cells are layout
   bool has_records_ = false;

@@ -75,6 +75,8 @@ result<input_format> input_format::choose(const std::optional<input_format>& giv
                                           const input_options& options) {
   if ((options.delimiter || options.header_line) && !(given && given->is(syntax::csv)))
     return error{ec::invalid_argument, "--delimiter and --header-line need -f csv"};
+  if ((options.numbers || !options.number_columns.empty()) && !(given && given->is(syntax::csv)))
+    return error{ec::invalid_argument, "--numbers and --number-column need -f csv"};
   if (!options.key_field) return given ? *given : parse("%v\\n");
   if (!given || given->is(syntax::json)) return parse("jsonl");
   if (given->is(syntax::text))

@@ -14,10 +14,12 @@ namespace pessoa::cli {
 inline constexpr size_t input_record_bytes_max = message_bytes_max + (1 << 20);
 
 struct input_options {
-  std::optional<std::string> null_text; // a key, value or cell that is exactly this text is null
-  std::optional<std::string> key_field; // of jsonl and csv
-  std::optional<char> delimiter;        // of csv; detected if absent
-  std::optional<uint64_t> header_line;  // of csv, from 1; detected if absent
+  std::optional<std::string> null_text;         // a key, value or cell that is exactly this text is null
+  std::optional<std::string> key_field;         // of jsonl and csv
+  std::optional<char> delimiter;                // of csv; detected if absent
+  std::optional<uint64_t> header_line;          // of csv, from 1; detected if absent
+  bool numbers = false;                         // of csv: every cell that is a plain number is stored as one
+  std::vector<std::string> number_columns = {}; // of csv: their cells must be numbers, or empty for null
 };
 
 // An ASCII character other than a letter, a digit, a quote or a line end.

@@ -4,7 +4,6 @@
 #include "tools/common/program/local_time.hpp"
 #include "tools/common/program/values.hpp"
 
-#include <algorithm>
 #include <charconv>
 
 namespace pessoa::cli {
@@ -62,24 +61,6 @@ result<reading_range> parse_offset(std::string_view text, timestamp now) {
                                          + " is not one of start, end, N, +N (from the start), -N (from the "
                                            "end), A:B, or a time such as @-1h, @18:00,"
                                            " @2026-12-25, @2026-12-25T18:00:00Z or @SECONDS since 1970"};
-}
-
-std::optional<int64_t> locate(const place& at, const log_bounds& bounds) {
-  switch (at.of) {
-  case place::kind::start:
-    return bounds.start;
-  case place::kind::end:
-    return bounds.end;
-  case place::kind::exact:
-    return at.number;
-  case place::kind::from_start:
-    return bounds.start + std::min(at.number, bounds.end - bounds.start);
-  case place::kind::from_end:
-    return bounds.end - std::min(at.number, bounds.end - bounds.start);
-  case place::kind::time:
-    break;
-  }
-  return std::nullopt;
 }
 
 } // namespace pessoa::cli

@@ -1,6 +1,6 @@
 // The range to read, as users write it: start|end|N|+N|-N|@TIME|A:B.
 //
-// `beginning` and `earliest` are start, `latest` is end. +N counts from the start, -N from the end; offset_help lists the
+// `beginning` and `earliest` are start, `latest` is end. +N counts records from the start, -N from the end; offset_help lists the
 // forms of TIME. A:B reads from A up to, not including, B; either may be left out (10: , :end).
 #pragma once
 
@@ -13,7 +13,7 @@
 namespace pessoa::cli {
 
 inline constexpr std::string_view offset_help =
-    "Offsets: start (or earliest), end (or latest), N, +N (from the start), -N (from the end), @TIME.\n"
+    "Offsets: start (or earliest), end (or latest), N, +N (skip N records), -N (the last N records), @TIME.\n"
     "Times: @-1h for an hour ago; @18:00 (today), @2026-12-25 or @2026-12-25T18:00 in local time; RFC 3339; "
     "seconds or\n"
     "milliseconds since 1970.\n";
@@ -31,14 +31,5 @@ struct reading_range {
 
 // `now` gives "-1h" its meaning. Error: invalid_argument, with what is known.
 result<reading_range> parse_offset(std::string_view text, timestamp now);
-
-// Where the log of one partition begins and ends.
-struct log_bounds {
-  int64_t start = 0;
-  int64_t end = 0;
-};
-// The offset a place means; nullopt for a time, which only the node can tell. Counting beyond start or end
-// stops there.
-std::optional<int64_t> locate(const place& at, const log_bounds& bounds);
 
 } // namespace pessoa::cli

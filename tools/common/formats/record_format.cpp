@@ -1,8 +1,10 @@
 #include "tools/common/formats/record_format.hpp"
 
+#include "schema/topic_config.hpp"
 #include "tools/common/formats/record_json.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 
 namespace pessoa::cli {
@@ -119,12 +121,54 @@ result<std::vector<format_piece>> parse_format(std::string_view spec) {
   return pieces;
 }
 
+void append_part(std::string& out, const placed_record& placed, char verb) {
+  auto& record = *placed.record;
+  switch (verb) {
+  case 't':
+    out.append(placed.topic);
+    break;
+  case 'p':
+    append_number(out, placed.partition.value());
+    break;
+  case 'o':
+    append_number(out, placed.at.value());
+    break;
+  case 'k':
+    append_bytes(out, record.key);
+    break;
+  case 'v':
+    append_bytes(out, record.value);
+    break;
+  case 'h':
+    append_headers(out, record.headers);
+    break;
+  case 'd':
+    append_number(out, record.time.value());
+    break;
+  }
+}
+
+// Formats such as '\n' and '.' stay: people count records with them.
+result<void> check_not_bare_word(std::string_view spec, const std::vector<std::string_view>& known) {
+  const bool is_word = spec.find_first_of("%\\\n") == std::string_view::npos
+                       && std::ranges::any_of(spec, [](unsigned char c) { return std::isalpha(c) != 0; });
+  if (!is_word || std::ranges::count(known, spec) > 0) return {};
+  std::string message = "unknown format " + pessoa::quoted(spec) + "; there are ";
+  for (const auto word : known)
+    message.append(word).append(", ");
+  message += "and format strings such as '%k\\t%v\\n'";
+  if (const auto guess = nearest(lower_case(spec), known); !guess.empty())
+    message += "; did you mean " + guess + "?";
+  return error{ec::invalid_argument, std::move(message)};
+}
+
 result<record_printer> record_printer::parse(std::string_view spec) {
   record_printer out;
   if (spec == "json") {
     out.json_ = true;
     return out;
   }
+  PESSOA_CHECK(check_not_bare_word(spec, {"json"}));
   PESSOA_TRY(out.pieces_, parse_format(spec));
   return out;
 }
@@ -138,38 +182,15 @@ bool record_printer::shows_content() const {
 }
 
 void record_printer::append(std::string& out, const placed_record& placed) const {
-  auto& record = *placed.record;
   if (json_) {
     append_json_record(out, placed, embed_json_);
     return;
   }
   for (auto& piece : pieces_) {
-    switch (piece.verb) {
-    case 0:
+    if (piece.verb == 0)
       out.append(piece.literal);
-      break;
-    case 't':
-      out.append(placed.topic);
-      break;
-    case 'p':
-      append_number(out, placed.partition.value());
-      break;
-    case 'o':
-      append_number(out, placed.at.value());
-      break;
-    case 'k':
-      append_bytes(out, record.key);
-      break;
-    case 'v':
-      append_bytes(out, record.value);
-      break;
-    case 'h':
-      append_headers(out, record.headers);
-      break;
-    case 'd':
-      append_number(out, record.time.value());
-      break;
-    }
+    else
+      append_part(out, placed, piece.verb);
   }
 }
 

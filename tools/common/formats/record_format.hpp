@@ -35,6 +35,13 @@ struct placed_record {
   const record_view* record = nullptr;
 };
 
+// The part of a record that a verb stands for.
+void append_part(std::string& out, const placed_record& placed, char verb);
+
+// A word such as avro has no verb, so it would be printed in place of every record. Error: invalid_argument, with the
+// nearest of the `known` words.
+result<void> check_not_bare_word(std::string_view spec, const std::vector<std::string_view>& known);
+
 // Prints records in one format.
 class record_printer {
 public:

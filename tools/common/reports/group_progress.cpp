@@ -1,6 +1,7 @@
 #include "tools/common/reports/group_progress.hpp"
 
-#include "pessoa/consumer.hpp"
+#include "tools/common/reports/range_reader.hpp"
+#include "tools/common/reports/readable_logs.hpp"
 #include "tools/common/reports/state_json.hpp"
 
 #include <set>
@@ -33,41 +34,67 @@ std::vector<client::group_offset> with_all_partitions(const warning_sink& warn,
   return out;
 }
 
-// Reads one record from each partition that has something left.
-void look_up_ages(client::consumer& reader, std::vector<partition_progress>& all) {
+// Reads the first unread record of each partition for its age, and counts records for as long as that is cheap.
+void read_backlogs(const client::cluster& cluster, std::vector<partition_progress>& all) {
   constexpr auto patience = std::chrono::seconds{5};
-  std::map<client::topic_partition, partition_progress*> open;
-  std::vector<client::topic_partition> behind;
+  constexpr size_t partition_bytes_max = 1U << 20U, all_bytes_max = 16U << 20U, record_overhead_bytes = 16;
+  struct backlog {
+    partition_progress* of = nullptr;
+    int64_t position = 0;
+    size_t bytes = 0;
+  };
+  std::map<client::topic_partition, backlog> backlogs;
+  partition_ranges unread;
   for (auto& each : all) {
-    if (each.lag() == 0) each.lag_seconds = 0;
-    if (each.lag().value_or(0) == 0) continue;
-    open[each.offset.at] = &each;
-    behind.push_back(each.offset.at);
-  }
-  if (behind.empty() || !reader.assign(behind)) return;
-  for (auto& [at, each] : open)
-    if (!reader.seek(at, std::max(each->offset.committed, each->log_start))) return; // older records are gone
-  auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
-                 std::chrono::system_clock::now().time_since_epoch())
-                 .count();
-  for (auto end = std::chrono::steady_clock::now() + patience;
-       !open.empty() && std::chrono::steady_clock::now() < end;) {
-    auto got = reader.poll(std::chrono::milliseconds{200});
-    if (!got) return; // the ages stay unknown
-    for (auto& record : *got) {
-      auto found = open.find({std::string{record.topic}, record.partition});
-      if (found == open.end()) continue;
-      found->second->lag_seconds = std::max<int64_t>(0, (now - record.timestamp_ms) / 1000);
-      if (!reader.pause({found->first})) return;
-      open.erase(found);
+    if (!each.log_end) continue;
+    each.is_counted = each.lag() == 0;
+    if (each.is_counted) {
+      each.lag_seconds = 0;
+      continue;
     }
-    std::erase_if(open, [&](const auto& entry) {
-      const auto reached = reader.position(entry.first);
-      entry.second->nothing_readable = reached && *reached >= entry.second->log_end;
-      if (entry.second->nothing_readable) entry.second->lag_seconds = 0;
-      return entry.second->nothing_readable;
-    });
+    backlogs[each.offset.at] = {&each, each.position()};
+    unread[each.offset.at] = {each.position(), *each.log_end};
   }
+  if (unread.empty()) return;
+  const auto deadline = std::chrono::steady_clock::now() + patience;
+  auto reader =
+      range_reader::create(cluster, [deadline] { return std::chrono::steady_clock::now() > deadline; });
+  if (!reader) return;
+  const auto bytes_max = std::min(partition_bytes_max, all_bytes_max / unread.size());
+  const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
+                       std::chrono::system_clock::now().time_since_epoch())
+                       .count();
+  // After a failure, the partitions that are left in `unread` keep their upper bounds.
+  (void)reader->read(unread, [&](const auto& at, const client::received& record) {
+    auto& [of, position, bytes] = backlogs.at(at);
+    if (!of->lag_seconds) of->lag_seconds = std::max<int64_t>(0, (now - record.timestamp_ms) / 1000);
+    of->gaps += record.offset - std::exchange(position, record.offset + 1);
+    bytes += record_overhead_bytes + record.key.value_or("").size() + record.value.value_or("").size();
+    return bytes <= bytes_max;
+  });
+  for (const auto& [at, each] : backlogs) {
+    const auto rest = each.of->log_end.value_or(0) - each.position;
+    if (unread.contains(at) || (each.bytes > bytes_max && rest > 0)) continue;
+    each.of->gaps += rest;
+    each.of->is_counted = true;
+    if (!each.of->lag_seconds) each.of->lag_seconds = 0;
+  }
+}
+
+// Stream applications always have a transaction open, so only one that lasts is worth a warning.
+void warn_of_lasting_transactions(const client::cluster& cluster, std::vector<blocked_partition> blocked,
+                                  const warning_sink& warn) {
+  constexpr std::chrono::seconds age_min{2};
+  if (blocked.empty()) return;
+  const client::admin admin{cluster};
+  const auto started_by = std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::system_clock::now().time_since_epoch() - age_min);
+  std::set<client::topic_partition> lasting;
+  for (const auto& transaction : unfinished_transactions(admin))
+    if (transaction.started_ms.value_or(INT64_MAX) <= started_by.count())
+      lasting.insert(transaction.partitions.begin(), transaction.partitions.end());
+  std::erase_if(blocked, [&](const auto& each) { return !lasting.contains(each.at); });
+  if (!blocked.empty()) warn("the lag leaves out " + describe_blocked(admin, blocked));
 }
 
 json or_null(const std::optional<int64_t>& number) { return number ? json(*number) : json(nullptr); }
@@ -81,26 +108,31 @@ client::result<std::vector<partition_progress>> measure_progress(const client::c
   if (!reader) return reader.error();
   std::vector<partition_progress> offsets;
   std::vector<client::topic_partition> places;
+  std::set<client::topic_partition> ownership_only;
   for (auto& offset : with_all_partitions(warn, cluster, group.offsets)) {
     // A source connector's offsets in its own state topic only prove that it owns a task.
     const bool is_source_connector =
         offset.at.topic == group.group.id && offset.at.topic.starts_with("connect.");
-    offsets.push_back({offset, {}, 0, {}, is_source_connector});
+    offsets.push_back({offset});
+    if (is_source_connector) ownership_only.insert(offset.at);
     places.push_back(offset.at);
   }
-  auto logs = reader->offsets_of(places);
+  auto logs = find_readable_logs(cluster, places);
   for (size_t i = 0; i < places.size(); ++i) {
     // A partition that does not answer does not hide the others.
-    auto log = logs ? client::result<client::offset_range>{(*logs)[i]} : reader->offsets(places[i]);
+    auto log = logs ? client::result<client::offset_range>{logs->ranges[i]} : reader->offsets(places[i]);
     if (log) {
       offsets[i].log_end = log->end;
       offsets[i].log_start = log->start;
+      if (ownership_only.contains(places[i]))
+        offsets[i].gaps = std::max<int64_t>(0, log->end - offsets[i].position());
     } else {
       warn(client::to_string(places[i]) + ": " + log.error().message);
     }
   }
   std::erase_if(offsets, [](auto& each) { return each.offset.committed < 0 && each.lag() == 0; });
-  look_up_ages(*reader, offsets);
+  read_backlogs(cluster, offsets);
+  if (logs) warn_of_lasting_transactions(cluster, logs->blocked, warn);
   return offsets;
 }
 
@@ -112,6 +144,7 @@ json group_as_json(const client::group_description& group, const std::vector<par
                       {"committed", each.offset.committed},
                       {"logEnd", or_null(each.log_end)},
                       {"lag", or_null(each.lag())},
+                      {"lagExact", each.is_counted},
                       {"lagSeconds", or_null(each.lag_seconds)}});
   return {{"id", group.group.id},
           {"state", group.group.state},

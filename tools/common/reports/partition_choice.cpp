@@ -30,12 +30,4 @@ select_partitions(const std::vector<client::topic_info>& topics, const std::vect
   return all;
 }
 
-client::result<int64_t> offset_of(const client::consumer& reader, const place& where,
-                                  const client::topic_partition& at, const log_bounds& log) {
-  if (auto known = locate(where, log)) return *known;
-  auto found = reader.offset_at_time(at, where.number);
-  if (!found) return found.error();
-  return found->value_or(log.end);
-}
-
 } // namespace pessoa::cli

@@ -1,10 +1,23 @@
 #include "tools/common/reports/seek_plan.hpp"
 
 #include "tools/common/reports/partition_choice.hpp"
+#include "tools/common/reports/place_offsets.hpp"
+#include "tools/common/reports/readable_logs.hpp"
 
 #include <set>
 
 namespace pessoa::cli {
+
+namespace {
+
+bool depends_on_end(const place& to, const std::vector<int64_t>& offsets,
+                    const std::vector<client::offset_range>& logs) {
+  for (size_t i = 0; i < logs.size() && to.of != place::kind::start; ++i)
+    if (offsets[i] >= logs[i].end) return true;
+  return to.of == place::kind::from_end;
+}
+
+} // namespace
 
 result<place> parse_place_now(const std::string& text) {
   auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
@@ -16,22 +29,25 @@ result<place> parse_place_now(const std::string& text) {
 }
 
 client::result<seek_plan> plan_seek(const client::cluster& cluster, const client::group_description& group,
-                                    const seek_target& target) {
+                                    const seek_target& target, const warning_sink& warn,
+                                    const cancel_check& is_cancelled) {
   seek_plan out;
   std::set<std::string> topics{target.topics.begin(), target.topics.end()};
   if (target.topics.empty())
     for (auto& offset : group.offsets)
       topics.insert(offset.at.topic);
-  auto reader = client::consumer::create(cluster);
-  if (!reader) return reader.error();
   for (auto& name : topics) {
     auto topic = cluster.topic(name);
     if (!topic) return topic.error();
     PESSOA_TRY(auto all, select_partitions({*topic}, target.partitions));
-    PESSOA_TRY(auto logs, reader->offsets_of(all));
+    PESSOA_TRY(const auto logs, find_readable_logs(cluster, all));
+    PESSOA_TRY(const auto offsets, offsets_of_place(cluster, target.to, all, logs.ranges, is_cancelled));
+    if (!logs.blocked.empty() && depends_on_end(target.to, offsets, logs.ranges))
+      warn("the end of " + name + " is taken to be before "
+           + describe_blocked(client::admin{cluster}, logs.blocked));
     for (size_t i = 0; i < all.size(); ++i) {
-      auto& log = logs[i];
-      PESSOA_TRY(auto to, offset_of(*reader, target.to, all[i], {log.start, log.end}));
+      const auto& log = logs.ranges[i];
+      const auto to = offsets[i];
       if (to < log.start || to > log.end)
         return client::error{ec::offset_out_of_range,
                              client::to_string(all[i]) + " holds " + std::to_string(log.start) + " to "

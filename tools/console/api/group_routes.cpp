@@ -61,10 +61,15 @@ reply reset_offsets(const call& c) {
   if (!group && group.error().code == ec::not_found && !target.topics.empty())
     group = client::group_description{};
   if (!group) return group.error();
-  PESSOA_TRY(const auto plan, plan_seek(c.caller->cluster, *group, target));
+  std::vector<std::string> warnings;
+  const auto warn = [&](const std::string& text) { warnings.push_back(text); };
+  const auto is_cancelled = [&] { return c.http.cancelled->load(); };
+  PESSOA_TRY(const auto plan, plan_seek(c.caller->cluster, *group, target, warn, is_cancelled));
   if (plan.empty()) return {ec::invalid_argument, "the group has no committed offsets: name its topics"};
-  const json answer{
-      {"dryRun", dry_run}, {"members", group->members.size()}, {"offsets", seek_plan_as_json(plan)}};
+  const json answer{{"dryRun", dry_run},
+                    {"members", group->members.size()},
+                    {"offsets", seek_plan_as_json(plan)},
+                    {"warnings", warnings}};
   if (dry_run) return json_response(answer);
   std::map<client::topic_partition, int64_t> offsets;
   for (const auto& [at, change] : plan)

@@ -15,6 +15,8 @@ constexpr std::chrono::seconds search_time_max{2};
 constexpr size_t search_bytes_max = 64U << 20U;
 // Both are exceeded by at most one record.
 constexpr size_t page_bytes_max = 1U << 20U, chunk_bytes_max = 64U << 10U;
+// Proxies refuse a response with large headers.
+constexpr size_t header_bytes_max = 2048;
 // Proxies close a silent stream.
 constexpr std::chrono::seconds heartbeat_interval{15};
 
@@ -34,6 +36,7 @@ result<scan_request> parse_scan_request(const call& c) {
   PESSOA_TRY(wanted.range, parse_offset(offset, timestamp{now.count()}));
   PESSOA_TRY(wanted.partitions, partition_parameters(c.http));
   PESSOA_TRY(wanted.follow, flag_parameter(c.http, "follow"));
+  wanted.is_cancelled = [cancelled = c.http.cancelled] { return cancelled->load(); };
   wanted.cursor = text_parameter(c.http, "cursor");
   if (const auto resumed = c.http.header("last-event-id"); !resumed.empty()) wanted.cursor = resumed;
   return wanted;
@@ -62,7 +65,25 @@ size_t size_of(const client::received& record) {
   return bytes;
 }
 
-reply read_page(record_scan& scan, const read_options& options, const request& from) {
+json blocked_as_json(const client::admin& admin, const std::vector<blocked_partition>& blocked) {
+  auto list = json::array();
+  if (blocked.empty()) return list;
+  const auto transactions = unfinished_transactions(admin);
+  for (const auto& [at, missing] : blocked) {
+    auto ids = json::array();
+    for (const auto& transaction : transactions)
+      if (std::ranges::count(transaction.partitions, at) > 0) ids.push_back(transaction.id);
+    list.push_back({{"partition", at.partition},
+                    {"lastStableOffset", missing.start},
+                    {"endOffset", missing.end},
+                    {"transactions", std::move(ids)}});
+  }
+  return list;
+}
+
+reply read_page(record_scan& scan, const read_options& options, const call& c) {
+  const auto& from = c.http;
+  const auto blocked = blocked_as_json(c.admin(), scan.blocked());
   const auto deadline = scan_clock::now() + search_time_max;
   // In JSON a record can take six times its size. So a large one ends its page, and such pages take turns.
   static std::mutex large_records;
@@ -83,11 +104,9 @@ reply read_page(record_scan& scan, const read_options& options, const request& f
     append_record_line(body, *record, options.preview_bytes);
     if (large_record_turn) break;
   }
-  const json progress{{"cursor", scan.cursor()},
-                      {"done", scan.is_done()},
-                      {"scannedRecords", scanned},
-                      {"scannedBytes", scanned_bytes},
-                      {"remaining", scan.remaining()}};
+  const json progress{{"cursor", scan.cursor()},       {"done", scan.is_done()},
+                      {"scannedRecords", scanned},     {"scannedBytes", scanned_bytes},
+                      {"remaining", scan.remaining()}, {"blocked", blocked}};
   body += "]," + print(progress).substr(1) + '\n';
   return response{200, std::move(body)};
 }
@@ -135,7 +154,7 @@ reply read_records(const call& c) {
   PESSOA_TRY(const auto wanted, parse_scan_request(c));
   PESSOA_TRY(const auto options, parse_read_options(c.http, wanted.follow));
   PESSOA_TRY(auto scan, record_scan::open(c.caller->cluster, wanted));
-  if (options.format == "page") return read_page(scan, options, c.http);
+  if (options.format == "page") return read_page(scan, options, c);
   response out;
   out.content_type = options.format == "csv"      ? "text/csv; charset=utf-8"
                      : options.format == "events" ? "text/event-stream"
@@ -144,6 +163,9 @@ reply read_records(const call& c) {
   if (options.format != "events")
     out.headers["Content-Disposition"] =
         joined("attachment; filename=\"", c.name(), '.', options.format, '"');
+  // The body has only records. The text has no control characters: describe_blocked() escapes them.
+  if (!scan.blocked().empty())
+    out.headers["Pessoa-Blocked"] = describe_blocked(c.admin(), scan.blocked()).substr(0, header_bytes_max);
   out.stream = [scan = std::make_shared<record_scan>(std::move(scan)), options](const body_writer& write) {
     return stream_records(*scan, options, write);
   };

@@ -2,6 +2,7 @@
 
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
+#include "tools/common/formats/csv_output.hpp"
 #include "tools/common/formats/record_json.hpp"
 #include "tools/common/program/values.hpp"
 
@@ -22,33 +23,14 @@ std::string_view front_of(std::string_view text, size_t bytes_max) {
   return text.substr(0, size);
 }
 
-// Spreadsheets skip white space before a formula, and those of East Asia also take full-width signs.
-bool may_be_formula(std::string_view text) {
-  if (text.empty()) return false;
-  if (text.front() == '\t' || text.front() == '\r' || text.front() == '\n') return true;
-  while (!text.empty() && static_cast<unsigned char>(text.front()) <= ' ')
-    text.remove_prefix(1);
-  return std::ranges::any_of(std::array{"=", "+", "-", "@", "\uff1d", "\uff0b", "\uff0d", "\uff20"},
-                             [&](const char* sign) { return text.starts_with(sign); });
-}
-
 std::string readable(const optional_text& bytes) {
   const auto text = bytes.value_or("");
   return is_utf8(text) ? std::string{text} : "base64:" + to_base64(text);
 }
 
-void append_csv_cell(std::string& out, std::string_view text) {
-  out += may_be_formula(text) ? ",\"'" : ",\"";
-  for (size_t i = 0; i < text.size(); ++i) {
-    out.append(text[i] == '"' ? 2 : 1, text[i]);
-    // A spreadsheet that expects another delimiter ignores these quotes, and begins a cell or a row here.
-    if ((text[i] == ';' || text[i] == '\t' || text[i] == '\n' || text[i] == '\r')) {
-      const auto rest = text.substr(std::min(text.find_first_not_of("\" ", i + 1), text.size()));
-      if (!rest.empty() && static_cast<unsigned char>(rest.front()) > ' ' && may_be_formula(rest))
-        out += '\'';
-    }
-  }
-  out += '"';
+void append_cell(std::string& out, std::string_view text) {
+  out += ',';
+  append_csv_cell(out, text, csv_cells::guarded);
 }
 
 } // namespace
@@ -99,12 +81,12 @@ bool write_record_line(const client::received& record, const body_writer& write)
 
 void append_csv_row(std::string& out, const client::received& record) {
   out += joined(record.partition, ',', record.offset, ',', record.timestamp_ms);
-  append_csv_cell(out, readable(record.key));
-  append_csv_cell(out, readable(record.value));
+  append_cell(out, readable(record.key));
+  append_cell(out, readable(record.value));
   std::vector<std::string> headers;
   for (const auto& header : record.headers)
     headers.push_back(readable(header.key) + '=' + readable(header.value));
-  append_csv_cell(out, join(headers, ","));
+  append_cell(out, join(headers, ","));
   out += "\r\n";
 }
 

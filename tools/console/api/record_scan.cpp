@@ -5,6 +5,8 @@
 #include "schema/base/text.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/partition_choice.hpp"
+#include "tools/common/reports/place_offsets.hpp"
+#include "tools/common/reports/readable_logs.hpp"
 #include "tools/console/http/message.hpp"
 
 #include <algorithm>
@@ -43,25 +45,29 @@ client::result<record_scan> record_scan::open(const client::cluster& cluster, co
   PESSOA_TRY(auto reader, client::consumer::create(cluster));
   record_scan scan{std::move(reader), topic};
   PESSOA_CHECK(wanted.cursor ? scan.parse_cursor(*wanted.cursor, topic.partitions.size())
-                             : scan.locate_range(topic, wanted));
-  PESSOA_CHECK(scan.start(wanted.follow));
+                             : scan.locate_range(cluster, topic, wanted));
+  PESSOA_CHECK(scan.start(cluster, wanted));
   return scan;
 }
 
-client::result<void> record_scan::locate_range(const client::topic_info& topic, const scan_request& wanted) {
+client::result<void> record_scan::locate_range(const client::cluster& cluster,
+                                               const client::topic_info& topic, const scan_request& wanted) {
   PESSOA_TRY(const auto all, select_partitions({topic}, wanted.partitions));
   PESSOA_TRY(const auto logs, reader_.offsets_of(all));
+  PESSOA_TRY(const auto begins, offsets_of_place(cluster, wanted.range.from, all, logs, wanted.is_cancelled));
+  std::vector<int64_t> limits;
+  if (wanted.range.to) {
+    PESSOA_TRY(limits, offsets_of_place(cluster, *wanted.range.to, all, logs, wanted.is_cancelled));
+  }
   for (size_t i = 0; i < all.size(); ++i) {
-    const log_bounds log{logs[i].start, logs[i].end};
-    auto& each = spans_[all[i].partition];
-    PESSOA_TRY(each.position, offset_of(reader_, wanted.range.from, all[i], log));
+    const auto& log = logs[i];
     // Among several partitions, an offset may well lie outside of some.
-    if (all.size() == 1 && (each.position < log.start || each.position > log.end))
+    if (all.size() == 1 && (begins[i] < log.start || begins[i] > log.end))
       return {ec::offset_out_of_range,
-              joined(all[i], " holds ", log.start, " to ", log.end, ", not ", each.position)};
-    each.position = std::clamp(each.position, log.start, std::max(log.start, log.end));
-    if (!wanted.range.to) continue;
-    PESSOA_TRY(each.limit, offset_of(reader_, *wanted.range.to, all[i], log));
+              joined(all[i], " holds ", log.start, " to ", log.end, ", not ", begins[i])};
+    auto& each = spans_[all[i].partition];
+    each.position = std::clamp(begins[i], log.start, std::max(log.start, log.end));
+    if (wanted.range.to) each.limit = limits[i];
   }
   return {};
 }
@@ -105,13 +111,20 @@ std::vector<client::topic_partition> record_scan::partitions() const {
   return all;
 }
 
-client::result<void> record_scan::start(bool follow) {
+client::result<void> record_scan::start(const client::cluster& cluster, const scan_request& wanted) {
   auto all = partitions();
-  PESSOA_TRY(const auto logs, reader_.offsets_of(all));
+  PESSOA_TRY(const auto logs, find_readable_logs(cluster, all));
   for (size_t i = 0; i < all.size(); ++i) {
     auto& each = spans_[all[i].partition];
-    each.position = std::max(each.position, logs[i].start); // retention may have passed a cursor
-    each.end = std::min(each.limit.value_or(INT64_MAX), follow ? INT64_MAX : logs[i].end);
+    each.position = std::max(each.position, logs.ranges[i].start); // retention may have passed a cursor
+    each.end = std::min(each.limit.value_or(INT64_MAX), wanted.follow ? INT64_MAX : logs.ranges[i].end);
+  }
+  // A limit that was given as the end, or as a time, is the last stable offset itself.
+  const bool is_limit_exact = wanted.range.to && wanted.range.to->of == place::kind::exact;
+  for (auto each : logs.blocked) {
+    const auto limit = spans_[each.at.partition].limit.value_or(INT64_MAX);
+    if (limit != each.missing.start || is_limit_exact) each.missing.end = std::min(each.missing.end, limit);
+    if (each.missing.start < each.missing.end) blocked_.push_back(std::move(each));
   }
   std::erase_if(all,
                 [this](const auto& at) { return spans_[at.partition].position >= spans_[at.partition].end; });

@@ -3,6 +3,8 @@
 
 #include "pessoa/consumer.hpp"
 #include "tools/common/formats/offset_expression.hpp"
+#include "tools/common/reports/open_transactions.hpp"
+#include "tools/common/reports/range_reader.hpp"
 
 namespace pessoa::cli::web {
 
@@ -21,6 +23,7 @@ struct scan_request {
   std::vector<int64_t> partitions;   // empty: all
   std::optional<std::string> cursor; // replaces range and partitions
   bool follow = false;               // go on beyond the present end
+  cancel_check is_cancelled = {};    // ends the count for +N and -N
 };
 
 class record_scan {
@@ -34,6 +37,8 @@ public:
   [[nodiscard]] bool is_done() const { return open_count_ == 0; }
   // Offsets up to the end. Requires: the scan does not follow.
   [[nodiscard]] int64_t remaining() const;
+  // The offsets of the caller's range that open transactions kept from the scan when it began.
+  [[nodiscard]] const std::vector<blocked_partition>& blocked() const { return blocked_; }
   // Behind the last record that next() has returned.
   [[nodiscard]] std::string cursor() const;
 
@@ -47,15 +52,17 @@ private:
 
   record_scan(client::consumer reader, const client::topic_info& topic)
       : reader_(std::move(reader)), topic_(topic.name), topic_id_(topic.id) {}
-  client::result<void> locate_range(const client::topic_info& topic, const scan_request& wanted);
+  client::result<void> locate_range(const client::cluster& cluster, const client::topic_info& topic,
+                                    const scan_request& wanted);
   client::result<void> parse_cursor(const std::string& text, size_t partition_count);
-  client::result<void> start(bool follow);
+  client::result<void> start(const client::cluster& cluster, const scan_request& wanted);
   [[nodiscard]] std::vector<client::topic_partition> partitions() const;
   void advance(int32_t partition, int64_t position);
 
   client::consumer reader_;
   std::string topic_, topic_id_;
   spans spans_;
+  std::vector<blocked_partition> blocked_;
   size_t open_count_ = 0;
   client::records batch_;
   size_t index_ = 0;

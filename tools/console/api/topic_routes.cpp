@@ -5,6 +5,7 @@
 #include "schema/limits.hpp"
 #include "schema/setting_units.hpp"
 #include "tools/common/reports/partition_choice.hpp"
+#include "tools/common/reports/place_offsets.hpp"
 #include "tools/common/reports/seek_plan.hpp"
 #include "tools/common/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
@@ -125,14 +126,13 @@ reply delete_records(const call& c) {
   PESSOA_TRY(const auto partitions, select_partitions({topic}, indexes));
   PESSOA_TRY(const auto reader, client::consumer::create(c.caller->cluster));
   PESSOA_TRY(const auto logs, reader.offsets_of(partitions));
+  const auto is_cancelled = [&] { return c.http.cancelled->load(); };
+  PESSOA_TRY(const auto starts, offsets_of_place(c.caller->cluster, before, partitions, logs, is_cancelled));
   // All are checked first, so that a wrong offset deletes nothing.
-  std::vector<int64_t> starts;
-  for (size_t i = 0; i < partitions.size(); ++i) {
-    PESSOA_TRY(starts.emplace_back(), offset_of(reader, before, partitions[i], {logs[i].start, logs[i].end}));
-    if (starts.back() > logs[i].end)
+  for (size_t i = 0; i < partitions.size(); ++i)
+    if (starts[i] > logs[i].end)
       return {ec::offset_out_of_range,
-              joined(partitions[i], " ends at ", logs[i].end, ", before ", starts.back())};
-  }
+              joined(partitions[i], " ends at ", logs[i].end, ", before ", starts[i])};
   auto list = json::array();
   for (size_t i = 0; i < partitions.size(); ++i) {
     PESSOA_TRY(const auto start, c.admin().delete_records(partitions[i], starts[i]));

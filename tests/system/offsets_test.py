@@ -1,0 +1,115 @@
+"""Counts and ends on topics with transactions and compaction, where offsets are not records."""
+import subprocess
+import time
+import unittest
+
+from record_history import Transaction, await_markers, counts_to_try, read_values, seeded, write_history
+from world import BINARY, PATIENCE, World
+
+
+class Counts(World):
+    def lags(self, group):
+        offsets = self.ok("group", "describe", group, "--output", "json").json()["offsets"]
+        return [each["lag"] for each in offsets]
+
+    def check_counts(self, values):
+        def read(*flags):
+            return read_values(self, "t", len(values), *flags)
+        self.assertEqual(read(), values)
+        for count in counts_to_try(values):
+            last = [each[-count:] for each in values]
+            self.assertEqual(read("-o", f"-{count}"), last, count)
+            self.assertEqual(read("-o", f"+{count}"), [each[count:] for each in values], count)
+            self.ok("group", "seek", "g", "--topic", "t", "--to", f"-{count}")
+            self.assertEqual(self.lags("g"), [len(each) for each in last], count)
+        self.assertEqual(read("-o", "-9:-2"), [each[-9:-2] for each in values])
+        self.assertEqual(read("-o", "+2:+9"), [each[2:9] for each in values])
+        self.assertEqual((read("-o", "-0"), read("-o", "+0")), ([[] for _ in values], values))
+        self.assertEqual(read("-g", "new", "-o", "-3"), [each[-3:] for each in values])
+        self.assertEqual(self.ok("bench", "consume", "--topic", "t", "--output", "json").json()["records"], sum(map(len, values)))
+
+    def test_counts_leave_out_markers_and_aborted_records(self):
+        self.start()
+        self.ok("topic", "create", "t", "-p", "3")
+        self.check_counts(write_history(self, "t", 3, seeded()))
+        everything = read_values(self, "t", 3, "--uncommitted")
+        self.assertEqual(read_values(self, "t", 3, "--uncommitted", "-o", "-5"), [each[-5:] for each in everything])
+
+    def test_counts_leave_out_compacted_records(self):
+        node = self.start(None, "--upkeep-interval", "100ms")
+        self.ok("topic", "create", "t", "-p", "2")
+        written = write_history(self, "t", 2, seeded(), keys=25)
+        self.ok("produce", "t", "-p", "0", "-k", "k1", stdin=b"old\n" * 50 + b"new\n")
+        self.ok("topic", "alter", "t", "-c", "cleanup.policy=compact", "-c", "max.compaction.lag.ms=100")
+
+        def is_compacted():
+            keys = self.ok("consume", "t", "-e", "-f", "%p%k\\n").out.split()
+            return len(keys) == len(set(keys))
+        node.until(is_compacted)
+        self.assertTrue(is_compacted())
+        values = read_values(self, "t", 2)
+        self.assertLessEqual(set(values[1]), set(written[1]))
+        self.check_counts(values)
+
+    def test_a_large_lag_is_marked_as_an_upper_bound(self):
+        self.start()
+        self.ok("produce", "t", "--create", "--atomic", stdin=(b"x" * 999 + b"\n") * 3000)
+        await_markers(self)
+        for to, expected in ("start", (3001, False)), ("-10", (10, True)):
+            self.ok("group", "seek", "g", "--topic", "t", "--to", to)
+            described, = self.ok("group", "describe", "g", "--output", "json").json()["offsets"]
+            self.assertEqual((described["lag"], described["lagExact"]), expected)
+
+
+class BehindAnOpenTransaction(World):
+    NAMED = rb"offsets 2 to 4 of t\[0\], held back by transaction 'loader'"
+
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.ok("topic", "create", "t", "-p", "2")
+        self.ok("produce", "t", "-p", "0", "-k", "a", stdin=b"0\n1\n")
+        self.ok("produce", "t", "-p", "1", "-k", "b", stdin=b"other\n")
+        self.transaction = Transaction(self, "t", "loader")
+        self.transaction.write(["0 k 2\n"])
+        self.ok("produce", "t", "-p", "0", "-k", "a", stdin=b"3\n4\n")
+
+    def test_a_reader_that_stops_there_names_it(self):
+        for flags in ["-e"], ["-o", ":end"], ["-e", "-o", "-1"], ["--latest"], ["-e", "-g", "g"]:
+            self.assertRegex(self.ok("consume", "t", *flags).err, self.NAMED, flags)
+        self.assertRegex(self.ok("group", "seek", "g", "--to", "end").err, self.NAMED)
+        self.assertRegex(self.ok("group", "describe", "g").err, self.NAMED)
+        self.fails(1, self.NAMED.decode(), "consume", "t", "-p", "0", "-o", "4")
+
+    def test_a_reader_that_misses_nothing_is_silent(self):
+        for flags in ["-e", "-p", "1"], ["-e", "--uncommitted"], ["-p", "0", "-o", "0:2"], ["-e", "-n", "1"]:
+            self.assertEqual(self.ok("consume", "t", *flags).err, b"", flags)
+        self.transaction.end(commit=True)
+        ended = self.ok("consume", "t", "-e", "-p", "0")
+        self.assertEqual((ended.out, ended.err), (b"0\n1\n2\n3\n4\n", b""))
+
+    def test_a_reader_that_waits_there_names_it_once_and_goes_on_after_the_commit(self):
+        readers = []
+        for name, flags in ("alone", []), ("member", ["-g", "g"]):
+            log = self.enterContext(open(self.path(name), "w+b"))
+            process = self.enterContext(subprocess.Popen([BINARY, "consume", "t", "-n", "6", *flags], stdout=subprocess.DEVNULL, stderr=log,
+                                                         env=self.env))
+            self.addCleanup(process.kill)
+            readers.append((process, log))
+
+        def said(log):
+            with open(log.name, "rb") as file:
+                return file.read()
+        deadline = time.monotonic() + PATIENCE
+        while not all(b"loader" in said(log) for _, log in readers):
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.1)
+        self.transaction.end(commit=True)
+        for process, log in readers:
+            self.assertEqual(process.wait(PATIENCE), 0)
+            self.assertRegex(said(log), self.NAMED)
+            self.assertEqual(said(log).count(b"loader"), 1)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

@@ -1,0 +1,76 @@
+#include "tools/cli/records/consume_plan.hpp"
+
+#include "tools/cli/records/transaction_watch.hpp"
+#include "tools/common/reports/place_offsets.hpp"
+#include "tools/common/reports/readable_logs.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace pessoa::cli {
+
+namespace {
+
+client::error outside_of_log(const client::cluster& cluster, const client::topic_partition& at,
+                             int64_t offset, const client::offset_range& log,
+                             const std::vector<blocked_partition>& blocked) {
+  client::error why{ec::offset_out_of_range,
+                    fmt::format("offset {} is not in partition {} of {}, which holds {} to {}", offset,
+                                at.partition, at.topic, log.start, log.end)};
+  if (const auto held = std::ranges::find(blocked, at, &blocked_partition::at);
+      held != blocked.end() && offset > log.end) {
+    why.message += ", and " + describe_blocked(client::admin{cluster}, {*held});
+    why.hint = "wait for the transaction, or read past it with --uncommitted";
+  }
+  return why;
+}
+
+// The blocked offsets that would have been read if their transactions had ended.
+std::vector<blocked_partition> missed_offsets(const std::vector<blocked_partition>& blocked,
+                                              const partition_ranges& ranges,
+                                              const std::optional<place>& to) {
+  std::vector<blocked_partition> out;
+  for (auto each : blocked) {
+    if (to && to->of == place::kind::exact) each.missing.end = std::min(each.missing.end, to->number);
+    if (ranges.at(each.at).end == each.missing.start && each.missing.start < each.missing.end)
+      out.push_back(std::move(each));
+  }
+  return out;
+}
+
+} // namespace
+
+client::result<consume_plan> plan_consume(const client::cluster& cluster, const consume_options& o,
+                                          const std::vector<client::topic_partition>& partitions,
+                                          const cancel_check& is_cancelled) {
+  consume_plan out;
+  const bool has_end = o.range.to || o.stop_at_end;
+  // The end is not asked for: a leader that has lost its followers cannot report it, and still serves records.
+  if (o.range.from == place{} && !has_end) {
+    for (const auto& at : partitions)
+      out.ranges[at] = {0, consume_plan::no_end};
+    out.waits = true;
+    return out;
+  }
+  PESSOA_TRY(const auto logs, find_readable_logs(cluster, partitions,
+                                                 has_end ? open_transaction_wait : std::chrono::seconds{0}));
+  PESSOA_TRY(const auto begins,
+             offsets_of_place(cluster, o.range.from, partitions, logs.ranges, is_cancelled));
+  std::vector<int64_t> ends(partitions.size(), consume_plan::no_end);
+  if (o.range.to) {
+    PESSOA_TRY(ends, offsets_of_place(cluster, *o.range.to, partitions, logs.ranges, is_cancelled));
+  }
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    const auto& log = logs.ranges[i];
+    if (begins[i] < log.start || begins[i] > log.end)
+      return outside_of_log(cluster, partitions[i], begins[i], log, logs.blocked);
+    const auto end = o.stop_at_end ? std::min(ends[i], log.end) : ends[i];
+    out.ranges[partitions[i]] = {begins[i], end};
+    out.waits = out.waits || end > log.end;
+  }
+  out.early_end = describe_early_end(cluster, missed_offsets(logs.blocked, out.ranges, o.range.to));
+  return out;
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,82 @@
+#include "tools/cli/records/consume_printer.hpp"
+
+#include "schema/topic_config.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <fmt/format.h>
+
+namespace pessoa::cli {
+
+namespace {
+
+std::optional<byte_view> bytes_or(const std::optional<std::string_view>& text,
+                                  std::optional<byte_view> otherwise) {
+  return text ? std::optional{as_bytes(*text)} : otherwise;
+}
+
+} // namespace
+
+result<output_format> output_format::parse(std::string_view spec) {
+  PESSOA_CHECK(check_not_bare_word(spec, {"json", "jsonl", "csv"}));
+  if (spec == "jsonl") return output_format{syntax::jsonl};
+  if (spec == "csv") return output_format{syntax::csv};
+  PESSOA_TRY(auto printer, record_printer::parse(spec));
+  return output_format{syntax::records, std::move(printer)};
+}
+
+consume_printer::consume_printer(console& term, const print_options& o)
+    : term_(term), o_(o),
+      explain_tombstone_(term.error_is_terminal() && !o.null_text && o.format.printer.has_verb('v')) {
+  if (o.format.is == output_format::syntax::csv)
+    table_.emplace(o.columns, o.null_text, o.exact_cells ? csv_cells::exact : csv_cells::guarded);
+}
+
+void consume_printer::add_sample(const client::received& record) {
+  if (table_ && record.value) table_->add_sample(*record.value);
+}
+
+client::result<bool> consume_printer::append(std::string& out, const client::received& r) {
+  if (!r.value && (table_ ? table_->shows_only_fields() : o_.format.is == output_format::syntax::jsonl)) {
+    ++omitted_tombstones_;
+    return false;
+  }
+  if (!r.value && std::exchange(explain_tombstone_, false))
+    term_.say(fmt::format(
+        "offset {} of {}-{} is a tombstone, which prints like an empty value; -Z NULL would mark it",
+        r.offset, r.topic, r.partition));
+  const auto null = o_.null_text && !table_ ? std::optional{as_bytes(*o_.null_text)} : std::nullopt;
+  record_view view{timestamp{r.timestamp_ms}, bytes_or(r.key, null), bytes_or(r.value, null), {}};
+  for (auto& h : r.headers)
+    view.headers.push_back({h.key, bytes_or(h.value, std::nullopt)});
+  const auto appended = append_view(out, {r.topic, partition_id{r.partition}, offset{r.offset}, &view});
+  has_printed_ = true;
+  if (appended) return true;
+  client::error why{ec::invalid_record,
+                    fmt::format("offset {} of {}-{} cannot be printed as {}: {}", r.offset, r.topic,
+                                r.partition, table_ ? "CSV" : "JSON Lines", appended.error().message)};
+  why.hint = table_ ? "name the fields with --columns, or print whole values with --columns '%k,%v'"
+                    : "-f json prints any record, and -f '%v\\n' any value";
+  return why;
+}
+
+result<void> consume_printer::append_view(std::string& out, const placed_record& placed) {
+  if (table_) return table_->append_row(out, placed);
+  if (o_.format.is == output_format::syntax::jsonl)
+    return append_json_line(out, as_text(placed.record->value.value_or(byte_view{})));
+  o_.format.printer.append(out, placed);
+  return {};
+}
+
+void consume_printer::warn_of_omissions() {
+  if (omitted_tombstones_ > 0)
+    term_.warn(
+        fmt::format("tombstones have no value, and were left out: {}; -f json prints them, and --latest "
+                    "leaves out the keys that they delete",
+                    format_count(omitted_tombstones_)));
+  if (!table_ || !has_printed_) return;
+  for (const auto& name : table_->unseen_fields())
+    term_.warn("no record has the field " + pessoa::quoted(name)
+               + ", so its column is empty; check --columns");
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,51 @@
+// Turns the records of `consume` into text, in any of its formats, and reports the records and fields that it leaves out.
+#pragma once
+
+#include "pessoa/error.hpp"
+#include "pessoa/record.hpp"
+#include "tools/common/formats/value_output.hpp"
+#include "tools/common/program/console.hpp"
+
+namespace pessoa::cli {
+
+struct output_format {
+  enum class syntax : uint8_t { records, jsonl, csv } is = syntax::records;
+  record_printer printer = {}; // of records
+
+  // A format string, or the word json, jsonl or csv. Error: invalid_argument.
+  static result<output_format> parse(std::string_view spec);
+};
+
+struct print_options {
+  output_format format;
+  std::optional<std::string> null_text;
+  std::vector<csv_column> columns;
+  bool exact_cells = false;
+};
+
+class consume_printer {
+public:
+  consume_printer(console& term, const print_options& o);
+
+  // The header of a table has the fields of the records that are shown here before it is taken.
+  [[nodiscard]] bool takes_samples() const { return table_ && table_->takes_samples(); }
+  void add_sample(const client::received& record);
+  // The text to print before the next record; empty unless a table begins. Call it before each append().
+  std::string take_header() { return table_ ? table_->take_header() : std::string{}; }
+
+  // Returns false if the format has nothing to show of a tombstone. Error: invalid_record; then `out` is unchanged.
+  client::result<bool> append(std::string& out, const client::received& record);
+  void warn_of_omissions();
+
+private:
+  result<void> append_view(std::string& out, const placed_record& placed);
+
+  console& term_;
+  const print_options& o_;
+  std::optional<csv_writer> table_;
+  bool explain_tombstone_; // the first one that looks like an empty value
+  bool has_printed_ = false;
+  uint64_t omitted_tombstones_ = 0;
+};
+
+} // namespace pessoa::cli

@@ -1,0 +1,41 @@
+#include "tools/cli/records/produce_topic.hpp"
+
+#include "schema/topic_config.hpp"
+#include "tools/cli/topic/topic.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+// "; did you mean orders?", or nothing.
+std::string suggest_topic(const client::cluster& cluster, const std::string& name) {
+  const auto topics = cluster.topics();
+  if (!topics) return {};
+  std::vector<std::string_view> others;
+  for (const auto& topic : *topics)
+    if (topic.name != name) others.push_back(topic.name);
+  const auto guess = nearest(name, others);
+  return guess.empty() ? "" : "; did you mean " + guess + "?";
+}
+
+} // namespace
+
+client::result<client::topic_info> find_topic_to_write(console& term, const client::cluster& cluster,
+                                                       const client::producer& producer,
+                                                       const std::string& name, bool create) {
+  auto topic = cluster.topic(name);
+  if (topic || topic.error().code != ec::unknown_topic) return topic;
+  if (!create) {
+    topic = producer.topic(name);
+    if (topic)
+      term.warn("topic " + name + " did not exist, and the cluster has created it"
+                + suggest_topic(cluster, name));
+    return topic;
+  }
+  auto created = create_topic(term, cluster, {name, {}, {}, {}});
+  // Another client has created it in the meantime.
+  if (!created && created.error().code == ec::topic_exists) return cluster.topic(name);
+  return created;
+}
+
+} // namespace pessoa::cli

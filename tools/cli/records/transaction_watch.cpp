@@ -1,0 +1,52 @@
+#include "tools/cli/records/transaction_watch.hpp"
+
+#include "tools/common/reports/partition_choice.hpp"
+#include "tools/common/reports/readable_logs.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+// A transaction is reported when two checks in a row have seen it.
+constexpr std::chrono::seconds transaction_check_interval{3};
+constexpr const char* open_transaction_remedy =
+    "\n  try: 'pessoa txn list --open' shows transactions, and --uncommitted reads past them";
+
+} // namespace
+
+transaction_watch::transaction_watch(console& term, client::cluster cluster, std::vector<std::string> topics,
+                                     std::vector<int64_t> indexes)
+    : term_(term), topics_(std::move(topics)), indexes_(std::move(indexes)),
+      // Errors of the topics and of the connection are reported by the reader.
+      request_(std::move(cluster), transaction_check_interval,
+               [this](const client::cluster& asked) { (void)check(asked); }) {}
+
+client::result<void> transaction_watch::check(const client::cluster& cluster) {
+  std::vector<client::topic_info> topics;
+  for (const auto& name : topics_) {
+    PESSOA_TRY(topics.emplace_back(), cluster.topic(name));
+  }
+  PESSOA_TRY(const auto partitions, select_partitions(topics, indexes_));
+  PESSOA_TRY(const auto logs, find_readable_logs(cluster, partitions));
+  const auto before = std::exchange(blocked_, {});
+  std::vector<blocked_partition> news;
+  for (const auto& each : logs.blocked) {
+    const auto earlier = before.find(each.at);
+    const bool has_lasted = earlier != before.end() && earlier->second.last_stable == each.missing.start;
+    if (has_lasted && !earlier->second.is_reported) news.push_back(each);
+    blocked_[each.at] = {each.missing.start, has_lasted};
+  }
+  if (!news.empty())
+    term_.warn("waiting for an open transaction: " + describe_blocked(client::admin{cluster}, news)
+               + open_transaction_remedy);
+  return {};
+}
+
+std::string describe_early_end(const client::cluster& cluster,
+                               const std::vector<blocked_partition>& blocked) {
+  if (blocked.empty()) return {};
+  return "stopped before an open transaction, without " + describe_blocked(client::admin{cluster}, blocked)
+         + open_transaction_remedy;
+}
+
+} // namespace pessoa::cli

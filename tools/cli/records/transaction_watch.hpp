@@ -1,0 +1,34 @@
+// Warns a reader that follows its topics of each transaction that holds it back for some seconds.
+#pragma once
+
+#include "tools/cli/records/periodic_request.hpp"
+#include "tools/common/program/console.hpp"
+#include "tools/common/reports/open_transactions.hpp"
+
+namespace pessoa::cli {
+
+// Its end closes the connection (periodic_request.hpp).
+class transaction_watch {
+public:
+  // Watches these partitions of each topic; all of them if `indexes` is empty.
+  transaction_watch(console& term, client::cluster cluster, std::vector<std::string> topics,
+                    std::vector<int64_t> indexes);
+
+private:
+  struct blockage {
+    int64_t last_stable = 0;
+    bool is_reported = false;
+  };
+  client::result<void> check(const client::cluster& cluster);
+
+  console& term_;
+  std::vector<std::string> topics_;
+  std::vector<int64_t> indexes_;
+  std::map<client::topic_partition, blockage> blocked_; // at the last check
+  periodic_request request_;
+};
+
+// The warning for a reader that stops at the last stable offsets; empty if nothing is blocked.
+std::string describe_early_end(const client::cluster& cluster, const std::vector<blocked_partition>& blocked);
+
+} // namespace pessoa::cli
