@@ -17,7 +17,7 @@ std::string to_string(const host_port& address) {
 }
 
 result<host_port> parse_host_port(std::string_view text) {
-  auto refuse = [&](const char* why) -> result<host_port> {
+  auto refuse = [&](const std::string& why) -> result<host_port> {
     return {ec::invalid_argument, quoted(text) + " is not HOST:PORT: " + why};
   };
   std::string_view host, port;
@@ -30,18 +30,21 @@ result<host_port> parse_host_port(std::string_view text) {
     port.remove_prefix(1);
   } else {
     auto colon = text.rfind(':');
-    if (colon == std::string_view::npos) return refuse("the port is missing");
-    host = text.substr(0, colon);
-    port = text.substr(colon + 1);
+    const bool is_number = !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
+    if (colon == std::string_view::npos && !is_number) return refuse("the port is missing");
+    host = is_number ? "" : text.substr(0, colon);
+    port = is_number ? text : text.substr(colon + 1);
     if (host.find(':') != std::string_view::npos)
       return refuse("an IPv6 address needs brackets, as in [::1]:18880");
   }
-  if (host.empty()) return refuse("the host is missing");
-  if (!is_host(host)) return refuse("the host is neither a name nor an IP address");
+  if (!host.empty() && !is_host(host)) return refuse("the host is neither a name nor an IP address");
   uint16_t number = 0;
   auto [end, problem] = std::from_chars(port.data(), port.data() + port.size(), number);
   if (port.empty() || problem != std::errc{} || end != port.data() + port.size())
     return refuse("the port is not a number from 0 to 65535");
+  if (host.empty())
+    return refuse("the host is missing, as in 127.0.0.1:" + std::to_string(number)
+                  + "; the host 0.0.0.0 listens on all interfaces");
   return host_port{std::string{host}, number};
 }
 

@@ -1,4 +1,4 @@
-// pessoa connect run|check|status|snapshot|reset
+// pessoa connect run|check|list|status|snapshot|reset
 #include "connect/command/verbs.hpp"
 
 #include <csignal>
@@ -36,6 +36,11 @@ void add_verbs(cli::command root, cli::invocation& inv, const registry& types) {
   run.add_parsed("--http-listen", o->http_address, parse_host_port, "HOST:PORT for Prometheus");
 
   add_with_file("check", "Test settings, connections and rights, and change nothing", check_connectors);
+
+  const auto list = root.add_subcommand("list", "All connectors, with the states of their tasks");
+  cli::add_connection(list, o->connection);
+  cli::add_output(list, o->as_json);
+  list.callback([&inv, o] { inv.run = [&term = inv.term, o] { return list_connectors(term, *o); }; });
 
   const auto status = root.add_subcommand("status", "The tasks of connectors: owner, lag and last error");
   status.add_text("NAME", o->name, "One connector (all)");

@@ -177,6 +177,17 @@ result<definition> define(settings given, const std::string& section, const regi
   return out;
 }
 
+// The type becomes part of the connector's stored state, so all its spellings must end as one.
+template <class Makers>
+void respell_type(entries& given, const Makers& known) {
+  const auto entry = given.find("type");
+  auto* type = entry == given.end() ? nullptr : std::get_if<std::string>(&entry->second.value);
+  if (type == nullptr || known.contains(*type)) return;
+  auto usual = lower_case(*type);
+  if (usual == "postgresql") usual = "postgres";
+  if (known.contains(usual)) *type = usual;
+}
+
 result<void> add_connectors(const std::string& path, const std::string& section, const toml::node& node,
                             const registry& types, config_file& out) {
   const auto remedy = "begin each connector with [" + section + ".NAME]";
@@ -194,6 +205,10 @@ result<void> add_connectors(const std::string& path, const std::string& section,
                         "give each connector a name of its own");
     entries given;
     flatten(*body.as_table(), "", path, given);
+    if (section == "source")
+      respell_type(given, types.sources);
+    else
+      respell_type(given, types.sinks);
     settings own{path, section, name, std::move(given)};
     PESSOA_TRY(auto made, define(own, section, types, out.warnings));
     if (own.has("key") && cli::find_column_uses(own.text("key")).reads_value) out.keyed_by_value.insert(name);

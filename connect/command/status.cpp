@@ -1,4 +1,4 @@
-// pessoa connect status [NAME]
+// pessoa connect list | status [NAME]
 #include "connect/command/status.hpp"
 
 #include "connect/command/description.hpp"
@@ -122,7 +122,20 @@ result<std::vector<std::string>> connector_names(const client::cluster& cluster)
 struct connector_status {
   json fields;
   std::string text;
+  std::vector<std::string> list_row;
 };
+
+// "1 blocked, 2 running"
+std::string count_states(const std::vector<task_row>& rows) {
+  std::map<std::string, int> counts;
+  for (const auto& row : rows)
+    ++counts[row.status.state];
+  std::vector<std::string> parts;
+  parts.reserve(counts.size());
+  for (const auto& [state, count] : counts)
+    parts.push_back(joined(count, ' ', state));
+  return parts.empty() ? "-" : cli::join(parts, ", ");
+}
 
 // Of all connectors if `only` is empty.
 result<std::vector<connector_status>> read_statuses(const client::cluster& cluster, const std::string& only) {
@@ -142,11 +155,27 @@ result<std::vector<connector_status>> read_statuses(const client::cluster& clust
     std::ranges::transform(rows, std::back_inserter(status.fields["tasks"]), row_as_json);
     status.text = joined(name, " (", found->state.type, "): ", workers,
                          workers == 1 ? " worker\n" : " workers\n", rows_as_text(rows));
+    status.list_row = {name, found->state.type, std::to_string(workers), count_states(rows)};
   }
   return all;
 }
 
-result<void> print_status(cli::console& term, const command_options& o) {
+std::string statuses_as_text(const std::vector<connector_status>& all) {
+  std::string out;
+  for (const auto& status : all)
+    out += (out.empty() ? "" : "\n") + status.text;
+  return out;
+}
+
+std::string statuses_as_list(const std::vector<connector_status>& all) {
+  cli::table rows{{"name", "type", ">workers", "tasks"}};
+  for (const auto& status : all)
+    rows.row(status.list_row);
+  return rows.text();
+}
+
+result<void> print_statuses(cli::console& term, const command_options& o,
+                            std::string (*as_text)(const std::vector<connector_status>&)) {
   PESSOA_TRY(const auto cluster, cli::connect(o.connection, term));
   if (o.as_json) {
     PESSOA_TRY(const auto all, connectors_as_json(cluster, o.name));
@@ -154,9 +183,10 @@ result<void> print_status(cli::console& term, const command_options& o) {
     return {};
   }
   PESSOA_TRY(const auto all, read_statuses(cluster, o.name));
-  if (all.empty()) term.say("no connector has run on this cluster");
-  for (const auto& status : all)
-    term.write((&status == &all.front() ? "" : "\n") + status.text);
+  if (all.empty())
+    term.say("no connector has run on this cluster");
+  else
+    term.write(as_text(all));
   return {};
 }
 
@@ -170,8 +200,13 @@ result<json> connectors_as_json(const client::cluster& cluster, const std::strin
   return json{{"connectors", list}};
 }
 
+int list_connectors(cli::console& term, const command_options& o) {
+  const auto printed = print_statuses(term, o, statuses_as_list);
+  return printed ? cli::exit_ok : cli::fail(term, printed.error());
+}
+
 int show_status(cli::console& term, const command_options& o) {
-  const auto printed = print_status(term, o);
+  const auto printed = print_statuses(term, o, statuses_as_text);
   return printed ? cli::exit_ok : cli::fail(term, printed.error());
 }
 

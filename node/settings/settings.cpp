@@ -3,6 +3,7 @@
 #include "kafka/codec/advertised.hpp"
 #include "node/settings/listener_urls.hpp"
 #include "node/settings/settings_values.hpp"
+#include "schema/base/text.hpp"
 #include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
 
@@ -109,8 +110,10 @@ result<void> set_tls_names(node_settings& s, std::string_view text) {
   return {};
 }
 result<void> set_log_level(node_settings& s, std::string_view text) {
+  auto word = lower_case(text);
+  if (word == "warn") word = "warning"; // as Kafka's log4j has it
   for (auto level : {"error", "warning", "info", "debug"}) {
-    if (text == level) {
+    if (word == level) {
       s.log_level = level;
       return {};
     }

@@ -17,9 +17,16 @@ struct named_unit {
   int64_t factor;
 };
 
-// The largest first; of several names for a unit, the first is printed.
-constexpr auto duration_units = std::to_array<named_unit>(
-    {{"d", 86'400'000}, {"h", 3'600'000}, {"m", 60'000}, {"min", 60'000}, {"s", 1000}, {"ms", 1}});
+// The largest first; of several names for a unit, the first is printed. Units behind the smallest are only read.
+constexpr int64_t day_ms = 86'400'000;
+constexpr auto duration_units = std::to_array<named_unit>({{"d", day_ms},
+                                                           {"h", 3'600'000},
+                                                           {"m", 60'000},
+                                                           {"min", 60'000},
+                                                           {"s", 1000},
+                                                           {"ms", 1},
+                                                           {"w", 7 * day_ms},
+                                                           {"y", 365 * day_ms}});
 constexpr auto byte_units = std::to_array<named_unit>({{"TiB", int64_t{1} << 40},
                                                        {"TB", 1'000'000'000'000},
                                                        {"GiB", 1 << 30},

@@ -31,8 +31,8 @@ def test_topic_settings_take_units(cluster, name):
     assert admin.create_topic(name, 1, config={"retention.ms": "7d", "segment.ms": "2d"}).config["segment.ms"] == "172800000"
     changed = admin.alter_topic(name, config={"retention.bytes": "1.5GiB"})
     assert (changed.config["retention.ms"], changed.config["retention.bytes"]) == ("604800000", "1610612736")
-    with pytest.raises(pessoa.Error, match="retention.ms='1y' is not a duration such as"):
-        admin.alter_topic(name, config={"retention.ms": "1y"})
+    with pytest.raises(pessoa.Error, match="retention.ms='1mo' is not a duration such as"):
+        admin.alter_topic(name, config={"retention.ms": "1mo"})
 
 
 def test_deleted_records_move_the_start(cluster, ten):

@@ -79,7 +79,7 @@ TEST_CASE("units: a duration has a unit, and is exact", "[schema][units]") {
 }
 
 TEST_CASE("units: a wrong duration is rejected with a remedy", "[schema][units]") {
-  for (const auto* text : {"", "0", "10", "s", "-1s", "1M", "1y", "1sec", "1h30m", "1e3s", "1GiB"}) {
+  for (const auto* text : {"", "0", "10", "s", "-1s", "1M", "1mo", "1sec", "1h30m", "1e3s", "1GiB"}) {
     CAPTURE(text);
     CHECK_THAT(parse_milliseconds(text).error().message, Catch::Contains("such as 250ms"));
   }

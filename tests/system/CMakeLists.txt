@@ -2,8 +2,8 @@
 find_program(PESSOA_PYTHON python3 REQUIRED)
 add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
-set(files cluster cold_reads compaction consume dev events expressions files group_lag http kafka kill listeners machine manual monitoring reach records recover settings_doc
-  start streams tables topic tutorial)
+set(files cluster cold_reads compaction consume dev events expressions files formats group_lag hints http kafka kill listeners machine manual
+  monitoring offsets reach records recover settings_doc start streams tables topic tutorial)
 foreach(file ${files})
   add_test(NAME system.${file} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(system.${file} PROPERTIES

@@ -171,7 +171,7 @@ class Manual(World):
                     "pessoa consume orders -o -1 -f '%k --none|%v'": [],
                     "pessoa topics list": ["'pessoa' has no subcommand topics"],
                     "pessoa topic list|make": ["'pessoa topic' has no subcommand make"],
-                    "pessoa streams list": ["'pessoa streams' has no subcommand list"],
+                    "pessoa streams show": ["'pessoa streams' has no subcommand show"],
                     "pessoa topic list --if-not-exists": ["'pessoa topic list' has no flag --if-not-exists"],
                     "pessoa produce orders -f '%k|%v' < file -Q": ["'pessoa produce' has no flag -Q"]}
         for place in places:

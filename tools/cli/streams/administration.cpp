@@ -1,4 +1,4 @@
-// pessoa streams describe APP | reset APP --yes
+// pessoa streams list | describe APP | reset APP --yes
 #include "pessoa/streams/run.hpp"
 #include "tools/cli/streams/commands.hpp"
 #include "tools/common/program/connection.hpp"
@@ -36,6 +36,43 @@ std::string application_as_text(const std::string& id, const streams::applicatio
   return found.names.empty() ? out : out + "\n" + names.text();
 }
 
+std::string applications_as_text(const applications& all) {
+  table rows{{"application", "state", ">workers", ">tasks", ">lag"}};
+  for (const auto& [id, found] : all) {
+    size_t tasks = 0;
+    int64_t lag = 0;
+    bool is_lag_known = true;
+    for (const auto& stage : found.stages)
+      for (const auto& task : stage.tasks) {
+        ++tasks;
+        lag += task.lag.value_or(0);
+        is_lag_known = is_lag_known && task.lag;
+      }
+    rows.row({id, found.state, std::to_string(found.workers), std::to_string(tasks),
+              is_lag_known ? std::to_string(lag) : "?"});
+  }
+  return rows.text();
+}
+
+int list_applications(console& term, const application_options& o) {
+  const auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  const auto topics = cluster->topics();
+  if (!topics) return fail(term, topics.error());
+  std::vector<std::string> names;
+  for (const auto& topic : *topics)
+    names.push_back(topic.name);
+  const auto all = find_applications(*cluster, names);
+  if (!all) return fail(term, all.error());
+  if (o.as_json)
+    term.line(print(applications_as_json(*all)));
+  else if (all->empty())
+    term.say("no stream application has run on this cluster; 'pessoa streams run' starts one");
+  else
+    term.write(applications_as_text(*all));
+  return exit_ok;
+}
+
 int describe_application(console& term, const application_options& o) {
   const auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
@@ -66,16 +103,20 @@ void add_streams_administration(command root, invocation& inv) {
   auto o = std::make_shared<application_options>();
   auto add = [&](const char* name, const char* about, int (*action)(console&, const application_options&)) {
     auto sub = root.add_subcommand(name, about);
-    sub.add_text("APP", o->application, "The application id").required();
     add_connection(sub, o->connection);
     sub.callback([&inv, o, action] { inv.run = [&term = inv.term, o, action] { return action(term, *o); }; });
     return sub;
   };
-  add_output(
-      add("describe", "The stages of an application, with each task's owner and lag", describe_application),
-      o->as_json);
-  add("reset", "Delete the state and offsets of an application without workers; its output stays",
-      reset_application)
+  auto with_id = [&](command sub) {
+    sub.add_text("APP", o->application, "The application id").required();
+    return sub;
+  };
+  add_output(add("list", "All applications, with their workers and lag", list_applications), o->as_json);
+  add_output(with_id(add("describe", "The stages of an application, with each task's owner and lag",
+                         describe_application)),
+             o->as_json);
+  with_id(add("reset", "Delete the state and offsets of an application without workers; its output stays",
+              reset_application))
       .add_flag("--yes", o->yes, "Do not ask");
 }
 

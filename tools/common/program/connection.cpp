@@ -14,10 +14,15 @@ namespace {
 result<void> check_addresses(std::string_view text, std::string_view origin) {
   while (true) {
     auto comma = text.find(',');
-    auto one = parse_host_port(text.substr(0, comma));
-    if (!one || one->port == 0)
-      return error{ec::invalid_argument, std::string{origin} + ": " + pessoa::quoted(text.substr(0, comma))
-                                             + " is not HOST:PORT, such as 127.0.0.1:18880"};
+    const auto address = text.substr(0, comma);
+    if (auto one = parse_host_port(address); !one || one->port == 0) {
+      const auto with_port = std::string{address} + ":18880";
+      const bool lacks_port = address.find_first_not_of("0123456789") != std::string_view::npos
+                              && parse_host_port(with_port).ok();
+      return error{ec::invalid_argument, std::string{origin} + ": " + pessoa::quoted(address)
+                                             + " is not HOST:PORT, such as "
+                                             + (lacks_port ? with_port : "127.0.0.1:18880")};
+    }
     if (comma == std::string_view::npos) return {};
     text.remove_prefix(comma + 1);
   }
@@ -84,6 +89,8 @@ result<target> resolve(const connection_options& options, console& term) {
   for (const auto& [key, value] : login)
     if (const auto valid = client::settings{}.set(key, value); !valid)
       return error{ec::invalid_config, valid.error().message};
+  for (const auto& warning : doubtful_credentials(login))
+    term.warn(warning);
   if (!login.empty()) out.settings = std::move(login);
   out.settings.erase("bootstrap.servers");
   return out;
@@ -110,6 +117,8 @@ client::result<client::cluster> connect(const connection_options& options, conso
 }
 
 int fail(console& term, const client::error& e) {
+  if (e.code == ec::invalid_argument && e.hint == describe(e.code).hint && e.last_causes.empty())
+    return term.fail({e.code, e.message});
   term.flush();
   term.say(term.paint(colour::red, "error:") + " " + client::explain(e));
   return status_of(e.code);

@@ -111,7 +111,8 @@ void console::end_progress() {
 
 int console::fail(const error& e) {
   flush();
-  say(paint(colour::red, "error:") + " " + explain(e));
+  // The message of a wrong argument has the remedy; the code's hint is too general to add anything.
+  say(paint(colour::red, "error:") + " " + (e.code == ec::invalid_argument ? e.message : explain(e)));
   return status_of(e.code);
 }
 

@@ -14,7 +14,7 @@ namespace {
 // The deepest subcommand that was reached, and how it is called: "pessoa topic create".
 std::pair<const CLI::App*, std::string> deepest(const CLI::App& root) {
   const CLI::App* at = &root;
-  std::string name = "pessoa";
+  std::string name = root.get_name();
   while (true) {
     auto below = at->get_subcommands();
     if (below.empty()) return {at, name};

@@ -15,19 +15,13 @@ reply list_transactions(const call& c) {
   return json_response({{"transactions", std::move(list)}});
 }
 
-// Each application has a topic APP.topology, but a user may give any topic such a name.
 reply list_stream_applications(const call& c) {
-  constexpr std::string_view suffix = ".topology";
   PESSOA_TRY(const auto topics, c.caller->topics());
-  auto list = json::array();
-  for (const auto& topic : *topics) {
-    if (!topic.name.ends_with(suffix)) continue;
-    const auto id = topic.name.substr(0, topic.name.size() - suffix.size());
-    const auto found = streams::describe(c.caller->cluster, id);
-    if (found && !found->stages.empty()) list.push_back(application_as_json(id, *found));
-    if (!found && http_status_of(found.error().code) >= 500) return found.error();
-  }
-  return json_response({{"applications", std::move(list)}});
+  std::vector<std::string> names;
+  for (const auto& topic : *topics)
+    names.push_back(topic.name);
+  PESSOA_TRY(const auto all, find_applications(c.caller->cluster, names));
+  return json_response(applications_as_json(all));
 }
 
 reply list_connectors(const call& c) {

@@ -1,0 +1,123 @@
+"""Hints name commands that exist and remedies that help, and settings are taken as people spell them."""
+import re
+import subprocess
+import unittest
+from pathlib import Path
+
+from manual_test import ROOT, mistakes_of_command, offered
+from world import BINARY, World
+
+SOURCE_FOLDERS = ["actors", "client", "connect", "kafka", "node", "persistence", "protocol", "python", "schema", "sql", "streams",
+                  "testkit", "tools"]
+# Comments and characters are matched so that their quotes open no string. Adjacent literals are one text.
+CPP_TOKEN = re.compile(r"""//[^\n]*|'(?:\\.|[^\\'\n])'|((?:"(?:\\.|[^"\\\n])*"\s*)+)""")
+# At the start of a text or a line, in quotes, or after a colon; or anywhere before a subcommand.
+HINT = re.compile(r"""(?P<lead>^ *|['`(]|: +)?(?<![\w./=-])pessoa(?P<words>(?: +(?:-{0,2}\w[\w=.@:/-]*(?<![.:])|\{\d?\}))+)""", re.M)
+# Texts that begin with the product's name, and are no commands: versions, sentences, and the labels of derived keys.
+NO_COMMANDS = re.compile(r"\d|\{|(\w+ )?is |speaks |decoy|certificate|authority")
+
+
+def texts_of(path):
+    source = path.read_text(encoding="utf-8")
+    if path.suffix not in (".cpp", ".hpp"):
+        return re.findall(r"""['"`](pessoa [^'"`\n]*)""", source)
+    return [re.sub(r'"\s*"', "", literal.strip()[1:-1]).replace("\\n", "\n") for literal in CPP_TOKEN.findall(source) if literal]
+
+
+def commands_in(text):
+    for found in HINT.finditer(text):
+        words = found["words"].split()
+        if (found["lead"] is not None or words[0] in offered()[0]) and not NO_COMMANDS.match(" ".join(words)):
+            yield words
+
+
+def all_commands(command=()):
+    yield command
+    for name in offered(*command)[0]:
+        yield from all_commands((*command, name))
+
+
+class Commands(World):
+    maxDiff = None
+
+    def test_every_command_in_a_text_of_the_sources_exists(self):
+        paths = [path for folder in SOURCE_FOLDERS for path in (ROOT / folder).rglob("*") if path.suffix in (".cpp", ".hpp", ".py", ".js")]
+        named = [(path, words) for path in paths for text in texts_of(path) for words in commands_in(text)]
+        self.assertGreater(len(named), 150)
+        self.assertEqual([f"{path.relative_to(ROOT)}: {mistake}" for path, words in named for mistake in mistakes_of_command(words)], [])
+
+    def test_a_wrong_command_in_a_text_is_found(self):
+        source = Path(self.path("a.cpp"))
+        source.write_text(r"""auto a = '"'; // "pessoa no"
+            fail("see 'pessoa topic "
+                 "lst', or run: pessoa run --help", "a defect of pessoa is bad; use pessoa txn list --closed");""")
+        self.assertEqual([mistake for text in texts_of(source) for words in commands_in(text) for mistake in mistakes_of_command(words)],
+                         ["'pessoa topic' has no subcommand lst", "'pessoa' has no subcommand run",
+                          "'pessoa txn list' has no flag --closed"])
+
+    def test_the_hint_of_a_wrong_flag_is_the_help_of_that_command(self):
+        for command in all_commands():  # which has run each with --help
+            if command not in (("simulate",), ("dev", "run")):  # they pass their arguments on
+                self.fails(2, rf"\n  try: {' '.join(('pessoa', *command))} --help\n", *command, "--no-such-flag")
+
+
+class Remedies(World):
+    def test_an_address_without_host_or_port_gets_an_example(self):
+        self.assertNotIn(b"try:", self.fails(2, "such as localhost:18880", "topic", "list", "-b", "localhost").err)
+        self.assertNotIn(b"try:", self.fails(2, "not a valid name", "topic", "list", "--profile", "a b").err)
+        Path(self.path("node.toml")).write_text("kafka-listen = 9092\n")
+        self.fails(2, "the host is missing, as in 127.0.0.1:9092", "start", "--config", self.path("node.toml"), "--print-config")
+
+    def test_a_topic_that_the_cluster_creates_is_reported(self):
+        self.start(None, "--auto-create", "on")
+        self.ok("topic", "create", "orders")
+        self.assertRegex(self.ok("produce", "ordrs", stdin=b"a\n").err, b"topic ordrs did not exist.*did you mean orders")
+        self.assertNotIn(b"warning", self.ok("produce", "ordrs", stdin=b"a\n").err)
+
+    def test_usual_spellings_are_accepted(self):
+        for level in "INFO", "warn":
+            self.start(self.path(level), "--log-level", level, "--listen-first", "off", "--memory-budget", "512MB")
+        self.ok("topic", "create", "t", "-c", "retention.ms=1y", "-c", "segment.ms=2w")
+        config = self.ok("topic", "describe", "t", "--output", "json").json()["config"]
+        self.assertEqual((config["retention.ms"], config["segment.ms"]), (str(365 * 86_400_000), str(14 * 86_400_000)))
+        self.assertRegex(self.ok("topic", "describe", "t").out, rb"segment.ms +14d")
+
+    def test_the_type_of_a_connector_may_be_spelled_postgresql(self):
+        def refusal(name):
+            Path(self.path("c.toml")).write_text(f'[source.shop]\ntype = "{name}"\n')
+            return self.fails(2, "url", "connect", "check", self.path("c.toml")).err
+        self.assertEqual({refusal("postgresql"), refusal("PostgreSQL")}, {refusal("postgres")})
+
+    def test_client_settings_may_have_quotes_and_comments(self):
+        address = self.start().rpc
+        del self.env["PESSOA_BOOTSTRAP"]
+        file = Path(self.path("client.conf"))
+        for form in '"{}"', "'{}'  # ours", "{} # it's \"ours\"", "{}\t#":
+            file.write_text(f"bootstrap.servers = {form.format(address)}\nlinger.ms={form.format(5)}\n")
+            self.ok("topic", "list", "--client-settings", str(file))
+        for other, warns in ("{}", True), ('"{}"', False):  # a password may have quotes of its own
+            file.write_text(f'bootstrap.servers={other.format(address)}\nsasl.password="secret"\n')
+            said = self.fails(2, "need security.protocol", "topic", "list", "--client-settings", str(file)).err
+            self.assertEqual((b"sasl.password is taken with its quotes" in said, b"secret" in said), (warns, False))
+
+    def test_applications_and_connectors_are_listed(self):
+        self.start()
+        self.assertIn(b"no stream application", self.ok("streams", "list").err)
+        self.assertIn(b"no connector", self.ok("connect", "list").err)
+        Path(self.path("app.log")).write_text("{}\n")
+        Path(self.path("c.toml")).write_text('[source.logs]\ntype = "file"\npaths = ["app.log"]\ntopic = "logs"\n')
+        self.ok("connect", "run", self.path("c.toml"), "-e")
+        self.assertRegex(self.ok("connect", "list").out, rb"\nlogs +source file +0 +1 stopped\n")
+        self.assertEqual([each["name"] for each in self.ok("connect", "list", "--output", "json").json()["connectors"]], ["logs"])
+        self.ok("produce", "mine.topology", "--create", stdin=b"no application\n")
+        self.ok("topic", "create", "out")
+        worker = self.enterContext(subprocess.Popen([BINARY, "streams", "run", "copy", "--from", "logs", "--to", "out"], env=self.env,
+                                                    stderr=subprocess.DEVNULL))
+        self.addCleanup(worker.kill)
+        self.ok("consume", "out", "-n", "1")
+        self.assertRegex(self.ok("streams", "list").out, rb"\ncopy +Stable +1 +1 +\d+\n$")
+        self.assertEqual([each["application"] for each in self.ok("streams", "list", "--output", "json").json()["applications"]], ["copy"])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
