@@ -61,7 +61,10 @@ int next_signal(const sigset_t& signals) {
 }
 
 ec fail(const error& why) {
-  std::fprintf(stderr, "pessoa start: %s\n", explain(why).c_str());
+  // Here a wrong argument is a setting, or a file that one names.
+  const auto text =
+      why.code == ec::invalid_argument ? why.message + "\n  try: pessoa start --help" : explain(why);
+  std::fprintf(stderr, "pessoa start: %s\n", text.c_str());
   // `systemctl status` leaves out the log while systemd waits to start the node again.
   tell_service_manager(("STATUS=" + why.message).c_str());
   return why.code;

@@ -68,6 +68,17 @@ class Remedies(World):
         Path(self.path("node.toml")).write_text("kafka-listen = 9092\n")
         self.fails(2, "the host is missing, as in 127.0.0.1:9092", "start", "--config", self.path("node.toml"), "--print-config")
 
+    def test_an_existing_user_and_a_wrong_certificate_get_no_hint_about_something_else(self):
+        self.env["PESSOA_SECRET_FILE"] = self.path("secret")
+        self.start()
+        self.ok("user", "create", "ana")
+        self.assertNotIn(b"try:", self.fails(2, "'pessoa user alter' changes it", "user", "create", "ana").err)
+        wrong = Path(self.path("wrong.pem"))
+        wrong.write_text("no certificate\n")
+        ended = self.run_command("start", "--data", self.path("other"), "--new", "--tls-cert", str(wrong), "--tls-key", str(wrong),
+                                 *(f"--{name}=127.0.0.1:0" for name in ("listen", "peer-listen", "kafka-listen", "http-listen")))
+        self.assertRegex(ended.err, b"wrong.pem has no certificate.*\n  try: pessoa start --help")
+
     def test_a_topic_that_the_cluster_creates_is_reported(self):
         self.start(None, "--auto-create", "on")
         self.ok("topic", "create", "orders")
