@@ -11,7 +11,8 @@ from world import BINARY, PATIENCE
 
 class Insert(SqlWorld):
     def test_a_query_over_a_table_keeps_its_keys_and_deletes_rows(self):
-        self.table("people", [("1", {"name": "Ana", "land": "PT"}), ("1", {"name": "Ana", "land": "SE"}), ("2", {"name": "Bo", "land": "PT"}),
+        self.table("people", [("1", {"name": "Ana", "land": "PT"}), ("1", {"name": "Ana", "land": "SE"}),
+                              ("2", {"name": "Bo", "land": "PT"}),
                               ("3", {"name": "Cy", "land": "PT"}), ("3", None)])
         self.insert("INSERT INTO portuguese SELECT name FROM people WHERE land = 'PT'")
         self.assertEqual(self.await_written("portuguese", 5),
@@ -33,14 +34,16 @@ class Insert(SqlWorld):
         self.assertEqual(self.await_written("a", 2), [(None, {"m": 2}), (None, {"m": 0})])
         self.assertEqual(self.await_written("sql-a.dead", 1), [(None, {"n": "n/a"})])
         self.await_log(worker, "skipped for a null key or value: 1")
-        self.fails(1, "cannot be computed: division by zero", "sql", "--on-bad-record", "skip", "INSERT INTO b SELECT 1 / sum(n) AS x FROM t")
+        self.fails(1, "cannot be computed: division by zero", "sql", "--on-bad-record", "skip",
+                   "INSERT INTO b SELECT 1 / sum(n) AS x FROM t")
 
     def test_a_changed_statement_continues_only_if_its_state_fits(self):
         self.stream("t", [{"k": "a", "n": 1}])
         worker = self.insert("INSERT INTO out SELECT k, sum(n), count(*) FROM t GROUP BY k")
         self.await_written("out", 1)
         self.assertEqual(worker.stop(), 0)
-        self.fails(1, r"(?s)was: .*count\(\*\) sum\(n\).* is: .*max\(n\).*--name", "sql", "INSERT INTO out SELECT k, max(n) FROM t GROUP BY k")
+        self.fails(1, r"(?s)was: .*count\(\*\) sum\(n\).* is: .*max\(n\).*--name", "sql",
+                   "INSERT INTO out SELECT k, max(n) FROM t GROUP BY k")
         self.produce("t", [{"k": "a", "n": 100}, {"k": "a", "n": 2}])
         self.insert("insert into out select count(*) as rows, x.k, SUM(x.n) * 2 as twice from t x where n < 9 group by 2")
         self.assertEqual(self.await_written("out", 2)[1:], [('{"k":"a"}', {"rows": 2, "k": "a", "twice": 6})])
@@ -75,7 +78,8 @@ class Insert(SqlWorld):
     def test_a_preview_prints_and_stores_nothing(self):
         self.stream("orders", [{"customer": 1}, {"customer": 2}], 3)
         self.table("people", [("1", {"id": 1, "land": "PT"})], 2)
-        preview = self.spawn([BINARY, "sql", "--follow", "SELECT c.land, count(*) FROM orders o JOIN people c ON c.id = o.customer GROUP BY 1"])
+        preview = self.spawn([BINARY, "sql", "--follow",
+                              "SELECT c.land, count(*) FROM orders o JOIN people c ON c.id = o.customer GROUP BY 1"])
         self.await_log(preview, '{"land":"PT"}\t{"land":"PT","count":1}')
         self.put("people", [("3", {"id": 3, "land": "PT"})])
         self.produce("orders", [{"customer": 3}])

@@ -1,12 +1,14 @@
 """Generated statements give PostgreSQL's rows, or fail in both. PESSOA_STATEMENTS and PESSOA_SEED choose them."""
 import os
 import random
+import subprocess
 import unittest
 
 from connect_servers import Postgres
 from rows import as_record, make_rows, rows_of
 from sql_world import SqlWorld, parse
 from statements import SCHEMA, Generator, quoted
+from world import BINARY, PATIENCE, Ended
 
 COUNT = int(os.environ.get("PESSOA_STATEMENTS", "400"))
 SEED = int(os.environ.get("PESSOA_SEED", "1"))
@@ -21,13 +23,20 @@ class AgainstPostgres(SqlWorld):
         server.sql("postgres", "CREATE DATABASE oracle TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C.UTF-8'")
         for name, rows in make_rows(rng).items():
             values = ",".join("(" + ",".join("NULL" if each is None else quoted(str(each)) for each in row.values()) + ")" for row in rows)
-            server.sql("oracle", f"CREATE TABLE {name} ({','.join(map(' '.join, SCHEMA[name].items()))}); INSERT INTO {name} VALUES {values}")
+            columns = ",".join(map(" ".join, SCHEMA[name].items()))
+            server.sql("oracle", f"CREATE TABLE {name} ({columns}); INSERT INTO {name} VALUES {values}")
             if name == "customers":
                 outdated = [(str(i), {"id": i, "credit": "n/a"}) for i in range(1, 15)] + [("13", None), ("14", None)]
                 self.table(name, outdated + [(str(row["id"]), as_record(row, rng)) for row in rows], 3)
             else:
                 self.stream(name, partitions=2)
                 self.put(name, [(str(row["id"]), as_record(row, rng)) for row in rows])
+
+    def run_directly(self, statement):
+        """As `pessoa sql` starts it, in a third of the time."""
+        ended = subprocess.run(["pessoa sql", "--output", "jsonl", statement], executable=BINARY + "-streams", env=self.env,
+                               capture_output=True, timeout=PATIENCE)
+        return Ended(ended.returncode, ended.stdout, ended.stderr)
 
     def test_generated_statements(self):
         rng = random.Random(SEED)
@@ -38,7 +47,7 @@ class AgainstPostgres(SqlWorld):
         answers = server.sql("oracle", ATTEMPT + "".join(f"SELECT attempt({quoted(each.theirs)});\n" for each in statements))
         differences, failures, rows = [], 0, 0
         for statement, theirs in zip(statements, map(parse, answers), strict=True):
-            ours = self.run_command("sql", "--output", "jsonl", statement.ours)
+            ours = self.run_directly(statement.ours)
             if isinstance(theirs, str) or ours.status != 0:
                 # Class 22 has the errors in data.
                 failures += 1

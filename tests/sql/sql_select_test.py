@@ -28,8 +28,10 @@ REFUSED = [
     ("SELECT id::^float FROM orders", "numeric"), ("SELECT at + ^interval '1 month' FROM orders", "weeks or smaller"),
     ("SELECT ^shop, count(*) FROM orders", "GROUP BY"), ("SELECT id FROM orders WHERE ^count(*) > 1", "HAVING"),
     ("SELECT sum(id) AS total FROM orders HAVING ^total > 1", "repeat its expression"), ("SELECT ^median(id) FROM orders", "avg"),
-    ("SELECT lower(shop) ^> 5 FROM orders", "cast"), ("SELECT 1^/0 FROM orders", "division by zero"), ("SELECT 1;^ SELECT 2", "one at a time"),
-    ("SELECT shop ~ ^'(' FROM orders", "RE2"), ("SELECT id FROM orders ORDER BY ^2", "position"), ("SELECT id FROM orders ^FOR UPDATE", "lock"),
+    ("SELECT lower(shop) ^> 5 FROM orders", "cast"), ("SELECT 1^/0 FROM orders", "division by zero"),
+    ("SELECT 1;^ SELECT 2", "one at a time"),
+    ("SELECT shop ~ ^'(' FROM orders", "RE2"), ("SELECT id FROM orders ORDER BY ^2", "position"),
+    ("SELECT id FROM orders ^FOR UPDATE", "lock"),
     ("SELECT count(*) FROM orders GROUP BY ^hop(at, '1 min', '5 min')", "every =>"), ("SELECT ^sum(DISTINCT id) FROM orders", "only count"),
     ("INSERT INTO out SELECT id FROM orders ORDER BY ^id", "SELECT that ends"), ("INSERT INTO out SELECT ^now() FROM orders", "_time"),
     ("INSERT INTO out SELECT ^count(DISTINCT id) FROM orders", "DISTINCT"), ("INSERT INTO out SELECT id ^+ 1 FROM orders", "AS"),
@@ -80,7 +82,8 @@ class Select(SqlWorld):
         self.stream("Shop.orders", [])
         self.put("Shop.orders", [{"key": '{"id":7}', "value": json.dumps({**ORDERS[0], long: 1, "_key": 2, "Time": 3}, indent=1),
                                   "timestamp": 1500, "headers": [{"key": "trace", "value": "x"}]}])
-        self.assertEqual(self.select(f"""SELECT items[0].Sku, items[1], "my-name", {long}, orders.Time, _key.id, _value._key, _time, _partition,
+        self.assertEqual(self.select(f"""SELECT items[0].Sku, items[1], "my-name", {long}, orders.Time, _key.id, _value._key, _time,
+                                         _partition,
                                          _offset, header('trace'), id AS ID, id FROM Shop.orders"""),
                          [{"Sku": "a", "items": None, "my-name": 1, long: 1, "Time": 3, "id": 7, "_key": 2, "_partition": 0, "_offset": 0,
                            "_time": "1970-01-01T00:00:01.5Z", "trace": "x", "ID": 1, "id_2": 1}])
@@ -162,7 +165,8 @@ class Select(SqlWorld):
     def test_an_oversized_query_stops_and_names_what_grew(self):
         limit = 2
         self.stream("t", partitions=3)
-        self.ok("produce", "t", "-f", "%k %v\n", stdin="".join(f'{i} {{"id":{i},"text":"{i:0100}"}}\n' for i in range(limit * 9000)).encode())
+        self.ok("produce", "t", "-f", "%k %v\n",
+                stdin="".join(f'{i} {{"id":{i},"text":"{i:0100}"}}\n' for i in range(limit * 9000)).encode())
         for statement, grew in (("SELECT * FROM t", "the rows of the output"), ("SELECT * FROM latest(t) LIMIT 1", "the table t"),
                                 ("SELECT id FROM t ORDER BY text", "ORDER BY"), ("SELECT id, max(text) FROM t GROUP BY 1", "the groups"),
                                 ("SELECT count(DISTINCT text) FROM t", "the groups"), ("SELECT DISTINCT text FROM t", "DISTINCT"),
