@@ -66,7 +66,8 @@ private:
   resolver resolve_;
 };
 
-// The type in which two operands are compared; type::member if their values decide.
+// The type in which two operands are compared; type::member if their values decide, and type::literal if a member
+// is ordered against a constant that is plain text.
 type comparison_type(const expression& a, const expression& b, bool orders, size_t position);
 
 } // namespace pessoa::sql

@@ -20,6 +20,17 @@ std::optional<type> common_type(type a, type b) {
   return std::nullopt;
 }
 
+// A constant that is neither a number nor a time, such as '1,000' or '2026/01/05', may have been meant as one.
+void check_orders_as_text(const value& member, const std::string& constant) {
+  const auto* text = text_in(member);
+  if (text == nullptr || constant.empty()) return;
+  const bool has_letters = std::ranges::any_of(constant, [](unsigned char c) { return c >= 'A'; });
+  const bool is_time = parse_calendar_time(*text).has_value();
+  if (is_time || std::holds_alternative<json_number>(member) || (!has_letters && split_number(*text)))
+    throw data_error{describe(member) + (is_time ? " is a time, and " : " is a number, and ")
+                     + describe(constant) + " is not; write one like it, or cast the member to text"};
+}
+
 // The right operand of a comparison, with the way in which a left one is compared to it.
 class comparand {
 public:
@@ -29,7 +40,8 @@ public:
                                   left.label},
         converts_left_(is_typed(to_type_.to) && left.of != to_type_.to),
         right_(compiler.coerce(std::move(right), to_type_.to)) {
-    if (left.of == type::literal) std::ignore = compiler.coerce(left, to_type_.to);
+    is_literal_left_ = left.of == type::literal;
+    if (is_literal_left_) std::ignore = compiler.coerce(left, to_type_.to);
   }
 
   // None: NULL.
@@ -47,12 +59,16 @@ private:
   [[nodiscard]] std::optional<int> compare_to(const value& a, const value& b) const {
     if (is_null(a) || is_null(b)) return std::nullopt;
     if (is_typed(to_type_.to)) return compare(a, b);
+    if (to_type_.to == type::literal) {
+      check_orders_as_text(is_literal_left_ ? b : a, std::get<std::string>(is_literal_left_ ? a : b));
+      return to_text(a).compare(to_text(b));
+    }
     return orders_ ? compare_members(a, b, to_type_.zone) : are_equal_members(a, b) ? 0 : 1;
   }
 
   bool orders_;
   converter to_type_;
-  bool converts_left_;
+  bool converts_left_, is_literal_left_ = false;
   expression right_;
 };
 
@@ -213,7 +229,7 @@ type comparison_type(const expression& a, const expression& b, bool orders, size
   if (a.of != type::literal && b.of != type::literal) return type::member;
   const auto literal = to_text((a.of == type::literal ? a : b).evaluate({}));
   if (parse_calendar_time(literal)) return type::timestamp;
-  return !orders ? type::member : split_number(literal) ? type::numeric : type::text;
+  return !orders ? type::member : split_number(literal) ? type::numeric : type::literal;
 }
 
 expression make_strict(type result, expressions arguments, std::function<value(strict_arguments&)> apply) {

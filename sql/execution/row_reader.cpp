@@ -33,10 +33,10 @@ value metadata_of(const client::received& record, const field& wanted) {
   }
 }
 
-std::string list_names(const std::string& object) {
+std::string list_names(const named_values& members) {
   std::string out;
   size_t count = 0;
-  for (const auto& [name, member] : object.empty() ? named_values{} : members_of(object))
+  for (const auto& [name, member] : members)
     if (++count <= listed_names_max) out += (count == 1 ? "; the first record has " : ", ") + describe(name);
   return count > listed_names_max ? out + " and more" : out;
 }
@@ -84,11 +84,18 @@ std::vector<std::string> row_reader::take_warnings(bool at_end) {
   has_warned_ = true;
   const auto& found = records_ < sampled_records ? found_ : found_in_sample_;
   const auto count = std::min(records_, sampled_records);
+  const auto members = first_value_.empty() ? named_values{} : members_of(first_value_);
+  for (const auto& [name, member] : members)
+    if (const auto text = to_text(member_path{{name}});
+        source_.qualifiers.contains(name) && std::holds_alternative<json_tree>(member))
+      out.push_back(joined(text, " stands for the topic ", source_.topic,
+                           ", whose records also have a member of that name; write ", text, ".", text,
+                           ".x to reach into that, or choose another alias"));
   for (size_t slot = 0; slot < found.size(); ++slot)
     if (!found[slot])
       out.push_back(joined(source_.fields[slot].name, " is NULL so far: the first ", count,
                            count == 1 ? " record of " : " records of ", source_.topic,
-                           count == 1 ? " has" : " have", " no such member", list_names(first_value_)));
+                           count == 1 ? " has" : " have", " no such member", list_names(members)));
   first_value_ = {};
   return out;
 }

@@ -98,6 +98,7 @@ std::string statement_text::suggest_form(size_t position) const {
   const auto previous = at == tokens_.begin() ? std::string{} : lower_case((at - 1)->text);
   if (!word.empty() && (previous == "from" || previous == "join" || previous == "into" || previous == "("))
     return joined("if ", word, " is a name, write it in double quotes: \"", word, '"');
+  if (lower_case(word) == "limit") return "write LIMIT 10; as a name it needs double quotes: \"limit\"";
   if (at != tokens_.end() && at->is_reserved)
     return joined(at->text, " is a keyword; as a name it needs double quotes: \"", at->text, '"');
   return "write PostgreSQL's syntax, such as: SELECT name, \"order\" FROM \"my-topic\" WHERE land = 'PT'";

@@ -50,7 +50,8 @@ struct syntax {
   bool has_filter = false;  // the last argument is an aggregate's FILTER
   // -- once a column, star or header is resolved ---
   size_t source = 0;
-  std::string qualifier = {}; // tells the sources of a join apart, whatever their aliases
+  std::string qualifier = {};         // tells the sources of a join apart, whatever their aliases
+  std::string written_qualifier = {}; // its first name, as the statement has it
 
   [[nodiscard]] bool is_operation(std::string_view wanted) const {
     return of == kind::operation && name == wanted;

@@ -95,6 +95,12 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
         totals_.try_emplace(text, grouping_plan::total{{node, rows_}, totals_.size()}).first->second;
     return make_column(added.of.result_type(), 1, added.slot, text);
   }
+  if (out_.window
+      && (is_window(node)
+          || (node.of == syntax::kind::column && node.path.back().name.starts_with("window_")
+              && std::ranges::count(key_texts_, text) == 0)))
+    throw refusal{node.position, "a window's bounds are window_start and window_end",
+                  "write one of them, without an alias in front"};
   if (sources_of(node) == 0) return std::nullopt;
   for (size_t i = 0; i < key_texts_.size(); ++i)
     if (key_texts_[i] == text) return make_column(out_.keys[i].of, 0, i, out_.keys[i].label);

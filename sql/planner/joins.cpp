@@ -113,7 +113,7 @@ public:
     }
     if (joins_streams) {
       auto& definition = out_.stream_join->definition;
-      definition = define_inputs(out_) + "; keys" + keys_text_ + "; " + definition + "; columns";
+      definition = define_inputs(out_) + "; " + definition + "; columns";
       for (const auto& source : out_.sources)
         for (const auto& each : source.fields)
           definition += " " + each.name;
@@ -157,7 +157,8 @@ private:
       throw refusal{statement_.sources[1].condition->position, "no two times can satisfy these bounds",
                     "write the earlier bound first"};
     if (out_.stream_join) return;
-    const auto &first = *statement_.sources[0].alias, &second = *statement_.sources[1].alias;
+    const auto first = to_text(member_path{{*statement_.sources[0].alias}}),
+               second = to_text(member_path{{*statement_.sources[1].alias}});
     throw refusal{statement_.sources[1].position,
                   "neither topic is a table, and a join of two streams must bound one's time by the other's",
                   "add to ON: AND " + second + "._time BETWEEN " + first + "._time AND " + first
@@ -191,7 +192,7 @@ private:
     const auto compared_as = comparison_type(own, other, false, key.position);
     source.keys.push_back(compiler_.coerce(std::move(own), compared_as));
     source.probe_keys.push_back(compiler_.coerce(std::move(other), compared_as));
-    keys_text_ += " " + to_text(probe) + " = " + to_text(key);
+    source.key_text += " " + to_text(probe) + " = " + to_text(key);
   }
 
   // A condition on one source is tested before rows are kept or joined, unless a left join could bring NULLs for it.
@@ -205,7 +206,6 @@ private:
   const statement& statement_;
   const expression_compiler& compiler_;
   plan& out_;
-  std::string keys_text_;
 };
 
 } // namespace
@@ -217,7 +217,11 @@ void plan_joins(const statement& resolved, const row_scope& rows, plan& out) {
 std::string define_inputs(const plan& of) {
   std::string out = "from";
   for (const auto& each : of.sources)
-    out += (each.is_table ? " table " : " stream ") + each.topic;
+    out += std::string{each.keys.empty()   ? ""
+                       : each.is_left_join ? " left join"
+                                           : " join"}
+           + (each.is_table ? " table " : " stream ") + each.topic + (each.keys.empty() ? "" : " on")
+           + each.key_text;
   const bool is_utc = of.zone.name().empty() || of.zone.name() == "UTC";
   return is_utc ? out : out + " in zone " + of.zone.name();
 }

@@ -8,7 +8,7 @@ namespace pessoa::sql {
 // Completes the sources of `out`, and sets its stream_join and where. Throws refusal.
 void plan_joins(const statement& resolved, const row_scope& rows, plan& out);
 
-// The topics and how they are read, for the definition of stored state.
+// The topics, how they are read and the keys of their joins, for the definition of stored state.
 std::string define_inputs(const plan& of);
 
 } // namespace pessoa::sql

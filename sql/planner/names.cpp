@@ -20,6 +20,10 @@ const std::string* bare_name(const syntax& node) {
   return node.of == column && node.path.size() == 1 ? &node.path.front().name : nullptr;
 }
 
+std::string alias_of(const source_syntax& source) {
+  return source.alias.value_or(source.topic.substr(source.topic.rfind('.') + 1));
+}
+
 void name_results(statement& of, bool is_stored) {
   for (auto& item : of.select)
     if (!item.alias && item.value.of != star) item.alias = default_name(item.value);
@@ -63,20 +67,37 @@ const syntax* item_named(const statement& of, const syntax& reference) {
   return found;
 }
 
+// The column inside `item` that `name` would mean as an input column, with its qualifier if it has one.
+const syntax* input_named(const statement& of, const syntax& item, const std::string& name) {
+  auto is_qualifier = [&of](const path_step& step) {
+    return std::ranges::any_of(of.sources, [&step](const auto& each) {
+      return lower_case(alias_of(each)) == lower_case(step.name);
+    });
+  };
+  const syntax* found = nullptr;
+  contains(item, [&](const syntax& node) {
+    const auto& path = node.path;
+    if (node.of == column && path.back().name == name
+        && (path.size() == 1 || (path.size() == 2 && is_qualifier(path[0]))))
+      found = &node;
+    return found != nullptr;
+  });
+  return found;
+}
+
 // In GROUP BY, PostgreSQL prefers an input column to an alias. Members are not declared, so a name counts as one if the
-// aliased item reads it, or could not be grouped by.
-void substitute_items(statement& of) {
-  if (of.group_by.size() + of.order_by.size() > references_max)
-    throw refusal{0, joined("GROUP BY and ORDER BY have more than ", references_max, " items"), "use fewer"};
-  for (auto& key : of.group_by) {
-    auto means_member = [&key](const syntax& node) {
-      return is_aggregate(node) || (node.of == column && node.path == key.path);
-    };
-    if (key.of == number || key.of == string)
+// aliased item reads it, or could not be grouped by. It runs while only AS has given names.
+void substitute_groups(statement& of) {
+  for (auto& key : of.group_by)
+    if (key.of == number || key.of == string) {
       key = item_at(of, key);
-    else if (const auto* item = item_named(of, key); item != nullptr && !contains(*item, means_member))
-      key = *item;
-  }
+    } else if (const auto* item = item_named(of, key); item != nullptr && !contains(*item, is_aggregate)) {
+      const auto* input = input_named(of, *item, *bare_name(key));
+      key = input != nullptr ? *input : *item;
+    }
+}
+
+void substitute_order(statement& of) {
   for (auto& [key, descends, nulls_first] : of.order_by)
     if (key.of == number || key.of == string)
       key = item_at(of, key);
@@ -112,7 +133,7 @@ public:
     for (auto& each : sources) {
       auto& added = sources_.emplace_back();
       if (!each.alias) added.full_name = split_at(lower_case(each.topic), '.');
-      each.alias = each.alias.value_or(each.topic.substr(each.topic.rfind('.') + 1));
+      each.alias = alias_of(each);
       added.alias = lower_case(*each.alias);
       if (std::ranges::count(sources_, added.alias, &source::alias) > 1)
         throw refusal{each.position, "two topics of the query go by the name " + describe(*each.alias),
@@ -132,8 +153,7 @@ public:
     const bool is_qualified = take_qualifier(node);
     if ((!is_qualified && sources_.size() > 1) || (node.of != column && !node.path.empty()))
       throw refusal{node.position, to_text(node) + " does not begin with the alias of a topic",
-                    "write " + sources_.front().alias + (node.of == star ? ".*" : ".name")
-                        + "; in a join, every column needs its topic's alias"};
+                    "write " + list_qualified(node)};
     node.qualifier = sources_[node.source].prefix;
   }
 
@@ -148,6 +168,14 @@ private:
     std::string prefix;
   };
 
+  [[nodiscard]] std::string list_qualified(syntax node) const {
+    if (node.of != column) node.path.clear();
+    std::string out;
+    for (const auto& each : sources_)
+      out += (out.empty() ? "" : " or ") + to_text(member_path{{each.alias}}) + "." + to_text(node);
+    return out;
+  }
+
   bool take_qualifier(syntax& node) const {
     auto& path = node.path;
     auto begins_with = [&](const std::vector<std::string>& names) {
@@ -161,6 +189,7 @@ private:
       for (size_t i = 0; i < sources_.size(); ++i)
         if (const auto names = by_alias ? std::vector{sources_[i].alias} : sources_[i].full_name;
             begins_with(names)) {
+          node.written_qualifier = path.front().name;
           path.erase(path.begin(), path.begin() + std::ssize(names));
           node.source = i;
           return true;
@@ -174,8 +203,11 @@ private:
 } // namespace
 
 void resolve_names(statement& of, bool is_stored) {
+  if (of.group_by.size() + of.order_by.size() > references_max)
+    throw refusal{0, joined("GROUP BY and ORDER BY have more than ", references_max, " items"), "use fewer"};
+  substitute_groups(of);
   name_results(of, is_stored);
-  substitute_items(of);
+  substitute_order(of);
   resolve_window_bounds(of);
   const qualifiers known{of.sources};
   for (auto& item : std::exchange(of.select, {})) {

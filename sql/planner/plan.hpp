@@ -20,11 +20,13 @@ struct source_plan {
   std::string topic;
   bool is_table = false;
   std::vector<field> fields = {};
-  expressions filter = {}; // needs no other source
+  expressions filter = {};               // needs no other source
+  std::set<std::string> qualifiers = {}; // as they were written; each hides a member of that name
   // -- of all but the first ---
   bool is_left_join = false;
   expressions keys = {}, probe_keys = {}; // equal in pairs; the latter are of earlier sources
   expressions condition = {};             // has the equalities too
+  std::string key_text = {};              // of the equalities
 };
 
 // Two records can match only if the second's time minus the first's lies in [lower, upper], in microseconds.

@@ -46,7 +46,9 @@ void add_conjuncts(const syntax& condition, std::vector<syntax>& out) {
 row_scope::row_scope(const statement& resolved, const plan_options& options, plan& out)
     : compiler_(options.zone, options.now_micros, [this](const syntax& node) { return resolve(node); }) {
   std::map<std::string, const syntax*> columns;
-  auto note = [&columns](const syntax& node) {
+  auto note = [&columns, &out](const syntax& node) {
+    if (node.of == syntax::kind::column && !node.written_qualifier.empty())
+      out.sources[node.source].qualifiers.insert(node.written_qualifier);
     if (node.reads_record()) columns.emplace(to_text(node), &node);
     return false;
   };

@@ -1,6 +1,5 @@
 """Continuous queries: keys and tombstones, bad records, joined tables, changed statements, and previews."""
 import json
-import subprocess
 import unittest
 import zlib
 
@@ -60,6 +59,20 @@ class Insert(SqlWorld):
         self.insert(statement, "--grace", "0s", "--close-when-idle", "200ms")
         self.assertEqual(len(self.await_written("out", 2)), 2)
 
+    def test_a_record_that_is_left_out_moves_time_no_further_than_its_timestamp(self):
+        def write(kind, second, written_at):
+            self.put("t", [{"value": json.dumps({"kind": kind, "at": 1767607200 + second}), "timestamp": (1767607200 + written_at) * 1000}])
+
+        self.stream("t")
+        write("sale", 0, 0)
+        write("sale", 1, 1)
+        write("booking", 86400, 1)
+        self.insert("INSERT INTO out SELECT count(*) FROM t WHERE kind = 'sale' GROUP BY tumble(at, '1 second')", "--grace", "0s")
+        self.await_written("out", 1)
+        write("sale", 1, 1)
+        write("visit", 2, 2)
+        self.assertEqual([value["count"] for _, value in self.await_written("out", 2)], [1, 2])
+
     def test_a_backlog_after_idleness_is_not_late(self):
         def write(seconds):
             self.put("t", [{"value": json.dumps({"at": 1767607200 + second}), "partition": second % 4} for second in seconds])
@@ -84,7 +97,9 @@ class Insert(SqlWorld):
         self.put("people", [("3", {"id": 3, "land": "PT"})])
         self.produce("orders", [{"customer": 3}])
         self.await_log(preview, '"count":2}')
-        self.assertEqual(preview.stop(), 0)
+        self.ok("topic", "alter", "orders", "-p", "4")
+        self.assertEqual(preview.process.wait(PATIENCE), 4)
+        self.assertIn("more partitions", preview.log())
         self.assertNotIn("sql-", self.ok("topic", "list").out.decode())
         self.produce("orders", [{"customer": i} for i in range(20_000)])
         self.fails(1, "the state of the preview", "sql", "--follow", "--memory", "1MiB", "SELECT count(*) FROM orders GROUP BY customer")
@@ -95,11 +110,7 @@ class Insert(SqlWorld):
         worker = self.insert("INSERT INTO out SELECT c.name FROM orders o LEFT JOIN people c ON c.id = o.customer")
         self.produce("orders", [{"customer": 1}])
         self.await_written("out", 1)
-        writer = subprocess.Popen([BINARY, "produce", "people", "--atomic", "--transactional-id", "slow", "-k", "2"], stdin=subprocess.PIPE,
-                                  stderr=subprocess.DEVNULL, env=self.env)
-        self.addCleanup(writer.kill)
-        writer.stdin.write(b'{"id":2,"name":"second"}\n')
-        writer.stdin.flush()
+        writer = self.open_transaction("people", "slow", '{"id":2,"name":"second"}')
         self.await_log(worker, "held back by transaction 'slow'")
         self.put("people", [("1", {"id": 1, "name": "new"})])
         self.produce("orders", [{"customer": 1}, {"customer": 2}, {}])

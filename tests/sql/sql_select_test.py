@@ -23,7 +23,8 @@ REFUSED = [
     ("SELECT id FROM orders LIMIT 1 ^OFFSET 1", "OFFSET"), ("SELECT ^DISTINCT ON (id) id FROM orders", "latest"),
     ("SELECT * FROM orders a^, orders b", "JOIN"), ("SELECT * FROM orders a RIGHT JOIN ^people b ON a.id = b.id", "LEFT JOIN"),
     ("SELECT * FROM orders a JOIN ^people b USING (id)", "needs ON"), ("SELECT * FROM orders a JOIN ^people b ON a.id < b.id", "equality"),
-    ("SELECT ^id FROM orders a JOIN people b ON a.id = b.id", "alias"), ("SELECT * FROM orders a JOIN ^orders b ON a.id = b.id", "BETWEEN"),
+    ("SELECT ^id FROM orders a JOIN people b ON a.id = b.id", "a.id or b.id"),
+    ("SELECT * FROM orders a JOIN ^orders b ON a.id = b.id", "BETWEEN"),
     (f"SELECT count(*) FROM orders a JOIN orders b {BOUND} GROUP BY ^tumble(a.at, '1 s')", "cannot have a window"),
     ("SELECT id::^float FROM orders", "numeric"), ("SELECT at + ^interval '1 month' FROM orders", "weeks or smaller"),
     ("SELECT ^shop, count(*) FROM orders", "GROUP BY"), ("SELECT id FROM orders WHERE ^count(*) > 1", "HAVING"),
@@ -33,6 +34,7 @@ REFUSED = [
     ("SELECT shop ~ ^'(' FROM orders", "RE2"), ("SELECT id FROM orders ORDER BY ^2", "position"),
     ("SELECT id FROM orders ^FOR UPDATE", "lock"),
     ("SELECT count(*) FROM orders GROUP BY ^hop(at, '1 min', '5 min')", "every =>"), ("SELECT ^sum(DISTINCT id) FROM orders", "only count"),
+    ("SELECT ^tumble(at, '1 s') FROM orders GROUP BY 1", "window_start"),
     ("INSERT INTO out SELECT id FROM orders ORDER BY ^id", "SELECT that ends"), ("INSERT INTO out SELECT ^now() FROM orders", "_time"),
     ("INSERT INTO out SELECT ^count(DISTINCT id) FROM orders", "DISTINCT"), ("INSERT INTO out SELECT id ^+ 1 FROM orders", "AS"),
     ("INSERT INTO out SELECT count(*) FROM ^people", 'changes("people")'), ("INSERT INTO orders SELECT * FROM ^orders", "own results"),
@@ -108,6 +110,23 @@ class Select(SqlWorld):
         self.stream("flags", [{"on": value} for value in (True, "true", False)])
         self.assertEqual(self.column('SELECT sum("on"::int) FROM flags'), [2])
 
+    def test_a_constant_that_is_no_time_or_number_is_not_compared_as_bytes(self):
+        self.stream("orders", ORDERS[:1])
+        for condition in ("at > '2026/01/01'", "'Jan 1 2026' < at", "at BETWEEN '2026-01-01' AND '2026-01-32'",
+                          "amount > '1,000'", "id < 'x'"):
+            self.fails(1, "is a (time|number), and '.*' is not", "sql", f"SELECT id FROM orders WHERE {condition}")
+        self.assertEqual(self.column("SELECT id FROM orders WHERE 'Q' > shop AND amount < 'a' AND at::text > '2026-01' AND amount > ''"),
+                         [1])
+
+    def test_group_by_prefers_a_member_to_the_name_of_a_result(self):
+        self.stream("gh.repo", [{"name": name, "repo": {"name": "a"}} for name in ("x", "X")])
+        for statement in ("SELECT count(*), repo.name FROM gh.repo e GROUP BY repo.name, name",
+                          "SELECT count(*), name, repo.name FROM gh.repo e GROUP BY name, repo.name",
+                          "SELECT count(*), upper(e.name) AS name FROM gh.repo e GROUP BY name"):
+            self.assertEqual([row["count"] for row in self.select(statement)], [1, 1], statement)
+        self.assertEqual(self.column("SELECT count(*), upper(name) AS big FROM gh.repo GROUP BY big"), [2, "X"])
+        self.assertIn(b"write repo.repo.x", self.ok("sql", "SELECT repo.name FROM gh.repo").err)
+
     def test_times_without_a_zone(self):
         self.stream("t", [{"at": "2026-07-01 00:30"}])
         self.assertIn(b"read as UTC", self.ok("sql", "SELECT at::timestamptz FROM t").err)
@@ -139,14 +158,7 @@ class Select(SqlWorld):
 
     def test_it_waits_for_an_open_transaction_and_leaves_out_aborted_records(self):
         self.stream("t", [{"n": 1}])
-        writer = subprocess.Popen([BINARY, "produce", "t", "--atomic", "--transactional-id", "loader"], stdin=subprocess.PIPE,
-                                  stderr=subprocess.DEVNULL, env=self.env)
-        self.addCleanup(writer.communicate, timeout=PATIENCE)
-        self.addCleanup(writer.kill)
-        writer.stdin.write(b'{"n":10}\n')
-        writer.stdin.flush()
-        self.until(lambda: "loader" in self.ok("txn", "list", "--open").out.decode(), "the transaction is open")
-        self.until(lambda: self.ok("topic", "describe", "t", "--output", "json").json()["partitions"][0]["highWatermark"] == 2, "it wrote")
+        self.open_transaction("t", "loader", '{"n":10}')
         self.produce("t", [{"n": 100}])
         query = self.spawn([BINARY, "sql", "SELECT sum(n) FROM t"])
         self.await_log(query, "held back by transaction 'loader'")
@@ -154,6 +166,18 @@ class Select(SqlWorld):
         self.ok("txn", "abort", "loader", "--yes")
         self.assertEqual(query.process.wait(PATIENCE), 0)
         self.assertIn("sum\n101\n", query.log())
+
+    def test_a_topic_that_is_created_again_before_it_is_read_stops_the_query(self):
+        self.stream("t", [{"id": 1}])
+        self.table("people")
+        writer = self.open_transaction("people", "loader", '{"id":1}')
+        query = self.spawn([BINARY, "sql", "SELECT t.id FROM t LEFT JOIN people p ON p.id = t.id"])
+        self.await_log(query, "held back")
+        self.ok("topic", "delete", "t", "--yes")
+        self.stream("t", [{"id": 2}, {"id": 3}])
+        writer.communicate(timeout=PATIENCE)
+        self.assertEqual(query.process.wait(PATIENCE), 4)
+        self.assertIn("deleted and created again", query.log())
 
     def test_limits_of_stored_state_do_not_apply(self):
         self.stream("t", [{"id": f"{i:060}", "born": "1950-01-01T10:00:00Z"} for i in range(30_000)] + [{"id": "x" * 5000}])

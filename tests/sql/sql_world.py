@@ -1,5 +1,6 @@
 """A world with one node, for `pessoa sql`."""
 import json
+import subprocess
 from decimal import Decimal
 
 from stream_world import StreamWorld
@@ -26,6 +27,22 @@ class SqlWorld(StreamWorld):
             return {"key": key, "value": value if value is None or isinstance(value, str) else json.dumps(value)}
 
         self.produce(topic, [each if isinstance(each, dict) else record(*each) for each in rows], "-f", "json")
+
+    def open_transaction(self, topic, name, value):
+        """Returns its writer, whose communicate() commits it."""
+        def end():
+            described = self.ok("topic", "describe", topic, "--output", "json").json()
+            return sum(partition["highWatermark"] for partition in described["partitions"])
+
+        before = end()
+        writer = subprocess.Popen([BINARY, "produce", topic, "--atomic", "--transactional-id", name, "-k", name], stdin=subprocess.PIPE,
+                                  stderr=subprocess.DEVNULL, env=self.env)
+        self.enterContext(writer)
+        self.addCleanup(writer.kill)
+        writer.stdin.write(value.encode() + b"\n")
+        writer.stdin.flush()
+        self.until(lambda: end() > before, "the transaction has written")
+        return writer
 
     def select(self, statement, *flags):
         return [parse(line) for line in self.ok("sql", "--output", "jsonl", *flags, statement).out.decode().split("\n")[:-1]]

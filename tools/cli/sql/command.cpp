@@ -48,8 +48,8 @@ std::optional<std::string> find_contradiction(const sql_options& o, command app,
   if (inserts && o.follows) return "--follow previews a SELECT: leave out INSERT INTO, or --follow";
   if (o.has_exact_cells && o.output != result_format::csv) return "--exact-cells needs --output csv";
   if (inserts && o.output) return "an INSERT prints no results: leave out --output";
-  if (o.follows && o.output && o.output != result_format::json_lines)
-    return "--follow prints JSON Lines only";
+  if (o.follows && o.output)
+    return "--follow prints values, and those of a table behind their keys: leave out --output";
   if (inserts) return std::nullopt;
   for (const char* flag : {"--name", "--commit-interval", "--state-dir", "--replicas", "--metrics-listen"})
     if (app.given(flag)) return std::string{flag} + " needs INSERT INTO";

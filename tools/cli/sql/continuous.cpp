@@ -108,8 +108,12 @@ private:
       if (!check_tables()) stop.request_stop();
       watch(now.records_read, now.tasks > 0 && now.running_tasks == now.tasks && now.lag == 0);
     };
-    PESSOA_CHECK(run_worker(topology_->application(), cluster_, flags_, term_, signals_, stop));
-    return check_tables();
+    const auto ended = run_worker(topology_->application(), cluster_, flags_, term_, signals_, stop);
+    if (ended) return check_tables();
+    auto why = ended.error();
+    if (why.hint.find("another group") != std::string::npos)
+      why.hint = "stop the workers of the other statement, or give this one a --name of its own";
+    return why;
   }
 
   client::result<void> follow() {
@@ -127,9 +131,24 @@ private:
         return failure.why;
       }
       watch(now.records_read, true);
+      if (!term_.output_error().empty()) return {ec::storage_failed, term_.output_error()};
+      PESSOA_CHECK(check_partitions(options.from.size()));
       return check_tables();
     };
     return preview(topology_->application(), cluster_, options, term_, signals_);
+  }
+
+  // A preview has a task for each partition of its start.
+  client::result<void> check_partitions(size_t sources) {
+    if (steady_clock::now() - partitions_checked_at_ < 1s) return {};
+    partitions_checked_at_ = steady_clock::now();
+    for (const auto& before : std::span{query_.topics}.first(sources))
+      if (const auto now = cluster_.topic(before.name);
+          now && now->partitions.size() > before.partitions.size())
+        return sql::query_failure{ec::unknown_partition, "topic " + before.name + " has got more partitions",
+                                  "start the preview again"}
+            .why;
+    return {};
   }
 
   void watch(uint64_t records_read, bool is_at_end) {
@@ -164,7 +183,7 @@ private:
   std::unique_ptr<followed_tables> tables_;
   std::optional<sql_topology> topology_;
   uint64_t records_read_ = 0;
-  steady_clock::time_point busy_at_ = steady_clock::now();
+  steady_clock::time_point busy_at_ = steady_clock::now(), partitions_checked_at_ = busy_at_;
   bool has_named_idleness_ = false;
 };
 

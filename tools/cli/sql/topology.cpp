@@ -107,13 +107,17 @@ sql_topology::item sql_topology::pack(sql::values made) const {
   return out;
 }
 
-// A record without a result moves event time if it has a time that the library would accept, and need not have one.
-int64_t sql_topology::time_of_dropped(const sql::expression& time, size_t source) const {
+// A record without a result need not have a time. If it has one, that moves event time, but not beyond the record's
+// timestamp: a booking that WHERE leaves out must not close the windows of the present.
+int64_t sql_topology::time_of_dropped(const sql::expression& time, size_t source,
+                                      const client::received& record) const {
+  constexpr int64_t clock_skew_ms_max = 60'000;
   try {
     const auto found = time.evaluate(readers_[source].alone(row_));
     const auto ms = sql::is_null(found) ? 0 : std::get<sql::time_value>(found).micros / sql::micros_per_ms;
-    const auto now_ms = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
-    return std::max<int64_t>(0, ms <= now_ms ? ms : 0);
+    return ms - clock_skew_ms_max > record.timestamp_ms
+               ? 0
+               : std::max<int64_t>(0, std::min(ms, record.timestamp_ms));
   } catch (const sql::data_error&) {
     return 0;
   }
@@ -151,7 +155,7 @@ sql_topology::decoded<sql_topology::item> sql_topology::decode_first_source(cons
                               + " MiB"};
     });
   }
-  if (window != nullptr && out.items.empty()) out.time = time_of_dropped(window->time, 0);
+  if (window != nullptr && out.items.empty()) out.time = time_of_dropped(window->time, 0, record);
   if (is_table && out.items.size() > 1)
     throw sql::data_error{"the join gives " + std::to_string(out.items.size())
                           + " rows, and a table has one for each key"};
@@ -165,7 +169,7 @@ sql_topology::decoded<sql_topology::side_row> sql_topology::decode_side(size_t s
                                                                         const client::received& record) {
   const auto& joined = plan_.sources[1];
   const auto& time = plan_.stream_join->times[source];
-  if (!readers_[source].read(record, row_)) return {time_of_dropped(time, source)};
+  if (!readers_[source].read(record, row_)) return {time_of_dropped(time, source, record)};
   const auto in = readers_[source].alone(row_);
   decoded<side_row> out{sql::floor_div(sql::event_time(time, in), sql::micros_per_ms)};
   const auto key = sql::join_key(source == 0 ? joined.probe_keys : joined.keys, in);

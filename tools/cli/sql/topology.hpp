@@ -52,7 +52,8 @@ private:
   decoded<item> decode_first_source(const client::received& record);
   items join_streams();
   decoded<side_row> decode_side(size_t source, const client::received& record);
-  [[nodiscard]] int64_t time_of_dropped(const sql::expression& time, size_t source) const;
+  [[nodiscard]] int64_t time_of_dropped(const sql::expression& time, size_t source,
+                                        const client::received& record) const;
   [[nodiscard]] item pack(sql::values made) const;
   items aggregate(const items& inputs);
   void add_to(stored_group& state, const item& input);

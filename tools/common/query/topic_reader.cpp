@@ -50,12 +50,16 @@ topic_reader::topic_reader(client::cluster cluster, client::topic_info topic, cl
     : cluster_(std::move(cluster)), topic_(std::move(topic)), committed_(std::move(committed)),
       uncommitted_(std::move(uncommitted)), say_(std::move(say)) {}
 
-client::result<void> topic_reader::note_ends() {
+client::result<client::topic_info> topic_reader::find_same_topic() const {
   PESSOA_TRY(auto now, cluster_.topic(topic_.name));
   if (now.id != topic_.id)
     return with_hint({ec::unknown_topic_id, "topic " + topic_.name + " was deleted and created again"},
                      "start the query again");
-  topic_ = std::move(now);
+  return now;
+}
+
+client::result<void> topic_reader::note_ends() {
+  PESSOA_TRY(topic_, find_same_topic());
   PESSOA_TRY(const auto ranges, uncommitted_.offsets_of(partitions_of(topic_)));
   for (size_t i = 0; i < ranges.size(); ++i) {
     if (i == partitions_.size()) partitions_.push_back({ranges[i].start, ranges[i].start, ranges[i].start});
@@ -89,6 +93,8 @@ client::result<void> topic_reader::start_fetching() {
   if (assigned_ < partitions_.size()) {
     const auto all = partitions_of(topic_);
     PESSOA_CHECK(committed_.assign(all));
+    // The consumer goes by the name, and notices only a later deletion.
+    PESSOA_CHECK(find_same_topic());
     // Without a position, a fetch would fail.
     PESSOA_CHECK(committed_.pause({all.begin() + static_cast<ptrdiff_t>(assigned_), all.end()}));
     for (; assigned_ < all.size(); ++assigned_)
@@ -138,6 +144,7 @@ client::result<void> topic_reader::explain_wait() {
   if (!quiet_since_) quiet_since_ = now;
   if (now - *quiet_since_ < silent_wait_max) return {};
   quiet_since_ = now;
+  PESSOA_CHECK(find_same_topic());
   std::vector<client::topic_partition> waiting;
   waiting.reserve(unread_.size());
   for (const auto index : unread_)

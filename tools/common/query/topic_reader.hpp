@@ -36,6 +36,7 @@ private:
 
   topic_reader(client::cluster cluster, client::topic_info topic, client::consumer committed,
                client::consumer uncommitted, std::function<void(const std::string&)> say);
+  [[nodiscard]] client::result<client::topic_info> find_same_topic() const;
   void move_end(int32_t index, int64_t end);
   client::result<void> start_fetching();
   client::result<void> explain_wait();
