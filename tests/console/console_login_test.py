@@ -37,11 +37,13 @@ class Login(ConsoleWorld, SecuredWorld):
         self.assertEqual(api.get("topics", ana)["total"], 2)
         self.assertEqual([topic["name"] for topic in api.get("topics", bob)["topics"]], ["orders"])
         for method, route, body in (("GET", "topics/orders/records", None), ("POST", "topics/orders/records", {"value": "a"}),
+                                    ("POST", "query", {"statement": "SELECT _value FROM orders"}),
                                     ("DELETE", "topics/orders", None), ("GET", "users", None),
                                     ("POST", "users", {"name": "eve", "admin": True})):
             self.refused(api.request(method, route, body, bob), 403, "bob")
         api.call("POST", "acls", {**rule, "operation": "read"}, ana)
         self.assertEqual(api.get("topics/orders/records", bob)["records"][0]["value"], "confidential")
+        self.assertEqual(api.call("POST", "query", {"statement": "SELECT _value FROM orders"}, bob)["rows"], [["confidential"]])
         api.call("DELETE", "acls", rule, ana)
         self.refused(api.request("DELETE", "acls", rule, ana), 404, "no rule")
         api.call("DELETE", "users/bob", None, ana)

@@ -12,7 +12,7 @@ from browser import Browser
 from console_world import MARKUP, ConsoleWorld
 
 PAGES = ["overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/settings", "groups", "groups/billing",
-         "transactions", "streams", "connectors", "failover", "actors", "moves", "access"]
+         "query", "transactions", "streams", "connectors", "failover", "actors", "moves", "access"]
 
 
 class EmptyPage(http.server.BaseHTTPRequestHandler):

@@ -87,6 +87,22 @@ class ConsoleWorld(World):
         process.terminate()
         self.assertEqual(process.wait(PATIENCE), 0, Path(self.path("console.log")).read_text())
 
+    def write(self, topic, values, *flags):
+        """Each value as JSON, unless it is a string."""
+        lines = "".join((value if isinstance(value, str) else json.dumps(value)) + "\n" for value in values)
+        self.ok("produce", topic, "--create", *flags, stdin=lines.encode())
+
+    def hold_transaction(self, api, topic, name):
+        """A producer with one record in an open transaction in partition 0. It commits when its input is closed."""
+        def end():
+            return api.get("topics/" + topic)["partitions"][0]["highWatermark"]
+        before = end()
+        producer = self.spawn("produce", topic, "-p", "0", "--atomic", "--transactional-id", name, stdin=subprocess.PIPE)
+        producer.stdin.write(b'{"held":true}\n')
+        producer.stdin.flush()
+        self.until(lambda: end() > before, "the open transaction")
+        return producer
+
     def refused(self, answer, status, pattern):
         self.assertEqual(answer.status, status, answer)
         error = answer.json()["error"]

@@ -22,11 +22,13 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/access_routes.cpp
     api/application_routes.cpp
     api/arguments.cpp
+    api/bounded_query.cpp
     api/cluster_routes.cpp
     api/dev_commands.cpp
     api/dev_routes.cpp
     api/group_routes.cpp
     api/produce_route.cpp
+    api/query_route.cpp
     api/read_route.cpp
     api/record_output.cpp
     api/record_scan.cpp
@@ -34,8 +36,9 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/sample_load.cpp
     api/session_routes.cpp
     api/sessions.cpp
+    api/sql_wording.cpp
     api/topic_routes.cpp
-  LINK pessoa_console_http pessoa_console_pages pessoa_cli_reports pessoa_cli_stream_reports pessoa_connect_command)
+  LINK pessoa_console_http pessoa_console_pages pessoa_cli_query pessoa_cli_stream_reports pessoa_connect_command)
 
 add_executable(pessoa-console main.cpp)
 target_link_libraries(pessoa-console PRIVATE -Wl,--as-needed pessoa_console_api)

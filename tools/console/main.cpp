@@ -7,13 +7,14 @@
 
 #include <csignal>
 #include <malloc.h>
+#include <pthread.h>
 #include <unistd.h>
 
 namespace pessoa::cli::web {
 
 namespace {
 
-constexpr size_t connections_max = 256;
+constexpr size_t connections_max = 256, thread_stack_bytes = 8U << 20U;
 
 struct console_options {
   connection_options connection;
@@ -22,6 +23,15 @@ struct console_options {
   std::string certificate_file, key_file;
   bool insecure = false;
 };
+
+// SQL is parsed and evaluated by recursion. Without this a thread's stack follows `ulimit -s`, and has 2 MiB if that is unlimited.
+void give_threads_full_stacks() {
+  pthread_attr_t attributes;
+  ::pthread_attr_init(&attributes);
+  ::pthread_attr_setstacksize(&attributes, thread_stack_bytes);
+  ::pthread_setattr_default_np(&attributes);
+  ::pthread_attr_destroy(&attributes);
+}
 
 result<std::shared_ptr<transport_security>> make_tls(const console_options& o) {
   if (o.certificate_file.empty() != o.key_file.empty())
@@ -114,6 +124,7 @@ int main(int argc, char** argv) {
   // Otherwise each of the many threads keeps the largest buffers that it has ever used.
   ::mallopt(M_ARENA_MAX, 1);
   ::mallopt(M_MMAP_THRESHOLD, 2 << 20);
+  web::give_threads_full_stacks();
   console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, process_environment()};
   return run_program("pessoa console", "Serve the web console and the HTTP API", web::add_options,
                      {argv + 1, argv + argc}, term);

@@ -69,6 +69,7 @@ router::router(console_settings settings, session_store& sessions, const std::sh
   add_topic_routes(routes_);
   add_read_route(routes_);
   add_produce_route(routes_);
+  add_query_route(routes_);
   add_group_routes(routes_);
   add_application_routes(routes_);
   add_access_routes(routes_);
@@ -110,7 +111,7 @@ std::optional<response> router::answer_head(const request& head) const {
     if (auto file = file_response(head.path)) return file;
   const auto* found = find_route(head);
   if (found == nullptr) return refuse_without_route(head);
-  if (settings_.read_only && head.method != "GET" && found->needs_session)
+  if (settings_.read_only && head.method != "GET" && found->needs_session && !found->only_reads)
     return error_response(403, ec::denied, "this console is read-only",
                           "use the pessoa command, or a console without --read-only");
   if (const auto checked = check_parameters(head, *found); !checked) return failure_response(checked.error());

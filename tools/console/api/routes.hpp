@@ -30,6 +30,7 @@ struct route {
   name_list parameters = {};
   // Only the routes of the login do without. They change nothing in the cluster, so --read-only allows them.
   bool needs_session = true;
+  bool only_reads = false; // although its method is not GET, so --read-only allows it
 };
 using route_table = std::vector<route>;
 
@@ -43,6 +44,7 @@ void add_cluster_routes(route_table& routes);
 void add_dev_routes(route_table& routes, const std::shared_ptr<dev_commands>& commands);
 void add_group_routes(route_table& routes);
 void add_produce_route(route_table& routes);
+void add_query_route(route_table& routes);
 void add_read_route(route_table& routes);
 // `dev` is null unless the console has the routes of a development cluster.
 void add_session_routes(route_table& routes, session_store& sessions, const console_settings& settings,

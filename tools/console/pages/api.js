@@ -38,7 +38,8 @@ export const get = async (route, query, signal) => (await request('GET', route, 
 export async function* jsonLines(response) {
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = '', piece; !(piece = await reader.read()).done;) {
-    const lines = (rest + piece.value).split('\n');
+    const lines = piece.value.split('\n');
+    lines[0] = rest + lines[0];
     rest = lines.pop();
     yield lines.map(line => JSON.parse(line));
   }

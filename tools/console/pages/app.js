@@ -9,12 +9,14 @@ import {failoverPage} from './failover.js';
 import {groupPage, groupsPage} from './groups.js';
 import {movesPage} from './moves.js';
 import {overviewPage} from './overview.js';
+import {queryPage} from './query.js';
 import {topicPage} from './topic.js';
 import {topicsPage} from './topics.js';
 
 const SECTIONS = {
   overview: {title: 'Overview', page: overviewPage},
   topics: {title: 'Topics', page: topicsPage, detail: topicPage, group: 'Data'},
+  query: {title: 'Query', page: queryPage},
   groups: {title: 'Consumer groups', page: groupsPage, detail: groupPage},
   transactions: {title: 'Transactions', page: transactionsPage},
   streams: {title: 'Streams', page: streamsPage},

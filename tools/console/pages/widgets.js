@@ -4,6 +4,7 @@ import {h, svg, update} from './dom.js';
 const ICONS = {
   overview: 'M3 12h4l3-8 4 16 3-8h4',
   topics: 'M4 6h16M4 12h11M4 18h6',
+  query: 'M10.5 17a6.5 6.5 0 1 0 0-13 6.5 6.5 0 0 0 0 13zM15.5 15.5L21 21',
   groups: 'M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7zM2.5 20a6.5 6.5 0 0 1 13 0M16 4.5a3.5 3.5 0 0 1 0 6.5M18.5 15a6.5 6.5 0 0 1 3 5',
   transactions: 'M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM8 12.5l3 3 5-6',
   streams: 'M3 6h4c5 0 4 6 9 6h5M3 18h4c5 0 4-6 9-6M18 9l3 3-3 3',
@@ -42,8 +43,11 @@ export const stat = (label, value, note, tone = '') => h('div.stat.' + tone, h('
 export const stats = (...tiles) => h('div.stats', tiles);
 
 // `columns` maps a title to the function that makes a row's cell. A title that begins with '>' is aligned to the right.
+// Titles that users have chosen come as a list of {title, isNumber, cell} instead.
 export function table(columns, rows, rowAttributes = () => ({})) {
-  const all = Object.entries(columns).map(([title, cell]) => ({title: title.replace(/^>/, ''), style: title[0] === '>' ? '.number' : '', cell}));
+  const listed = Array.isArray(columns) ? columns
+    : Object.entries(columns).map(([title, cell]) => ({title: title.replace(/^>/, ''), isNumber: title[0] === '>', cell}));
+  const all = listed.map(column => ({...column, style: column.isNumber ? '.number' : ''}));
   return h('div.scroll', h('table',
     h('thead', h('tr', all.map(({title, style}) => h('th' + style, {scope: 'col'}, title)))),
     h('tbody', rows.map(row => h('tr', rowAttributes(row), all.map(({style, cell}) => h('td' + style, cell(row))))))));
@@ -65,7 +69,12 @@ export const empty = (symbol, title, text, command) => h('div.empty', icon(symbo
 export const loading = () => h('div.loading', {role: 'status', 'aria-label': 'Loading'}, h('i'), h('i'), h('i'));
 export const notice = (tone, title, ...lines) =>
   h('div.notice.' + tone, {role: tone === 'bad' ? 'alert' : null}, h('strong', title), lines.flat().map(line => h('p', line)));
-export const problem = error => notice('bad', error.message, error.hint ? [error.hint] : []);
+
+// The further lines of a message quote a statement, with a caret below the place.
+export function problem({message, hint}) {
+  const [title, ...quoted] = message.split('\n');
+  return h('div.notice.bad', {role: 'alert'}, h('strong', title), quoted.length > 0 && h('pre', quoted.join('\n')), hint && h('p', hint));
+}
 
 export const field = (label, control, help) => h('label.field', h('span', label), control, help && h('small', help));
 export const input = (name, attributes = {}) => h('input', {name, autocomplete: 'off', spellcheck: 'false', ...attributes});

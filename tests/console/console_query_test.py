@@ -1,0 +1,145 @@
+"""SQL in the console: the route of queries and its page, and the record browser's conditions."""
+import json
+import resource
+import shlex
+import unittest
+from decimal import Decimal
+
+from browser import Browser
+from console_world import MARKUP, ConsoleWorld
+
+EXACT = '{"id":9223372036854775807123,"price":1.10,"tags":[9007199254740993]}'
+
+
+class Queries(ConsoleWorld):
+    def setUp(self):
+        super().setUp()
+        self.start()
+        self.api = self.start_console()
+        self.write("orders", [{"n": n, "shop": "ab"[n % 2]} for n in range(1200)])
+
+    def ask(self, statement, **options):
+        return self.api.request("POST", "query", {"statement": statement, **options})
+
+    def select(self, statement, **options):
+        answer = self.ask(statement, **options)
+        self.assertEqual(answer.status, 200, answer)
+        return json.loads(answer.body, parse_float=Decimal)
+
+    def write_faulty_records(self):
+        self.write("faulty", [{"n": 1, "at": "2026-01-02 03:04"}, {"n": "many"}, "no JSON", {"n": 2}])
+        self.api.call("POST", "topics/faulty/records", {"key": "gone", "value": None})
+
+    def test_a_result_is_exact_and_says_when_it_is_cut(self):
+        totals = self.select("SELECT shop, sum(n) AS total FROM orders GROUP BY 1 ORDER BY 2 DESC")
+        self.assertEqual((totals["columns"], totals["rows"]), (["shop", "total"], [["b", 360000], ["a", 359400]]))
+        for clause, rows, truncated in (("", 1000, True), ("WHERE n < 1000", 1000, False), ("WHERE n <= 1000", 1000, True),
+                                        ("LIMIT 1000", 1000, False), ("LIMIT 1100", 1000, True), ("LIMIT 3", 3, False)):
+            result = self.select("SELECT n FROM orders " + clause)
+            self.assertEqual((len(result["rows"]), result["truncated"]), (rows, truncated), clause)
+        self.assertEqual(self.select("SELECT n FROM orders ORDER BY n DESC")["rows"], [[n] for n in range(1199, 199, -1)])
+        self.write("exact", [EXACT])
+        self.assertEqual(self.select("SELECT * FROM exact")["rows"], [[9223372036854775807123, Decimal("1.10"), [9007199254740993]]])
+        self.assertEqual(self.select("SELECT id + 1, tags, absent FROM exact", textCells=True)["rows"],
+                         [["9223372036854775807124", "[9007199254740993]", None]])
+
+    def test_everything_that_a_result_lacks_is_reported_without_flags(self):
+        self.write_faulty_records()
+        statement = "SELECT sum(n), max(at::timestamptz), min(absent) FROM faulty"
+        stopped = self.ask(statement)
+        self.refused(stopped, 400, "topic faulty, partition 0, offset 1")
+        self.assertIn("skip bad records", stopped.json()["error"]["hint"])
+        result = self.select(statement, skipBadRecords=True)
+        self.assertEqual((result["rows"][0][0], result["badRecords"], result["skippedTombstones"]), (3, 2, 1))
+        self.assertRegex(result["firstBadRecord"], "offset 1: .*many")
+        self.assertRegex(result["warnings"][0], "absent is NULL")
+        self.assertRegex(result["notices"][0], "read as UTC")
+        zoned = self.select(statement, skipBadRecords=True, timeZone="+01:00")
+        self.assertEqual((zoned["rows"][0][1][:16], zoned["notices"]), ("2026-01-02T02:04", []))
+        self.refused(self.ask(statement, timeZone="Mars"), 400, "not a time zone")
+        self.assertNotIn("--", str(result))
+        for failing in (statement, "SELECT at AT TIME ZONE 'UTC' FROM faulty", "SELECT at::timestamp FROM faulty",
+                        "SELECT 1 / (count(*) - 1200) FROM orders"):
+            self.assertNotIn("--", self.ask(failing).json()["error"]["hint"], failing)
+
+    def test_refusals_name_the_place_or_the_command(self):
+        self.refused(self.ask("SELECT n\nFROM orders WHERE"), 400, r"(?s)^line 2, column \d+.*\^$")
+        self.refused(self.ask("SELECT * FROM missing"), 404, "missing")
+        insert = "INSERT INTO copy SELECT * FROM orders WHERE shop = 'a'"
+        refusal = self.ask(insert)
+        self.refused(refusal, 400, "INSERT")
+        self.assertEqual(shlex.split(refusal.json()["error"]["hint"])[-3:], ["pessoa", "sql", insert])
+        self.api = self.start_console("--read-only")
+        self.assertEqual(self.select("SELECT count(*) FROM orders")["rows"], [[1200]])
+
+    def test_memory_is_bounded_for_state_and_for_the_answer(self):
+        self.write("wide", [{"n": n, "text": "x" * 1000} for n in range(1000)])
+        for statement, purpose in (("SELECT count(DISTINCT replace(text, 'x', '{}') || n) FROM wide".format("y" * 100), ""),
+                                   ("SELECT replace(text, 'x', '{}') FROM wide".format("\x01" * 20), "the answer")):
+            failure = self.ask(statement)
+            self.refused(failure, 503, "more than 64 MiB.*" + purpose)
+            self.assertNotIn("--", failure.json()["error"]["hint"])
+        self.assert_within_memory(self.api)
+
+    def test_a_wait_is_named_and_only_two_queries_run(self):
+        producer = self.hold_transaction(self.api, "orders", "loader")
+        count = "SELECT count(*) FROM orders"
+        self.refused(self.ask(count, timeoutSeconds=3), 504, "within 3 s.*transaction 'loader'")
+        first, second = (self.enterContext(self.api.open("POST", "query", {"statement": count, "progress": True})) for _ in range(2))
+        self.refused(self.ask(count), 503, "2 queries")
+        second.close()
+        self.until(lambda: self.ask("SELECT n FROM orders LIMIT 1").status == 200, "the turn of the caller who has gone")
+        self.until(lambda: b"loader" in first.readline(), "the notice")
+        producer.stdin.close()
+        result = json.loads(first.read().splitlines()[-1])
+        self.assertEqual(result["rows"], [[1201]])
+        self.assertRegex(result["notices"][0], "^waited for .*loader")
+
+    def test_the_deepest_statements_do_not_depend_on_the_stack_limit(self):
+        limits = resource.getrlimit(resource.RLIMIT_STACK)
+        resource.setrlimit(resource.RLIMIT_STACK, (256 << 10, limits[1]))
+        try:
+            self.api = self.start_console()
+        finally:
+            resource.setrlimit(resource.RLIMIT_STACK, limits)
+        for terms in 100, 400, 990, 5000:
+            for progress in False, True:
+                self.assertIn(self.ask(f"SELECT {'+'.join('n' * terms)} FROM orders LIMIT 2", progress=progress).status, (200, 400))
+
+    def test_the_page_shows_results_refusals_and_waits(self):
+        browser = Browser(self, self.api.url)
+
+        def run(statement):
+            browser.fill(statement=statement)
+            browser.click("Run")
+        self.write("exact", [EXACT, {MARKUP: MARKUP}])
+        self.write_faulty_records()
+        browser.visit("query")
+        run("SELECT * FROM exact")
+        browser.see("9223372036854775807123\n1.10\n[9007199254740993]", "td code")
+        self.assertEqual((browser.text("th").count(MARKUP), browser.text("td").count(MARKUP)), (1, 1))
+        self.assertEqual(browser.find_all("main img, #injected"), [])
+        run("SELECT n FROM orders")
+        browser.see("cut after 1,000 rows", ".notice.warn")
+        run("SELECT n FROM orders UNION SELECT 1")
+        browser.see("^", ".notice.bad pre")
+        self.assertIn("monospace", browser.find(".notice.bad pre").value_of_css_property("font-family"))
+        run("INSERT INTO copy SELECT * FROM orders")
+        browser.see("pessoa sql 'INSERT INTO copy SELECT * FROM orders'", ".notice.bad")
+        run("SELECT sum(n), max(at::timestamptz), min(absent) FROM faulty")
+        browser.see("topic faulty, partition 0, offset 1", ".notice.bad")
+        browser.find("[name=skipBadRecords]").click()
+        browser.click("Run")
+        for text in "Skipped 2 bad records", "1 tombstone skipped", "absent is NULL", "read as UTC", "--on-bad-record skip":
+            browser.see(text, "main")
+        self.hold_transaction(self.api, "orders", "loader")
+        run("SELECT count(*) FROM orders")
+        browser.see("transaction 'loader'", ".notice")
+        browser.click("Cancel")
+        browser.see("cancelled")
+        browser.driver.refresh()
+        self.assertEqual(browser.find("[name=statement]").get_property("value"), "SELECT count(*) FROM orders")
+
+
+if __name__ == "__main__":
+    unittest.main()

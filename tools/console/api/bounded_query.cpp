@@ -1,0 +1,153 @@
+#include "tools/console/api/bounded_query.hpp"
+
+#include "client/worker/remedy.hpp"
+#include "schema/base/joined.hpp"
+#include "sql/execution/result_grid.hpp"
+#include "sql/parser/parser.hpp"
+#include "tools/console/api/sql_wording.hpp"
+
+#include <condition_variable>
+
+namespace pessoa::cli::web {
+
+namespace {
+
+constexpr size_t queries_max = 2, memory_bytes_max = 64U << 20U;
+constexpr uint64_t rows_max = 1000;
+// A query whose caller has just gone gives up its turn within this time.
+constexpr std::chrono::milliseconds turn_wait_max{500};
+
+constexpr const char* fewer_cells = "select fewer columns, add LIMIT";
+// The one notice that ceases to be true begins with this word.
+constexpr std::string_view waiting = "waiting ";
+
+client::error refuse_insert(const std::string& statement) {
+  std::string command = statement.starts_with('-') ? "pessoa sql -- '" : "pessoa sql '";
+  for (const char c : statement)
+    command += c == '\'' ? "'\\''" : std::string(1, c);
+  return client::with_remedy(ec::invalid_argument,
+                             "an INSERT runs until it is stopped, and the console runs only queries that end",
+                             "run it in a terminal: " + command + '\'');
+}
+
+client::error timeout_error(std::chrono::seconds time_max, double share,
+                            const std::vector<std::string>& notices) {
+  auto message = joined("the query has not ended within ", time_max.count(), " s, and has read ",
+                        static_cast<int>(100 * share), " % of its input");
+  const auto wait = std::find_if(notices.rbegin(), notices.rend(),
+                                 [](const std::string& each) { return each.starts_with(waiting); });
+  if (wait == notices.rend())
+    return client::with_remedy(ec::timed_out, message, "run it with 'pessoa sql', which has no time limit");
+  return client::with_remedy(
+      ec::timed_out, message + "; it was " + *wait,
+      "run it again when the transaction has ended, or abort that on the Transactions page");
+}
+
+// One row beyond the limit tells that the result is cut. As a LIMIT it also bounds the memory of a sort.
+// Requires: the original plan outlives the result, whose expressions refer to it.
+planned_query with_row_limit(planned_query query) {
+  auto limited = std::make_shared<sql::plan>(*query.plan);
+  limited->limit = std::min(limited->limit.value_or(UINT64_MAX), rows_max + 1);
+  query.plan = std::move(limited);
+  return query;
+}
+
+// Written as text, because the JSON library would round the numbers. Throws sql::query_failure.
+void append_rows(std::string& out, const sql::result_grid& grid, bool has_text_cells,
+                 sql::memory_budget::account& memory) {
+  for (size_t row = 0; row < grid.size(); ++row) {
+    out += row == 0 ? "[" : ",[";
+    for (const auto& cell : grid.row_at(row)) {
+      const auto size_before = out.size();
+      if (out.back() != '[') out += ',';
+      if (has_text_cells && !sql::is_null(cell))
+        sql::append_json_string(out, sql::to_text(cell));
+      else
+        sql::append_json(out, cell);
+      memory.grow(2 * (out.size() - size_before)); // it is copied once, as it grows or is sent
+    }
+    out += ']';
+  }
+}
+
+} // namespace
+
+class bounded_query::turn {
+public:
+  // Null if all are taken.
+  static std::shared_ptr<turn> take() {
+    std::unique_lock lock{mutex_};
+    if (!released_.wait_for(lock, turn_wait_max, [] { return taken_ < queries_max; })) return nullptr;
+    ++taken_;
+    return std::make_shared<turn>();
+  }
+
+  ~turn() {
+    const std::lock_guard lock{mutex_};
+    --taken_;
+    released_.notify_one();
+  }
+
+private:
+  static inline std::mutex mutex_;
+  static inline std::condition_variable released_;
+  static inline size_t taken_ = 0;
+};
+
+client::result<bounded_query> bounded_query::prepare(const client::cluster& cluster, query_request wanted) {
+  auto parsed = sql::parse_statement(wanted.statement);
+  if (!parsed) return without_flags(parsed.error());
+  if (parsed->target) return refuse_insert(wanted.statement);
+  auto planned = plan_query(cluster, std::move(*parsed), wanted.zone, false);
+  if (!planned) return without_flags(planned.error());
+  auto held = turn::take();
+  if (!held)
+    return client::with_remedy(
+        ec::overloaded, joined("the console is running ", queries_max, " queries already"),
+        joined("try again within ", query_time_max.count(), " s, or use 'pessoa sql'"));
+  return bounded_query{cluster, std::move(wanted), std::move(*planned), std::move(held)};
+}
+
+client::result<std::string> bounded_query::run(const observer& observe) {
+  const auto held = std::move(turn_);
+  const auto deadline = std::chrono::steady_clock::now() + wanted_.time_max;
+  const auto query = with_row_limit(planned_);
+  sql::memory_budget memory{memory_bytes_max, "or run it with 'pessoa sql', which can use more"};
+  sql::result_grid grid{*query.plan, memory, fewer_cells};
+  std::vector<std::string> notices, warnings;
+  bool is_cut = false;
+  const query_hooks hooks{[&](sql::values row) {
+                            is_cut = grid.size() == rows_max;
+                            if (!is_cut) grid.add(std::move(row));
+                          },
+                          [&](const std::string& text) {
+                            notices.push_back(text.starts_with(waiting) ? text : without_flags(text));
+                          },
+                          [&](const std::string& text) { warnings.push_back(text); },
+                          [&](double share) -> client::result<void> {
+                            if (!observe(share, notices)) return {ec::shutting_down, "the caller has gone"};
+                            if (std::chrono::steady_clock::now() < deadline) return {};
+                            return timeout_error(wanted_.time_max, share, notices);
+                          }};
+  const auto summary = run_query(cluster_, query, memory, wanted_.skips_bad_records, hooks);
+  if (!summary) return without_flags(summary.error());
+  for (auto& each : notices)
+    if (each.starts_with(waiting)) each.replace(0, waiting.size(), "waited ");
+  auto line = print({{"columns", grid.columns()},
+                     {"truncated", is_cut},
+                     {"scannedRecords", summary->records},
+                     {"skippedTombstones", summary->tombstones},
+                     {"badRecords", summary->bad_records},
+                     {"firstBadRecord", summary->bad_records > 0 ? json(summary->first_bad_record) : json{}},
+                     {"warnings", warnings},
+                     {"notices", notices}});
+  line.back() = ',';
+  try {
+    append_rows(line += "\"rows\":[", grid, wanted_.has_text_cells, memory.open("the answer", fewer_cells));
+  } catch (const sql::query_failure& failure) {
+    return failure.why;
+  }
+  return std::move(line += "]}\n");
+}
+
+} // namespace pessoa::cli::web

@@ -1,0 +1,63 @@
+// POST query: a SELECT that ends, as one answer or behind lines of progress.
+#include "tools/console/api/bounded_query.hpp"
+#include "tools/console/api/routes.hpp"
+
+namespace pessoa::cli::web {
+
+namespace {
+
+constexpr std::chrono::milliseconds progress_interval{250};
+
+result<query_request> parse_query_request(const json_body& body) {
+  query_request wanted;
+  PESSOA_TRY(wanted.statement, body.text("statement"));
+  PESSOA_TRY(const auto zone, body.text("timeZone", ""));
+  if (!zone.empty()) {
+    PESSOA_TRY(wanted.zone, sql::time_zone::find(zone));
+  }
+  PESSOA_TRY(wanted.skips_bad_records, body.flag("skipBadRecords"));
+  PESSOA_TRY(wanted.has_text_cells, body.flag("textCells"));
+  PESSOA_TRY(const auto seconds,
+             body.integer("timeoutSeconds", 1, static_cast<int32_t>(query_time_max.count())));
+  if (seconds) wanted.time_max = std::chrono::seconds{*seconds};
+  return wanted;
+}
+
+// The last line is the result or the error. The body is complete in both cases, because a browser may drop the end of an
+// incomplete one.
+bool stream_query(bounded_query& query, const body_writer& write) {
+  auto written_at = std::chrono::steady_clock::now();
+  auto outcome = query.run([&](double share, const std::vector<std::string>& notices) {
+    const auto now = std::chrono::steady_clock::now();
+    if (now - written_at < progress_interval) return write({});
+    written_at = now;
+    return write(print({{"progress", share}, {"notices", notices}}) + '\n');
+  });
+  return write(outcome ? std::move(*outcome) : error_response(outcome.error()).body);
+}
+
+reply run_select(const call& c) {
+  PESSOA_TRY(const auto body, json_body::parse(c.http, {"statement", "timeZone", "skipBadRecords",
+                                                        "textCells", "timeoutSeconds", "progress"}));
+  PESSOA_TRY(auto wanted, parse_query_request(body));
+  PESSOA_TRY(const bool shows_progress, body.flag("progress"));
+  PESSOA_TRY(auto query, bounded_query::prepare(c.caller->cluster, std::move(wanted)));
+  response out;
+  if (shows_progress) {
+    out.content_type = "application/x-ndjson";
+    out.stream = [query = std::make_shared<bounded_query>(std::move(query))](const body_writer& write) {
+      return stream_query(*query, write);
+    };
+  } else {
+    PESSOA_TRY(out.body, query.run([&c](double, const auto&) { return !*c.http.cancelled; }));
+  }
+  return out;
+}
+
+} // namespace
+
+void add_query_route(route_table& routes) {
+  routes.push_back({.method = "POST", .path = "query", .handle = run_select, .only_reads = true});
+}
+
+} // namespace pessoa::cli::web
