@@ -27,17 +27,20 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/dev_commands.cpp
     api/dev_routes.cpp
     api/group_routes.cpp
+    api/json_escapes.cpp
     api/produce_route.cpp
     api/query_route.cpp
     api/read_route.cpp
+    api/record_filter.cpp
     api/record_output.cpp
     api/record_scan.cpp
     api/router.cpp
     api/sample_load.cpp
     api/session_routes.cpp
     api/sessions.cpp
-    api/sql_wording.cpp
     api/topic_routes.cpp
+    api/usage_routes.cpp
+    api/without_flags.cpp
   LINK pessoa_console_http pessoa_console_pages pessoa_cli_query pessoa_cli_stream_reports pessoa_connect_command)
 
 add_executable(pessoa-console main.cpp)

@@ -65,6 +65,10 @@ result<std::vector<int64_t>> partition_parameters(const request& from) {
   return indexes;
 }
 
+result<sql::time_zone> find_time_zone(const std::string& name) {
+  return name.empty() ? sql::time_zone{} : sql::time_zone::find(name);
+}
+
 result<json_body> json_body::parse(const request& from, const name_list& fields) {
   json_body out;
   bool too_deep = false;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "schema/base/result.hpp"
+#include "sql/text/time_zone.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/console/http/message.hpp"
 
@@ -18,6 +19,8 @@ result<std::optional<int64_t>> integer_parameter(const request& from, const std:
 result<bool> flag_parameter(const request& from, const std::string& name);
 // The values of `partition`, which may be repeated.
 result<std::vector<int64_t>> partition_parameters(const request& from);
+// An empty name gives the default.
+result<sql::time_zone> find_time_zone(const std::string& name);
 
 class json_body {
 public:

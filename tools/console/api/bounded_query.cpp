@@ -4,7 +4,7 @@
 #include "schema/base/joined.hpp"
 #include "sql/execution/result_grid.hpp"
 #include "sql/parser/parser.hpp"
-#include "tools/console/api/sql_wording.hpp"
+#include "tools/console/api/without_flags.hpp"
 
 #include <condition_variable>
 

@@ -1,7 +1,6 @@
 // cluster, health, moves, actors, events and throughput.
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
-#include "schema/internal_topics.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/event_order.hpp"
 #include "tools/common/reports/state_json.hpp"
@@ -136,9 +135,12 @@ reply list_events(const call& c) {
 reply sample_end_offsets(const call& c) {
   PESSOA_TRY(const auto topics, c.caller->topics());
   std::vector<client::topic_partition> sampled;
-  size_t topic_count = 0, partition_count = 0;
+  size_t topic_count = 0, partition_count = 0, internal_partition_count = 0;
   for (const auto& topic : *topics) {
-    if (is_internal_topic(topic.name)) continue;
+    if (topic.is_internal) {
+      internal_partition_count += topic.partitions;
+      continue;
+    }
     ++topic_count;
     partition_count += topic.partitions;
     if (topic.leaderless > 0 || sampled.size() + topic.partitions > sampled_partitions_max) continue;
@@ -152,6 +154,7 @@ reply sample_end_offsets(const call& c) {
     ends[sampled[i].topic] += logs[i].end;
   return json_response({{"topics", topic_count},
                         {"partitions", partition_count},
+                        {"internalPartitions", internal_partition_count},
                         {"sampledPartitions", sampled.size()},
                         {"endOffsets", ends}});
 }

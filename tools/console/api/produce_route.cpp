@@ -2,6 +2,7 @@
 #include "schema/base/joined.hpp"
 #include "tools/common/formats/record_input.hpp"
 #include "tools/console/api/routes.hpp"
+#include "tools/console/api/without_flags.hpp"
 
 #include <latch>
 
@@ -11,6 +12,7 @@ namespace {
 
 // Bounds the answer, which has an entry for each.
 constexpr uint64_t posted_records_max = 100'000;
+constexpr std::array format_parameters{"format", "keyField", "delimiter", "headerLine", "numbers"};
 
 class body_source final : public byte_source {
 public:
@@ -31,12 +33,28 @@ std::optional<std::string_view> text_of(const std::optional<byte_view>& bytes) {
   return bytes ? std::optional{as_text(*bytes)} : std::nullopt;
 }
 
-result<void> for_each_json_record(const request& from, const record_sink& take) {
+using warning_list = std::vector<std::string>;
+
+result<input_options> parse_input_options(const request& from) {
+  input_options options{.key_field = text_parameter(from, "keyField")};
+  if (const auto text = text_parameter(from, "delimiter")) {
+    PESSOA_TRY(options.delimiter, parse_delimiter(*text));
+  }
+  PESSOA_TRY(options.header_line, integer_parameter(from, "headerLine", 1, INT32_MAX));
+  PESSOA_TRY(options.numbers, flag_parameter(from, "numbers"));
+  return options;
+}
+
+result<warning_list> for_each_parsed_record(const request& from, const record_sink& take) {
+  const auto name = text_parameter(from, "format").value_or("json");
+  PESSOA_CHECK(check_name(name, {"json", "jsonl", "csv"}, "format"));
+  PESSOA_TRY(const auto options, parse_input_options(from));
+  PESSOA_TRY(const auto format, input_format::choose(input_format::parse(name).value(), options));
   body_source source{from.body};
-  record_input input{input_format::parse("json").value(), source};
+  record_input input{format, source, options};
   for (;;) {
     PESSOA_TRY(const auto next, input.next());
-    if (!next) return {};
+    if (!next) return input.take_warnings();
     if (input.count() > posted_records_max)
       return error{ec::message_too_large, "the body has more than 100,000 records: send several requests"};
     std::vector<client::header_ref> headers;
@@ -53,7 +71,7 @@ result<void> for_each_json_record(const request& from, const record_sink& take) 
 }
 
 // The parameters `key` and `partition` apply to records that have none.
-result<void> for_each_posted_record(const request& from, const record_sink& take) {
+result<warning_list> for_each_posted_record(const request& from, const record_sink& take) {
   const auto key = text_parameter(from, "key");
   PESSOA_TRY(const auto partitions, partition_parameters(from));
   if (partitions.size() > 1) return error{ec::invalid_argument, "the parameter partition is given twice"};
@@ -62,11 +80,14 @@ result<void> for_each_posted_record(const request& from, const record_sink& take
     if (!record.partition && !partitions.empty()) record.partition = static_cast<int32_t>(partitions.front());
     take(record);
   };
-  if (from.media_type() != "application/octet-stream") return for_each_json_record(from, take_with_defaults);
+  const bool has_format =
+      std::ranges::any_of(format_parameters, [&](const char* name) { return from.query.contains(name); });
+  if (has_format || from.media_type() != "application/octet-stream")
+    return for_each_parsed_record(from, take_with_defaults);
   client::record_ref raw;
   raw.value = from.body;
   take_with_defaults(raw);
-  return {};
+  return warning_list{};
 }
 
 // The outcomes of one request's records, which arrive on the client's thread.
@@ -84,7 +105,7 @@ public:
     open_.count_down();
   }
 
-  response wait() {
+  response wait(const warning_list& warnings) {
     open_.wait();
     response out;
     auto fields = json::object();
@@ -93,6 +114,8 @@ public:
       fields = json::parse(out.body);
     }
     fields["acknowledged"] = std::ranges::count(outcomes_, ec::none, &record_outcome::failure);
+    for (const auto& each : warnings)
+      fields["warnings"].push_back(without_flags(each));
     // As text, because a tree of 100,000 objects takes ten times the memory.
     out.body = print(fields);
     out.body.back() = ',';
@@ -119,7 +142,8 @@ private:
 
 reply produce_records(const call& c) {
   size_t count = 0;
-  PESSOA_CHECK(for_each_posted_record(c.http, [&count](const auto&) { ++count; }));
+  const auto warnings = for_each_posted_record(c.http, [&count](const auto&) { ++count; });
+  if (!warnings) return {warnings.error().code, without_flags(warnings.error().message)};
   if (count == 0)
     return {ec::invalid_argument, R"(the body has no record, such as {"key":"42","value":"paid"})"};
   PESSOA_CHECK(c.caller->cluster.topic(c.name())); // a slip in the URL must not create a topic
@@ -137,13 +161,15 @@ reply produce_records(const call& c) {
     report->set(index, accepted.error());
     stalled = http_status_of(accepted.error().code) >= 500;
   }));
-  return report->wait();
+  return report->wait(*warnings);
 }
 
 } // namespace
 
 void add_produce_route(route_table& routes) {
-  routes.push_back({"POST", "topics/{topic}/records", produce_records, {"key", "partition"}});
+  name_list parameters{"key", "partition"};
+  parameters.insert(parameters.end(), format_parameters.begin(), format_parameters.end());
+  routes.push_back({"POST", "topics/{topic}/records", produce_records, parameters});
 }
 
 } // namespace pessoa::cli::web

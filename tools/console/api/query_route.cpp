@@ -12,9 +12,7 @@ result<query_request> parse_query_request(const json_body& body) {
   query_request wanted;
   PESSOA_TRY(wanted.statement, body.text("statement"));
   PESSOA_TRY(const auto zone, body.text("timeZone", ""));
-  if (!zone.empty()) {
-    PESSOA_TRY(wanted.zone, sql::time_zone::find(zone));
-  }
+  PESSOA_TRY(wanted.zone, find_time_zone(zone));
   PESSOA_TRY(wanted.skips_bad_records, body.flag("skipBadRecords"));
   PESSOA_TRY(wanted.has_text_cells, body.flag("textCells"));
   PESSOA_TRY(const auto seconds,

@@ -1,5 +1,7 @@
 // GET topics/T/records: one page with a cursor, or a stream that follows or exports.
+#include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "tools/console/api/record_filter.hpp"
 #include "tools/console/api/record_output.hpp"
 #include "tools/console/api/record_scan.hpp"
 #include "tools/console/api/routes.hpp"
@@ -24,15 +26,24 @@ struct read_options {
   record_filter filter;
   std::optional<int64_t> limit;
   std::optional<size_t> preview_bytes;
-  std::string format; // "page", "jsonl", "csv" or "events"
+  std::string format;        // "page", "jsonl", "csv" or "events"
+  std::string on_bad_record; // "stop", "skip" or "report"
 };
+
+// A plus sign arrives as a space if it is not encoded. Only the space between a date and its time is meant as one.
+std::string restore_plus_signs(std::string offset) {
+  for (size_t i = 0; i < offset.size(); ++i) {
+    const bool follows_date = i > 10 && offset[i - 11] == '@' && offset[i - 6] == '-' && offset[i - 3] == '-';
+    if (offset[i] == ' ' && !follows_date) offset[i] = '+';
+  }
+  return offset;
+}
 
 result<scan_request> parse_scan_request(const call& c) {
   scan_request wanted{c.name()};
   const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::system_clock::now().time_since_epoch());
-  auto offset = text_parameter(c.http, "offset").value_or("start");
-  std::ranges::replace(offset, ' ', '+'); // as "+5" arrives if it is not encoded
+  const auto offset = restore_plus_signs(text_parameter(c.http, "offset").value_or("start"));
   PESSOA_TRY(wanted.range, parse_offset(offset, timestamp{now.count()}));
   PESSOA_TRY(wanted.partitions, partition_parameters(c.http));
   PESSOA_TRY(wanted.follow, flag_parameter(c.http, "follow"));
@@ -42,9 +53,21 @@ result<scan_request> parse_scan_request(const call& c) {
   return wanted;
 }
 
-result<read_options> parse_read_options(const request& from, bool follow) {
-  read_options options{
-      {text_parameter(from, "key"), text_parameter(from, "contains"), text_parameter(from, "header")}};
+client::result<record_filter> parse_filter(const call& c) {
+  record_filter filter{
+      {text_parameter(c.http, "key"), text_parameter(c.http, "contains"), text_parameter(c.http, "header")}};
+  PESSOA_TRY(const auto zone, find_time_zone(text_parameter(c.http, "timeZone").value_or("")));
+  if (const auto text = text_parameter(c.http, "where")) {
+    PESSOA_TRY(auto condition, record_condition::compile(c.caller->cluster, c.name(), *text, zone));
+    filter.where.emplace(std::move(condition));
+  }
+  return filter;
+}
+
+client::result<read_options> parse_read_options(const call& c, bool follow) {
+  const auto& from = c.http;
+  PESSOA_TRY(auto filter, parse_filter(c));
+  read_options options{std::move(filter)};
   PESSOA_TRY(options.limit, integer_parameter(from, "limit", 1, INT64_MAX));
   PESSOA_TRY(options.preview_bytes, integer_parameter(from, "preview", 1, body_bytes_max));
   const bool wants_events = from.header("accept").find("text/event-stream") != std::string::npos;
@@ -54,8 +77,19 @@ result<read_options> parse_read_options(const request& from, bool follow) {
                                                 : "jsonl");
   PESSOA_CHECK(check_name(options.format, {"page", "jsonl", "csv", "events"}, "format"));
   if (follow && options.format == "page")
-    return error{ec::invalid_argument, "a page cannot follow: leave out format"};
+    return {ec::invalid_argument, "a page cannot follow: leave out format"};
+  // An export has no place for a count, so it must not lose records without being told to.
+  options.on_bad_record =
+      text_parameter(from, "onBadRecord").value_or(options.format == "page" ? "report" : "stop");
+  PESSOA_CHECK(check_name(options.on_bad_record, {"stop", "skip", "report"}, "value of onBadRecord"));
+  if (options.format == "csv" && options.on_bad_record == "report")
+    return {ec::invalid_argument, "CSV cannot report bad records: let onBadRecord be stop or skip"};
   return options;
+}
+
+client::error stop_at(const error& bad_record) {
+  return client::with_remedy(bad_record.code, bad_record.message,
+                             "change the condition, or add onBadRecord=skip");
 }
 
 size_t size_of(const client::received& record) {
@@ -81,7 +115,7 @@ json blocked_as_json(const client::admin& admin, const std::vector<blocked_parti
   return list;
 }
 
-reply read_page(record_scan& scan, const read_options& options, const call& c) {
+reply read_page(record_scan& scan, read_options& options, const call& c) {
   const auto& from = c.http;
   const auto blocked = blocked_as_json(c.admin(), scan.blocked());
   const auto deadline = scan_clock::now() + search_time_max;
@@ -89,7 +123,8 @@ reply read_page(record_scan& scan, const read_options& options, const call& c) {
   static std::mutex large_records;
   std::unique_lock large_record_turn{large_records, std::defer_lock};
   std::string body = "{\"records\":[";
-  int64_t found = 0, scanned = 0;
+  int64_t found = 0, scanned = 0, bad = 0;
+  json first_bad;
   size_t scanned_bytes = 0;
   while (!scan.is_done() && found < options.limit.value_or(100) && body.size() < page_bytes_max
          && scanned_bytes < search_bytes_max) {
@@ -98,15 +133,25 @@ reply read_page(record_scan& scan, const read_options& options, const call& c) {
     if (record == nullptr) continue;
     ++scanned;
     scanned_bytes += size_of(*record);
-    if (!options.filter.matches(*record)) continue;
+    const auto matches = options.filter.matches(*record);
+    if (!matches && options.on_bad_record == "stop") return stop_at(matches.error());
+    if (!matches && bad++ == 0) first_bad = matches.error().message;
+    if (!matches || !*matches) continue;
     if (found++ > 0) body += ',';
     if (size_of(*record) > page_bytes_max / 4 && !options.preview_bytes) large_record_turn.lock();
     append_record_line(body, *record, options.preview_bytes);
     if (large_record_turn) break;
   }
-  const json progress{{"cursor", scan.cursor()},       {"done", scan.is_done()},
-                      {"scannedRecords", scanned},     {"scannedBytes", scanned_bytes},
-                      {"remaining", scan.remaining()}, {"blocked", blocked}};
+  json progress{{"cursor", scan.cursor()},       {"done", scan.is_done()},        {"scannedRecords", scanned},
+                {"scannedBytes", scanned_bytes}, {"remaining", scan.remaining()}, {"blocked", blocked}};
+  if (auto& where = options.filter.where) {
+    progress["badRecords"] = bad;
+    progress["firstBadRecord"] = first_bad;
+    // The warnings speak of the first records, which a later page has not seen.
+    progress["warnings"] =
+        from.query.contains("cursor") ? std::vector<std::string>{} : where->take_warnings();
+    progress["notices"] = where->take_notices();
+  }
   body += "]," + print(progress).substr(1) + '\n';
   return response{200, std::move(body)};
 }
@@ -125,19 +170,28 @@ bool append_streamed(std::string& out, const client::received& record, const rea
   return true;
 }
 
-bool stream_records(record_scan& scan, const read_options& options, const body_writer& write) {
+// An object among the records of a stream. CSV has no place for it.
+std::string notice_line(const read_options& options, std::string_view event, const std::string& line) {
+  return options.format == "csv"      ? ""
+         : options.format == "events" ? joined("event: ", event, "\ndata: ", line, '\n')
+                                      : line;
+}
+
+bool stream_records(record_scan& scan, read_options& options, const body_writer& write) {
   std::string chunk{options.format == "csv" ? csv_header : ""};
   auto written_at = scan_clock::now();
+  const auto fail = [&](const client::error& why) {
+    write(chunk + notice_line(options, "failure", error_response(why).body));
+    return false;
+  };
   for (int64_t found = 0; !scan.is_done() && found < options.limit.value_or(INT64_MAX);) {
     const auto record = scan.next();
-    if (!record) {
-      const auto why = error_response(record.error()).body;
-      if (options.format != "csv")
-        chunk += options.format == "events" ? "event: failure\ndata: " + why + '\n' : why;
-      write(std::move(chunk));
-      return false;
-    }
-    if (*record != nullptr && options.filter.matches(**record)) {
+    if (!record) return fail(record.error());
+    const auto matches = *record == nullptr ? result<bool>{false} : options.filter.matches(**record);
+    if (!matches && options.on_bad_record == "stop") return fail(stop_at(matches.error()));
+    if (!matches && options.on_bad_record == "report")
+      chunk += notice_line(options, "badRecord", print({{"badRecord", matches.error().message}}) + '\n');
+    if (matches && *matches) {
       if (!append_streamed(chunk, **record, options, scan, write)) return false;
       ++found;
     }
@@ -152,7 +206,7 @@ bool stream_records(record_scan& scan, const read_options& options, const body_w
 
 reply read_records(const call& c) {
   PESSOA_TRY(const auto wanted, parse_scan_request(c));
-  PESSOA_TRY(const auto options, parse_read_options(c.http, wanted.follow));
+  PESSOA_TRY(auto options, parse_read_options(c, wanted.follow));
   PESSOA_TRY(auto scan, record_scan::open(c.caller->cluster, wanted));
   if (options.format == "page") return read_page(scan, options, c);
   response out;
@@ -166,8 +220,9 @@ reply read_records(const call& c) {
   // The body has only records. The text has no control characters: describe_blocked() escapes them.
   if (!scan.blocked().empty())
     out.headers["Pessoa-Blocked"] = describe_blocked(c.admin(), scan.blocked()).substr(0, header_bytes_max);
-  out.stream = [scan = std::make_shared<record_scan>(std::move(scan)), options](const body_writer& write) {
-    return stream_records(*scan, options, write);
+  out.stream = [scan = std::make_shared<record_scan>(std::move(scan)),
+                options = std::make_shared<read_options>(std::move(options))](const body_writer& write) {
+    return stream_records(*scan, *options, write);
   };
   return out;
 }
@@ -178,8 +233,8 @@ void add_read_route(route_table& routes) {
   routes.push_back({"GET",
                     "topics/{topic}/records",
                     read_records,
-                    {"offset", "partition", "cursor", "limit", "key", "contains", "header", "preview",
-                     "follow", "format"}});
+                    {"offset", "partition", "cursor", "limit", "key", "contains", "header", "where",
+                     "timeZone", "onBadRecord", "preview", "follow", "format"}});
 }
 
 } // namespace pessoa::cli::web

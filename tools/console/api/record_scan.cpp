@@ -10,7 +10,6 @@
 #include "tools/console/http/message.hpp"
 
 #include <algorithm>
-#include <cstring>
 
 namespace pessoa::cli::web {
 
@@ -19,26 +18,7 @@ namespace {
 // A caller that has gone is noticed between two waits.
 constexpr std::chrono::milliseconds scan_poll_wait{50};
 
-bool has_bytes(const std::optional<std::string_view>& text, const std::string& part) {
-  return text
-         && (part.empty()
-             || (!text->empty()
-                 && ::memmem(text->data(), text->size(), part.data(), part.size()) != nullptr));
-}
-
 } // namespace
-
-bool record_filter::matches(const client::received& record) const {
-  if (key && record.key != *key) return false;
-  if (contains && !has_bytes(record.value, *contains) && !has_bytes(record.key, *contains)) return false;
-  if (!header) return true;
-  const std::string_view wanted = *header;
-  const auto equals = wanted.find('=');
-  return std::ranges::any_of(record.headers, [&](const client::header_ref& each) {
-    return each.key == wanted.substr(0, equals)
-           && (equals == std::string::npos || each.value == wanted.substr(equals + 1));
-  });
-}
 
 client::result<record_scan> record_scan::open(const client::cluster& cluster, const scan_request& wanted) {
   PESSOA_TRY(const auto topic, cluster.topic(wanted.topic));

@@ -8,15 +8,6 @@
 
 namespace pessoa::cli::web {
 
-// Compared as bytes; never a pattern or a script.
-struct record_filter {
-  std::optional<std::string> key;      // the whole key
-  std::optional<std::string> contains; // in the key or the value
-  std::optional<std::string> header;   // NAME, or NAME=VALUE
-
-  [[nodiscard]] bool matches(const client::received& record) const;
-};
-
 struct scan_request {
   std::string topic;
   reading_range range;

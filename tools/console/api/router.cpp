@@ -67,6 +67,7 @@ router::router(console_settings settings, session_store& sessions, const std::sh
   add_session_routes(routes_, sessions_, settings_, dev);
   add_cluster_routes(routes_);
   add_topic_routes(routes_);
+  add_usage_routes(routes_);
   add_read_route(routes_);
   add_produce_route(routes_);
   add_query_route(routes_);

@@ -50,6 +50,7 @@ void add_read_route(route_table& routes);
 void add_session_routes(route_table& routes, session_store& sessions, const console_settings& settings,
                         const std::shared_ptr<dev_commands>& dev);
 void add_topic_routes(route_table& routes);
+void add_usage_routes(route_table& routes);
 
 // 401 for denied, which here means that the login is missing or wrong.
 response login_failure(const request& from, const client::error& why);

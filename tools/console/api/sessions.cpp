@@ -4,9 +4,12 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/text.hpp"
+#include "schema/internal_topics.hpp"
 #include "schema/tls/certificates.hpp"
 #include "schema/tls/tls_endpoint.hpp"
 #include "tools/common/reports/state_json.hpp"
+
+#include <set>
 
 namespace pessoa::cli::web {
 
@@ -59,6 +62,24 @@ std::string token_in(const request& from) {
   return {};
 }
 
+// A user may give any topic such a name, so the name alone does not decide. Dead letters are there for users to read.
+bool holds_state(std::string_view name, const std::set<std::string_view>& compacted) {
+  if ((name.ends_with(".topology") || name.starts_with("connect.")) && compacted.contains(name)) return true;
+  if (!name.ends_with(".changelog") && !name.ends_with(".repartition")) return false;
+  // APPLICATION.OPERATOR.changelog; only the application may have dots.
+  const auto stem = name.substr(0, name.rfind('.'));
+  return compacted.contains(std::string{stem.substr(0, stem.rfind('.'))} + ".topology");
+}
+
+std::set<std::string_view> compacted_names(const std::vector<client::topic_info>& topics) {
+  std::set<std::string_view> names;
+  for (const auto& topic : topics)
+    if (const auto policy = topic.config.find("cleanup.policy");
+        policy != topic.config.end() && policy->second == "compact")
+      names.insert(topic.name);
+  return names;
+}
+
 client::error login_needed(std::string why) {
   return client::with_remedy(
       ec::denied, std::move(why),
@@ -75,10 +96,12 @@ client::result<topic_rows> session::topics() {
   const std::lock_guard turn{listing};
   const auto began = steady::now();
   PESSOA_TRY(const auto all, cluster.topics());
+  const auto compacted = compacted_names(all);
   std::vector<topic_row> rows;
   for (const auto& topic : all) {
     auto& row =
         rows.emplace_back(topic_row{topic.name, topic.id, topic.partitions.size(), replicas_of(topic)});
+    row.is_internal = is_internal_topic(topic.name) || holds_state(topic.name, compacted);
     for (const auto& partition : topic.partitions) {
       row.leaderless += partition.leader < 0 ? 1 : 0;
       row.under_replicated += partition.isr.size() < partition.replicas.size() ? 1 : 0;
@@ -183,13 +206,17 @@ std::shared_ptr<session> session_store::look_up(const std::string& key) {
   return found->second.of;
 }
 
-// A user displaces only their own sessions.
+// The user with the most sessions gives one up, so no user can keep another out, or take another's last session.
 bool session_store::make_room(const std::string& user) {
   if (sessions_.size() < sessions_max) return true;
+  std::map<std::string, int> counts{{user, 1}}; // with the new session
+  for (const auto& [key, each] : sessions_)
+    ++counts[each.of->user];
   const auto oldest = std::ranges::min_element(sessions_, {}, [&](const auto& each) {
-    return std::pair{each.second.of->user != user, each.second.used_at};
+    const auto& owner = each.second.of->user;
+    return std::tuple{-counts[owner], owner != user, each.second.used_at};
   });
-  if (oldest->second.of->user != user) return false;
+  if (counts[oldest->second.of->user] == 1) return false;
   oldest->second.of->cluster.close();
   sessions_.erase(oldest);
   return true;
@@ -216,7 +243,7 @@ client::result<std::shared_ptr<session>> session_store::open(const std::string& 
   }
   const std::lock_guard lock{mutex_};
   if (!sessions_.contains(key) && !make_room(user))
-    return client::with_remedy(ec::overloaded, "64 sessions are open",
+    return client::with_remedy(ec::overloaded, "64 other users have a session",
                                "try again later: a session ends after 30 idle minutes");
   return sessions_
       .try_emplace(key, entry{std::make_shared<session>(*connected, user, may_alter), steady::now()})

@@ -15,6 +15,7 @@ namespace pessoa::cli::web {
 struct topic_row {
   std::string name, id;
   size_t partitions = 0, replicas = 0, leaderless = 0, under_replicated = 0;
+  bool is_internal = false; // the cluster, a stream application or a connector keeps its state there
 };
 using topic_rows = std::shared_ptr<const std::vector<topic_row>>;
 

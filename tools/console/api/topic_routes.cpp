@@ -1,7 +1,6 @@
 // topics, topics/T, and the deletion of records.
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
-#include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
 #include "schema/setting_units.hpp"
 #include "tools/common/reports/partition_choice.hpp"
@@ -20,14 +19,16 @@ constexpr std::chrono::seconds sizing_time_max{2};
 void add_sizes(json& row, const client::result<client::topic_description>& found) {
   if (!found) return;
   int64_t records = 0;
-  uint64_t bytes = 0;
+  uint64_t bytes = 0, disk_bytes = 0;
   for (const auto& partition : found->partitions) {
     if (partition.error) return;
     records += partition.high_watermark - partition.log_start;
     bytes += partition.bytes;
+    disk_bytes += partition.bytes * partition.partition.replicas.size();
   }
   row["records"] = records;
   row["bytes"] = bytes;
+  row["diskBytes"] = disk_bytes;
 }
 
 reply list_topics(const call& c) {
@@ -43,22 +44,25 @@ reply list_topics(const call& c) {
   }
   const auto deadline = std::chrono::steady_clock::now() + sizing_time_max;
   auto page = json::array();
-  int64_t total = 0;
+  int64_t total = 0, hidden = 0;
   for (const auto& topic : *all) {
-    if ((!internal && is_internal_topic(topic.name))
-        || lower_case(topic.name).find(search) == std::string::npos)
+    if (lower_case(topic.name).find(search) == std::string::npos) continue;
+    if (topic.is_internal && !internal) {
+      ++hidden;
       continue;
+    }
     if (total++ < skip.value_or(0) || std::ssize(page) >= limit.value_or(1000)) continue;
     page.push_back({{"name", topic.name},
                     {"id", topic.id},
                     {"partitions", topic.partitions},
                     {"replicas", topic.replicas},
                     {"leaderless", topic.leaderless},
-                    {"underReplicated", topic.under_replicated}});
+                    {"underReplicated", topic.under_replicated},
+                    {"internal", topic.is_internal}});
     if (sizes && topic.leaderless == 0 && std::chrono::steady_clock::now() < deadline && !*c.http.cancelled)
       add_sizes(page.back(), c.admin().describe_topic(topic.name));
   }
-  return json_response({{"total", total}, {"topics", std::move(page)}});
+  return json_response({{"total", total}, {"hidden", hidden}, {"topics", std::move(page)}});
 }
 
 client::result<client::topic_change> parse_topic_change(const json_body& body, const std::string& name) {

@@ -1,0 +1,48 @@
+// Chooses the records of one request: by text, and by an SQL condition.
+#pragma once
+
+#include "sql/execution/row_reader.hpp"
+#include "tools/common/query/query.hpp"
+
+namespace pessoa::cli::web {
+
+// Never a pattern. Text also matches where JSON has escaped it.
+struct text_filter {
+  std::optional<std::string> key;      // the whole key
+  std::optional<std::string> contains; // in the key or the value
+  std::optional<std::string> header;   // NAME, or NAME=VALUE
+
+  [[nodiscard]] bool matches(const client::received& record) const;
+};
+
+class record_condition {
+public:
+  // Errors: those of plan_query().
+  static client::result<record_condition> compile(const client::cluster& cluster, const std::string& topic,
+                                                  std::string text, const sql::time_zone& zone);
+
+  // False for a tombstone. Error: invalid_record, with the record's place.
+  result<bool> holds(const client::received& record);
+  // About members that the records so far lack.
+  std::vector<std::string> take_warnings() { return reader_.take_warnings(true); }
+  // About the time zone.
+  std::vector<std::string> take_notices();
+
+private:
+  explicit record_condition(std::shared_ptr<const sql::plan> plan)
+      : plan_(std::move(plan)), reader_(*plan_, 0) {}
+
+  std::shared_ptr<const sql::plan> plan_;
+  sql::row_reader reader_;
+  sql::source_row row_;
+};
+
+struct record_filter {
+  text_filter text;
+  std::optional<record_condition> where = {};
+
+  // The condition sees only records that have the text. Error: that of record_condition::holds().
+  result<bool> matches(const client::received& record);
+};
+
+} // namespace pessoa::cli::web

@@ -1,0 +1,33 @@
+#include "tools/console/api/without_flags.hpp"
+
+namespace pessoa::cli::web {
+
+std::string without_flags(std::string advice) {
+  static constexpr std::pair<std::string_view, std::string_view> replacements[]{
+      {"give --on-bad-record skip", "choose to skip bad records"},
+      {"--on-bad-record", "skipping bad records"},
+      {"give --time-zone", "choose a time zone for the query"},
+      {"--time-zone chooses another", "you can choose another time zone"},
+      {"--time-zone", "the time zone that you choose"},
+      {"--key-field NAME", "a key field"},
+      {"for --key-field", "for the key"},
+      {"--key-field", "a key field"},
+      {"--delimiter", "the delimiter"},
+      {"--header-line", "the header line"},
+      {"--numbers and --number-column need", "storing numbers needs"},
+      {"-Z '' makes empty cells null, and --number-column chooses",
+       "'pessoa produce' can make empty cells null, and choose"},
+      {"-f csv", "the format csv"},
+      {"-f json", "the format json"}};
+  for (const auto& [flag, control] : replacements)
+    for (auto at = advice.find(flag); at != std::string::npos; at = advice.find(flag, at + control.size()))
+      advice.replace(at, flag.size(), control);
+  return advice;
+}
+
+client::error without_flags(client::error why) {
+  why.hint = without_flags(std::move(why.hint));
+  return why;
+}
+
+} // namespace pessoa::cli::web
