@@ -67,6 +67,21 @@ class Login(ConsoleWorld, SecuredWorld):
         self.refused(api.request("GET", "topics", None, basic("ana")), 400, "TLS")
         self.fails(2, "without TLS", "console", "--listen", "127.0.0.1:0", "--public-url", "http://console.invalid")
 
+    def test_one_user_cannot_use_up_the_sessions(self):
+        api = self.start_console()
+        for name in "bob", "eve":
+            self.user(name)
+
+        def log_in(name):
+            login = {"user": name, "password": "password-of-" + name, "bearer": True}
+            return {"Authorization": "Bearer " + api.call("POST", "session", login)["token"]}
+        early = log_in("ana")
+        flood = [log_in("eve") for _ in range(70)]
+        late = [log_in("bob"), log_in("bob"), log_in("ana")]
+        flood += [log_in("eve") for _ in range(5)]
+        self.assertEqual([api.get("session", each)["user"] for each in [early, *late, flood[0], flood[-1]]],
+                         ["ana", "bob", "bob", "ana", None, "eve"])
+
     def test_an_administrator_manages_users_and_rules_in_the_browser(self):
         browser = Browser(self, self.start_console().url)
         browser.visit("access")

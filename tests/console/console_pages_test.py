@@ -11,8 +11,8 @@ from selenium.webdriver.common.keys import Keys
 from browser import Browser
 from console_world import MARKUP, ConsoleWorld
 
-PAGES = ["overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/settings", "groups", "groups/billing",
-         "query", "transactions", "streams", "connectors", "failover", "actors", "moves", "access"]
+PAGES = ["overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/consumers", "topics/orders/settings",
+         "groups", "groups/billing", "query", "transactions", "streams", "connectors", "failover", "actors", "moves", "access"]
 
 
 class EmptyPage(http.server.BaseHTTPRequestHandler):

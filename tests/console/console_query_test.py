@@ -4,6 +4,8 @@ import resource
 import shlex
 import unittest
 from decimal import Decimal
+from http.client import IncompleteRead
+from urllib.parse import urlencode
 
 from browser import Browser
 from console_world import MARKUP, ConsoleWorld
@@ -105,6 +107,47 @@ class Queries(ConsoleWorld):
         for terms in 100, 400, 990, 5000:
             for progress in False, True:
                 self.assertIn(self.ask(f"SELECT {'+'.join('n' * terms)} FROM orders LIMIT 2", progress=progress).status, (200, 400))
+
+    def search(self, topic, **parameters):
+        return self.api.request("GET", f"topics/{topic}/records?" + urlencode(parameters))
+
+    def test_a_condition_chooses_records_and_counts_the_bad_ones(self):
+        def offsets(where, **more):
+            return [record["offset"] for record in self.search("orders", where=where, **more).json()["records"]]
+        self.assertEqual(offsets("n > 1195 AND shop = 'a'"), [1196, 1198])
+        self.assertEqual(offsets("n < 20", contains=": 1"), [1, *range(10, 20)])
+        self.assertEqual((offsets("1 = 2"), offsets("true", limit=2)), ([], [0, 1]))
+        for where in "count(*) > 1", "n > 1 ORDER BY n", "n >", "", "true; SELECT 1":
+            self.refused(self.search("orders", where=where), 400, ".")
+        self.write_faulty_records()
+        page = self.search("faulty", where="n > 1 OR absent").json()
+        self.assertEqual(([record["offset"] for record in page["records"]], page["badRecords"]), ([3], 2))
+        self.assertRegex(page["firstBadRecord"], "^topic faulty, partition 0, offset 1: ")
+        self.assertRegex(page["warnings"][0], "absent")
+        self.assertRegex(self.search("faulty", where="at < timestamptz '2026-01-03'").json()["notices"][0], "UTC; you can")
+        for zone, count in ("+01:00", 1), ("-01:00", 0):
+            self.assertEqual(len(self.search("faulty", where="at < '2026-01-02T03:00:00Z'", timeZone=zone).json()["records"]), count)
+
+        with self.assertRaises(IncompleteRead) as stopped:
+            self.search("faulty", where="n > 1", format="jsonl")
+        self.assertIn(b"offset 1", stopped.exception.partial)
+        for policy, lines in ("skip", 1), ("report", 3):
+            self.assertEqual(len(self.search("faulty", where="n > 1", format="jsonl", onBadRecord=policy).body.splitlines()), lines)
+
+    def test_the_record_browser_has_a_condition(self):
+        self.write_faulty_records()
+        browser = Browser(self, self.api.url)
+        browser.visit("topics/faulty")
+        browser.fill(where="n > 1\n")
+        browser.see("1 record in 5 searched")
+        browser.see("2 bad records", ".notice")
+        export = browser.find("a[href*=jsonl]").get_attribute("href")
+        self.assertEqual(self.api.request("GET", export.removeprefix(self.api.url)).json()["offset"], 3)
+        browser.click("Tail")
+        browser.wait(lambda: self.write("faulty", ["bad", {"n": 77}]) or "77" in browser.text("td"), "the tail")
+        browser.see("bad record", ".notice")
+        browser.fill(where="n >> 1\n")
+        browser.see("^", ".notice.bad pre")
 
     def test_the_page_shows_results_refusals_and_waits(self):
         browser = Browser(self, self.api.url)

@@ -53,8 +53,9 @@ class Showcase(ConsoleWorld):
 
         shoot("failover")
         self.ok("dev", "add")
-        for route in ("moves", "overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/settings", "groups",
-                      "groups/billing", "transactions", "streams", "connectors", "actors", "access", "topics/missing"):
+        for route in ("moves", "overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/consumers",
+                      "topics/orders/settings", "query", "groups", "groups/billing", "transactions", "streams", "connectors", "actors",
+                      "access", "topics/missing"):
             browser.visit(route)
             time.sleep(12 if browser.find_all("canvas") else 0.5)
             shoot(route.replace("/", "-"))

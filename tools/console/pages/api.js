@@ -3,7 +3,8 @@
 export class ApiError extends Error {
   constructor(status, {message, hint}) {
     super(message);
-    Object.assign(this, {status, hint});
+    // The description of the API does not help a person who has filled in a form.
+    Object.assign(this, {status, hint: hint?.startsWith('/api/') ? undefined : hint});
   }
 }
 

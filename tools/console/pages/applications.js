@@ -1,14 +1,31 @@
 // Transactions, stream applications and connectors.
-import {get, path} from './api.js';
+import {get, path, send} from './api.js';
 import {h} from './dom.js';
 import {bytes, count, dateTime, duration, hostName, pessoa, plural} from './format.js';
-import {badge, card, commandLine, empty, heading, link, live, table} from './widgets.js';
+import {badge, button, card, commandLine, empty, formDialog, heading, link, live, table, toast} from './widgets.js';
 
 const TRANSACTIONS_MAX = 500;
 
-export const transactionsPage = ({signal}) => [
-  heading('Transactions', 'An open transaction holds up the readers of its partitions'),
-  live(signal, async () => {
+const abortTransaction = (id, done) => formDialog({
+  title: 'Abort the transaction', action: 'Abort', danger: true,
+  fields: h('p', 'This discards the records and offsets of the transaction that ', h('code', id), ' has open now. Its producer gets an error.'),
+  command: () => pessoa('txn', 'abort', id.startsWith('-') ? `--transactional-id=${id}` : id, '--yes'),
+  async submit() {
+    await send('POST', 'transactions/abort', {id});
+    toast('The transaction is aborted');
+    done();
+  },
+});
+
+function partitionLinks(partitions) {
+  if (!partitions?.length) return partitions ? '–' : 'unknown';
+  return [...new Set(partitions.map(at => at.topic))].map(topic => h('div', link(path`topics/${topic}`, topic),
+    ` [${partitions.filter(at => at.topic === topic).map(at => at.partition).join(', ')}]`));
+}
+
+export function transactionsPage({session, signal}) {
+  const openFor = each => each.started && Math.max(0, Date.now() - each.started);
+  const list = live(signal, async () => {
     const {transactions} = await get('transactions', {}, signal);
     if (transactions.length === 0) {
       return card(null, null, empty('transactions', 'No transactional producers', 'A producer with a transactional.id appears here.', 'pessoa txn list'));
@@ -18,12 +35,16 @@ export const transactionsPage = ({signal}) => [
       table({
         'Id': each => h('b', each.id),
         'State': each => badge(each.state),
-        '>Open for': each => duration(each.started && Math.max(0, Date.now() - each.started)),
-        '>Timeout': each => duration(each.timeoutMs),
+        'Partitions': each => partitionLinks(each.partitions),
+        '>Open for': [each => duration(openFor(each)), openFor],
+        '>Timeout': [each => duration(each.timeoutMs), each => each.timeoutMs],
         '>Producer': each => each.producerId,
         '>Epoch': each => each.producerEpoch,
-      }, oldestOpenFirst.slice(0, TRANSACTIONS_MAX))), commandLine('pessoa txn list')];
-  })];
+        '>': each => each.state === 'Ongoing' && !session.readOnly && button('Abort', () => abortTransaction(each.id, list.refresh), 'small.caution'),
+      }, oldestOpenFirst, {slice: [0, TRANSACTIONS_MAX]})), commandLine('pessoa txn list')];
+  });
+  return [heading('Transactions', 'An open transaction holds up the readers of its partitions'), list];
+}
 
 const topicChips = names => names.length ? names.map(name => h('span.chip', link(path`topics/${name}`, name))) : h('span.muted', 'no topic');
 const owner = task => task.owner ? h('code', task.owner) : h('span.muted', 'none');
@@ -42,14 +63,14 @@ export const streamsPage = ({signal}) => [
       empty('streams', 'No stream applications', 'An application appears here after its first run.', 'pessoa streams run tally --from orders --count n --to totals'));
   })];
 
-const lastError = error => error ? [error.message, h('small.block', error.remedy), h('small.block', dateTime(error.time))] : '–';
+const lastError = error => error ? h('div.prose', error.message, h('small.block', error.remedy), h('small.block', dateTime(error.time))) : '–';
 
 const connectorCard = ({name, type, workers, tasks}) => card([name, badge(type || 'not started')], h('small', plural(workers, 'worker')),
   table({
     'Task': task => task.task,
     'State': task => badge(task.state),
     'Worker': owner,
-    '>Lag': task => task.lag === null ? bytes(task.gauges.lag_bytes) : count(task.lag),
+    '>Lag': [task => task.lag === null ? bytes(task.gauges.lag_bytes) : count(task.lag), task => task.lag ?? task.gauges.lag_bytes],
     'Last error': task => lastError(task.lastError),
   }, tasks), commandLine(pessoa('connect', 'status', name)));
 

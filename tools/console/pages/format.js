@@ -26,6 +26,17 @@ export function dateTime(ms) {
   return `${date.toLocaleDateString('sv-SE')} ${date.toLocaleTimeString('en-GB')}.${String(date.getMilliseconds()).padStart(3, '0')}`;
 }
 
+// A place in a log, as the API reads it. A time without a zone is in the browser's, as the pages show it, not in the console's.
+export function placeOf(text) {
+  const dated = text.trim().replace(/@(?=\d\d:\d\d)/g, `@${dateTime(Date.now()).slice(0, 10)} `);
+  return dated.replace(/@?(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?(Z|[+-]\d\d:\d\d)?(?=$|:(?:$|@|end|\d{4}-))/g,
+    (typed, day, time = '00:00', zone = '') => {
+      const date = new Date(`${day}T${time}${zone}`);
+      // JavaScript takes 31 February for a day in March. The API refuses it.
+      return !Number.isNaN(date.getTime()) && new Date(day).toISOString().startsWith(day) ? '@' + date.toISOString() : typed;
+    });
+}
+
 export const clockTime = ms => new Date(ms).toLocaleTimeString('en-GB');
 
 // Control characters are escaped, because a terminal would act on them when the command is pasted.

@@ -1,10 +1,10 @@
 // Consumer groups: their lag, their members, and a reset of their offsets.
 import {get, path, send} from './api.js';
 import {h, update} from './dom.js';
-import {count, hostName, pessoa, plural, seconds, sum} from './format.js';
+import {count, hostName, pessoa, placeOf, plural, seconds, sum} from './format.js';
 import {lineChart} from './line_chart.js';
 import {pager, skipOf} from './topics.js';
-import {badge, button, card, confirmDeletion, empty, field, formDialog, heading, input, link, live, notice, stat, stats, table, toast} from './widgets.js';
+import {badge, button, card, confirmDeletion, empty, field, formDialog, heading, input, isSorted, link, live, notice, stat, stats, table, toast} from './widgets.js';
 
 const PAGE_SIZE = 25;
 
@@ -13,29 +13,53 @@ const totalLag = ({offsets}) => offsets.some(each => each.lag === null) ? null :
 const oldestLag = ({offsets}) => offsets.some(each => each.lagSeconds === null) ? null : Math.max(0, ...offsets.map(each => each.lagSeconds));
 const topicsOf = ({offsets}) => [...new Set(offsets.map(each => each.topic))];
 
+// The lag is an upper bound where its records were not counted.
+const lagText = (lag, offsets) => (lag > 0 && offsets.some(each => !each.lagExact) ? '≤ ' : '') + count(lag);
+
+// `detailsOf` gives a row's members and offsets, or nothing while they are unknown.
+function progressColumns(detailsOf) {
+  const known = read => group => detailsOf(group) ? read(detailsOf(group)) : null;
+  return {
+    '>Members': group => count(known(each => each.members.length)(group)),
+    '>Lag': [group => known(each => lagText(totalLag(each), each.offsets))(group) ?? '–', known(totalLag)],
+    '>Behind by': [group => seconds(known(oldestLag)(group)), known(oldestLag)],
+  };
+}
+
+const NAME_COLUMNS = {'Group': group => link(path`groups/${group.id}`, group.id), 'State': group => badge(group.state)};
+
+export const consumersTab = (topic, signal) => live(signal, async () => {
+  const {groups, uncheckedGroups} = await get(path`topics/${topic}/groups`, {}, signal);
+  const warnings = [...new Set(groups.flatMap(group => group.warnings))];
+  return [
+    card(null, null, groups.length ? table({...NAME_COLUMNS, ...progressColumns(group => group)}, groups)
+      : empty('groups', 'No group was found for this topic', 'Consumers without a group are not listed.', pessoa('consume', topic, '-g', 'billing'))),
+    uncheckedGroups > 0 && notice('warn', 'The list may be incomplete', `${plural(uncheckedGroups, 'group')} could not be checked.`),
+    warnings.length > 0 && notice('warn', 'The lag is incomplete', warnings)];
+}, 5000);
+
 export function groupsPage(page) {
   const details = new Map();
   const change = values => {
     page.setQuery({...page.query, skip: 0, ...values});
     list.refresh();
   };
-  const detail = (group, show) => details.has(group.id) ? show(details.get(group.id)) : '–';
+  const columns = {
+    ...NAME_COLUMNS,
+    'Topics': ({id}) => details.has(id) ? h('div.clip.key', topicsOf(details.get(id)).join(', ')) : '–',
+    ...progressColumns(({id}) => details.get(id)),
+  };
   const list = live(page.signal, async show => {
     const {search = ''} = page.query, skip = skipOf(page), {groups} = await get('groups', {}, page.signal);
-    const matching = groups.filter(group => group.id.toLowerCase().includes(search.toLowerCase())), rows = matching.slice(skip, skip + PAGE_SIZE);
+    const matching = groups.filter(group => group.id.toLowerCase().includes(search.toLowerCase())), slice = [skip, skip + PAGE_SIZE];
     if (matching.length === 0) {
       return card(null, null, search ? empty('groups', 'No group matches', 'Try a shorter part of its id.')
         : empty('groups', 'No consumer groups yet', 'A group appears when its first consumer subscribes.', 'pessoa consume orders -g billing'));
     }
-    const render = () => card(null, null, table({
-      'Group': group => link(path`groups/${group.id}`, group.id),
-      'State': group => badge(group.state),
-      'Topics': group => detail(group, each => h('div.clip.key', topicsOf(each).join(', '))),
-      '>Members': group => detail(group, each => count(each.members.length)),
-      '>Lag': group => detail(group, each => count(totalLag(each))),
-      '>Behind by': group => detail(group, each => seconds(oldestLag(each))),
-    }, rows), pager(skip, PAGE_SIZE, matching.length, next => change({skip: next})));
-    for (const {id} of rows) {
+    const render = () => card(null, null, table(columns, matching, {slice, onsort: () => change({})}),
+      pager(skip, PAGE_SIZE, matching.length, next => change({skip: next})));
+    // Any group may come first in another order.
+    for (const {id} of isSorted(columns) ? matching : matching.slice(...slice)) {
       if (!show(render())) break;
       // A group that was deleted meanwhile must not hide the others.
       await get(path`groups/${id}`, {}, page.signal).then(group => details.set(id, group), () => details.delete(id));
@@ -57,20 +81,20 @@ function resetOffsets(id, done) {
   }, offsets));
   formDialog({
     title: 'Reset the offsets', action: 'Preview',
-    fields: [h('div.row', field('To', input('to', {value: 'start', required: true}), 'start, end, an offset, -N, or @-1h'),
+    fields: [h('div.row', field('To', input('to', {value: 'start', required: true}), 'start, end, an offset, -N, a time, or @-1h'),
       field('Topic', input('topic', {placeholder: 'all of the group'}))), preview],
-    command: ({to, topic}) => pessoa('group', 'seek', id, '--to', to, topic && ['--topic', topic]),
+    command: ({to, topic}) => pessoa('group', 'seek', id, '--to', placeOf(to), topic && ['--topic', topic]),
     oninput(go) {
       previewed = false;
       update(go, 'Preview');
       update(preview);
     },
     async submit({to, topic}, go) {
-      const answer = await send('PUT', path`groups/${id}/offsets`, {to, topics: topic ? [topic] : [], dryRun: !previewed});
+      const answer = await send('PUT', path`groups/${id}/offsets`, {to: placeOf(to), topics: topic ? [topic] : [], dryRun: !previewed});
       if (answer.dryRun) {
         previewed = true;
         update(go, 'Reset offsets');
-        update(preview, changes(answer.offsets), answer.members > 0 && notice('warn', `The group has ${plural(answer.members, 'member')}`,
+        update(preview, changes(answer.offsets), answer.warnings.map(text => notice('warn', text)), answer.members > 0 && notice('warn', `The group has ${plural(answer.members, 'member')}`,
           'Stop them first, or their commits would overwrite the new offsets.'));
         return false;
       }
@@ -100,8 +124,8 @@ function groupTables(group) {
       '>Partition': each => each.partition,
       '>Committed': each => count(each.committed < 0 ? null : each.committed),
       '>End': each => count(each.logEnd),
-      '>Lag': each => h('b', count(each.lag)),
-      '>Behind by': each => seconds(each.lagSeconds),
+      '>Lag': [each => h('b', lagText(each.lag, [each])), each => each.lag],
+      '>Behind by': [each => seconds(each.lagSeconds), each => each.lagSeconds],
       'Member': each => h('div.clip.key', h('code', owners.get(`${each.topic}/${each.partition}`) ?? '–')),
     }, group.offsets)),
     card('Members', null, group.members.length === 0 ? h('p.placeholder', 'No consumer is connected.') : table({
@@ -117,11 +141,11 @@ export function groupPage({names: [id], session, signal}) {
     chart.add(totalLag(group));
     update(tables, groupTables(group));
     return [stats(
-      stat('Lag', count(totalLag(group)), 'records not yet read'),
+      stat('Lag', lagText(totalLag(group), group.offsets), 'records not yet read'),
       stat('Behind by', seconds(oldestLag(group)), 'age of the oldest of them'),
       stat('Members', count(group.members.length), `reading ${plural(topicsOf(group).length, 'topic')}`),
       stat('State', group.state.replace(/.*Rebalance/, 'Rebalancing'), `epoch ${group.epoch}`)),
-    group.warnings.length > 0 && notice('warn', 'Some partitions do not answer', group.warnings)];
+    group.warnings.length > 0 && notice('warn', 'The lag is incomplete', group.warnings)];
   }, 1000);
   return [
     heading([link('groups', 'Consumer groups'), h('i', ' / '), id], null, !session.readOnly

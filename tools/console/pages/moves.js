@@ -11,9 +11,9 @@ const moveTable = moves => table({
   'Partition': move => link(path`topics/${move.topic}/partitions`, `${move.topic}/${move.partition}`),
   'Nodes': move => `${move.replicas.join(', ')} → ${move.target.join(', ')}`,
   'Reason': move => badge(move.reason),
-  'Progress': progress,
-  '>Copied': move => bytes(move.bytesCopied),
-  '>Left': move => bytes(move.bytesLeft),
+  'Progress': [progress, move => move.waitsFor ? null : move.bytesCopied / (move.bytesCopied + move.bytesLeft || 1)],
+  '>Copied': [move => bytes(move.bytesCopied), move => move.bytesCopied],
+  '>Left': [move => bytes(move.bytesLeft), move => move.bytesLeft],
 }, moves);
 
 export const movesPage = ({signal}) => [

@@ -1,7 +1,7 @@
 // Health, nodes, and the rate of writes.
 import {get, path} from './api.js';
 import {h, update} from './dom.js';
-import {count, plural, sum} from './format.js';
+import {bytes, count, plural, sum} from './format.js';
 import {lineChart} from './line_chart.js';
 import {badge, card, commandLine, heading, link, live, notice, stat, stats, table} from './widgets.js';
 
@@ -24,7 +24,17 @@ function healthNotice(health) {
   return notice('good', 'The cluster is healthy', 'It has a controller, and every partition has a leader and all its replicas in sync.', health.notes);
 }
 
-const nodeTable = cluster => table({
+// The cluster is healthy without its connectors, but its user wants to know.
+function connectorNotices(connectors) {
+  return connectors.flatMap(({name, tasks}) => {
+    const task = tasks.find(each => each.state === 'blocked') ?? tasks.find(each => each.state === 'retrying');
+    return task ? notice('warn', ['The connector ', link('connectors', name), ` is ${task.state}`], task.lastError?.message ?? []) : [];
+  });
+}
+
+const bytesOn = (disk, node) => disk && (disk.nodes.find(each => each.id === node.id)?.bytes ?? 0);
+
+const nodeTable = (cluster, disk) => table({
   'Node': node => [h('b', `Node ${node.id}`), node.id === cluster.controller && badge('controller')],
   'State': node => [node.state, ...node.marks].map(mark => badge(mark)),
   'Address': node => h('code', node.rpc ?? '–'),
@@ -33,6 +43,7 @@ const nodeTable = cluster => table({
   'Voter': node => node.voter ? 'yes' : 'no',
   '>Leaders': node => count(node.leaders),
   '>Replicas': node => count(node.replicas),
+  '>On disk': [node => bytes(bytesOn(disk, node)), node => bytesOn(disk, node)],
 }, cluster.nodes);
 
 function busiestTopics(rates) {
@@ -45,7 +56,16 @@ function busiestTopics(rates) {
 export function overviewPage({signal}) {
   const chart = lineChart('throughput', 'Records per second', signal);
   const identity = h('span', '\u00a0'), coverage = h('small'), nodes = h('div');
-  let sample, rates;
+  let sample, rates, disk;
+  const connectors = live(signal, async () =>
+    connectorNotices((await get('connectors', {}, signal).catch(unlessDenied)).connectors ?? []), 10000);
+  // It asks every partition, and so less often than the rest.
+  const diskNote = live(signal, async () => {
+    disk = await get('disk', {}, signal);
+    return h('small', "On disk: the logs of a node's replicas, each with the size that its leader reports. ",
+      disk.unmeasuredPartitions > 0 && h('b', `The sums lack ${plural(disk.unmeasuredPartitions, 'partition')}.`));
+  }, 15000);
+  for (const box of [connectors, diskNote]) box.classList.add('optional');
   const busiest = live(signal, async () => {
     const next = {...await get('throughput', {}, signal), time: performance.now()};
     if (sample) chart.add(sum((rates = ratesBetween(sample, next)).map(topic => topic.rate)));
@@ -57,16 +77,17 @@ export function overviewPage({signal}) {
     const [cluster, health] = await Promise.all([get('cluster', {}, signal), get('health', {}, signal).catch(unlessDenied)]);
     const up = cluster.nodes.filter(node => node.state === 'up').length;
     update(identity, 'Cluster ', h('code', cluster.clusterId));
-    update(nodes, card('Nodes', cluster.stale && badge('stale view', 'warn'), nodeTable(cluster)));
+    update(nodes, card('Nodes', cluster.stale && badge('stale view', 'warn'), nodeTable(cluster, disk)));
     return [healthNotice(health), stats(
       stat('Nodes up', `${up} of ${cluster.nodes.length}`, cluster.stale ? 'no controller' : `node ${cluster.controller} is the controller`,
         up < cluster.nodes.length ? 'bad' : ''),
-      stat('Topics', count(sample?.topics), sample && plural(sample.partitions, 'partition')),
+      stat('Topics', count(sample?.topics), sample && `${plural(sample.partitions, 'partition')}, and ${count(sample.internalPartitions)} internal`),
       stat('Records per second', count(rates && sum(rates.map(topic => topic.rate))), 'written'),
-      stat('Under-replicated', count(health.underReplicated), `${count(health.leaderless)} without a leader`,
+      stat('Under-replicated', count(health.underReplicated),
+        `${sample ? `of ${plural(sample.partitions + sample.internalPartitions, 'partition')}; ` : ''}${count(health.leaderless)} without a leader`,
         health.leaderless ? 'bad' : health.underReplicated ? 'warn' : ''))];
   }, 1000);
-  return [heading('Overview', identity), summary,
+  return [heading('Overview', identity), connectors, summary,
     h('div.columns', card('Records per second', coverage, chart), card('Busiest topics', null, busiest)),
-    nodes, commandLine('pessoa cluster health && pessoa cluster info')];
+    nodes, diskNote, commandLine('pessoa cluster health && pessoa cluster info')];
 }

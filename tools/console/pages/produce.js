@@ -3,7 +3,7 @@ import {ApiError, path, send} from './api.js';
 import {h} from './dom.js';
 import {count, pessoa, plural, shellWord} from './format.js';
 import {numberOrNothing, parsePairs} from './topics.js';
-import {checkbox, field, formDialog, input, toast} from './widgets.js';
+import {checkbox, field, formDialog, input, notice, openDialog, select, toast} from './widgets.js';
 
 const IMPORT_BYTES_MAX = 16 << 20;
 
@@ -45,18 +45,38 @@ export function resendRecord({topic, partition, offset, key, value, headers}, do
   });
 }
 
+const FORMATS = [['json', 'json: records, as Export writes them'], ['jsonl', 'jsonl: each object is a value'], ['csv', 'csv: each row is a value']];
+
 export function importRecords(topic, done) {
+  const format = select('format', FORMATS);
+  const csvFields = h('fieldset.stack', {hidden: true, disabled: true},
+    h('div.row', field('Delimiter', input('delimiter', {placeholder: 'detected'})),
+      field('Header line', input('headerLine', {type: 'number', min: 1, placeholder: 'detected'}))),
+    checkbox('numbers', 'Store numbers as numbers', {value: 'true'}));
+  format.oninput = () => {
+    csvFields.hidden = csvFields.disabled = format.value !== 'csv';
+  };
+  const guessFormat = ({target: {files: [file]}}) => {
+    if (/\.[ct]sv$/i.test(file?.name)) format.value = 'csv';
+    else if (format.value === 'csv') format.value = 'json';
+    format.oninput();
+  };
   formDialog({
     title: 'Import records', action: 'Import',
-    fields: field('File', input('file', {type: 'file', required: true}), 'JSON lines such as {"key":"42","value":"paid"}, as Export writes them; up to 16 MiB'),
-    command: ({file}) => pessoa('produce', topic, '-f', 'json', file?.name || 'FILE'),
-    async submit({file}) {
+    fields: [field('File', input('file', {type: 'file', required: true, oninput: guessFormat}), 'Up to 16 MiB'),
+      h('div.row', field('Format', format), field('Key field', input('keyField', {placeholder: 'none'}))), csvFields],
+    command: ({file, format, keyField, delimiter, headerLine, numbers}) => pessoa('produce', topic, '-f', format, keyField && ['--key-field', keyField],
+      delimiter && ['--delimiter', delimiter], headerLine && ['--header-line', headerLine], numbers && '--numbers', file?.name || 'FILE'),
+    async submit({file, ...options}) {
       if (file.size > IMPORT_BYTES_MAX) throw new ApiError(413, {message: 'The file exceeds 16 MiB', hint: 'use the command above'});
-      const {acknowledged} = await send('POST', path`topics/${topic}/records`, new Blob([file], {type: 'application/x-ndjson'})).catch(error => {
+      const body = new Blob([file], {type: 'application/octet-stream'});
+      const {acknowledged, warnings} = await send('POST', path`topics/${topic}/records`, body, options).catch(error => {
         if (error.answer?.acknowledged) error.message = `Only ${count(error.answer.acknowledged)} records were stored: ${error.message}`;
         throw error;
       });
-      toast(`Imported ${plural(acknowledged, 'record')}`);
+      const outcome = `Imported ${plural(acknowledged, 'record')}`;
+      if (warnings) openDialog(outcome, '', notice('warn', 'Check how the file was read', warnings));
+      else toast(outcome);
       done();
     },
   });

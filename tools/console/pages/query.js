@@ -2,7 +2,7 @@
 import {ApiError, jsonLines, request} from './api.js';
 import {h, update} from './dom.js';
 import {count, duration, pessoa, plural} from './format.js';
-import {button, card, checkbox, commandLine, empty, field, heading, input, notice, openDialog, problem, table, valuesOf} from './widgets.js';
+import {button, card, checkbox, commandLine, empty, field, heading, input, notice, openDialog, plainTable, problem, valuesOf} from './widgets.js';
 
 // More would stall the browser. A computed number has at most 1,000 digits, so it is never cut.
 const CELL_LENGTH_MAX = 1100, COLUMNS_MAX = 100;
@@ -20,7 +20,7 @@ function cell(text, column) {
     button('Show all', () => openDialog(column, 'drawer', h('section.viewer', h('pre', text))), 'small')];
 }
 
-const resultTable = ({columns, rows}) => table(columns.slice(0, COLUMNS_MAX).map((title, i) => ({
+const resultTable = ({columns, rows}) => plainTable(columns.slice(0, COLUMNS_MAX).map((title, i) => ({
   title, isNumber: rows.every(row => row[i] === null || isNumber(row[i])), cell: row => cell(row[i], title)})), rows);
 
 function resultView(result, ms) {

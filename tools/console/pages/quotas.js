@@ -33,7 +33,7 @@ export function quotasCard({session, signal}) {
       'User': quota => nameOf(quota.user),
       'Client id': quota => nameOf(quota.clientId),
       'Quota': quota => quota.quota,
-      'On each node': ({quota, rate}) => (quota === 'controller_mutation_rate' ? `${rate} partitions` : bytes(rate)) + '/s',
+      'On each node': [({quota, rate}) => (quota === 'controller_mutation_rate' ? `${rate} partitions` : bytes(rate)) + '/s', quota => quota.rate],
       '>': quota => action('Remove', () => removeQuota(quota, list.refresh), 'quiet.small'),
     }, quotas));
   }, 5000);

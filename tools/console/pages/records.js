@@ -1,9 +1,9 @@
 // The records of a topic: seek, search and tail.
 import {ApiError, apiUrl, get, jsonLines, path, request} from './api.js';
 import {h, update} from './dom.js';
-import {bytes, count, dateTime, pessoa, plural} from './format.js';
+import {bytes, count, dateTime, pessoa, placeOf, plural, shellWord} from './format.js';
 import {inline, showRecord} from './record.js';
-import {button, card, commandLine, empty, field, input, loading, problem, select, table, valuesOf} from './widgets.js';
+import {button, card, commandLine, empty, field, input, link, loading, notice, problem, select, table, valuesOf} from './widgets.js';
 
 const ROWS_STEP = 100, ROWS_MAX = 1000, PREVIEW_BYTES = 4096, TAIL_INTERVAL_MS = 500;
 
@@ -15,6 +15,9 @@ class Reading {
   scannedRecords = 0;
   scannedBytes = 0;
   remaining = 0;
+  badRecords = 0;
+  blocked = []; // partitions in which an open transaction hides records
+  remarks = new Set();
   state = 'reading'; // or 'tailing', 'paused' (there is more), 'cancelled', 'done', 'failed'
 
   constructor(route, query, pageSignal, changed) {
@@ -23,6 +26,11 @@ class Reading {
 
   cancel() {
     this.stopper?.abort();
+  }
+
+  countBad(number = 0, first) {
+    this.badRecords += number;
+    this.firstBadRecord ??= first;
   }
 
   async run(state, work) {
@@ -50,6 +58,9 @@ class Reading {
         this.scannedRecords += answer.scannedRecords;
         this.scannedBytes += answer.scannedBytes;
         this.remaining = answer.remaining;
+        this.blocked = answer.blocked;
+        this.countBad(answer.badRecords, answer.firstBadRecord);
+        [...answer.warnings ?? [], ...answer.notices ?? []].forEach(text => this.remarks.add(text));
         this.cursor = answer.cursor;
         if (answer.done) return 'done';
         this.changed();
@@ -61,10 +72,14 @@ class Reading {
   async tail() {
     const timer = setInterval(this.changed, TAIL_INTERVAL_MS);
     await this.run('tailing', async signal => {
-      for await (const records of jsonLines(await request('GET', this.route, {query: {...this.query, follow: true}, signal}))) {
-        const failure = records.find(line => line.error);
+      const response = await request('GET', this.route, {query: {...this.query, follow: true, onBadRecord: 'report'}, signal});
+      this.heldBack = response.headers.get('Pessoa-Blocked');
+      for await (const lines of jsonLines(response)) {
+        const failure = lines.find(line => line.error), bad = lines.filter(line => line.badRecord);
         if (failure) throw new ApiError(200, failure.error);
-        this.rows = [...records.reverse(), ...this.rows].slice(0, ROWS_MAX);
+        if (lines.length > bad.length) this.heldBack = null;
+        this.countBad(bad.length, bad[0]?.badRecord);
+        this.rows = [...lines.filter(line => !line.badRecord).reverse(), ...this.rows].slice(0, ROWS_MAX);
       }
       return 'done';
     });
@@ -72,16 +87,17 @@ class Reading {
   }
 }
 
-function filterForm({offset, partition, key, contains, header}, partitionCount, actions) {
+function filterForm({offset, partition, key, contains, header, where}, partitionCount, actions) {
   const partitions = Array.from({length: partitionCount}, (_, index) => index);
   return h('form.filters',
-    field('From', input('offset', {value: offset, placeholder: 'newest', list: 'offsets', title: 'start, an offset, -N from the end, @TIME, or FROM:TO'})),
+    field('From', input('offset', {value: offset, placeholder: 'newest', list: 'offsets', title: 'start, an offset, -N from the end, a time, or FROM:TO'})),
     h('datalist', {id: 'offsets'}, Object.entries({'start': 'the oldest records', '-10': 'the last ten of each partition', '@-1h': 'an hour ago',
-      '100:200': 'a range of offsets'}).map(([value, label]) => h('option', {value, label}))),
+      [dateTime(Date.now()).slice(0, 10) + ' 09:00']: 'a time', '100:200': 'a range of offsets'}).map(([value, label]) => h('option', {value, label}))),
     field('Partition', select('partition', [['', 'All'], ...partitions], partition)),
     field('Key', input('key', {value: key, placeholder: 'exact'})),
     field('Contains', input('contains', {value: contains, placeholder: 'in key or value'})),
     field('Header', input('header', {value: header, placeholder: 'name=value'})),
+    h('div.wide', field('Where', input('where', {value: where, placeholder: "amount > 100 AND address.land = 'PT'", title: 'An SQL condition on JSON fields'}))),
     h('div.actions', actions));
 }
 
@@ -93,57 +109,83 @@ function statusText({state, rows, scannedRecords, scannedBytes, remaining}, sear
     newest && rows.length > 0 && h('small', 'the newest of each partition')];
 }
 
+const BLOCKED_SHOWN_MAX = 10;
+
+function blockedLine({partition, lastStableOffset, endOffset, transactions}) {
+  const names = transactions.length ? `the transaction of ${transactions.join(' and ')}` : 'a transaction';
+  return `In partition ${partition}, offsets ${lastStableOffset} to ${endOffset - 1} wait for ${names}.`;
+}
+
+// Everything that the list lacks.
+function omissions({blocked, heldBack, badRecords, firstBadRecord, remarks}) {
+  return [
+    (blocked.length > 0 || Boolean(heldBack)) && notice('warn', 'An open transaction holds records back', heldBack ?? [],
+      blocked.slice(0, BLOCKED_SHOWN_MAX).map(blockedLine),
+      blocked.length > BLOCKED_SHOWN_MAX ? `So it is in ${plural(blocked.length - BLOCKED_SHOWN_MAX, 'more partition')}.` : [],
+      h('span', 'They can be read when it has ended. ', link('transactions', 'Show the transactions'))),
+    badRecords > 0 && notice('warn', `The condition failed on ${plural(badRecords, 'bad record')}`,
+      'The list and the exports leave such records out.', `The first is in ${firstBadRecord}`),
+    [...remarks].map(text => notice('warn', text))];
+}
+
 function noRecords(reading, topic, isFiltered) {
   if (reading.state === 'reading') return loading();
   if (reading.state === 'failed') return null;
   if (reading.state === 'tailing') return empty('topics', 'Waiting for records', 'They appear here as they are written.');
   if (reading.state === 'cancelled') return empty('topics', 'Nothing found so far', 'Reading was stopped before the end.');
-  return isFiltered ? empty('topics', 'No record matches', 'Change the filters, or begin earlier.')
-    : empty('topics', 'No records yet', 'Write the first one with Produce, or from a terminal.', `echo hello | ${pessoa('produce', topic)}`);
+  if (reading.blocked.length > 0) return empty('topics', 'No record to show yet', 'Search again when the transaction has ended.');
+  if (isFiltered) return empty('topics', 'No record matches', 'Change the filters, or begin earlier.');
+  if (topic.partitions.some(each => each.highWatermark > 0)) {
+    return empty('topics', 'No records to read', 'Its records were deleted, or their transactions were aborted.');
+  }
+  return empty('topics', 'No records yet', 'Write the first one with Produce, or from a terminal.', `echo hello | ${pessoa('produce', topic.name)}`);
 }
 
-// The element's refresh() reads again.
+// The element's refresh() reads again, and its setTopic() takes a newer description.
 export function recordsTab(page, topic) {
   const route = path`topics/${topic.name}/records`, results = h('div.stack');
   const form = filterForm(page.query, topic.partitions.length, [h('button.primary', 'Search'), button('Tail', () => begin({tail: true}))]);
   let reading, newestWanted = ROWS_STEP;
 
   const recordTable = rows => table({
-    'Time': record => button(dateTime(record.timestamp), null, 'link', {'aria-label': `Open partition ${record.partition}, offset ${record.offset}`}),
+    'Time': [record => button(dateTime(record.timestamp), null, 'link', {'aria-label': `Open partition ${record.partition}, offset ${record.offset}`}),
+      record => record.timestamp],
     '>Partition': record => record.partition,
     '>Offset': record => record.offset,
     'Key': record => h('div.clip.key', inline(record.key)),
     'Value': record => h('div.clip.value', inline(record.value)),
-    '>Size': record => bytes(record.valueBytes),
-  }, rows, record => ({class: 'clickable', onclick: () => showRecord(page, record, box.refresh)}));
+    '>Size': [record => bytes(record.valueBytes), record => record.valueBytes],
+  }, rows, {rowAttributes: record => ({class: 'clickable', onclick: () => showRecord(page, record, box.refresh)})});
 
   const hasOlder = rows => topic.partitions.some(({index, logStart}) => rows.findLast(record => record.partition === index)?.offset > logStart);
 
   function render(filters, {searches, newest, tail}) {
     const {state, rows} = reading, busy = state === 'reading' || state === 'tailing';
     const canGoOn = newest ? newestWanted < ROWS_MAX && hasOlder(rows) : !tail && (state === 'paused' || state === 'cancelled');
-    const exportLink = (label, format) => h('a.button.small.quiet', {href: apiUrl(route, {...filters, offset: page.query.offset, format}), download: true,
+    const streamed = {...filters, onBadRecord: filters.where && 'skip'}, offset = placeOf(page.query.offset ?? '');
+    const exportLink = (label, format) => h('a.button.small.quiet', {href: apiUrl(route, {...streamed, offset, format}), download: true,
       title: 'All records that match the filters'}, label);
     const showMore = () => {
       if (!newest) return reading.read(ROWS_STEP);
       newestWanted = Math.min(ROWS_MAX, newestWanted * 4);
       begin({});
     };
-    update(results, h('div', state === 'failed' && problem(reading.error)),
+    update(results, h('div', state === 'failed' && problem(reading.error)), h('div.stack', omissions(reading)),
       card(statusText(reading, searches, newest), [busy && button(tail ? 'Stop' : 'Cancel', () => reading.cancel(), 'small'),
         exportLink('Export JSON', 'jsonl'), exportLink('Export CSV', 'csv')],
-      rows.length ? h('div.records', recordTable(rows)) : noRecords(reading, topic.name, searches || page.query.offset),
+      rows.length ? h('div.records', recordTable(rows)) : noRecords(reading, topic, searches || page.query.offset || page.query.partition),
       !busy && canGoOn && h('footer.pager', button(state === 'cancelled' ? 'Continue' : 'More', showMore, 'small'))),
-      commandLine(searches ? `curl '${location.origin}/${apiUrl(route, {...filters, follow: tail})}'`
+      commandLine(searches ? `curl ${shellWord(`${location.origin}/${apiUrl(route, tail ? {...streamed, follow: true} : filters)}`)}`
         : pessoa('consume', topic.name, '-o', filters.offset, filters.partition && ['-p', filters.partition], !tail && '-e', '-f', 'json')));
   }
 
   function begin({tail}) {
     reading?.cancel();
-    const values = valuesOf(form), searches = Boolean(values.key || values.contains || values.header);
+    const values = valuesOf(form), searches = Boolean(values.key || values.contains || values.header || values.where);
     const newest = !values.offset && !searches && !tail;
     const perPartition = Math.ceil(newestWanted / (values.partition ? 1 : topic.partitions.length));
-    const filters = {...values, offset: tail ? 'end' : newest ? `-${perPartition}` : values.offset || 'start'};
+    const filters = {...values, offset: tail ? 'end' : newest ? `-${perPartition}` : placeOf(values.offset) || 'start',
+      timeZone: values.where && Intl.DateTimeFormat().resolvedOptions().timeZone};
     page.setQuery({...values, tail});
     const current = reading = new Reading(route, filters, page.signal, () => current === reading && render(filters, {searches, newest, tail}));
     tail ? current.tail() : newest ? current.read(ROWS_MAX + topic.partitions.length, newestFirst) : current.read(ROWS_STEP);
@@ -155,6 +197,7 @@ export function recordsTab(page, topic) {
   };
   const box = h('div.stack', form, results);
   box.refresh = () => reading.state === 'tailing' || begin({});
+  box.setTopic = fresh => topic = fresh;
   begin({tail: page.query.tail === 'true'});
   return box;
 }

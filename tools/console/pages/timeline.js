@@ -107,7 +107,8 @@ export function incidentCard(events, nodes, formatTime) {
   return card([titleOf(events), h('small', formatTime(began))], [milestone('elected', 'new leader', 'info'), milestone('first_ack', 'first write', 'good')],
     lanes(steps.slice(0, STEPS_MAX), nodes),
     h('details', h('summary', plural(events.length, 'event'), steps.length > STEPS_MAX && `; the picture has the first ${STEPS_MAX} steps`),
-      table({'>After': event => duration(event.time - began), 'Kind': event => badge(...kindOf(event)), 'Event': event => event.text},
+      table({'>After': [event => duration(event.time - began), event => event.time],
+        'Kind': event => badge(...kindOf(event)), 'Event': event => event.text},
         events.slice(0, LISTED_MAX)),
       events.length > LISTED_MAX && h('p.placeholder', `${events.length - LISTED_MAX} more are not listed.`)));
 }

@@ -1,7 +1,8 @@
-// One topic: its records, partitions and settings.
+// One topic: its records, partitions, consumers and settings.
 import {get, path, send} from './api.js';
 import {h} from './dom.js';
-import {bytes, count, pessoa, sum} from './format.js';
+import {bytes, count, pessoa, placeOf, sum} from './format.js';
+import {consumersTab} from './groups.js';
 import {importRecords, produceRecord} from './produce.js';
 import {recordsTab} from './records.js';
 import {numberOrNothing, pager, skipOf} from './topics.js';
@@ -26,9 +27,9 @@ function purgeTopic(name, done) {
   confirmDeletion({
     title: 'Delete records', name, warning: 'This deletes the older records of every partition. The topic and its settings stay.',
     fields: field('Before', input('before', {value: 'end', required: true}), 'end for all records, an offset, or a time such as @-1h'),
-    command: ({before}) => `curl -X DELETE '${location.origin}/api/v1/${route}?${new URLSearchParams({before})}'`,
+    command: ({before}) => `curl -X DELETE '${location.origin}/api/v1/${route}?${new URLSearchParams({before: placeOf(before)})}'`,
     async submit({before}) {
-      await send('DELETE', route, undefined, {before});
+      await send('DELETE', route, undefined, {before: placeOf(before)});
       toast('The records are deleted');
       done();
     },
@@ -72,8 +73,8 @@ function partitionsTab(page, topic, refresh) {
     '>Epoch': p => count(known(p.epoch)),
     '>Start': p => count(known(p.logStart)),
     '>High watermark': p => count(known(p.highWatermark)),
-    '>Size': p => bytes(p.logStart < 0 ? null : p.bytes),
-  }, topic.partitions.slice(skip, skip + PAGE_SIZE)), topic.partitions.length > PAGE_SIZE && pager(skip, PAGE_SIZE, topic.partitions.length, goTo));
+    '>Size': [p => bytes(p.logStart < 0 ? null : p.bytes), p => p.logStart < 0 ? null : p.bytes],
+  }, topic.partitions, {slice: [skip, skip + PAGE_SIZE]}), topic.partitions.length > PAGE_SIZE && pager(skip, PAGE_SIZE, topic.partitions.length, goTo));
 }
 
 function settingsTab(page, topic, refresh) {
@@ -92,22 +93,24 @@ function topicStats({partitions, wantedReplicas, settings}) {
   const setting = name => settings.find(each => each.name === name)?.value;
   const complete = partitions.every(p => p.logStart >= 0), lagging = partitions.filter(p => p.isr.length < p.replicas.length).length;
   return stats(
-    stat('Records', count(complete ? sum(partitions.map(p => p.highWatermark - p.logStart)) : null), 'counted by offsets'),
-    stat('Size', bytes(complete ? sum(partitions.map(p => p.bytes)) : null), 'of one replica'),
+    stat('Records', count(complete ? sum(partitions.map(p => p.highWatermark - p.logStart)) : null), 'at most; counted by offsets'),
+    stat('Size', bytes(complete ? sum(partitions.map(p => p.bytes)) : null),
+      complete && `${bytes(sum(partitions.map(p => p.bytes * p.replicas.length)))} on disk, with all replicas`),
     stat('Partitions', count(partitions.length), lagging ? `${lagging} under-replicated` : `replication factor ${wantedReplicas}`, lagging ? 'warn' : ''),
     stat('Retention', setting('retention.ms'), `policy: ${setting('cleanup.policy')}`));
 }
 
 export function topicPage(page) {
-  const name = page.names[0], tab = ['partitions', 'settings'].includes(page.names[1]) ? page.names[1] : 'records';
+  const name = page.names[0], tab = ['partitions', 'consumers', 'settings'].includes(page.names[1]) ? page.names[1] : 'records';
   const details = {partitions: partitionsTab, settings: settingsTab}[tab];
-  const tabs = () => h('nav.tabs', {'aria-label': 'Parts of the topic'}, ['Records', 'Partitions', 'Settings'].map(title =>
+  const tabs = () => h('nav.tabs', {'aria-label': 'Parts of the topic'}, ['Records', 'Partitions', 'Consumers', 'Settings'].map(title =>
     h('a', {href: path`#/topics/${name}/${title.toLowerCase()}`, 'aria-current': title.toLowerCase() === tab && 'page'}, title)));
-  const holder = h('div');
+  const holder = h('div', tab === 'consumers' && consumersTab(name, page.signal));
   let records;
   const summary = live(page.signal, async () => {
     const topic = await get(path`topics/${name}`, {}, page.signal);
-    if (!details && !records) holder.append(records = recordsTab(page, topic));
+    if (tab === 'records' && !records) holder.append(records = recordsTab(page, topic));
+    records?.setTopic(topic);
     return [topicStats(topic), tabs(), details?.(page, topic, summary.refresh)];
   }, 3000);
   const produced = () => {

@@ -1,10 +1,10 @@
 // The list of topics, a page at a time.
 import {get, path, send} from './api.js';
 import {h} from './dom.js';
-import {bytes, count, pessoa} from './format.js';
-import {badge, button, card, checkbox, empty, field, formDialog, heading, input, link, live, table, toast} from './widgets.js';
+import {bytes, count, pessoa, plural} from './format.js';
+import {badge, button, card, checkbox, empty, field, formDialog, heading, input, isSorted, link, live, notice, table, toast} from './widgets.js';
 
-const PAGE_SIZE = 50;
+const PAGE_SIZE = 50, SORTED_TOPICS_MAX = 10000;
 
 export const numberOrNothing = text => text ? Number(text) : undefined;
 
@@ -52,25 +52,36 @@ export function topicsPage(page) {
     page.setQuery({...page.query, skip: 0, ...values});
     list.refresh();
   };
-  const render = ({topics, total}) => {
-    if (total === 0 && page.query.search) return card(null, null, empty('topics', 'No topic matches', 'Try a shorter part of its name.'));
-    if (total === 0) return card(null, null, empty('topics', 'No topics yet', 'A topic is an ordered, replicated log of records.', 'pessoa topic create orders'));
-    return card(null, null, table({
-      'Name': topic => link(path`topics/${topic.name}`, topic.name),
-      'Replication': replicationBadge,
-      '>Partitions': topic => count(topic.partitions),
-      '>Replicas': topic => count(topic.replicas),
-      '>Records': topic => count(sizes.get(topic.id)?.records),
-      '>Size': topic => bytes(sizes.get(topic.id)?.bytes),
-    }, topics), pager(skipOf(page), PAGE_SIZE, total, skip => change({skip})));
+  const size = (name, format) => [topic => format(sizes.get(topic.id)?.[name]), topic => sizes.get(topic.id)?.[name]];
+  const columns = {
+    'Name': topic => [link(path`topics/${topic.name}`, topic.name), topic.internal && badge('internal')],
+    'Replication': [replicationBadge, topic => -(topic.leaderless * 1e6 + topic.underReplicated)],
+    '>Partitions': topic => count(topic.partitions),
+    '>Replicas': topic => count(topic.replicas),
+    '>Records': size('records', count),
+    '>Size': size('bytes', bytes),
+    '>On disk': size('diskBytes', bytes),
+  };
+  const render = ({topics, total, hidden}, hasAll, isFinal) => {
+    const skip = skipOf(page), unsized = topics.filter(topic => !sizes.has(topic.id)).length;
+    const hiddenNote = hidden > 0 && h('small', `Not shown: ${plural(hidden, 'internal topic')}`);
+    if (total === 0) {
+      return [card(null, null, page.query.search ? empty('topics', 'No topic matches', 'Try a shorter part of its name.')
+        : empty('topics', 'No topics yet', 'A topic is an ordered, replicated log of records.', 'pessoa topic create orders')), hiddenNote];
+    }
+    return [card(null, null, table(columns, topics, {slice: hasAll ? [skip, skip + PAGE_SIZE] : [], onsort: () => change({})}),
+      pager(skip, PAGE_SIZE, hasAll ? topics.length : total, next => change({skip: next}))), hiddenNote,
+    hasAll && isFinal && (unsized > 0 || topics.length < total) && notice('warn', 'The order is incomplete',
+      `It covers ${count(topics.length)} of ${plural(total, 'topic')}, and lacks the sizes of ${count(unsized)}. Filter by name to sort fewer topics.`)];
   };
   // Known names are shown first: a fresh list of a large cluster is slow, and sizes take a request to each leader.
   const list = live(page.signal, async show => {
-    const query = {search: page.query.search, internal: page.query.internal, skip: skipOf(page), limit: PAGE_SIZE};
-    show(render(await get('topics', {...query, stale: true}, page.signal)));
+    const hasAll = isSorted(columns), range = hasAll ? {limit: SORTED_TOPICS_MAX} : {skip: skipOf(page), limit: PAGE_SIZE};
+    const query = {search: page.query.search, internal: page.query.internal, ...range};
+    if (!hasAll || sizes.size === 0) show(render(await get('topics', {...query, stale: true}, page.signal), hasAll, false));
     const sized = await get('topics', {...query, sizes: true}, page.signal);
-    sized.topics.forEach(topic => sizes.set(topic.id, topic));
-    return render(sized);
+    sized.topics.forEach(topic => topic.bytes === undefined ? sizes.delete(topic.id) : sizes.set(topic.id, topic));
+    return render(sized, hasAll, true);
   }, 5000);
   let typing;
   const oninput = ({target}) => {

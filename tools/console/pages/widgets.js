@@ -42,15 +42,58 @@ export const card = (title, extra, ...content) =>
 export const stat = (label, value, note, tone = '') => h('div.stat.' + tone, h('span', label), h('strong', value), h('small', note));
 export const stats = (...tiles) => h('div.stats', tiles);
 
-// `columns` maps a title to the function that makes a row's cell. A title that begins with '>' is aligned to the right.
-// Titles that users have chosen come as a list of {title, isNumber, cell} instead.
-export function table(columns, rows, rowAttributes = () => ({})) {
-  const listed = Array.isArray(columns) ? columns
-    : Object.entries(columns).map(([title, cell]) => ({title: title.replace(/^>/, ''), isNumber: title[0] === '>', cell}));
-  const all = listed.map(column => ({...column, style: column.isNumber ? '.number' : ''}));
+const collator = new Intl.Collator('en', {numeric: true});
+
+// By the titles of a table's columns, so that its order survives a refresh and a visit to another page.
+const orders = new Map();
+const tableId = columns => Object.keys(columns).join();
+export const isSorted = columns => orders.has(tableId(columns));
+
+// A cell's text, or the number in it. Null if it is unknown.
+function shownValue(content) {
+  const text = h('td', content).textContent;
+  return text === '–' ? null : /^[+-]?\d[\d,]*$/.test(text) ? Number(text.replaceAll(',', '')) : text;
+}
+
+// Unknown values come last in both directions.
+function sortRows(rows, {cell, key = row => shownValue(cell(row))}, descends) {
+  const compare = (a, b) => typeof a === 'number' && typeof b === 'number' ? a - b : collator.compare(a, b);
+  return rows.map(row => ({row, value: key(row)}))
+    .sort(({value: a}, {value: b}) => a == null || b == null ? (a == null) - (b == null) : descends ? compare(b, a) : compare(a, b))
+    .map(({row}) => row);
+}
+
+// `columns` maps a title to the function that makes a row's cell, or to a pair of that and a function for the value to sort
+// by. A title that begins with '>' is aligned to the right. `slice` is the range of the sorted rows that is shown. `onsort`
+// draws the table again, for a caller that must load more rows for a new order.
+export function table(columns, rows, options = {}) {
+  const {rowAttributes = () => ({}), slice = [], onsort} = options, id = tableId(columns), order = orders.get(id);
+  const all = Object.entries(columns).map(([name, functions]) => {
+    const [cell, key] = [functions].flat();
+    return {title: name.replace(/^>/, ''), isNumber: name[0] === '>', cell, key};
+  });
+  // Numbers begin with the largest. The third click restores the original order.
+  const sortBy = (index, {currentTarget}) => {
+    const {isNumber} = all[index], box = currentTarget.closest('.scroll');
+    if (order?.index !== index) orders.set(id, {index, descends: isNumber});
+    else if (order.descends === isNumber) orders.set(id, {index, descends: !isNumber});
+    else orders.delete(id);
+    update(box, [...table(columns, rows, options).childNodes]);
+    onsort?.();
+  };
+  const sortable = all.map((column, index) => ({...column,
+    heading: column.title && button(column.title, event => sortBy(index, event), 'sort', {title: 'Sort by this column'}),
+    direction: order?.index === index && (order.descends ? 'descending' : 'ascending')}));
+  return plainTable(sortable, (order ? sortRows(rows, all[order.index], order.descends) : rows).slice(...slice), rowAttributes);
+}
+
+// Keeps the order of the rows. `columns` is a list of {title, isNumber, cell}. A narrow window shows a cell's title beside it.
+export function plainTable(columns, rows, rowAttributes = () => ({})) {
+  const style = column => column.isNumber ? '.number' : '';
   return h('div.scroll', h('table',
-    h('thead', h('tr', all.map(({title, style}) => h('th' + style, {scope: 'col'}, title)))),
-    h('tbody', rows.map(row => h('tr', rowAttributes(row), all.map(({style, cell}) => h('td' + style, cell(row))))))));
+    h('thead', h('tr', columns.map(column => h('th' + style(column), {scope: 'col', 'aria-sort': column.direction}, column.heading ?? column.title)))),
+    h('tbody', rows.map(row => h('tr', rowAttributes(row),
+      columns.map(column => h('td' + style(column), {'data-title': column.heading && column.title}, column.cell(row))))))));
 }
 
 export function toast(text, tone = '') {
