@@ -26,7 +26,7 @@ function label({role, topic, partition, epoch, otherNode, group, count}) {
 
 const holdsMembers = actor => actor.role === 'member' || actor.children.some(holdsMembers);
 
-// Internal topics have many partitions, so only those that serve a group are shown unless asked for.
+// The cluster's own topics have many partitions, so only those that serve a group are shown unless asked for.
 function branch(actors, {search = '', internal}) {
   const shown = actors.filter(actor => !actor.topic || actor.role === 'member'
     || (actor.topic.includes(search) && (internal || !actor.topic.startsWith('__') || holdsMembers(actor))));
@@ -52,6 +52,6 @@ export function actorsPage(page) {
   return [heading('Supervision tree', 'Every role is an actor. When a node dies, its peer actors end, and that starts the failover.'),
     h('div.toolbar', input('search', {type: 'search', placeholder: 'Filter by topic', 'aria-label': 'Filter by topic', value: page.query.search,
       oninput: ({target}) => change({search: target.value})}),
-    checkbox('internal', 'All internal topics', {checked: Boolean(page.query.internal), onchange: ({target}) => change({internal: target.checked})})),
+    checkbox('internal', "The cluster's own topics", {checked: Boolean(page.query.internal), onchange: ({target}) => change({internal: target.checked})})),
     trees, commandLine('pessoa cluster actors')];
 }

@@ -41,7 +41,7 @@ export const clockTime = ms => new Date(ms).toLocaleTimeString('en-GB');
 
 // Control characters are escaped, because a terminal would act on them when the command is pasted.
 export function shellWord(word) {
-  const text = String(word), escape = c => '\\u' + c.charCodeAt(0).toString(16).padStart(4, '0');
+  const text = String(word), escape = c => c === '\n' ? '\\n' : '\\u' + c.charCodeAt(0).toString(16).padStart(4, '0');
   if (/^[\w@%+=:,./-]+$/.test(text)) return text;
   return /\p{Cc}/u.test(text) ? `$'${text.replace(/[\p{Cc}'\\]/gu, escape)}'` : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -5,7 +5,7 @@ import {bytes, count, dateTime, pessoa, placeOf, plural, shellWord} from './form
 import {inline, showRecord} from './record.js';
 import {button, card, commandLine, empty, field, input, link, loading, notice, problem, select, table, valuesOf} from './widgets.js';
 
-const ROWS_STEP = 100, ROWS_MAX = 1000, PREVIEW_BYTES = 4096, TAIL_INTERVAL_MS = 500;
+const ROWS_STEP = 100, ROWS_MAX = 1000, PREVIEW_BYTES = 4096, TAIL_INTERVAL_MS = 500, BLOCKED_SHOWN_MAX = 10;
 
 const newestFirst = (a, b) => b.timestamp - a.timestamp || b.offset - a.offset;
 
@@ -109,8 +109,6 @@ function statusText({state, rows, scannedRecords, scannedBytes, remaining}, sear
     newest && rows.length > 0 && h('small', 'the newest of each partition')];
 }
 
-const BLOCKED_SHOWN_MAX = 10;
-
 function blockedLine({partition, lastStableOffset, endOffset, transactions}) {
   const names = transactions.length ? `the transaction of ${transactions.join(' and ')}` : 'a transaction';
   return `In partition ${partition}, offsets ${lastStableOffset} to ${endOffset - 1} wait for ${names}.`;
@@ -121,7 +119,7 @@ function omissions({blocked, heldBack, badRecords, firstBadRecord, remarks}) {
   return [
     (blocked.length > 0 || Boolean(heldBack)) && notice('warn', 'An open transaction holds records back', heldBack ?? [],
       blocked.slice(0, BLOCKED_SHOWN_MAX).map(blockedLine),
-      blocked.length > BLOCKED_SHOWN_MAX ? `So it is in ${plural(blocked.length - BLOCKED_SHOWN_MAX, 'more partition')}.` : [],
+      blocked.length > BLOCKED_SHOWN_MAX ? `Records also wait in ${plural(blocked.length - BLOCKED_SHOWN_MAX, 'other partition')}.` : [],
       h('span', 'They can be read when it has ended. ', link('transactions', 'Show the transactions'))),
     badRecords > 0 && notice('warn', `The condition failed on ${plural(badRecords, 'bad record')}`,
       'The list and the exports leave such records out.', `The first is in ${firstBadRecord}`),
