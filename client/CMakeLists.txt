@@ -1,6 +1,7 @@
 # The client: a pure core, a connection, and the public face in include/pessoa, which shows neither.
 pessoa_library(pessoa_client PLANTED
   SOURCES
+    access.cpp
     access_control.cpp
     admin.cpp
     admin_operations.cpp
@@ -39,6 +40,7 @@ pessoa_library(pessoa_client PLANTED
     rpc/transaction_calls.cpp
     rpc/transaction_engine.cpp
     rpc/wire_words.cpp
+    rule_text.cpp
     runtime_posix.cpp
     threads.cpp
   LINK pessoa_wire)

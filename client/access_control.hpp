@@ -1,7 +1,8 @@
-// The calls of `pessoa user`, `acl`, `quota` and `security`. Not installed. All block. Errors: those of pessoa/admin.hpp, and denied.
+// The requests behind pessoa/access.hpp and the commands `pessoa user`, `acl`, `quota` and `security`, with the records of the
+// metadata log. Not installed. All block. Errors: those of pessoa/admin.hpp, and denied.
 #pragma once
 
-#include "pessoa/cluster.hpp"
+#include "pessoa/access.hpp"
 #include "schema/access/security_status.hpp"
 
 namespace pessoa::client {
@@ -10,11 +11,6 @@ struct access_listing {
   std::vector<user_change> users; // of their verifiers, only the iterations
   std::vector<access_rule> rules;
   std::string authorities; // in PEM; empty if the nodes show the operator's certificate
-};
-
-struct access_verdict {
-  bool allowed = false;
-  std::string reason;
 };
 
 class access_control {

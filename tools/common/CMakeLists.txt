@@ -58,7 +58,6 @@ pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
     reports/place_offsets.cpp
     reports/range_reader.cpp
     reports/readable_logs.cpp
-    reports/rule_text.cpp
     reports/seek_plan.cpp
     reports/state_json.cpp
   LINK pessoa_cli_base)

@@ -1,18 +1,13 @@
-// Access rules as people type them.
+// Access rules as people type them: the tools read them as the client's pessoa/access.hpp does.
 #pragma once
 
-#include "schema/access/access_records.hpp"
+#include "client/rule_text.hpp"
 
 namespace pessoa::cli {
 
-// "app" is "User:app".
-std::string principal_named(const std::string& user);
-// "pay*" is a prefix, and "*" every name.
-access_rule rule_for(const std::string& user, access_operation operation, resource_kind kind,
-                     const std::string& pattern);
-std::string pattern_of(const access_rule& rule);
-
-// Deletes the user, and those of `rules` that allow it something. Denials stay: a certificate with this name still logs in.
-access_changed user_removal(const std::string& user, std::vector<access_rule> rules);
+using client::pattern_of;
+using client::principal_named;
+using client::rule_for;
+using client::user_removal;
 
 } // namespace pessoa::cli

@@ -1,6 +1,6 @@
-#include "tools/common/reports/rule_text.hpp"
+#include "client/rule_text.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::client {
 
 std::string principal_named(const std::string& user) {
   return user.starts_with("User:") ? user : "User:" + user;
@@ -21,4 +21,4 @@ access_changed user_removal(const std::string& user, std::vector<access_rule> ru
   return {{{user, user_change::action::remove}}, {}, std::move(rules)};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::client
