@@ -21,11 +21,14 @@ else()
 endif()
 
 nanobind_add_module(pessoa_python NOMINSIZE PROTECT_STACK NB_SUPPRESS_WARNINGS
+  native/access_binding.cpp
   native/admin_binding.cpp
   native/consumer_binding.cpp
   native/conversions.cpp
   native/future.cpp
+  native/handover.cpp
   native/module.cpp
+  native/process_binding.cpp
   native/producer_binding.cpp
   native/worker.cpp)
 target_compile_features(pessoa_python PRIVATE cxx_std_20)

@@ -42,6 +42,10 @@ void bind_topics(nb::class_<connection>& type) {
            })
       .def("delete_topic", admin_method<std::string>(&admin::delete_topic))
       .def("describe_topic", admin_method<std::string>(&admin::describe_topic))
+      .def("topic",
+           [](const connection& c, const std::string& name) {
+             return c.submit([name, of = c.cluster] { return of.topic(name); });
+           })
       .def("list_topics", admin_method(&admin::list_topics))
       .def("delete_records",
            [](const connection& c, const partition_name& at, std::optional<int64_t> before) {
@@ -63,10 +67,25 @@ void bind_groups_and_transactions(nb::class_<connection>& type) {
       .def("abort_transaction", admin_method<std::string>(&admin::abort_transaction));
 }
 
-void bind_nodes(nb::class_<connection>& type) {
+void bind_cluster_state(nb::class_<connection>& type) {
   type.def("info", admin_method(&admin::info))
       .def("health", admin_method(&admin::health))
-      .def("moves", admin_method(&admin::moves))
+      .def("acknowledge_recovery", admin_method(&admin::acknowledge_recovery))
+      .def("verify", partition_method(&admin::verify))
+      .def("events",
+           [](const connection& c, int32_t node, std::pair<uint64_t, uint64_t> after, double wait) {
+             return call_admin(c, &admin::events, node, client::event_position{after.first, after.second},
+                               to_timeout(wait));
+           })
+      .def("actors", admin_method<int32_t>(&admin::actors));
+}
+
+void bind_nodes(nb::class_<connection>& type) {
+  type.def("moves", admin_method(&admin::moves))
+      .def("configure_moves",
+           [](const connection& c, std::optional<bool> paused, std::optional<uint64_t> bytes_per_second) {
+             return call_admin(c, &admin::configure_moves, client::move_settings{paused, bytes_per_second});
+           })
       .def("move_partition",
            [](const connection& c, const partition_name& at, node_ids target) {
              return call_admin(c, &admin::move_partition, to_partition(at), target);
@@ -74,10 +93,16 @@ void bind_nodes(nb::class_<connection>& type) {
       .def("cancel_move", partition_method(&admin::cancel_move))
       .def("unpin", partition_method(&admin::unpin))
       .def("elect_preferred", partition_method(&admin::elect_preferred))
+      .def(
+          "elect_unclean",
+          [](const connection& c, const partition_name& at, std::optional<int32_t> node, bool validate_only) {
+            return call_admin(c, &admin::elect_unclean, to_partition(at),
+                              client::unclean_election{node, validate_only});
+          })
       .def("can_stop", admin_method<node_ids>(&admin::can_stop))
       .def("drain",
-           [](const connection& c, int32_t node, bool force) {
-             return call_admin(c, &admin::drain, node, client::drain_options{.force = force});
+           [](const connection& c, int32_t node, bool force, double keep) {
+             return call_admin(c, &admin::drain, node, client::drain_options{force, to_timeout(keep)});
            })
       .def("undrain", admin_method<int32_t>(&admin::undrain))
       .def("remove_nodes", admin_method<node_ids, bool>(&admin::remove_nodes))
@@ -89,6 +114,7 @@ void bind_nodes(nb::class_<connection>& type) {
 void bind_admin(nb::class_<connection>& type) {
   bind_topics(type);
   bind_groups_and_transactions(type);
+  bind_cluster_state(type);
   bind_nodes(type);
 }
 

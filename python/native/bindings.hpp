@@ -18,6 +18,7 @@ struct connection {
 };
 inline nb::object to_python(connection connected) { return nb::cast(std::move(connected)); }
 
+void bind_access(nb::class_<connection>& type);
 void bind_admin(nb::class_<connection>& type);
 void bind_producer(nb::module_& module);
 void bind_consumer(nb::module_& module);

@@ -50,12 +50,47 @@ client::result<void> assign_topics(consumer& reader, const client::cluster& clus
 
 // Rebalances take effect in poll(), which is called only after the whole batch is confirmed.
 void fetch_batch(consumer_state& own, std::chrono::milliseconds timeout) {
-  if (own.failure || own.cursor.confirmed < own.cursor.entries.size()) return;
+  if (own.failure || own.unplaced || own.cursor.confirmed < own.cursor.entries.size()) return;
   auto fetched = own.handle->poll(timeout);
+  if (own.unplaced) return;
+  own.beginnings.clear();
   if (fetched)
     own.cursor.reset(std::move(*fetched));
   else
     own.failure = fetched.error();
+}
+
+// The client asks for all new partitions again after an error. So a poll ends at the first one that has no answer yet, and
+// the next poll gets further. process() must not end, and waits for the answer instead.
+client::result<int64_t> find_beginning(consumer_state& own, const topic_partition& at) {
+  if (own.processing) own.processing->offer(at);
+  if (const auto found = own.beginnings.find(at); found != own.beginnings.end()) {
+    const auto offset = found->second;
+    if (own.processing) own.beginnings.erase(found);
+    return offset;
+  }
+  if (!own.processing) own.unplaced = at;
+  return {ec::invalid_argument,
+          "the function given to begin_at() has not answered for " + client::to_string(at)};
+}
+
+consumer::backlog::offsets unprocessed_offsets(const consumer_state& own) {
+  auto out = own.cursor.offsets_from(own.cursor.confirmed);
+  for (const auto& [at, offset] : own.backlog) {
+    auto& first = out.try_emplace(at, offset).first->second;
+    first = std::min(first, offset);
+  }
+  return out;
+}
+
+consumer::backlog::offsets release_partitions(consumer_state& own,
+                                              const std::vector<topic_partition>& partitions) {
+  auto out = unprocessed_offsets(own);
+  for (const auto& at : partitions) {
+    own.cursor.drop(at);
+    own.backlog.erase(at);
+  }
+  return out;
 }
 
 nb::object optional_bytes(std::optional<std::string_view> data) {
@@ -74,7 +109,9 @@ consumer_binding::consumer_binding(const connection& connected, const setting_ma
     own->handle = consumer::create(cluster, merged);
     if (!own->handle) return {};
     auto& reader = *own->handle;
-    reader.set_backlog({[&cursor = own->cursor] { return cursor.offsets_from(cursor.confirmed); }, {}});
+    reader.set_backlog(
+        {[&kept = *own] { return unprocessed_offsets(kept); },
+         [&kept = *own](const auto& partitions) { return release_partitions(kept, partitions); }});
     client::result<void> reading;
     if (pattern)
       reading = reader.subscribe_matching(*pattern);
@@ -92,6 +129,21 @@ void consumer_binding::interrupt() {
   worker_.check_process();
   ++state_->interruptions;
   if (state_->created) state_->handle->stop();
+}
+
+worker& consumer_binding::prepare_worker() {
+  worker_.check_process();
+  if (in_callback_) return callback_worker_;
+  if (handover_)
+    raise_error(
+        {ec::invalid_argument,
+         "process() is running: call the consumer from the function that takes the tasks, or after stop()"});
+  interrupt();
+  return worker_;
+}
+
+std::optional<client::topic_partition> consumer_binding::unplaced() const {
+  return worker_.idle() ? state_->unplaced : std::nullopt;
 }
 
 bool consumer_binding::begin() {
@@ -255,6 +307,57 @@ future leave_group(consumer_binding& self, double timeout, bool confirm_poll) {
   });
 }
 
+future stay_in_group(consumer_binding& self) {
+  return self.submit([](consumer& reader, consumer_state& own) -> client::result<void> {
+    if (!own.cursor.in_loop) own.cursor.confirm();
+    if (own.unplaced) return {};
+    auto kept = reader.keep_alive();
+    if (own.unplaced) return {};
+    own.beginnings.clear();
+    return kept;
+  });
+}
+
+// The binding of a method that takes nothing and cannot fail.
+template <class Method>
+auto consumer_fact(Method method) {
+  return [method](consumer_binding& self) {
+    return self.submit([method](consumer& reader, auto&) { return client::result{(reader.*method)()}; });
+  };
+}
+
+void bind_membership(nb::class_<consumer_binding>& type) {
+  type.def("subscribe_matching",
+           [](consumer_binding& self, const std::string& pattern) {
+             return self.submit([=](consumer& reader, auto&) { return reader.subscribe_matching(pattern); });
+           })
+      .def("in_group", consumer_fact(&consumer::in_group))
+      .def("member_id", consumer_fact(&consumer::member_id))
+      .def("keep_alive", &stay_in_group)
+      .def("set_backlog",
+           [](consumer_binding& self, const offset_map& offsets) {
+             return self.submit([backlog = to_offsets(offsets)](consumer&, consumer_state& own) {
+               own.backlog = backlog;
+               return client::result<void>{};
+             });
+           })
+      .def("ask_for_beginnings",
+           [](consumer_binding& self) {
+             return self.submit([](consumer& reader, consumer_state& own) {
+               reader.begin_at([&own](const topic_partition& at) { return find_beginning(own, at); });
+               return client::result<void>{};
+             });
+           })
+      .def("unplaced", [](const consumer_binding& self) { return to_python(self.unplaced()); })
+      .def("set_beginning", [](consumer_binding& self, const partition_name& name, int64_t offset) {
+        return self.submit([=](consumer&, consumer_state& own) {
+          own.beginnings[to_partition(name)] = offset;
+          own.unplaced.reset();
+          return client::result<void>{};
+        });
+      });
+}
+
 void bind_positions(nb::class_<consumer_binding>& type) {
   using chosen = const std::optional<partition_names>&;
   type.def("seek",
@@ -277,6 +380,11 @@ void bind_positions(nb::class_<consumer_binding>& type) {
                               [=](consumer& reader, auto& at) { return reader.seek_to_time(at, ms); });
            })
       .def("positions", &find_positions)
+      .def("offsets_at_time",
+           [](consumer_binding& self, const partition_names& names, int64_t ms) {
+             return self.submit(
+                 [=](consumer& reader, auto&) { return reader.offsets_at_time(to_partitions(names), ms); });
+           })
       .def("offsets", [](consumer_binding& self, const partition_names& names) {
         return self.submit([=](consumer& reader, auto&) { return reader.offsets_of(to_partitions(names)); });
       });
@@ -284,10 +392,7 @@ void bind_positions(nb::class_<consumer_binding>& type) {
 
 void bind_assignment(nb::class_<consumer_binding>& type) {
   type.def("assign", &assign_partitions)
-      .def("assignment",
-           [](consumer_binding& self) {
-             return self.submit([](consumer& reader, auto&) { return client::result{reader.assignment()}; });
-           })
+      .def("assignment", consumer_fact(&consumer::assignment))
       .def("subscribe",
            [](consumer_binding& self, const std::vector<std::string>& topics) {
              return self.submit([=](consumer& reader, auto&) { return reader.subscribe(topics); });
@@ -328,13 +433,19 @@ void bind_consumer(nb::module_& module) {
            [](consumer_binding& self) {
              return self.submit([](consumer& reader, consumer_state& own) {
                auto rewound = reader.rewind();
-               if (rewound) own.cursor.reset({});
+               if (rewound) {
+                 own.cursor.reset({});
+                 own.backlog.clear();
+               }
                return rewound;
              });
            })
+      .def("troubles", consumer_fact(&consumer::troubles))
       .def("drain", &leave_group);
   bind_assignment(type);
+  bind_membership(type);
   bind_positions(type);
+  bind_process(module, type);
 }
 
 } // namespace pessoa::python

@@ -124,8 +124,13 @@ nb::object to_python(const client::partition_info& partition) {
                    partition.isr, partition.pinned);
 }
 
+nb::object to_python(const client::topic_origin& origin) {
+  return construct("TopicOrigin", origin.id, origin.cut, origin.ends, origin.stable_ends);
+}
+
 nb::object to_python(const client::topic_info& topic) {
-  return construct("Topic", topic.name, topic.id, topic.wanted_replicas, topic.partitions, topic.config);
+  return construct("Topic", topic.name, topic.id, topic.wanted_replicas, topic.partitions, topic.config,
+                   topic.restore_source, topic.restoring, topic.origins);
 }
 
 nb::object to_python(const client::partition_description& partition) {
@@ -134,7 +139,7 @@ nb::object to_python(const client::partition_description& partition) {
 }
 
 nb::object to_python(const client::topic_description& topic) {
-  return construct("TopicDescription", topic.topic, topic.partitions);
+  return construct("TopicDescription", topic.topic, topic.partitions, topic.chosen_config);
 }
 
 nb::object to_python(const client::group_info& group) {
@@ -147,11 +152,13 @@ nb::object to_python(const client::group_member& member) {
 }
 
 nb::object to_python(const client::group_description& group) {
-  nb::dict offsets;
-  for (const auto& offset : group.offsets)
+  nb::dict offsets, metadata;
+  for (const auto& offset : group.offsets) {
     offsets[to_python(offset.at)] = offset.committed;
+    if (!offset.metadata.empty()) metadata[to_python(offset.at)] = to_python(offset.metadata);
+  }
   return python_type("GroupDescription")(to_python(group.group), group.epoch, to_python(group.protocol),
-                                         to_python(group.members), offsets);
+                                         to_python(group.members), offsets, metadata);
 }
 
 nb::object to_python(const client::transaction_info& transaction) {
@@ -175,7 +182,46 @@ nb::object to_python(const client::removal_info& removal) {
 
 nb::object to_python(const client::move_report& report) {
   return construct("MoveReport", report.moves, report.total, report.removals, report.paused,
-                   report.bytes_per_second, report.settled());
+                   report.bytes_per_second, report.settled(), report.balancing);
+}
+
+nb::object to_python(const client::partition_verification& verified) {
+  return construct("Verification", verified.replicas, verified.bytes, verified.problems);
+}
+
+nb::object to_python(const client::node_event& event) {
+  return construct("Event", event.recorded_by, event.time_ms, event.index, event.kind, event.from_metadata,
+                   event.node, event.topic, event.partition, event.epoch, event.records, event.text);
+}
+
+nb::object to_python(const client::event_position& position) {
+  return construct("EventPosition", position.process, position.sequence);
+}
+
+nb::object to_python(const client::event_page& page) {
+  return construct("EventPage", page.events, page.next, page.missed, page.more, page.error);
+}
+
+nb::object to_python(const client::actor_info& actor) {
+  return construct("Actor", actor.role, actor.depth, actor.partition, actor.epoch, actor.other_node,
+                   actor.group, actor.count);
+}
+
+nb::object to_python(const client::user_info& user) {
+  return construct("User", user.name, user.admin, user.mechanisms);
+}
+
+nb::object to_python(const client::acl_rule& rule) {
+  return construct("Rule", rule.user, name_of(rule.operation), name_of(rule.resource), rule.name, rule.deny,
+                   rule.host, rule.literal);
+}
+
+nb::object to_python(const client::access_verdict& verdict) {
+  return construct("Verdict", verdict.allowed, verdict.reason);
+}
+
+nb::object to_python(const client::quota_info& quota) {
+  return construct("Quota", quota.entity.user, quota.entity.client_id, name_of(quota.kind), quota.rate);
 }
 
 } // namespace pessoa::python

@@ -1,6 +1,7 @@
 // The client's values as Python objects, and back. All functions need the GIL.
 #pragma once
 
+#include "pessoa/access.hpp"
 #include "pessoa/client.hpp"
 
 #include <nanobind/nanobind.h>
@@ -56,6 +57,7 @@ nb::object to_python(const client::node_info& node);
 nb::object to_python(const client::cluster_info& cluster);
 nb::object to_python(const client::cluster_health& health);
 nb::object to_python(const client::partition_info& partition);
+nb::object to_python(const client::topic_origin& origin);
 nb::object to_python(const client::topic_info& topic);
 nb::object to_python(const client::partition_description& partition);
 nb::object to_python(const client::topic_description& topic);
@@ -67,6 +69,15 @@ nb::object to_python(const client::decision& decision);
 nb::object to_python(const client::move_info& move);
 nb::object to_python(const client::removal_info& removal);
 nb::object to_python(const client::move_report& report);
+nb::object to_python(const client::partition_verification& verified);
+nb::object to_python(const client::node_event& event);
+nb::object to_python(const client::event_position& position);
+nb::object to_python(const client::event_page& page);
+nb::object to_python(const client::actor_info& actor);
+nb::object to_python(const client::user_info& user);
+nb::object to_python(const client::acl_rule& rule);
+nb::object to_python(const client::access_verdict& verdict);
+nb::object to_python(const client::quota_info& quota);
 nb::object to_python(const setting_map& entries);
 
 template <class T>

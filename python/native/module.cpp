@@ -31,6 +31,7 @@ NB_MODULE(_native, module) {
   type.def_prop_ro("id", [](const connection& connected) { return connected.cluster.id(); })
       .def_prop_ro("inherited", [](const connection& connected) { return connected.process.left(); })
       .def("close", &start_closing);
+  bind_access(type);
   bind_admin(type);
   bind_consumer(module);
   bind_producer(module);

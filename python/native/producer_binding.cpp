@@ -170,7 +170,9 @@ public:
                       nb::handle partition, nb::handle timestamp_ms) {
     const auto name = borrowed_record::text_of(topic, "topic");
     const borrowed_record record{value, key, iterable_twice(headers), partition, timestamp_ms};
-    if (!worker_.idle() || !state_->handle) return nb::none();
+    worker_.check_process();
+    if (!worker_.idle()) return nb::none();
+    if (!state_->handle) raise_error(state_->handle.error());
     auto sent = pending_delivery::start(failures_, [&](client::delivery_callback done) {
       return state_->handle->try_send(name, record.ref, std::move(done));
     });
@@ -195,6 +197,11 @@ public:
       const auto flushed = writer.flush(limit);
       return flushed ? log->take_first_unseen() : flushed;
     });
+  }
+
+  // Not on the worker, for the same reason.
+  future topic(const std::string& name) {
+    return connection_.submit([writer = handle(), name] { return writer.topic(name); });
   }
 
   // Not on the worker, which may be waiting for room.
@@ -271,6 +278,7 @@ void bind_producer(nb::module_& module) {
       .def("try_send", &self::try_send, any, any, any, any, any, any)
       .def("send", &self::send, nb::arg(), any, any, any, any, any)
       .def("flush", &self::flush)
+      .def("topic", &self::topic)
       .def("close", &self::close)
       .def("stats", &self::stats)
       .def("begin_transaction", [](self& p) { return p.submit(&producer::begin_transaction); })

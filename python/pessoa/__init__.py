@@ -8,6 +8,8 @@
 from . import aio, types
 from ._blocking import Admin, Cluster, Consumer, Producer, connect
 from ._native import Future
-from .types import Delivery, Error, Record, TopicPartition
+from ._task import Task
+from .types import Delivery, Error, Record, Rule, TopicPartition
 
-__all__ = ["Admin", "Cluster", "Consumer", "Delivery", "Error", "Future", "Producer", "Record", "TopicPartition", "aio", "connect", "types"]
+__all__ = ["Admin", "Cluster", "Consumer", "Delivery", "Error", "Future", "Producer", "Record", "Rule", "Task", "TopicPartition",
+           "aio", "connect", "types"]

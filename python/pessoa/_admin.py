@@ -1,7 +1,8 @@
 """Administration, as coroutines."""
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import astuple
 
 from . import types as t
 from ._settings import as_text
@@ -9,7 +10,7 @@ from ._session import Session
 
 
 class Admin:
-    """Topics, groups, transactions and nodes. Each call waits up to default.api.timeout.ms."""
+    """Topics, groups, transactions, nodes, users, access rules and quotas. Each call waits up to default.api.timeout.ms."""
 
     def __init__(self, session: Session) -> None:
         self._native = session.native
@@ -77,9 +78,29 @@ class Admin:
     async def health(self) -> t.Health:
         return await self._result(self._native.health())
 
+    async def acknowledge_recovery(self) -> None:
+        """health() reports a `pessoa recover`, and lost records, until this call."""
+        await self._result(self._native.acknowledge_recovery())
+
+    async def verify(self, partition: tuple[str, int]) -> t.Verification:
+        """Reads and compares all replicas, however long that takes. A damaged one is repaired afterwards."""
+        return await self._result(self._native.verify(partition))
+
+    async def events(self, node: int, after: tuple[int, int] = t.EventPosition(0, 0), *, wait: float = 0) -> t.EventPage:
+        """The node's events after the `next` of an earlier page. If there are none, waits up to `wait` seconds, and at most 10."""
+        return await self._result(self._native.events(node, after, wait))
+
+    async def actors(self, node: int) -> list[t.Actor]:
+        """The node's supervision tree, parents first."""
+        return await self._result(self._native.actors(node))
+
     async def moves(self) -> t.MoveReport:
         """The progress of moves and removals."""
         return await self._result(self._native.moves())
+
+    async def configure_moves(self, *, paused: bool | None = None, bytes_per_second: int | None = None) -> t.Decision:
+        """Pauses or resumes balancing, and limits the copying of each node. None changes nothing."""
+        return await self._result(self._native.configure_moves(paused, bytes_per_second))
 
     async def move_partition(self, partition: tuple[str, int], nodes: Sequence[int]) -> t.Decision:
         """Begins a move, after which the partition is pinned. The first node becomes the preferred leader."""
@@ -95,13 +116,17 @@ class Admin:
     async def elect_preferred(self, partition: tuple[str, int]) -> t.Decision:
         return await self._result(self._native.elect_preferred(partition))
 
+    async def elect_unclean(self, partition: tuple[str, int], *, node: int | None = None, validate_only: bool = False) -> t.Decision:
+        """Gives a partition without a leader one that may lack acknowledged records: `node`, or the one with the best log."""
+        return await self._result(self._native.elect_unclean(partition, node, validate_only))
+
     async def can_stop(self, nodes: Sequence[int]) -> t.Decision:
         """The nodes can stop together if the answer has no obstacles."""
         return await self._result(self._native.can_stop(nodes))
 
-    async def drain(self, node: int, *, force: bool = False) -> t.Decision:
-        """Moves leadership away from a node that is about to stop."""
-        return await self._result(self._native.drain(node, force))
+    async def drain(self, node: int, *, force: bool = False, keep: float = 0) -> t.Decision:
+        """Moves leadership away from a node that is about to stop. For `keep` seconds it does not count as lost."""
+        return await self._result(self._native.drain(node, force, keep))
 
     async def undrain(self, node: int) -> t.Decision:
         return await self._result(self._native.undrain(node))
@@ -112,3 +137,48 @@ class Admin:
 
     async def cancel_removal(self, nodes: Sequence[int]) -> t.Decision:
         return await self._result(self._native.cancel_removal(nodes))
+
+    async def list_users(self) -> list[t.User]:
+        return await self._result(self._native.list_users())
+
+    async def create_user(self, name: str, password: str | None, *, admin: bool = False, rules: Iterable[t.Rule] = ()) -> None:
+        """Creates the user and the rules together. Without a password, it logs in with a certificate or a token."""
+        await self._result(self._native.create_user(name, password, admin, [astuple(rule) for rule in rules]))
+
+    async def alter_user(self, name: str, *, password: str | None = None, admin: bool | None = None) -> None:
+        """None changes nothing. Connections with the former password end."""
+        await self._result(self._native.alter_user(name, password, admin))
+
+    async def delete_user(self, name: str) -> None:
+        """Also removes the rules that allow it something. Denials stay."""
+        await self._result(self._native.delete_user(name))
+
+    async def certificate_authority(self) -> str:
+        """The value for a client's ssl.ca.pem. Empty if the nodes show the operator's own certificate."""
+        return await self._result(self._native.certificate_authority())
+
+    async def list_rules(self) -> list[t.Rule]:
+        return await self._result(self._native.list_rules())
+
+    async def add_rules(self, rules: Iterable[t.Rule]) -> None:
+        """Adds all, or none. A rule that exists is no error."""
+        await self._result(self._native.add_rules([astuple(rule) for rule in rules]))
+
+    async def remove_rules(self, rules: Iterable[t.Rule]) -> None:
+        """Removes all, or none if one of them does not exist."""
+        await self._result(self._native.remove_rules([astuple(rule) for rule in rules]))
+
+    async def check_access(self, user: str, operation: t.Operation, resource: t.Resource, name: str = "", *, host: str = "*") -> t.Verdict:
+        """Whether the user may do this from the address `host`, and by which rule."""
+        return await self._result(self._native.check_access(astuple(t.Rule(user, operation, resource, name, host=host))))
+
+    async def list_quotas(self) -> list[t.Quota]:
+        return await self._result(self._native.list_quotas())
+
+    async def set_quota(self, kind: t.QuotaKind, rate: float | str, *, user: str | None = None, client_id: str | None = None) -> None:
+        """Limits a user, a client id, or both, to a rate such as 1e6 or "10MiB". "*" is each one without a quota of its own."""
+        await self._result(self._native.set_quota(user, client_id, kind, rate))
+
+    async def remove_quota(self, kind: t.QuotaKind | None = None, *, user: str | None = None, client_id: str | None = None) -> None:
+        """Without a kind, removes all quotas of this user or client id."""
+        await self._result(self._native.remove_quota(user, client_id, kind))

@@ -8,7 +8,7 @@ from typing import TypeVar
 
 from . import aio
 from . import types as t
-from ._native import BlockingSender
+from ._native import BlockingSender, Future
 from ._session import Closable
 from ._settings import FilePath, for_connection
 from ._waiting import BlockingWaiter, blocking, run
@@ -42,16 +42,34 @@ class Admin:
     abort_transaction = blocking(aio.Admin.abort_transaction)
     info = blocking(aio.Admin.info)
     health = blocking(aio.Admin.health)
+    acknowledge_recovery = blocking(aio.Admin.acknowledge_recovery)
+    verify = blocking(aio.Admin.verify)
+    events = blocking(aio.Admin.events)
+    actors = blocking(aio.Admin.actors)
     moves = blocking(aio.Admin.moves)
+    configure_moves = blocking(aio.Admin.configure_moves)
     move_partition = blocking(aio.Admin.move_partition)
     cancel_move = blocking(aio.Admin.cancel_move)
     unpin = blocking(aio.Admin.unpin)
     elect_preferred = blocking(aio.Admin.elect_preferred)
+    elect_unclean = blocking(aio.Admin.elect_unclean)
     can_stop = blocking(aio.Admin.can_stop)
     drain = blocking(aio.Admin.drain)
     undrain = blocking(aio.Admin.undrain)
     remove_nodes = blocking(aio.Admin.remove_nodes)
     cancel_removal = blocking(aio.Admin.cancel_removal)
+    list_users = blocking(aio.Admin.list_users)
+    create_user = blocking(aio.Admin.create_user)
+    alter_user = blocking(aio.Admin.alter_user)
+    delete_user = blocking(aio.Admin.delete_user)
+    certificate_authority = blocking(aio.Admin.certificate_authority)
+    list_rules = blocking(aio.Admin.list_rules)
+    add_rules = blocking(aio.Admin.add_rules)
+    remove_rules = blocking(aio.Admin.remove_rules)
+    check_access = blocking(aio.Admin.check_access)
+    list_quotas = blocking(aio.Admin.list_quotas)
+    set_quota = blocking(aio.Admin.set_quota)
+    remove_quota = blocking(aio.Admin.remove_quota)
 
 
 class Consumer:
@@ -73,13 +91,20 @@ class Consumer:
         return chain.from_iterable(self._batches(bounded=True))
 
     def stop(self) -> None:
-        """Ends the loop or poll() that is running, or else the next one. Any thread and signal handler may call it."""
+        """Ends the loop, poll() or process() that is running, or else the next one. Any thread and signal handler may call it."""
         self._core.stop()
 
     poll = blocking(aio.Consumer.poll)
+    process = blocking(aio.Consumer.process)
+    set_backlog = blocking(aio.Consumer.set_backlog)
+    keep_alive = blocking(aio.Consumer.keep_alive)
     commit = blocking(aio.Consumer.commit)
     rewind = blocking(aio.Consumer.rewind)
     subscribe = blocking(aio.Consumer.subscribe)
+    subscribe_matching = blocking(aio.Consumer.subscribe_matching)
+    begin_at = blocking(aio.Consumer.begin_at)
+    in_group = blocking(aio.Consumer.in_group)
+    member_id = blocking(aio.Consumer.member_id)
     assign = blocking(aio.Consumer.assign)
     assignment = blocking(aio.Consumer.assignment)
     pause = blocking(aio.Consumer.pause)
@@ -90,6 +115,10 @@ class Consumer:
     seek_to_time = blocking(aio.Consumer.seek_to_time)
     position = blocking(aio.Consumer.position)
     offsets = blocking(aio.Consumer.offsets)
+    offsets_of = blocking(aio.Consumer.offsets_of)
+    offset_at_time = blocking(aio.Consumer.offset_at_time)
+    offsets_at_time = blocking(aio.Consumer.offsets_at_time)
+    troubles = blocking(aio.Consumer.troubles)
 
     def _batches(self, bounded: bool) -> Iterator[Iterator[t.Record]]:
         ends = run(self._core._begin_loop(bounded))
@@ -107,6 +136,11 @@ class Producer(BlockingSender):
     close = blocking(Closable.close)
     __enter__ = _enter
     __exit__ = blocking(Closable.__aexit__)
+
+    def try_send(self, topic: str, value: t.Data = None, *, key: t.Data = None, headers: t.Headers | None = None,
+                 partition: int | None = None, timestamp_ms: int | None = None) -> Future[t.Delivery]:
+        """As send(), but raises the error "overloaded" instead of waiting."""
+        return self._core.try_send(topic, value, key=key, headers=headers, partition=partition, timestamp_ms=timestamp_ms)._future
 
     def stats(self) -> t.ProducerStats:
         return self._core.stats()
@@ -127,6 +161,7 @@ class Producer(BlockingSender):
             raise
         run(self._core._commit(member))
 
+    topic = blocking(aio.Producer.topic)
     flush = blocking(aio.Producer.flush)
     begin_transaction = blocking(aio.Producer.begin_transaction)
     send_group_offsets = blocking(aio.Producer.send_group_offsets)

@@ -1,16 +1,22 @@
 """The consumer, as coroutines."""
 from __future__ import annotations
 
+import inspect
 import math
 import time
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 
 from . import _native
 from . import types as t
 from ._session import Closable, Session
+from ._task import Task
 
 Partitions = Sequence[tuple[str, int]]
 Ends = dict[t.TopicPartition, int]
+Beginning = Callable[[t.TopicPartition], int | Awaitable[int]]
+
+# The client forgets a stop() that comes just before its process() begins, so it is repeated at this interval.
+_STOP_INTERVAL = 0.1
 
 
 class Consumer(Closable):
@@ -25,6 +31,8 @@ class Consumer(Closable):
         self._native = _native.Consumer(session.native, settings, topics, pattern)
         self._in_group = in_group
         self._closed = False
+        self._beginning: Beginning | None = None
+        self._processing = False
         session.consumers.append(self)
 
     async def ready(self) -> None:
@@ -49,14 +57,54 @@ class Consumer(Closable):
         while not self._stopped():
             if self._native.fill() and (records := self._native.take_batch()):
                 return records
+            if await self._place_new_partition():
+                continue
             remaining = deadline - time.monotonic()
             if remaining <= 0:
                 break
             await self._session.waiter.wait(self._native.wait(remaining))
         return []
 
+    async def process(self, credit: int, take: Callable[[Task], object]) -> None:
+        """Calls `take` with each record while fewer than `credit` tasks are not done. Commits stop at the first of those.
+
+        Returns after stop(), when all tasks are done. After an exception, the records that are not done come again.
+        """
+        if credit < 1:
+            raise ValueError("the credit is a number of records, 1 or more")
+        await self._begin()
+        if self._stopped():
+            return
+        waiter = self._session.waiter
+        ended = self._native.begin_process(credit)
+        try:
+            self._processing = True
+            while not self._closed and not ended.done():
+                await waiter.wait(self._native.request_arrival(), _STOP_INTERVAL)
+                if self._native.stop_requested:
+                    self._native.interrupt()
+                await self._serve_request(take)
+                await waiter.pass_turn()
+        finally:
+            self._end_process()
+            while not await waiter.wait(ended, _STOP_INTERVAL):
+                self._native.interrupt()
+        if not self._closed:
+            self._stopped()
+            ended.result()
+
+    async def set_backlog(self, offsets: Mapping[tuple[str, int], int] | Mapping[t.TopicPartition, int]) -> None:
+        """Names the first returned record of each partition that is not processed yet. Commits stop there until the next call."""
+        await self._session.waiter.result(self._native.set_backlog(dict(offsets.items())))
+
+    async def keep_alive(self) -> None:
+        """Instead of poll(), while the program has no room for records: takes part in rebalances, and commits."""
+        await self._session.waiter.result(self._native.keep_alive())
+        while await self._place_new_partition():
+            await self._session.waiter.result(self._native.keep_alive())
+
     def stop(self) -> None:
-        """Ends the loop or poll() that is running, or else the next one. Any thread and signal handler may call it."""
+        """Ends the loop, poll() or process() that is running, or else the next one. Any thread and signal handler may call it."""
         self._native.stop_requested = True
         self._native.interrupt()
 
@@ -72,8 +120,28 @@ class Consumer(Closable):
         """Replaces the topics of a member of a group."""
         await self._session.waiter.result(self._native.subscribe(topics))
 
-    async def assign(self, partitions: Partitions) -> None:
-        """Replaces the partitions of a consumer without a group. Those that stay keep their position."""
+    async def subscribe_matching(self, pattern: str) -> None:
+        """Replaces them with all topics whose whole name matches the regular expression, also those that come later."""
+        await self._session.waiter.result(self._native.subscribe_matching(pattern))
+
+    async def begin_at(self, place: Beginning) -> None:
+        """`place` returns the first offset to read in each partition of a topic that is new to the group, instead of auto.offset.reset."""
+        self._beginning = place
+        await self._session.waiter.result(self._native.ask_for_beginnings())
+
+    async def in_group(self) -> bool:
+        """Whether the group has let this member in. Its assignment may be empty."""
+        return await self._session.waiter.result(self._native.in_group())
+
+    async def member_id(self) -> str:
+        """As describe_group() lists it; empty before the member is in the group."""
+        return await self._session.waiter.result(self._native.member_id())
+
+    async def assign(self, partitions: Partitions | str) -> None:
+        """Replaces the partitions of a consumer without a group; a topic's name means all of its. Those that stay keep their position."""
+        if isinstance(partitions, str):
+            topic = await self._session.waiter.result(self._session.native.topic(partitions))
+            partitions = [(topic.name, partition.index) for partition in topic.partitions]
         await self._session.waiter.result(self._native.assign(partitions))
 
     async def assignment(self) -> list[t.TopicPartition]:
@@ -107,7 +175,55 @@ class Consumer(Closable):
 
     async def offsets(self, partition: tuple[str, int]) -> t.OffsetRange:
         """The readable offsets of any partition, assigned or not."""
-        return (await self._session.waiter.result(self._native.offsets([partition])))[0]
+        return (await self.offsets_of([partition]))[0]
+
+    async def offsets_of(self, partitions: Partitions) -> list[t.OffsetRange]:
+        """Of many partitions at once, in their order."""
+        return await self._session.waiter.result(self._native.offsets(partitions))
+
+    async def offset_at_time(self, partition: tuple[str, int], timestamp_ms: int) -> int | None:
+        """The offset of the first record that is not older, in any partition; None if there is none."""
+        return (await self.offsets_at_time([partition], timestamp_ms))[0]
+
+    async def offsets_at_time(self, partitions: Partitions, timestamp_ms: int) -> list[int | None]:
+        """Of many partitions at once, in their order."""
+        return await self._session.waiter.result(self._native.offsets_at_time(partitions, timestamp_ms))
+
+    async def troubles(self) -> list[str]:
+        """Why fetches have failed lately, newest last. The client retries them by itself."""
+        return await self._session.waiter.result(self._native.troubles())
+
+    async def _serve_request(self, take: Callable[[Task], object]) -> None:
+        """A method of its own, so that no variable keeps a task alive that the program has discarded."""
+        request = self._native.take_request()
+        if request is None:
+            return
+        if isinstance(request, t.TopicPartition):
+            await self._place(request)
+        else:
+            # Other awaitables are left alone: `take` may return the asyncio task that it has started.
+            if inspect.iscoroutine(taken := take(Task(*request))):
+                await taken
+        self._native.finish_request()
+
+    def _end_process(self) -> None:
+        self._processing = False
+        self._native.end_process()
+
+    async def _place_new_partition(self) -> bool:
+        """False: no partition waits for begin_at()."""
+        partition = self._native.unplaced()
+        if partition is not None:
+            await self._place(partition)
+        return partition is not None
+
+    async def _place(self, partition: t.TopicPartition) -> None:
+        assert self._beginning is not None
+        answer = self._beginning(partition)
+        offset = await answer if inspect.isawaitable(answer) else answer
+        if not isinstance(offset, int) or offset < 0:
+            raise ValueError(f"the function given to begin_at() returned {offset!r} for {partition}: return an offset, 0 or more")
+        await self._session.waiter.result(self._native.set_beginning(partition, offset))
 
     async def _seek(self, sought: _native.Future[None], partitions: Partitions | None) -> None:
         await self._session.waiter.result(sought)
@@ -117,6 +233,8 @@ class Consumer(Closable):
     async def _begin(self) -> None:
         if self._closed:
             raise t.Error("shutting_down", "the consumer was closed", "make a new consumer")
+        if self._processing:
+            raise t.Error("invalid_argument", "process() is reading this consumer's records", "call stop(), and wait until it has returned")
         while not self._native.begin():
             await self.ready()
 
@@ -128,7 +246,7 @@ class Consumer(Closable):
         if not bounded:
             return None
         partitions = await self.assignment()
-        ranges = await self._session.waiter.result(self._native.offsets(partitions))
+        ranges = await self.offsets_of(partitions)
         return {partition: offsets.end for partition, offsets in zip(partitions, ranges)}
 
     async def _next_batch(self, ends: Ends | None) -> bool:
@@ -136,6 +254,8 @@ class Consumer(Closable):
         while not self._stopped() and not (ends is not None and await self._reached(ends)):
             if self._native.fill():
                 return True
+            if await self._place_new_partition():
+                continue
             # A position also moves without records, over aborted transactions and markers.
             await self._session.waiter.wait(self._native.wait(math.inf if ends is None else 0.02))
         return False
@@ -158,6 +278,7 @@ class Consumer(Closable):
             return
         self._closed = True
         self._session.consumers.remove(self)
+        self._end_process()
         created, drained = self._native.ready(), self._native.drain(timeout, not failed)
         # The drain itself ends after the timeout, but an interrupted call may be ahead of it.
         if not await self._session.waiter.wait(drained, timeout + 1):

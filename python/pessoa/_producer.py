@@ -57,6 +57,20 @@ class Producer(Closable):
         """Returns when the record is stored. A cancelled call may still store it."""
         return await (await self.enqueue(topic, value, key=key, headers=headers, partition=partition, timestamp_ms=timestamp_ms))
 
+    def try_send(self, topic: str, value: t.Data = None, *, key: t.Data = None, headers: t.Headers | None = None,
+                 partition: int | None = None, timestamp_ms: int | None = None) -> PendingDelivery:
+        """As enqueue(), but raises the error "overloaded" instead of waiting."""
+        future = self._native.try_send(topic, value, key, headers, partition, timestamp_ms)
+        if future is None:
+            raise t.Error("overloaded", f"the producer's buffer is full, or it is not ready for topic {topic} yet",
+                          "wait a little and retry", "retriable")
+        return PendingDelivery(future, self._session.waiter)
+
+    async def topic(self, name: str) -> t.Topic:
+        """The topic's metadata. A cluster that creates topics automatically creates it now."""
+        await self.ready()
+        return await self._session.waiter.result(self._native.topic(name))
+
     async def flush(self, timeout: float | None = None) -> None:
         """Waits until all records are answered. Raises the first of their errors that the program has not seen."""
         waiter = self._session.waiter

@@ -2,12 +2,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from typing import NamedTuple
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple
 
 Data = bytes | bytearray | memoryview | str | None  # a str is sent as UTF-8
 Headers = Mapping[str, Data] | Sequence[tuple[str, Data]]
 Settings = Mapping[str, str | int | bool]
+Operation = Literal["all", "read", "write", "create", "delete", "alter", "describe", "cluster-action", "describe-configs", "alter-configs",
+                    "idempotent-write"]
+Resource = Literal["topic", "group", "cluster", "transactional-id"]
+QuotaKind = Literal["producer_byte_rate", "consumer_byte_rate", "controller_mutation_rate"]
 
 
 class Error(Exception):
@@ -122,12 +126,25 @@ class Partition:
 
 
 @dataclass(frozen=True)
+class TopicOrigin:
+    """A topic whose records a restore has copied from a cut, at the same offsets."""
+
+    id: str
+    cut: str  # topics with the same cut were saved at one moment
+    ends: list[int]  # by partition; later offsets are other records than that topic had
+    stable_ends: list[int]  # from there on, the records of transactions that were open at the cut are missing
+
+
+@dataclass(frozen=True)
 class Topic:
     name: str
     id: str
     wanted_replicas: int
     partitions: list[Partition]
     config: dict[str, str]
+    restore_source: int = 0  # identifies the backup that it was restored from; 0: none
+    restoring: bool = False  # it refuses clients until that restore has finished
+    origins: list[TopicOrigin] = field(default_factory=list)
 
 
 @dataclass(frozen=True)
@@ -144,6 +161,7 @@ class PartitionDescription:
 class TopicDescription:
     topic: Topic
     partitions: list[PartitionDescription]
+    chosen_config: dict[str, str] | None = None  # the settings that were set explicitly; None from a node of an earlier release
 
 
 @dataclass(frozen=True)
@@ -169,6 +187,7 @@ class GroupDescription:
     protocol: str
     members: list[GroupMember]
     offsets: dict[TopicPartition, int]  # the next records to read
+    metadata: dict[TopicPartition, str] = field(default_factory=dict)  # the text that a client has committed with an offset, if any
 
 
 @dataclass(frozen=True)
@@ -216,3 +235,92 @@ class MoveReport:
     paused: bool
     bytes_per_second: int
     settled: bool  # nothing is left to do
+    balancing: bool = False  # more moves or changes of leaders are about to be planned
+
+
+@dataclass(frozen=True)
+class Verification:
+    replicas: int  # that were read to their end
+    bytes: int
+    problems: list[str]  # empty if all replicas are intact and equal
+
+
+@dataclass(frozen=True)
+class Event:
+    """docs/reference/command.md lists the kinds. A number that does not apply is -1."""
+
+    recorded_by: int
+    time_ms: int
+    index: int  # of the metadata log
+    kind: str
+    from_metadata: bool  # other nodes may report it too, with the same index, kind and node
+    node: int
+    topic: str  # empty if it is not about a partition
+    partition: int
+    epoch: int
+    records: int  # that were truncated
+    text: str
+
+
+class EventPosition(NamedTuple):
+    process: int  # another number after each start of the node
+    sequence: int
+
+
+@dataclass(frozen=True)
+class EventPage:
+    events: list[Event]  # oldest first
+    next: EventPosition
+    missed: int  # events before these that the node has discarded
+    more: bool  # the next call will not wait
+    error: Error | None  # the node could not be asked: there are no events, and `next` has not moved
+
+
+@dataclass(frozen=True)
+class Actor:
+    role: str
+    depth: int  # an actor's parent is the last one before it with a lower depth
+    partition: TopicPartition | None
+    epoch: int | None
+    other_node: int | None  # that a peer stands for, or that a replica or controller follows
+    group: str
+    count: int  # the members of a group have one entry
+
+
+@dataclass(frozen=True)
+class User:
+    name: str
+    admin: bool
+    mechanisms: list[str]  # "SCRAM-SHA-256", "SCRAM-SHA-512"; empty if it has no password
+
+
+@dataclass(frozen=True)
+class Rule:
+    """An access rule, such as Rule("app", "read", "topic", "pay*")."""
+
+    user: str  # a name, the subject of a certificate, or "*" for all
+    operation: Operation
+    resource: Resource
+    name: str = ""  # a name, a prefix such as "pay*", or "*" for all; empty for the cluster
+    deny: bool = False  # wins over all rules that allow
+    host: str = "*"  # an address, or a network such as 10.0.0.0/8
+    literal: bool = False  # the "*" that ends a longer name is part of that name
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """True if the operation is allowed."""
+
+    allowed: bool
+    reason: str
+
+    def __bool__(self) -> bool:
+        return self.allowed
+
+
+@dataclass(frozen=True)
+class Quota:
+    user: str | None  # "*" is each user without a quota of its own
+    client_id: str | None  # likewise
+    kind: QuotaKind
+    rate: float  # bytes or partitions in a second, on each node

@@ -20,6 +20,7 @@ def test_a_topic_is_created_changed_and_deleted(cluster, name):
     assert admin.create_topic(name, 5, exist_ok=True).id == made.id
     changed = admin.alter_topic(name, partitions=3, config={"retention.ms": ""})
     assert len(changed.partitions) == 3 and changed.config["retention.ms"] != "60000"
+    assert admin.describe_topic(name).chosen_config == {} and (changed.restoring, changed.origins) == (False, [])
     assert made.id in [topic.id for topic in admin.list_topics()]
     admin.delete_topic(name)
     with pytest.raises(pessoa.Error, match="unknown_topic"):
@@ -59,6 +60,21 @@ def test_the_nodes_are_listed(cluster, bootstrap, until):
     until(lambda: cluster.admin().health().healthy)
 
 
+def test_replicas_events_and_actors_are_inspected(cluster, ten, until):
+    admin = cluster.admin()
+    verified = admin.verify((ten, 0))
+    assert (verified.replicas, verified.problems) == (3, []) and verified.bytes > 0
+    leader = admin.describe_topic(ten).topic.partitions[0].leader
+    actors = admin.actors(leader)
+    assert (actors[0].role, actors[0].depth) == ("supervisor", 0) and ("leader", (ten, 0)) in [(a.role, a.partition) for a in actors]
+    page = admin.events(leader)
+    assert page.error is None and {event.recorded_by for event in page.events} == {leader} and all(event.text for event in page.events)
+    assert page.events[0] not in admin.events(leader, page.next, wait=0.01).events
+    for call in (admin.acknowledge_recovery, lambda: admin.events(99)):
+        with pytest.raises(pessoa.Error, match="not_found"):
+            call()
+
+
 def test_partitions_move_and_nodes_drain(world, until):
     world.start_three_nodes()
     with pessoa.connect(world.env["PESSOA_BOOTSTRAP"]) as cluster:
@@ -72,13 +88,17 @@ def test_partitions_move_and_nodes_drain(world, until):
         for call, code in ((admin.cancel_move, "no_move_in_progress"), (admin.elect_preferred, "election_not_needed")):
             with pytest.raises(pessoa.Error, match=code):
                 call(("orders", 0))
+        with pytest.raises(pessoa.Error, match="election_not_needed"):
+            admin.elect_unclean(("orders", 0), node=target, validate_only=True)
+        admin.configure_moves(paused=True, bytes_per_second=5_000_000)
+        until(lambda: (admin.moves().paused, admin.moves().bytes_per_second) == (True, 5_000_000))
         admin.unpin(("orders", 0))
         assert not admin.describe_topic("orders").topic.partitions[0].pinned
 
         def marks():
             return [mark for node in admin.info().nodes for mark in node.marks]
 
-        admin.drain(home, force=True)
+        admin.drain(home, force=True, keep=600)
         until(lambda: marks() == ["drained"])
         admin.undrain(home)
         until(lambda: marks() == [])

@@ -167,3 +167,26 @@ def test_closed_objects_say_so(bootstrap, topic):
         with pytest.raises(pessoa.Error, match="shutting_down"):
             call()
     cluster.close()
+
+
+def test_try_send_raises_instead_of_waiting(cluster, topic):
+    producer = cluster.producer(settings={"buffer.memory": 65536, "linger.ms": 100_000})
+    assert producer.topic(topic).name == topic
+    sent = [producer.send(topic)]
+    with pytest.raises(pessoa.Error, match="overloaded") as raised:
+        for _ in range(100_000):
+            sent.append(producer.try_send(topic, b"x" * 1000))
+    producer.flush()
+    assert raised.value.retriable and len(sent) > 1 and [future.result().offset for future in sent] == list(range(len(sent)))
+
+
+def test_offsets_are_found_for_partitions_that_are_not_assigned(cluster, name):
+    cluster.admin().create_topic(name, 2, config={"retention.ms": -1})
+    with cluster.producer() as producer:
+        for time_ms in (1000, 2000, 3000):
+            producer.send(name, partition=0, timestamp_ms=time_ms)
+    consumer, both = cluster.consumer(), [(name, 0), (name, 1)]
+    assert consumer.offsets_of(both) == [(0, 3), (0, 0)]
+    assert consumer.offsets_at_time(both, 1500) == [1, None] and consumer.offset_at_time(both[0], 3001) is None
+    consumer.assign(name)
+    assert (consumer.assignment(), consumer.troubles(), consumer.in_group(), consumer.member_id()) == (both, [], False, "")
