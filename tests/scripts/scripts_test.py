@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
-SCRIPTS = ["setup", "build", "test", "check", "demo", "interop", "package"]
+SCRIPTS = ["setup", "build", "test", "check", "demo", "interop", "package", "wheel"]
 STUB = os.path.join(ROOT, "tests", "scripts", "stub_pessoa.py")
 
 
@@ -28,7 +28,7 @@ class Every(unittest.TestCase):
                     self.assertTrue(done.stdout.startswith(f"usage: scripts/{name}"), done.stdout)
 
     def test_an_unknown_option_is_a_usage_error(self):
-        for name in ["setup", "build", "demo", "interop", "package"]:  # test and check hand theirs to ctest
+        for name in ["setup", "build", "demo", "interop", "package", "wheel"]:  # test and check hand theirs to ctest
             with self.subTest(name=name):
                 done = run(name, "--no-such-option")
                 self.assertEqual(done.returncode, 2)
@@ -128,6 +128,13 @@ class Setup(unittest.TestCase):
         self.assertIn("missing: pycapnp", self.setup_script("--check").stderr)
         self.assertEqual(self.setup_script().returncode, 0)
         self.assertEqual([call.split()[-2:] for call in self.called()], [["third_party/python", "pycapnp==2.2.4"]])
+
+    def test_the_tools_for_the_wheel_are_installed_on_request_only(self):
+        self.installed()
+        self.assertEqual((self.setup_script().returncode, self.called()), (0, []))
+        self.assertIn("missing: auditwheel", self.setup_script("--check", "--wheel").stderr)
+        self.assertEqual(self.setup_script("--build-only", "--wheel").returncode, 0)
+        self.assertLessEqual({"auditwheel", "patchelf"}, {call.split()[-1].split("==")[0] for call in self.called()})
 
     def test_a_user_who_may_do_neither_gets_the_exact_line(self):
         self.installed(missing=["libcaf-dev", "mold"])

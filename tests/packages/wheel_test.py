@@ -1,0 +1,87 @@
+"""The wheel in a Debian that has only Python: installed with pip, and used against a node that runs outside.
+
+wheel_test.py ROOT.tar PACKAGES
+"""
+from __future__ import annotations
+
+import glob
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import threading
+import unittest
+from pathlib import Path
+
+import debian_root
+from debian_root import PATIENCE, Root
+
+TREE = Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(TREE / "tests/system"), str(TREE / "tests/security")]
+
+from secured_world import SecuredWorld  # noqa: E402
+
+TAR, PACKAGES = sys.argv[1:3]
+PYTHON = "/opt/venv/bin/python"
+# Python's ssl module loads the system's OpenSSL beside the wheel's.
+EVERY_LIBRARY = """
+import ssl, pessoa
+with pessoa.connect() as cluster:
+    cluster.admin().create_topic("codecs", 1)
+    for codec in ("gzip", "snappy", "lz4", "zstd"):
+        cluster.producer(settings={"compression.type": codec}).send("codecs", codec * 1000).result()
+    print(*(record.value[:len(record.value) // 1000].decode() for record in cluster.consumer("codecs").until_end()))
+"""
+
+
+class Wheel(SecuredWorld):
+    debian: Root
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.debian = debian_root.unpack(TAR)
+        cls.debian.ok("apt-get", "install", "-y", "--no-install-recommends", "python3-venv")
+        debian_root.leave_network()
+        [wheel] = glob.glob(os.path.join(PACKAGES, "pessoa-*.whl"))
+        shutil.copy(wheel, cls.debian.at("tmp"))
+        cls.debian.ok("python3", "-m", "venv", "/opt/venv")
+        cls.debian.ok(PYTHON, "-m", "pip", "install", "--no-index", "/tmp/" + os.path.basename(wheel))
+
+    def test_the_system_has_no_compiler_and_none_of_our_packages(self) -> None:
+        installed = self.debian.ok("dpkg-query", "-W", "-f", "${Package}\n").split()
+        self.assertEqual([name for name in installed if re.search(r"^(gcc|g\+\+|clang)(-\d+)?$|pessoa|capnp|snappy|isal", name)], [])
+
+    def test_the_program_of_the_readme_runs(self) -> None:
+        [program] = re.findall(r"```python\n(.*?)```", (TREE / "README.md").read_text(encoding="utf-8"), re.DOTALL)
+        command = self.debian.command(f"PESSOA_BOOTSTRAP={self.start().rpc}", PYTHON, "-u", "-c", program)
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+            assert process.stdout is not None
+            bound = threading.Timer(PATIENCE, process.kill)
+            bound.start()
+            values = [process.stdout.readline().split(" ", 2)[-1] for _ in range(100)]
+            process.send_signal(signal.SIGTERM)
+            bound.cancel()
+        self.assertEqual(sorted(values), sorted(f"b'order {number}'\n" for number in range(100)))
+
+    def test_tls_and_every_codec_work(self) -> None:
+        node = self.node()
+        shutil.copy(self.path("secret"), self.debian.at("tmp/secret"))
+        printed = self.debian.ok(f"PESSOA_BOOTSTRAP={node.rpc}", "PESSOA_SECRET_FILE=/tmp/secret", PYTHON, "-c", EVERY_LIBRARY)
+        self.assertEqual(printed, "gzip snappy lz4 zstd\n")
+
+    def test_no_library_shares_symbols_with_pycapnp(self) -> None:
+        """python/copy_library.py says why a "unique" symbol of Cap'n Proto would crash a program that imports both."""
+        libraries = [path for path in Path(self.debian.at("opt/venv")).rglob("lib*.so") if re.match("libkj|libcapnp", path.name)]
+        self.assertEqual(len(libraries), 4, libraries)
+        self.assertNotIn(b" UNIQUE ", subprocess.run(["readelf", "--dyn-syms", *libraries], capture_output=True, check=True).stdout)
+
+    def test_the_types_and_the_pytest_plugin_are_installed(self) -> None:
+        files = self.debian.ok(PYTHON, "-m", "pip", "show", "--files", "--verbose", "pessoa").split()
+        self.assertLessEqual({"pessoa/py.typed", "pessoa/_native.pyi", "pessoa/licences/libssl3", "[pytest11]"}, set(files))
+
+
+if __name__ == "__main__":
+    debian_root.enter()
+    unittest.main(argv=[sys.argv[0]], verbosity=2)
