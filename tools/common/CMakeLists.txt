@@ -13,6 +13,7 @@ pessoa_library(pessoa_cli_words
     formats/csv_table.cpp
     formats/embedded_json.cpp
     formats/input_format.cpp
+    formats/input_source.cpp
     formats/json_frames.cpp
     formats/json_input.cpp
     formats/json_members.cpp
@@ -37,7 +38,6 @@ pessoa_library(pessoa_cli_base PRECOMPILED pessoa_cli_headers
     program/connection.cpp
     program/console.cpp
     program/files.cpp
-    program/input_source.cpp
     program/interrupt.cpp
     program/options.cpp
     program/profile.cpp

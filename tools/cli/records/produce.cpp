@@ -6,7 +6,7 @@
 #include "tools/cli/records/keyless_spread.hpp"
 #include "tools/cli/records/produce_topic.hpp"
 #include "tools/cli/topic/topic.hpp"
-#include "tools/common/program/input_source.hpp"
+#include "tools/common/formats/input_source.hpp"
 #include "tools/common/program/interrupt.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/values.hpp"

@@ -3,8 +3,8 @@
 #include "sql/parser/parser.hpp"
 #include "tools/cli/sql/continuous.hpp"
 #include "tools/cli/sql/result_printer.hpp"
+#include "tools/common/formats/input_source.hpp"
 #include "tools/common/formats/text_encoding.hpp"
-#include "tools/common/program/input_source.hpp"
 #include "tools/common/program/values.hpp"
 
 #include <fmt/format.h>

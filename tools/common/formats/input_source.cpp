@@ -1,4 +1,4 @@
-#include "tools/common/program/input_source.hpp"
+#include "tools/common/formats/input_source.hpp"
 
 #include <cerrno>
 #include <cstring>
