@@ -3,6 +3,7 @@
 #include "client/access_control.hpp"
 #include "client/rule_text.hpp"
 #include "schema/access/scram.hpp"
+#include "schema/base/units.hpp"
 
 #include <algorithm>
 
@@ -62,6 +63,15 @@ result<quota_key> stored_key(const quota_entity& entity, quota_kind kind) {
 }
 
 } // namespace
+
+result<double> parse_quota_rate(quota_kind kind, const std::string& text) {
+  const auto as_rate = [&text](const auto& parsed) -> result<double> {
+    if (!parsed) return {ec::invalid_argument, "the rate '" + text + "' is " + parsed.error().message};
+    return static_cast<double>(*parsed);
+  };
+  return kind == quota_kind::mutations ? as_rate(parse_per_second(text))
+                                       : as_rate(parse_size(without_per_second(text)));
+}
 
 result<std::vector<user_info>> access_admin::list_users() const {
   PESSOA_TRY(const auto all, access_control{cluster_}.list());

@@ -1,6 +1,5 @@
 // Users, rules and quotas. Python names operations, resources and kinds of quotas as the command does.
 #include "python/native/bindings.hpp"
-#include "schema/base/units.hpp"
 
 #include <nanobind/stl/tuple.h>
 #include <nanobind/stl/variant.h>
@@ -60,13 +59,7 @@ quota_kind to_quota_kind(const std::string& name) {
 
 double to_rate(const typed_rate& typed, quota_kind kind) {
   if (const auto* number = std::get_if<double>(&typed)) return *number;
-  const auto& text = std::get<std::string>(typed);
-  const auto number_of = [&text](const auto& parsed) {
-    if (!parsed) raise_error({ec::invalid_argument, "the rate '" + text + "' is " + parsed.error().message});
-    return static_cast<double>(*parsed);
-  };
-  return kind == quota_kind::mutations ? number_of(parse_per_second(text))
-                                       : number_of(parse_size(without_per_second(text)));
+  return value_or_raise(client::parse_quota_rate(kind, std::get<std::string>(typed)));
 }
 
 void bind_users(nb::class_<connection>& type) {

@@ -31,7 +31,7 @@ future consumer_binding::begin_process(size_t credit) {
   auto ended = submit([credit, channel](client::consumer& reader, state& own) -> client::result<void> {
     // The rest of a batch is read again, now as tasks.
     for (const auto& [at, first] : own.cursor.offsets_from(own.cursor.next))
-      PESSOA_CHECK(reader.seek(at, first));
+      if (auto sought = reader.seek(at, first); !sought) return sought;
     own.cursor.reset({});
     if (auto failure = std::exchange(own.failure, {})) return *failure;
     own.unplaced.reset();

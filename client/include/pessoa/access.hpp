@@ -70,6 +70,9 @@ struct quota_info {
   double rate = 0; // bytes or partitions in a second, on each node
 };
 
+// A rate as the command takes it: "10MiB" or "10MiB/s" for bytes, "2.5" for partitions. Error: invalid_argument.
+result<double> parse_quota_rate(quota_kind kind, const std::string& text);
+
 class access_admin {
 public:
   explicit access_admin(cluster on) : cluster_(std::move(on)) {}
