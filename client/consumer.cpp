@@ -126,21 +126,33 @@ result<void> consumer::resume(const std::vector<topic_partition>& partitions) {
 
 // -- where to read ---
 
+namespace {
+
+// until_end() pauses a partition that has passed its end. After a seek back, the loop would wait for it for ever.
+template <class Place>
+result<void> seek_and_release(consumer::state& state, const topic_partition& at, Place place) {
+  PESSOA_CHECK(state.core->seek(at, place));
+  if (state.overrun.erase(at) == 0) return {};
+  return state.core->pause(at, false);
+}
+
+} // namespace
+
 result<void> consumer::seek(const topic_partition& at, int64_t offset) {
   PESSOA_CHECK(state_->home->begin_call());
-  return state_->core->seek(at, offset);
+  return seek_and_release(*state_, at, offset);
 }
 result<void> consumer::seek_to_start(const topic_partition& at) {
   PESSOA_CHECK(state_->home->begin_call());
-  return state_->core->seek(at, at_start{});
+  return seek_and_release(*state_, at, at_start{});
 }
 result<void> consumer::seek_to_end(const topic_partition& at) {
   PESSOA_CHECK(state_->home->begin_call());
-  return state_->core->seek(at, at_end{});
+  return seek_and_release(*state_, at, at_end{});
 }
 result<void> consumer::seek_to_time(const topic_partition& at, int64_t timestamp_ms) {
   PESSOA_CHECK(state_->home->begin_call());
-  return state_->core->seek(at, at_time{timestamp_ms});
+  return seek_and_release(*state_, at, at_time{timestamp_ms});
 }
 result<void> consumer::seek_to_start() {
   PESSOA_CHECK(state_->home->begin_call());

@@ -196,6 +196,24 @@ TEST_CASE("consumer: a loop to the end leaves records that were written meanwhil
   CHECK(count == 2'040);
 }
 
+TEST_CASE("consumer: a seek back in a loop to the end reads again, also after a batch went past the end",
+          "[client][consumer]") {
+  filled f{1, 10};
+  auto c = f.make({{"auto.offset.reset", "earliest"}});
+  c.assign({t0}).value();
+  std::vector<int64_t> offsets;
+  for (auto& r : c.until_end()) {
+    offsets.push_back(r.offset);
+    if (r.offset != 9 || offsets.size() > 20) continue;
+    // The second pass fetches this record together with the others.
+    f.p->send("t", {.value = "late", .partition = 0}).get().value();
+    c.seek(t0, 0).value();
+  }
+  CHECK(!c.error());
+  REQUIRE(offsets.size() == 30);
+  CHECK(offsets.back() == 9);
+}
+
 TEST_CASE("consumer: stop ends a loop that follows, also from another thread", "[client][consumer]") {
   filled f{1, 10};
   auto c = f.make({{"auto.offset.reset", "earliest"}});
