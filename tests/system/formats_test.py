@@ -90,6 +90,10 @@ class Export(OneNode):
         self.fails(2, "need -f csv", "consume", "t", "--exact-cells")
         self.fails(2, "'%x' is no column", "consume", "t", "-f", "csv", "--columns", "%x")
 
+    def test_objects_without_any_field_are_printed_whole(self):
+        self.load("t", b"{}\n{}\n")
+        self.assertEqual(self.ok("consume", "t", "-e", "-f", "csv").out, b"key,value\n,{}\n,{}\n")
+
     def test_json_lines_have_one_object_each_and_tombstones_are_reported(self):
         self.load("t", b'{\r\n "a": 1.10\n}|-|{"b":"\\n"}|', "-f", "%v|", "-Z", "-")
         for flags in ["-e"], ["-n", "2"], ["-e", "-g", "g"]:
