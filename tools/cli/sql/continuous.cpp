@@ -117,8 +117,10 @@ private:
   }
 
   client::result<void> follow() {
-    preview_options options{
-        .to = preview_name, .settings = flags_.settings, .prints_keys = plan_.writes_table()};
+    preview_options options{.to = preview_name,
+                            .settings = flags_.settings,
+                            .prints_keys = plan_.writes_table(),
+                            .tombstone_text = "null"};
     for (size_t i = 0; i < (plan_.stream_join ? 2 : 1); ++i)
       options.from.push_back(plan_.sources[i].topic);
     sql::memory_budget memory{memory_bytes_, "or raise --memory"};

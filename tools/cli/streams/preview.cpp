@@ -58,7 +58,8 @@ public:
 
   void print(streams::test_driver& driver) {
     for (const auto& record : driver.records(options_.to))
-      term_.line((options_.prints_keys ? record.key.value_or("") + "\t" : "") + record.value.value_or(""));
+      term_.line((options_.prints_keys ? record.key.value_or("") + "\t" : "")
+                 + record.value.value_or(options_.tombstone_text));
     term_.flush();
   }
 

@@ -19,6 +19,7 @@ struct preview_options {
   bool ends = false; // at the present end of the input, after closing all windows
   // Called often, with the memory of the state and the waiting records. Its error ends the preview.
   std::function<client::result<void>(const streams::metrics&, size_t stored_bytes)> check = {};
+  std::string tombstone_text = {}; // printed in place of the value
 };
 
 client::result<void> preview(const streams::topology& app, const client::cluster& cluster,
