@@ -81,6 +81,16 @@ class BehindAnOpenTransaction(World):
         self.assertRegex(self.ok("group", "describe", "g").err, self.NAMED)
         self.fails(1, self.NAMED.decode(), "consume", "t", "-p", "0", "-o", "4")
 
+    def test_a_preview_a_benchmark_and_a_count_from_the_end_name_it(self):
+        commands = [["streams", "run", "try", "--from", "t", "-e"], ["bench", "consume", "--topic", "t"],
+                    ["consume", "t", "-e", "-o", "-3:-1"], ["consume", "t", "-p", "0", "-o", ":-1"]]
+        for command in commands:
+            with self.subTest(command):
+                self.assertRegex(self.ok(*command).err, self.NAMED)
+        self.transaction.end(commit=True)
+        for command in commands:
+            self.assertNotIn(b"transaction", self.ok(*command).err, command)
+
     def test_a_reader_that_misses_nothing_is_silent(self):
         for flags in ["-e", "-p", "1"], ["-e", "--uncommitted"], ["-p", "0", "-o", "0:2"], ["-e", "-n", "1"]:
             self.assertEqual(self.ok("consume", "t", *flags).err, b"", flags)

@@ -99,7 +99,7 @@ pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
     streams/run.cpp
     streams/totals.cpp
     streams/worker_command.cpp
-  LINK pessoa_cli_worker pessoa_cli_stream_reports)
+  LINK pessoa_cli_worker pessoa_cli_reports pessoa_cli_stream_reports)
 # `pessoa sql`, in the same program.
 pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers
   SOURCES

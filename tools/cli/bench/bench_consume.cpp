@@ -1,6 +1,10 @@
 // pessoa bench consume: reads a topic from the start as fast as possible. Latency is the time of a poll that
 // returned records.
 #include "tools/cli/bench/bench.hpp"
+#include "tools/cli/records/consume.hpp"
+#include "tools/cli/records/early_end.hpp"
+#include "tools/common/reports/partition_choice.hpp"
+#include "tools/common/reports/readable_logs.hpp"
 
 #include <fmt/format.h>
 
@@ -17,15 +21,18 @@ public:
       : cluster_(std::move(cluster)), consumer_(std::move(consumer)), progress_(progress), wanted_(wanted) {}
 
   // Takes the partitions whose index leaves `rest` when divided by `clients`.
-  client::result<void> take(const client::topic_info& topic, int64_t rest, int64_t clients) {
+  client::result<void> take(const std::vector<client::topic_partition>& all, const readable_logs& logs,
+                            int64_t rest, int64_t clients) {
     std::vector<client::topic_partition> mine;
-    for (auto& p : topic.partitions)
-      if (p.index % clients == rest) mine.push_back({topic.name, p.index});
+    for (size_t i = 0; i < all.size(); ++i) {
+      if (all[i].partition % clients != rest) continue;
+      mine.push_back(all[i]);
+      ends_.emplace_back(all[i], logs.ranges[i].end);
+    }
     PESSOA_CHECK(consumer_.assign(mine));
     PESSOA_CHECK(consumer_.seek_to_start());
-    PESSOA_TRY(auto logs, consumer_.offsets_of(mine));
-    for (size_t i = 0; i < mine.size(); ++i)
-      ends_.emplace_back(mine[i], logs[i].end);
+    // Opens the connections to the leaders before the clock starts.
+    PESSOA_CHECK(consumer_.offsets_of(mine));
     return {};
   }
 
@@ -88,6 +95,9 @@ int bench_consume(console& term, bench_options& o) {
   if (clients < o.clients)
     term.warn(
         fmt::format("{} has {} partitions: only that many clients have something to read", o.topic, clients));
+  const auto partitions = partitions_of({*topic});
+  const auto logs = find_readable_logs(*cluster, partitions, open_transaction_wait);
+  if (!logs) return fail(term, logs.error());
   bench_progress progress;
   std::vector<std::unique_ptr<consume_worker>> workers;
   for (int64_t c = 0; c < clients; ++c) {
@@ -96,7 +106,8 @@ int bench_consume(console& term, bench_options& o) {
     auto consumer = client::consumer::create(*cluster, settings);
     if (!consumer) return fail(term, consumer.error());
     workers.push_back(std::make_unique<consume_worker>(*cluster, *consumer, progress, o.records));
-    if (auto taken = workers.back()->take(*topic, c, clients); !taken) return fail(term, taken.error());
+    if (auto taken = workers.back()->take(partitions, *logs, c, clients); !taken)
+      return fail(term, taken.error());
   }
   interrupts signals;
   bench_reporter reporter{term, o, progress};
@@ -107,8 +118,12 @@ int bench_consume(console& term, bench_options& o) {
                   }};
   const int status =
       reporter.conclude(run_all(workers, [](consume_worker& worker, int64_t) { worker.run(); }));
-  if (const auto read = progress.records.load(); !progress.stop && read < static_cast<uint64_t>(o.records))
+  const auto read = progress.records.load();
+  if (progress.stop || read >= static_cast<uint64_t>(o.records)) return status;
+  if (logs->blocked.empty())
     term.say(fmt::format("{} holds {} records, fewer than {}", o.topic, read, o.records));
+  else
+    term.warn(early_end_warning(*cluster, logs->blocked));
   return status;
 }
 

@@ -26,10 +26,11 @@ client::error outside_of_log(const client::cluster& cluster, const client::topic
   return why;
 }
 
-// The blocked offsets that would have been read if their transactions had ended.
+// The blocked offsets that would have been read, or counted from the end, if their transactions had ended.
 std::vector<blocked_partition> missed_offsets(const std::vector<blocked_partition>& blocked,
-                                              const partition_ranges& ranges,
-                                              const std::optional<place>& to) {
+                                              const partition_ranges& ranges, const reading_range& wanted) {
+  const auto& to = wanted.to;
+  if (to && (to->of == place::kind::from_end || wanted.from.of == place::kind::from_end)) return blocked;
   std::vector<blocked_partition> out;
   for (auto each : blocked) {
     if (to && to->of == place::kind::exact) each.missing.end = std::min(each.missing.end, to->number);
@@ -69,7 +70,7 @@ client::result<consume_plan> plan_consume(const client::cluster& cluster, const 
     out.ranges[partitions[i]] = {begins[i], end};
     out.waits = out.waits || end > log.end;
   }
-  out.early_end = describe_early_end(cluster, missed_offsets(logs.blocked, out.ranges, o.range.to));
+  out.early_end = describe_early_end(cluster, missed_offsets(logs.blocked, out.ranges, o.range));
   return out;
 }
 

@@ -1,5 +1,6 @@
 #include "tools/cli/records/transaction_watch.hpp"
 
+#include "tools/cli/records/early_end.hpp"
 #include "tools/common/reports/partition_choice.hpp"
 #include "tools/common/reports/readable_logs.hpp"
 
@@ -45,8 +46,7 @@ client::result<void> transaction_watch::check(const client::cluster& cluster) {
 std::string describe_early_end(const client::cluster& cluster,
                                const std::vector<blocked_partition>& blocked) {
   if (blocked.empty()) return {};
-  return "stopped before an open transaction, without " + describe_blocked(client::admin{cluster}, blocked)
-         + open_transaction_remedy;
+  return early_end_warning(cluster, blocked) + ", and --uncommitted reads past them";
 }
 
 } // namespace pessoa::cli

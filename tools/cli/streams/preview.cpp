@@ -1,7 +1,10 @@
 #include "tools/cli/streams/preview.hpp"
 
 #include "pessoa/streams/test_driver.hpp"
+#include "tools/cli/records/consume.hpp"
+#include "tools/cli/records/early_end.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/readable_logs.hpp"
 
 #include <algorithm>
 
@@ -27,10 +30,12 @@ public:
         partitions.push_back({name, each.index});
     }
     PESSOA_CHECK(reader_.assign(partitions));
-    PESSOA_TRY(const auto ranges, reader_.offsets_of(partitions));
+    PESSOA_TRY(const auto logs,
+               find_readable_logs(cluster, partitions, options_.ends ? open_transaction_wait : seconds{0}));
+    if (!logs.blocked.empty() && options_.ends) early_end_ = early_end_warning(cluster, logs.blocked);
     for (size_t i = 0; i < partitions.size(); ++i) {
-      PESSOA_CHECK(reader_.seek(partitions[i], ranges[i].start));
-      ends_[partitions[i]] = ranges[i].end;
+      PESSOA_CHECK(reader_.seek(partitions[i], logs.ranges[i].start));
+      ends_[partitions[i]] = logs.ranges[i].end;
     }
     return most;
   }
@@ -51,6 +56,7 @@ public:
       if (done) driver.finish();
       print(driver);
       if (options_.check) PESSOA_CHECK(options_.check(driver.metrics(), driver.stored_bytes()));
+      if (done && !early_end_.empty()) term_.warn(early_end_);
       if (done) break;
     }
     return {};
@@ -75,6 +81,7 @@ private:
   const preview_options& options_;
   console& term_;
   std::map<client::topic_partition, int64_t> ends_;
+  std::string early_end_; // the warning, if an open transaction hides records
 };
 
 void report_skipped(const streams::metrics& counted, console& term) {
