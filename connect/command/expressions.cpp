@@ -2,12 +2,15 @@
 
 #include "tools/common/worker/record_query.hpp"
 
+#include <cstdio>
+
 namespace pessoa::connect {
 
 namespace {
 
 struct prepared_expression {
-  std::shared_ptr<cli::record_query> query; // null if the setting is not given
+  std::shared_ptr<cli::record_query> query;          // null if the setting is not given
+  std::shared_ptr<cli::record_query> for_tombstones; // of `where`
   cli::column_uses uses;
 
   [[nodiscard]] cli::sql_value of(const client::received& record) const {
@@ -28,7 +31,22 @@ prepared_expression prepare_expression(settings& given, const std::string& key,
   }
   for (const auto& warning : (*query)->warnings())
     warnings.push_back(given.name() + ": the " + key + " " + warning);
-  return {*query, cli::find_column_uses(wanted.text)};
+  // A transform has no access to the connector's log, which is standard error. One write keeps the line whole.
+  (*query)->report_empty_text_to([prefix = given.name() + ": warning: "](const std::string& warning) {
+    (void)std::fputs((prefix + warning + "\n").c_str(), stderr);
+  });
+  prepared_expression out{*query, nullptr, cli::find_column_uses(wanted.text)};
+  if (key != "where") return out;
+  const auto reduced = cli::record_query::prepare(
+      {}, cli::expression{wanted.flag, cli::condition_for_tombstones(wanted.text)});
+  if (!reduced) {
+    given.refuse(
+        key,
+        "cannot be applied to tombstones; begin it with value IS NULL OR, or with value IS NOT NULL AND");
+    return {};
+  }
+  out.for_tombstones = *reduced;
+  return out;
 }
 
 std::optional<std::string> new_key(const prepared_expression& key, const client::received& record) {
@@ -53,8 +71,8 @@ record_transform read_expressions(settings& given, std::vector<std::string>& war
   if (!where.query && !key.query && !value.query) return {};
   return [where, key, value](const client::received& record) -> result<std::optional<key_and_value>> {
     try {
-      const bool is_filtered = where.query && (record.value || !where.uses.needs_value());
-      if (is_filtered && !where.query->evaluate(record)) return std::optional<key_and_value>{};
+      const auto& filter = record.value ? where.query : where.for_tombstones;
+      if (filter && !filter->evaluate(record)) return std::optional<key_and_value>{};
       return std::optional{key_and_value{new_key(key, record), new_value(value, record)}};
     } catch (const std::runtime_error& e) {
       return {ec::invalid_record, std::string{"an expression fails: "} + e.what()};

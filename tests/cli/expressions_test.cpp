@@ -129,6 +129,83 @@ TEST_CASE("expressions: empty text is NULL where a number is needed, and text el
              {"@empty IS @n", "0"}});
 }
 
+TEST_CASE("expressions: empty text takes a default that feeds a number or a condition", "[expressions]") {
+  check_all({{"@nine - coalesce(@empty, 0)", "9"},
+             {"@nine * ifnull(@empty, 2)", "18"},
+             {"coalesce(@missing, @empty, @ten, @na) + 1", "11"},
+             {"coalesce(@na, 0) + 1", "bad"},
+             {"NOT coalesce(@empty, 0)", "1"},
+             {"coalesce(@empty, 'true') AND 1", "1"},
+             {"CAST(coalesce(@empty, 0) AS INTEGER)", "0"},
+             {"(+coalesce(@empty, 0)) IN (0, 1)", "1"},
+             {"coalesce(@empty, 0) < @nine", "1"},
+             {"coalesce(@empty, 0) = coalesce(@zero, 0)", "1"},
+             {"max(coalesce(@empty, 0), coalesce(@nine, 0))", "'9'"},
+             {"iif(@yes, coalesce(@empty, 3), @na) + 1", "4"},
+             {"CASE @nine WHEN 8 THEN @na WHEN 9 THEN coalesce(@empty, 3) END + 1", "4"},
+             {"CASE @na WHEN 'n/a' THEN coalesce(@empty, 3) END + 1", "4"},
+             {"nullif(coalesce(@empty, 3), 0) + 1", "4"},
+             {"iif(@empty IS NULL, 3, @empty) + 1", "4"},
+             {"CASE WHEN @empty NOTNULL THEN @empty ELSE 3 END + 1", "4"},
+             {"CASE WHEN @empty IS NULL THEN 0 WHEN @empty = '' THEN 5 ELSE @empty END + 1", "6"},
+             {"coalesce(value->'nine', 0) + 1", "10"},
+             {"iif(@yes, value->'nine', 0) + 1", "10"},
+             {"nullif(value->'nine', 'x') + 1", "10"},
+             {"coalesce(value->'nine', 0) < value->'ten'", "1"},
+             {"coalesce(@empty, 0)", "''"},
+             {"coalesce(@empty, 0) = ''", "1"},
+             {"coalesce(@empty, 0) = @empty", "1"}});
+}
+
+TEST_CASE("expressions: empty text that SQLite would take for 0 is reported once", "[expressions]") {
+  auto reports = [](const std::string& text) {
+    const auto query = prepared(text, expression_use::any);
+    int count = 0;
+    query->report_empty_text_to([&](const std::string&) { ++count; });
+    for (const auto* value : {"1", "", ""})
+      query->evaluate(record_with(value));
+    return count;
+  };
+  for (const auto* text :
+       {"CAST(value AS REAL)", "1 - value", "abs(value)", "NOT value", "coalesce(1 - value, 0)"})
+    CHECK(reports(text) == 1);
+  for (const auto* text : {"CAST(coalesce(value, 0) AS REAL)", "coalesce(CAST(value AS REAL), 0)",
+                           "1 - nullif(value, '')", "1 - nullif(json_array(value)->0, '')", "value > 1"})
+    CHECK(reports(text) == 0);
+}
+
+TEST_CASE("expressions: text meets all digits of a long literal", "[expressions]") {
+  check_all({{"@id = 12345678901234567890", "1"},
+             {"@next = 12345678901234567890", "0"},
+             {"(12345678901234567890) IS NOT @next", "1"},
+             {"@next > 12345678901234567890", "1"},
+             {"@next BETWEEN 1 AND 12345678901234567890", "0"},
+             {"@next IN (9, 12345678901234567890)", "0"},
+             {"@id IN (9, 12345678901234567890)", "1"},
+             {"12345678901234567890 IN (@next)", "0"},
+             {"CASE @next WHEN 12345678901234567890 THEN 1 ELSE 2 END", "2"},
+             {"@price = 21.530000000000000001", "0"},
+             {"@n < 12345678901234567890", "1"},
+             {"@na = 12345678901234567890", "0"},
+             {"@na < 12345678901234567890", "bad"},
+             {"@missing IS 12345678901234567890", "0"}});
+}
+
+TEST_CASE("expressions: a test by CAST and a default of 0 against text keep SQLite's results",
+          "[expressions]") {
+  check_all({{"CAST(@na AS INTEGER) = @na", "0"},
+             {"CAST(@nine AS INTEGER) = @nine", "1"},
+             {"@price IS NOT CAST(@price AS INTEGER)", "1"},
+             {"CAST(@empty AS REAL) <> @empty", "1"},
+             {"CAST(CAST(@comma AS INTEGER) AS TEXT) = @comma", "0"},
+             {"CAST(@na AS INTEGER) = @nine", "bad"},
+             {"coalesce(@missing, 0) >= '2026-01-01'", "0"},
+             {"'2026-01-01' > coalesce(@empty, 0)", "1"},
+             {"coalesce(@missing, 0) BETWEEN '2026-01-01' AND '2026-02-01'", "0"},
+             {"coalesce(@na, 0) >= '2026-01-01'", "1"},
+             {"coalesce(@n, 0) >= '2026-01-01'", "bad"}});
+}
+
 TEST_CASE("expressions: true and false in text are conditions", "[expressions]") {
   check_all({{"@yes", "passes"},
              {"@no", "fails"},
@@ -253,6 +330,27 @@ TEST_CASE("expressions: one needs a value if it reads it without testing it for 
   for (const auto* text : {"key->>'value'", "value IS NULL OR value->>'a'", "(value) NOTNULL",
                            "value IS NOT NULL", "coalesce(value, '{}')->>'a'", "typeof(value) = 'text'"})
     CHECK_FALSE(find_column_uses(text).needs_value());
+}
+
+TEST_CASE("expressions: a tombstone meets the terms that need no value", "[expressions]") {
+  const std::pair<const char*, const char*> cases[] = {
+      {"value->>'x' > 0", "1"},
+      {"topic = 'a' AND value->>'x' > 0 -- or", "topic = 'a' and 1"},
+      {"(topic = 'a' AND value->>'x') OR (key = 'and' AND NOT value->>'y')",
+       "(topic = 'a' and 1) or (key = 'and' and not 0)"},
+      {"value->>'x' BETWEEN 1 AND 2 AND key BETWEEN 3 AND 4", "1 and key BETWEEN 3 AND 4"},
+      {"CASE WHEN key AND value->>'x' THEN 0 END AND key", "1 and key"},
+      {"(SELECT key AND value->>'x') AND key", "1 and key"},
+      {"(key AND value->>'x') = (0)", "1"},
+      {"value IS NOT NULL AND value->>'x'", "value IS NOT NULL AND value->>'x'"}};
+  for (const auto& [condition, expected] : cases)
+    CHECK(condition_for_tombstones(condition) == expected);
+}
+
+TEST_CASE("expressions: the fields with literal names are found", "[expressions]") {
+  CHECK(find_named_fields("value->>'a' || 'b' || key->'c'->>'d' || json_extract(value, '$.e') || "
+                          "coalesce(value, 'f') || value->>key")
+        == std::vector<std::string>{"value->'a'", "key->'c'->'d'", "value->'$.e'"});
 }
 
 } // namespace pessoa::cli::testing

@@ -5,6 +5,7 @@ import unittest
 from pathlib import Path
 
 from stream_world import StreamWorld
+from world import BINARY
 
 MINUTE = 1767607200000  # 2026-01-05T10:00:00Z
 ROW = ("1", '{"id":1,"name":"one","land":"PT","at":"2026-01-05T10:00:05Z"}')
@@ -117,7 +118,78 @@ class Numbers(Expressions):
         self.assertIn(b"the where expression runs without checks", ended.err)
 
 
+class EmptyCells(Expressions):
+    def setUp(self):
+        super().setUp()
+        self.produce("orders", ["amount,discount,cancelled", "100,10,1", "50,,", "30,,0"], "--create", "-f", "csv", "-k", "k")
+
+    def net(self, expression):
+        ended = self.preview("orders", "--sum", "net=" + expression)
+        return json.loads(ended.out.splitlines()[-1].split(b"\t")[1])["net"], ended.err.decode()
+
+    def test_they_take_a_default(self):
+        for discount in ("coalesce(value->>'discount',0)", "ifnull(value->'discount',0)", "coalesce(CAST(value->>'discount' AS REAL),0)",
+                         "CASE WHEN value->>'discount' IS NULL THEN 0 ELSE value->>'discount' END"):
+            with self.subTest(discount):
+                net, said = self.net("value->>'amount' - " + discount)
+                self.assertEqual(net, 170)
+                self.assertNotIn("warning", said)
+        for condition in ("NOT coalesce(value->>'cancelled',0)", "CAST(coalesce(value->>'discount',0) AS INTEGER) = 0"):
+            with self.subTest(condition):
+                self.assertEqual(self.preview("orders", "--where", condition, "--value", "value->>'amount'").out, b"50\n30\n")
+                self.assertEqual(len(self.sink("orders", where=condition)[1]), 2)
+
+    def test_without_a_default_they_are_null_with_one_warning(self):
+        remedy = "coalesce(value->>'discount', 0)"
+        for expression in ("CAST(value->>'amount' AS REAL) - CAST(value->>'discount' AS REAL)", "value->>'amount' - value->>'discount'"):
+            with self.subTest(expression):
+                net, said = self.net(expression)
+                self.assertEqual((net, said.count(remedy)), (90, 1), said)
+                ended, _ = self.sink("orders", value=expression)
+                self.assertEqual(ended.err.decode().count(remedy), 1, ended)
+
+
+class Comparisons(Expressions):
+    def passed(self, values, condition):
+        return [json.loads(line)["n"] for line in self.preview(self.members("n", *values), "--where", condition).out.splitlines()]
+
+    def test_a_long_literal_matches_one_id(self):
+        ids = ["89351060000012345671", "89351060000012345672"]
+        for condition in (f"value->>'n' = {ids[0]}", f"value->>'n' IN (1, {ids[0]})", f"value->>'n' < {ids[1]}"):
+            with self.subTest(condition):
+                self.assertEqual(self.passed(ids, condition), ids[:1])
+
+    def test_a_cast_tests_for_an_integer(self):
+        self.assertEqual(self.passed(["7", "n/a", "", "7.5", 8], "CAST(value->>'n' AS INTEGER) = value->>'n'"), ["7", 8])
+
+    def test_a_default_of_0_is_before_every_date(self):
+        self.assertEqual(self.passed([None, "2025-03-01", "", "2026-03-01"], "coalesce(value->>'n',0) >= '2026-01-01'"), ["2026-03-01"])
+
+
 class Names(Expressions):
+    def warnings(self, topic, *flags):
+        return [line for line in self.preview(topic, *flags).err.decode().splitlines() if "warning" in line]
+
+    def test_a_field_that_no_record_has_draws_one_warning(self):
+        topic = self.members("amount", 1, 2)
+        for flags in (["--sum", "a=value->>'amout'", "--max", "b=value->>'amout'"], ["--where", "value->>'amout' > 1"],
+                      ["--select", "a=value->'amout'"]):
+            with self.subTest(flags):
+                [warning] = self.warnings(topic, *flags)
+                self.assertRegex(warning, "'amout'.*missing from all of the first 2 records")
+        self.assertEqual(self.warnings(self.topic(), "--sum", "a=value->>'amout'"), [])
+        self.assertEqual(self.warnings(self.topic(("k", "{}"), ("k", '{"a":1}')), "--sum", "a=value->>'a'", "--count", "n"), [])
+
+    def test_an_aggregate_of_nothing_but_null_draws_one_warning(self):
+        [warning] = self.warnings(self.members("a", None, ""), "--count", "n", "--sum", "total=value->>'a'")
+        self.assertIn("the aggregate total gets NULL", warning)
+
+    def test_a_worker_warns_after_1000_records(self):
+        worker, _ = self.copy(self.members("amount", *range(2500)), "--sum", "a=value->>'amout'")
+        self.until(lambda: "'amout'" in worker.log(), "the worker warns")
+        self.assertEqual(worker.stop(), 0, worker.log())
+        self.assertEqual(worker.log().count("the first 1,000 records"), 1, worker.log())
+
     def test_each_name_gives_its_member(self):
         for name in ("a.b", "a[0]", "0", "$x", "1st", 'say "hi"', "größe.cm"):
             with self.subTest(name):
@@ -192,6 +264,23 @@ class Tombstones(Expressions):
         self.assertEqual(self.written(marked, 3)[1], ("1", '{"id":null,"gone":1}'))
         self.assertEqual(self.sink(topic, value="coalesce(value, 'gone')")[1][1], ("1", "gone"))
 
+    def test_they_meet_the_terms_that_need_no_value(self):
+        wanted, other = self.topic(ROW, ("2", None)), self.topic(DELETION)
+        for condition in (f"topic = '{wanted}' AND value->>'id' > 0", f"NOT (topic = '{other}' OR value->>'id' IN (SELECT 0))"):
+            with self.subTest(condition):
+                previewed = self.preview(wanted, "--from", other, "--where", condition, "--key", "key")
+                self.assertEqual(previewed.out.decode(), f"1\t{ROW[1]}\n2\t\n")
+                self.assertEqual(self.sink(wanted, where=condition)[1], [ROW, ("2", None)])
+                ended, records = self.sink(other, where=condition)
+                self.assertEqual((ended.status, records), (0, []))
+
+    def test_a_followed_query_prints_them_as_null(self):
+        self.ok("topic", "create", "rows", "-p", "1")
+        self.produce("rows", [dict(zip(("key", "value"), each)) for each in (ROW, DELETION)], "-f", "json")
+        follower = self.spawn([BINARY, "sql", "--follow", "SELECT name FROM latest(rows)"])
+        self.until(lambda: follower.log().count("1\t") == 2, "the row and its deletion")
+        self.assertIn("1\tnull\n", follower.log())
+
     def test_they_pass_a_connector_and_get_their_new_key(self):
         topic = self.topic(ROW, DELETION)
         self.assertEqual(self.sink(topic, where="value->>'land' = 'PT'", key="'k' || key", value="'#' || key")[1],
@@ -201,7 +290,7 @@ class Tombstones(Expressions):
         topic = self.topic(ROW, DELETION)
         for key in ("value->>'id'", "json_object('id', value->>'id')"):
             with self.subTest(key):
-                self.refuses("offset 1.*the tombstone has no key after --key", topic, "--key", key)
+                self.refuses("offset 1.*the tombstone has no key after --key.*value IS NOT NULL AND", topic, "--key", key)
                 ended, _ = self.sink(topic, key=key)
                 self.assertEqual(ended.status, 1, ended)
                 self.assertRegex(ended.err.decode(), "offset 1.*the tombstone has no key")

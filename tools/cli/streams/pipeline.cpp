@@ -80,9 +80,11 @@ bool payload_needs_value(const pipeline_options& options) {
 class evaluator {
 public:
   static client::result<evaluator> make(const pipeline_options& options, const warning_sink& warn,
-                                        std::shared_ptr<key_sample> keys) {
+                                        std::shared_ptr<key_sample> keys,
+                                        std::shared_ptr<absence_watch> absences) {
     evaluator out{options, warn};
     out.keys_ = std::move(keys);
+    out.absences_ = std::move(absences);
     if (options.time) out.columns_.push_back({"--time", *options.time, expression_use::scalar});
     if (options.time && options.where) {
       PESSOA_TRY(out.time_alone_, record_query::prepare(out.columns_, std::nullopt));
@@ -102,13 +104,17 @@ public:
     PESSOA_TRY(out.query_, record_query::prepare(out.columns_, condition));
     for (const auto& warning : out.query_->warnings())
       warn(warning);
+    out.query_->report_empty_text_to(warn);
+    PESSOA_CHECK(out.watch_absences(condition));
     if (options.aggregates.empty()) PESSOA_CHECK(out.prepare_for_tombstones(condition));
     return out;
   }
 
   evaluated operator()(const client::received& record) const {
     if (!record.value) return of_tombstone(record);
+    absences_->add_record(record);
     if (!query_->evaluate(record)) return {.kept = false, .time = time_of_dropped(record)};
+    absences_->add_row(*query_);
     size_t next = 0;
     evaluated out{.time = options_.time ? times_->read(query_->column(next++)) : record.timestamp_ms};
     if (options_.key) out.key = bytes_of(query_->column(next++), "--key");
@@ -122,9 +128,21 @@ private:
       : options_(std::move(options)),
         times_(std::make_shared<event_time_reader>(options_.time_zone, options_.time_unit, warn)) {}
 
+  client::result<void> watch_absences(const std::optional<expression>& condition) const {
+    if (condition) PESSOA_CHECK(absences_->watch_fields(*condition));
+    for (const auto& each : columns_)
+      PESSOA_CHECK(absences_->watch_fields(each));
+    auto column = columns_.size() - options_.aggregates.size();
+    for (const auto& each : options_.aggregates) {
+      if (each.of != aggregate_column::function::count) absences_->watch_aggregate(column, columns_[column]);
+      ++column;
+    }
+    return {};
+  }
+
   // The same columns, without the expressions that a tombstone passes.
   client::result<void> prepare_for_tombstones(std::optional<expression> condition) {
-    if (condition && find_column_uses(condition->text).needs_value()) condition.reset();
+    if (condition) condition->text = condition_for_tombstones(condition->text);
     auto columns = columns_;
     size_t next = 0;
     tombstones_keep_time_ = options_.time && find_column_uses(columns[next++].text).needs_value();
@@ -179,6 +197,7 @@ private:
   std::vector<std::string> member_prefixes_;
   std::shared_ptr<record_query> query_, time_alone_, tombstone_query_;
   std::shared_ptr<key_sample> keys_;
+  std::shared_ptr<absence_watch> absences_;
   column_uses key_uses_;
   bool tombstones_keep_time_ = false, tombstones_stay_ = false;
 };
@@ -254,8 +273,9 @@ std::optional<std::string> find_contradiction(const pipeline_options& o) {
 
 client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to,
                                                 const warning_sink& warn,
-                                                const std::shared_ptr<key_sample>& keys) {
-  PESSOA_TRY(const auto evaluate, evaluator::make(options, warn, keys));
+                                                const std::shared_ptr<key_sample>& keys,
+                                                const std::shared_ptr<absence_watch>& absences) {
+  PESSOA_TRY(const auto evaluate, evaluator::make(options, warn, keys, absences));
   streams::topology app{options.application};
   auto read = [&](const std::string& topic) {
     return app.read<std::optional<std::string>, evaluated>(topic,

@@ -5,6 +5,7 @@
 #include "pessoa/streams/topology.hpp"
 #include "sql/text/time_text.hpp"
 #include "sql/text/time_zone.hpp"
+#include "tools/cli/streams/absence_watch.hpp"
 #include "tools/cli/streams/key_sample.hpp"
 #include "tools/cli/streams/totals.hpp"
 
@@ -30,9 +31,10 @@ std::optional<std::string> find_contradiction(const pipeline_options& options);
 using warning_sink = std::function<void(const std::string&)>;
 
 // `warn` is called now, and while the topology runs. `keys`, unless it is null, gets the records that pass --where.
-// Error: invalid_argument, for an expression.
+// `absences` gets the expressions and the records. Error: invalid_argument, for an expression.
 client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to,
                                                 const warning_sink& warn,
-                                                const std::shared_ptr<key_sample>& keys);
+                                                const std::shared_ptr<key_sample>& keys,
+                                                const std::shared_ptr<absence_watch>& absences);
 
 } // namespace pessoa::cli

@@ -35,7 +35,8 @@ int run_application(console& term, const run_options& o) {
   const warning_sink warn = [&term](const std::string& text) { term.warn(text); };
   const bool groups_by_partition = !o.pipeline.aggregates.empty() && !o.pipeline.key;
   const auto keys = groups_by_partition ? std::make_shared<key_sample>(warn) : nullptr;
-  const auto app = make_pipeline(o.pipeline, to, warn, keys);
+  const auto absences = std::make_shared<absence_watch>(warn);
+  const auto app = make_pipeline(o.pipeline, to, warn, keys, absences);
   if (!app) return term.refuse(exit_usage, app.error().message, app.error().hint);
 
   const auto cluster = connect(o.worker, term);
@@ -49,6 +50,7 @@ int run_application(console& term, const run_options& o) {
                          ? run_worker(*app, *cluster, o.worker, term, signals)
                          : preview(*app, *cluster, {o.pipeline.from, to, o.worker.settings, has_keys, o.ends},
                                    term, signals);
+  if (ended && !o.to) absences->finish();
   return ended ? exit_ok : fail_at_runtime(term, ended.error());
 }
 

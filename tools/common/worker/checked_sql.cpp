@@ -1,9 +1,12 @@
 #include "tools/common/worker/checked_sql.hpp"
 
+#include "sql/text/number_text.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <vector>
+#include <charconv>
+#include <limits>
 
 namespace pessoa::cli {
 
@@ -29,6 +32,72 @@ std::string source_literal(std::string_view source) {
 
 bool is_string_literal(const sql_operand& operand) {
   return operand.is == operand_type::word || operand.is == operand_type::digits;
+}
+
+// Empty unless the operand is a number literal, perhaps with a sign or in parentheses.
+std::string_view number_literal(const sql_operand& operand) {
+  const auto begin = operand.source.find_first_not_of("( ");
+  if (operand.is != operand_type::number || begin == operand.source.npos) return {};
+  const auto text = operand.source.substr(begin, operand.source.find_last_not_of(") ") + 1 - begin);
+  return sql::split_number(text) ? text : std::string_view{};
+}
+
+// SQLite may round it to the same double as its neighbours.
+bool is_long_literal(const sql_operand& operand) {
+  const auto text = number_literal(operand);
+  if (text.empty()) return false;
+  int64_t integer = 0;
+  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), integer);
+  if (problem == std::errc{} && end == text.data() + text.size()) return false;
+  const auto number = *sql::split_number(text);
+  return std::ssize(number.whole) + std::ssize(number.fraction) > std::numeric_limits<double>::digits10;
+}
+
+// `rewrite` also learns whether a later choice stands in for NULL.
+template <class Rewrite>
+std::string with_choices(const sql_operand& operand, Rewrite rewrite) {
+  auto sql = operand.around_choices.front();
+  for (size_t i = 0; i < operand.choices.size(); ++i)
+    sql += rewrite(operand.choices[i], operand.skips_null && i + 1 < operand.choices.size())
+           + operand.around_choices[i + 1];
+  return sql;
+}
+
+// As in coalesce(value->>'a', 0).
+bool has_number_default(const sql_operand& operand) {
+  return !operand.is_numeric() && std::ranges::any_of(operand.choices, [](auto& each) {
+    return !number_literal(each).empty() || has_number_default(each);
+  });
+}
+
+// For a comparison whose type only the record tells. Empty text takes a default that is a number, and other text stays.
+std::string with_default_for_empty(const sql_operand& operand, bool as_scalar) {
+  if (!has_number_default(operand)) return as_scalar ? operand.scalar_sql() : operand.sql;
+  return with_choices(operand, [as_scalar](const sql_operand& each, bool has_default) {
+    const auto sql = with_default_for_empty(each, as_scalar);
+    return has_default ? "nullif(" + sql + ", '')" : sql;
+  });
+}
+
+// In coalesce(value->>'day', 0) >= '2026-01-01', the author relies on SQLite, which puts the 0 before all text.
+std::string ordered_by_choice(const sql_operand& left, std::string_view infix, const sql_operand& right) {
+  const bool left_chooses = !left.choices.empty();
+  return with_choices(left_chooses ? left : right, [&](const sql_operand& each, bool) {
+    const auto &a = left_chooses ? each : left, &b = left_chooses ? right : each;
+    const auto checked = number_literal(each).empty() ? checked_comparison(a, infix, b) : std::nullopt;
+    return checked.value_or(fmt::format("({}) {} ({})", a.sql, infix, b.sql));
+  });
+}
+
+// Text that is a number meets the digits of a long literal. All other values get the `usual` comparison.
+std::string compared_by_digits(const sql_operand& left, std::string_view infix, const sql_operand& right,
+                               const std::string& usual) {
+  auto side = [](const sql_operand& own) {
+    return is_long_literal(own) ? fmt::format("'{}'", number_literal(own)) : own.scalar_sql();
+  };
+  const std::string_view plain_infix = infix == "is" ? "=" : infix == "is not" ? "<>" : infix;
+  return fmt::format("coalesce(pessoa_compare({}, {}, {}, '') {} 0, {})", side(left), side(right),
+                     static_cast<int>(comparison::digits), plain_infix, usual);
 }
 
 // For = and IS with a number on the other side. Such a literal as '' or 'n/a' equals no number as it is.
@@ -82,10 +151,18 @@ sql_operand::type common_type(sql_operand::type a, sql_operand::type b) {
   return std::max(a, b) <= operand_type::number ? std::max(a, b) : operand_type::unknown;
 }
 
-std::string converted(const sql_operand& operand, conversion to) {
+std::string scalar_of_choices(const sql_operand& operand) {
+  return with_choices(operand, [](const sql_operand& each, bool) { return each.scalar_sql(); });
+}
+
+std::string converted(const sql_operand& operand, conversion to, empty_text empty) {
   if (operand.is_numeric() || operand.is == operand_type::null) return operand.sql;
-  return fmt::format("pessoa_convert({}, {}, {})", operand.scalar_sql(), static_cast<int>(to),
-                     source_literal(operand.source));
+  if (!operand.choices.empty())
+    return with_choices(operand, [=](const sql_operand& each, bool has_default) {
+      return converted(each, to, has_default ? empty_text::silent : empty);
+    });
+  return fmt::format("pessoa_convert{}({}, {}, {})", empty == empty_text::noted ? "_noting" : "",
+                     operand.scalar_sql(), static_cast<int>(to), source_literal(operand.source));
 }
 
 std::string as_condition(const sql_operand& operand) {
@@ -103,16 +180,24 @@ std::optional<std::string> checked_comparison(const sql_operand& left, std::stri
     auto side = [orders](const sql_operand& own, const sql_operand& other) {
       return orders ? converted(own, conversion::number) : equated(own, other.is);
     };
-    return fmt::format("(({}) {} ({}))", side(left, right), infix, side(right, left));
+    const auto usual = fmt::format("(({}) {} ({}))", side(left, right), infix, side(right, left));
+    return is_long_literal(left) || is_long_literal(right) ? compared_by_digits(left, infix, right, usual)
+                                                           : usual;
   }
   if (left.has_collation || right.has_collation) return std::nullopt;
+  if (either(operand_type::word) && (has_number_default(left) || has_number_default(right)))
+    return ordered_by_choice(left, infix, right);
   const bool of_members = orders && left.is == operand_type::member && right.is == operand_type::member;
   const auto how = of_members                ? comparison::member_order
                    : orders                  ? comparison::order
                    : infix.starts_with("is") ? comparison::identity
                                              : comparison::equality;
-  return fmt::format("(pessoa_compare({}, {}, {}, {}) {} 0)", of_members ? left.scalar_sql() : left.sql,
-                     of_members ? right.scalar_sql() : right.sql, static_cast<int>(how),
+  // Two empty texts must stay equal.
+  const bool takes_defaults = orders || (has_number_default(left) && has_number_default(right));
+  auto side = [&](const sql_operand& own) {
+    return takes_defaults ? with_default_for_empty(own, of_members) : own.sql;
+  };
+  return fmt::format("(pessoa_compare({}, {}, {}, {}) {} 0)", side(left), side(right), static_cast<int>(how),
                      source_literal(fmt::format("{} {} {}", left.source, infix, right.source)), infix);
 }
 
@@ -120,7 +205,8 @@ std::optional<std::string> checked_between(const sql_operand& subject, const sql
                                            const sql_operand& high) {
   const auto above = checked_comparison(subject, ">=", low), below = checked_comparison(subject, "<=", high);
   if (!above && !below) return std::nullopt;
-  if (subject.is_numeric() || (low.is_numeric() && high.is_numeric()))
+  const bool has_long_literal = is_long_literal(subject) || is_long_literal(low) || is_long_literal(high);
+  if (!has_long_literal && (subject.is_numeric() || (low.is_numeric() && high.is_numeric())))
     return fmt::format("(({}) BETWEEN ({}) AND ({}))", converted(subject, conversion::number),
                        converted(low, conversion::number), converted(high, conversion::number));
   return fmt::format("({} AND {})", above.value_or(fmt::format("({}) >= ({})", subject.sql, low.sql)),
@@ -135,7 +221,10 @@ std::optional<std::string> checked_in(const sql_operand& subject, sql_operands l
   std::vector<std::string> as_is, numeric, tests;
   auto numeric_type = operand_type::truth;
   for (const auto& each : list) {
-    if (subject.is_numeric()) {
+    const bool has_long_literal = is_long_literal(subject) || is_long_literal(each);
+    if (const auto exact = has_long_literal ? checked_comparison(subject, "=", each) : std::nullopt) {
+      tests.push_back(*exact);
+    } else if (subject.is_numeric()) {
       as_is.push_back(equated(each, subject.is));
     } else if (each.is_numeric()) {
       numeric.push_back(each.sql);
@@ -164,9 +253,9 @@ std::optional<std::string> checked_extreme(std::string_view function, sql_operan
   if (any_has_collation(arguments)) return std::nullopt;
   const bool of_members =
       std::ranges::all_of(arguments, [](auto& each) { return each.is == operand_type::member; });
-  auto sql = arguments.front().sql;
+  auto sql = with_default_for_empty(arguments.front(), false);
   for (const auto& each : arguments.subspan(1))
-    sql = fmt::format("pessoa_{}({}, {}, {}, {})", function, sql, each.sql,
+    sql = fmt::format("pessoa_{}({}, {}, {}, {})", function, sql, with_default_for_empty(each, false),
                       static_cast<int>(of_members ? comparison::member_order : comparison::order),
                       source_literal(source));
   return sql;

@@ -9,11 +9,12 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace pessoa::cli {
 
 // pessoa_convert(operand, conversion, source). Each changes only text: a number in it becomes that number, and empty text
-// becomes NULL.
+// becomes NULL. pessoa_convert_noting is the same, and also reports empty text.
 enum class conversion : uint8_t {
   number,       // other text fails
   truth,        // also "true" and "false"; other text fails
@@ -23,12 +24,16 @@ enum class conversion : uint8_t {
   cast_real,
 };
 
+// SQLite by itself computes with empty text as 0, so a user may not expect NULL.
+enum class empty_text : uint8_t { silent, noted };
+
 // pessoa_compare(left, right, comparison, source) is -1, 0, 1 or NULL. pessoa_min and pessoa_max take the same arguments.
 enum class comparison : uint8_t {
   equality,
   identity,     // IS: never NULL
   order,        // two texts compare by their bytes
   member_order, // unless both are numbers
+  digits,       // exact; NULL unless both are texts that are numbers
 };
 
 struct sql_operand {
@@ -46,7 +51,12 @@ struct sql_operand {
   std::string sql;
   std::string scalar;    // if it differs from `sql`: with ->> in place of ->
   std::string condition; // if it differs from `sql`: shorter, and good only behind WHERE or WHEN
+  std::string silent;    // if it differs from `sql`: a CAST that does not report empty text
   bool has_collation = false;
+  // Of coalesce, iif, CASE and nullif: the operands of which it gives one, and the SQL before, between and behind them.
+  std::vector<sql_operand> choices;
+  std::vector<std::string> around_choices;
+  bool skips_null = false; // a choice that is NULL gives way to the next
 
   [[nodiscard]] bool is_numeric() const { return is == type::truth || is == type::number; }
   [[nodiscard]] const std::string& scalar_sql() const { return scalar.empty() ? sql : scalar; }
@@ -56,7 +66,11 @@ using sql_operands = std::span<const sql_operand>;
 // The type of an expression that gives one of them.
 sql_operand::type common_type(sql_operand::type a, sql_operand::type b);
 
-std::string converted(const sql_operand& operand, conversion to);
+// With ->> in place of -> in each of its choices.
+std::string scalar_of_choices(const sql_operand& operand);
+
+// Converts each of its choices, if it has some, so that empty text takes the default of coalesce.
+std::string converted(const sql_operand& operand, conversion to, empty_text empty = empty_text::silent);
 std::string as_condition(const sql_operand& operand);
 
 // `infix` is a comparison's operator, "is" or "is not".

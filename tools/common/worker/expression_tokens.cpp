@@ -3,6 +3,7 @@
 #include "schema/base/text.hpp"
 
 #include <algorithm>
+#include <span>
 
 namespace pessoa::cli {
 
@@ -82,6 +83,65 @@ expression_token read_token(std::string_view text, size_t begin) {
   return token(token_form::symbol, 1);
 }
 
+using token_span = std::span<const expression_token>;
+
+bool is_syntax(const expression_token& token, std::string_view text) {
+  return (token.is == token_form::word || token.is == token_form::symbol) && token.text == text;
+}
+
+// The parts between the occurrences of `word` outside of parentheses, CASE and BETWEEN.
+std::vector<token_span> split_at(token_span tokens, std::string_view word) {
+  std::vector<token_span> parts;
+  size_t begin = 0;
+  int depth = 0, open_betweens = 0;
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    const auto& token = tokens[i];
+    if (is_syntax(token, "(") || is_syntax(token, "case")) ++depth;
+    if (is_syntax(token, ")") || is_syntax(token, "end")) --depth;
+    if (depth != 0) continue;
+    if (is_syntax(token, "between")) {
+      ++open_betweens;
+    } else if (open_betweens > 0) {
+      open_betweens -= is_syntax(token, "and") ? 1 : 0;
+    } else if (is_syntax(token, word)) {
+      parts.push_back(tokens.subspan(begin, i - begin));
+      begin = i + 1;
+    }
+  }
+  parts.push_back(tokens.subspan(begin));
+  return parts;
+}
+
+// One expression in parentheses, unlike (a) + (b) or a subquery.
+bool is_group(token_span tokens) {
+  if (tokens.size() < 3 || !is_syntax(tokens[0], "(")) return false;
+  if (is_syntax(tokens[1], "select") || is_syntax(tokens[1], "with") || is_syntax(tokens[1], "values"))
+    return false;
+  int depth = 0;
+  return std::ranges::all_of(tokens.first(tokens.size() - 1), [&](const auto& token) {
+    depth += is_syntax(token, "(") ? 1 : is_syntax(token, ")") ? -1 : 0;
+    return depth > 0;
+  });
+}
+
+// With `assumed` in place of each term that reads the value. It uses tokens, because the parser knows no subqueries.
+std::string without_value(std::string_view text, token_span tokens, bool assumed) {
+  if (tokens.empty()) return {};
+  const auto source = text.substr(tokens.front().begin, tokens.back().end - tokens.front().begin);
+  if (!find_column_uses(source).reads_value) return std::string{source};
+  for (const std::string word : {"or", "and"}) {
+    const auto parts = split_at(tokens, word);
+    if (parts.size() == 1) continue;
+    std::string out;
+    for (const auto& part : parts)
+      out += (out.empty() ? "" : " " + word + " ") + without_value(text, part, assumed);
+    return out;
+  }
+  if (is_syntax(tokens[0], "not")) return "not " + without_value(text, tokens.subspan(1), !assumed);
+  if (is_group(tokens)) return "(" + without_value(text, tokens.subspan(1, tokens.size() - 2), assumed) + ")";
+  return assumed ? "1" : "0";
+}
+
 } // namespace
 
 std::vector<expression_token> split_expression(std::string_view text) {
@@ -122,6 +182,34 @@ column_uses find_column_uses(std::string_view text) {
   uses.tests_value =
       std::ranges::any_of(tests, [&](auto test) { return outline.find(test) != outline.npos; });
   return uses;
+}
+
+std::string condition_for_tombstones(std::string_view condition) {
+  if (!find_column_uses(condition).needs_value()) return std::string{condition};
+  return without_value(condition, split_expression(condition), true);
+}
+
+std::vector<std::string> find_named_fields(std::string_view text) {
+  const auto tokens = split_expression(text);
+  auto is_at = [&](size_t at, std::string_view word) {
+    return at < tokens.size() && is_syntax(tokens[at], word);
+  };
+  std::vector<std::string> fields;
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    if (!is_at(i, "value") && !is_at(i, "key")) continue;
+    const bool is_extracted = i >= 2 && is_at(i - 2, "json_extract") && is_at(i - 1, "(");
+    auto field = tokens[i].text;
+    for (auto at = i + 1; at + 1 < tokens.size() && tokens[at + 1].is == token_form::string; at += 2) {
+      const bool is_path = is_extracted && at == i + 1 && is_at(at, ",");
+      if (!is_path && !is_at(at, "->") && !is_at(at, "->>")) break;
+      const auto& name = tokens[at + 1];
+      field.append("->").append(text.substr(name.begin, name.end - name.begin));
+      // The result of ->> may be a string that has JSON in it, where -> would find nothing.
+      if (!is_at(at, "->")) break;
+    }
+    if (field != tokens[i].text) fields.push_back(std::move(field));
+  }
+  return fields;
 }
 
 } // namespace pessoa::cli

@@ -29,4 +29,11 @@ struct column_uses {
 // Needs no parser, so it knows every valid expression.
 column_uses find_column_uses(std::string_view text);
 
+// Holds unless `condition` fails whatever the deleted value was: under AND, OR and NOT, each term that needs a value is
+// decided in the tombstone's favour. Requires: SQLite accepts `condition`.
+std::string condition_for_tombstones(std::string_view condition);
+
+// The fields of key and value that have literal names, each as an expression that is NULL only if the field is missing.
+std::vector<std::string> find_named_fields(std::string_view text);
+
 } // namespace pessoa::cli

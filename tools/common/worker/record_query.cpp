@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <utility>
 
 namespace pessoa::cli {
 
@@ -100,6 +101,18 @@ void convert(sqlite3_context* context, arguments given) {
         + (to == conversion::truth ? " instead of true or false" : " instead of a number")};
 }
 
+using empty_text_sink = std::function<void(const std::string&)>;
+
+void convert_noting(sqlite3_context* context, arguments given) {
+  convert(context, given);
+  auto& warn = *static_cast<empty_text_sink*>(sqlite3_user_data(context));
+  if (!warn || sqlite3_value_type(given[0]) != SQLITE_TEXT || sqlite3_value_bytes(given[0]) > 0) return;
+  const std::string source{text_of(given[2])};
+  std::exchange(warn, nullptr)(
+      source + " gives empty text, which counts as NULL and not as 0; write coalesce(" + source
+      + ", 0) for 0, or nullif(" + source + ", '') for NULL without this warning");
+}
+
 // A long double holds every int64_t exactly on x86-64 and arm64.
 long double widened(sqlite3_value* number) {
   if (sqlite3_value_type(number) == SQLITE_INTEGER)
@@ -116,7 +129,8 @@ std::optional<int> compare_text_with_number(sqlite3_value* text, sqlite3_value* 
     return sign_of_order(static_cast<long double>(converted.integer), widened(number));
   if (how == comparison::equality || how == comparison::identity) return 1;
   throw std::runtime_error{std::string{text_of(source)} + " compares the text "
-                           + pessoa::quoted(text_of(text)) + " with a number"};
+                           + pessoa::quoted(text_of(text))
+                           + " with a number (to order by bytes, CAST both sides AS TEXT)"};
 }
 
 std::optional<int> compare_texts(sqlite3_value* left, sqlite3_value* right, comparison how) {
@@ -125,9 +139,10 @@ std::optional<int> compare_texts(sqlite3_value* left, sqlite3_value* right, comp
     const bool is_json_string = sqlite3_value_subtype(value) == json_subtype && text.starts_with('"');
     return is_json_string ? text.substr(1, text.size() - 2) : text;
   };
-  if (how == comparison::member_order) {
+  if (how == comparison::member_order || how == comparison::digits) {
     const auto a = sql::split_number(content(left)), b = sql::split_number(content(right));
     if (a && b) return compare_decimals(*a, *b);
+    if (how == comparison::digits) return std::nullopt;
     if ((a && content(right).empty()) || (b && content(left).empty())) return std::nullopt;
   }
   return sign_of_order(text_of(left), text_of(right));
@@ -136,6 +151,7 @@ std::optional<int> compare_texts(sqlite3_value* left, sqlite3_value* right, comp
 std::optional<int> order_of(arguments given) {
   const auto how = static_cast<comparison>(sqlite3_value_int(given[2]));
   const int left = sqlite3_value_type(given[0]), right = sqlite3_value_type(given[1]);
+  if (how == comparison::digits && (left != SQLITE_TEXT || right != SQLITE_TEXT)) return std::nullopt;
   if (left == SQLITE_NULL || right == SQLITE_NULL)
     return how == comparison::identity ? std::optional{left == right ? 0 : 1} : std::nullopt;
   if (left == SQLITE_BLOB && right == SQLITE_BLOB) return sign_of_order(text_of(given[0]), text_of(given[1]));
@@ -198,16 +214,18 @@ void guarded(sqlite3_context* context, int, arguments given) {
   }
 }
 
-bool add_checking_functions(sqlite3* database, sqlite3_stmt* arrows) {
-  auto add = [&](const char* name, int count, void (*function)(sqlite3_context*, int, arguments)) {
+bool add_checking_functions(sqlite3* database, sqlite3_stmt* arrows, empty_text_sink* warn) {
+  auto add = [&](const char* name, int count, void (*function)(sqlite3_context*, int, arguments),
+                 void* data = nullptr) {
     return sqlite3_create_function(database, name, count, SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_SUBTYPE,
-                                   arrows, function, nullptr, nullptr)
+                                   data, function, nullptr, nullptr)
            == SQLITE_OK;
   };
   return add("pessoa_convert", 3, guarded<convert>) && add("pessoa_compare", 4, guarded<compare>)
          && add("pessoa_min", 4, guarded<choose_extreme<false>>)
          && add("pessoa_max", 4, guarded<choose_extreme<true>>)
-         && add("pessoa_member", 3, guarded<find_member>);
+         && add("pessoa_member", 3, guarded<find_member>, arrows)
+         && add("pessoa_convert_noting", 3, guarded<convert_noting>, warn);
 }
 
 } // namespace
@@ -225,9 +243,10 @@ std::optional<std::string> bytes_of(const sql_value& value, const std::string& f
 std::string key_of_tombstone(const sql_value& value, const column_uses& uses, const std::string& flag) {
   auto key = bytes_of(value, flag);
   if (key && (uses.reads_key || !uses.needs_value())) return std::move(*key);
-  throw std::runtime_error{"the tombstone has no key after " + flag
-                           + ", so it would delete nothing (compute the new key from key, "
-                             "as in key->>'id')"};
+  throw std::runtime_error{
+      "the tombstone has no key after " + flag
+      + ", so it would delete nothing (leave tombstones out with the condition value IS NOT NULL AND ..., "
+        "or compute the new key from key, as in key->>'id')"};
 }
 
 void record_query::closer::operator()(sqlite3* database) const { sqlite3_close(database); }
@@ -263,7 +282,7 @@ client::result<void> record_query::open() {
   sqlite3_stmt* arrows = nullptr;
   sqlite3_prepare_v2(raw, "SELECT ?1 -> ?2, ?1 ->> ?2", -1, &arrows, nullptr);
   find_member_.reset(arrows);
-  if (arrows == nullptr || !add_checking_functions(raw, arrows))
+  if (arrows == nullptr || !add_checking_functions(raw, arrows, &warn_of_empty_))
     return {ec::internal, std::string{"SQLite cannot start: "} + sqlite3_errmsg(raw)};
   return {};
 }

@@ -9,6 +9,7 @@
 #include "tools/common/worker/expression_rewriter.hpp"
 #include "tools/common/worker/expression_tokens.hpp"
 
+#include <functional>
 #include <variant>
 
 struct sqlite3;
@@ -43,6 +44,11 @@ public:
   // One for each expression that cannot be checked, and so runs as it was written.
   [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
 
+  // `warn` hears once, from evaluate(), of empty text that has become NULL where SQLite by itself takes it for 0.
+  void report_empty_text_to(std::function<void(const std::string&)> warn) {
+    warn_of_empty_ = std::move(warn);
+  }
+
   // False if the condition does not hold. Throws std::runtime_error if an expression fails, unless one of the terms that
   // AND joins in the condition excludes the record.
   bool evaluate(const client::received& record);
@@ -64,6 +70,7 @@ private:
   statement select_, find_member_;
   std::vector<statement> terms_; // of the condition
   std::vector<std::string> warnings_;
+  std::function<void(const std::string&)> warn_of_empty_; // empty after its call
   bool extracts_text_ = false;
   std::string normalised_;
 };
