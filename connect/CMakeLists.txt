@@ -57,6 +57,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/http/search_client.cpp
     connectors/lines.cpp
     connectors/names.cpp
+    connectors/postgres/anchor_file.cpp
     connectors/postgres/capture_inspection.cpp
     connectors/postgres/capture_rules.cpp
     connectors/postgres/captured_tables.cpp

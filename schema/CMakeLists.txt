@@ -56,9 +56,11 @@ pessoa_library(pessoa_wire
     seams/io_loop_posix.cpp
     seams/io_loop_socket_posix.cpp
     seams/transport_security.cpp
+    tls/certificate_warnings.cpp
     tls/certificates.cpp
     tls/tls_endpoint_posix.cpp
     tls/tls_stream.cpp
+    tls/trust_anchors.cpp
     wire/access_codec.cpp
     wire/backup_codec.cpp
     wire/convert.cpp

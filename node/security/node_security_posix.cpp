@@ -4,6 +4,7 @@
 #include "node/security/tolerated_callers.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/seams/seams_posix.hpp"
+#include "schema/tls/certificate_warnings.hpp"
 #include "schema/tls/tls_endpoint.hpp"
 
 #include <arpa/inet.h>
@@ -54,6 +55,15 @@ std::vector<std::string> certificate_hosts(const node_settings& settings) {
   return {hosts.begin(), hosts.end()};
 }
 
+// The names that the operator has told clients to dial.
+std::vector<std::string> advertised_hosts(const node_settings& settings) {
+  std::set<std::string> hosts{settings.advertise.host, settings.kafka_advertise.host};
+  for (const auto& listener : settings.kafka_listeners)
+    hosts.insert(listener.advertise.host);
+  hosts.erase("");
+  return {hosts.begin(), hosts.end()};
+}
+
 // Whole or not at all, and never over another one.
 result<void> write_new_secret(const std::string& path) {
   const auto text = cluster_secret::generate() + '\n';
@@ -76,18 +86,29 @@ struct security_files {
   friend bool operator==(const security_files&, const security_files&) = default;
 };
 
-result<security_files> read_security_files(const node_settings& settings) {
-  security_files out;
-  out.secret = {"PESSOA_SECRET", settings.secret};
-  for (const auto& [path, into] : {std::pair{&settings.secret_file, &out.secret},
-                                   {&settings.tls_certificate, &out.certificate},
-                                   {&settings.tls_key, &out.key},
-                                   {&settings.tls_client_authorities, &out.authorities},
-                                   {&settings.oauth_keys, &out.token_keys}}) {
-    if (path->empty()) continue;
-    PESSOA_TRY(*into, tls::read_pem_file(*path));
-  }
-  return out;
+// Each is reloaded on its own, so that one broken file does not keep the old contents of another in use.
+enum class security_part : uint8_t { secrets, credential, authorities, token_keys };
+constexpr std::array security_parts{security_part::secrets, security_part::credential,
+                                    security_part::authorities, security_part::token_keys};
+
+std::string name_of(security_part part) {
+  constexpr std::array names{"secrets", "certificate and key", "client authorities", "token keys"};
+  return names.at(static_cast<size_t>(part));
+}
+
+result<void> read_if_named(const std::string& path, tls::pem_text& into) {
+  if (path.empty()) return {};
+  PESSOA_TRY(into, tls::read_pem_file(path));
+  return {};
+}
+
+result<void> read_part(const node_settings& settings, security_part part, security_files& into) {
+  if (part == security_part::secrets) return read_if_named(settings.secret_file, into.secret);
+  if (part == security_part::authorities)
+    return read_if_named(settings.tls_client_authorities, into.authorities);
+  if (part == security_part::token_keys) return read_if_named(settings.oauth_keys, into.token_keys);
+  PESSOA_CHECK(read_if_named(settings.tls_certificate, into.certificate));
+  return read_if_named(settings.tls_key, into.key);
 }
 
 class file_security final : public node_security {
@@ -97,7 +118,11 @@ public:
   KJ_DISALLOW_COPY(file_security);
 
   result<void> start() {
-    PESSOA_CHECK(load());
+    security_files files;
+    files.secret = {"PESSOA_SECRET", settings_.secret};
+    for (const auto part : security_parts)
+      PESSOA_CHECK(read_part(settings_, part, files));
+    PESSOA_CHECK(use(std::move(files)));
     reloader_ = std::thread{[this] { reload_until_stopped(); }};
     return {};
   }
@@ -152,10 +177,8 @@ public:
   }
 
 private:
-  // Returns whether something has changed.
-  result<bool> load() {
-    PESSOA_TRY(auto files, read_security_files(settings_));
-    if (files == loaded_) return false;
+  // After an error, the former files stay in use.
+  result<void> use(security_files files) {
     PESSOA_TRY(const auto secret, cluster_secret::parse(files.secret.text, files.secret.origin));
     std::shared_ptr<protocol::token_policy> tokens;
     if (!settings_.oauth_keys.empty()) {
@@ -165,27 +188,45 @@ private:
     }
     PESSOA_CHECK(endpoint_->replace(
         {secret, true, certificate_hosts(settings_), files.certificate, files.key, files.authorities}));
+    warn_of_new_certificates(files);
     loaded_ = std::move(files);
-    if (endpoint_->expiry() < std::time(nullptr))
-      log_.warn("security",
-                "the certificate in " + settings_.tls_certificate + " has expired: clients will not connect");
     const std::lock_guard lock{mutex_};
     decoy_key_ = hmac(digest_kind::sha256, secret.keys().front(), "pessoa decoy salts");
     tokens_ = std::move(tokens);
-    return true;
+    return {};
+  }
+
+  void warn_of_new_certificates(const security_files& files) {
+    if (files.certificate != loaded_.certificate)
+      for (const auto& warning :
+           tls::check_server_certificate(files.certificate, advertised_hosts(settings_)))
+        log_.warn("security", warning);
+    if (files.authorities != loaded_.authorities)
+      for (const auto& warning : tls::check_client_authorities(files.authorities))
+        log_.warn("security", warning);
+  }
+
+  result<void> reload(security_part part) {
+    auto files = loaded_;
+    PESSOA_CHECK(read_part(settings_, part, files));
+    if (files == loaded_) return {};
+    PESSOA_CHECK(use(std::move(files)));
+    log_.info("security", "the " + name_of(part) + " were reloaded");
+    return {};
   }
 
   void reload_until_stopped() {
-    std::string reported;
+    std::map<security_part, std::string> reported;
     for (std::unique_lock lock{mutex_};
          !stopped_.wait_for(lock, reload_interval, [this] { return is_stopped_; }); lock.lock()) {
       lock.unlock();
-      const auto changed = load();
-      const auto problem = changed ? "" : changed.error().message;
-      if (changed && *changed) log_.info("security", "the secret, certificates and keys were reloaded");
-      if (!changed && problem != reported)
-        log_.warn("security", problem + "; the former secret, certificates and keys stay in use");
-      reported = problem;
+      for (const auto part : security_parts) {
+        const auto done = reload(part);
+        const auto problem = done ? "" : done.error().message;
+        if (!done && problem != reported[part])
+          log_.warn("security", problem + "; the former " + name_of(part) + " stay in use");
+        reported[part] = problem;
+      }
     }
   }
 

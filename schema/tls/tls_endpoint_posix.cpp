@@ -40,6 +40,8 @@ result<context_ptr> make_context(const credential* own, const std::vector<certif
   SSL_CTX_set_verify(context, verification, tls_stream::note_verdict);
   for (const auto& authority : trusted)
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
+  // As in Java's trust stores, an issuing authority needs no root, which would admit its siblings too.
+  if (!trusted.empty()) X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
   if (own == nullptr) return out;
   bool taken = SSL_CTX_use_certificate(context, own->chain.front().get()) == 1
                && SSL_CTX_use_PrivateKey(context, own->key.get()) == 1;

@@ -45,13 +45,15 @@ class SecuredWorld(World):
         """Writes NAME.pem and NAME.key."""
         def openssl(*arguments):
             subprocess.run(["openssl", *arguments], cwd=self.root, check=True, capture_output=True, timeout=PATIENCE)
-        key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", f"{name}.key", "-subj", subject]
+        key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", f"{name}.key", "-utf8", "-subj", subject]
         if issuer is None:
             openssl("req", "-x509", *key, "-out", f"{name}.pem")
         else:
+            if not any(each.startswith("basicConstraints") for each in extensions):
+                extensions += ("basicConstraints=CA:FALSE",)
             openssl("req", *key, "-out", "request")
             openssl("x509", "-req", "-in", "request", "-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key", "-days", str(days),
-                    "-extfile", self.save("extensions", "\n".join(["basicConstraints=CA:FALSE", *extensions])), "-out", f"{name}.pem")
+                    "-extfile", self.save("extensions", "\n".join(extensions)), "-out", f"{name}.pem")
         return self.path(f"{name}.pem"), self.path(f"{name}.key")
 
     def kcat(self, *arguments, stdin=""):

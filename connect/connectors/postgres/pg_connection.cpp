@@ -1,5 +1,6 @@
 #include "connect/connectors/postgres/pg_connection.hpp"
 
+#include "connect/connectors/postgres/anchor_file.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 
@@ -37,6 +38,15 @@ bool state_may_pass(std::string_view state) {
   constexpr std::string_view passing[] = {"08", "40", "53", "57", "58", "XX", "55006", "55P03", "25P03"};
   return state.empty()
          || std::ranges::any_of(passing, [&](auto prefix) { return state.starts_with(prefix); });
+}
+
+// Empty if the connection string names none.
+std::string find_ca_file(const std::string& options) {
+  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> parsed{
+      PQconninfoParse(options.c_str(), nullptr), PQconninfoFree};
+  for (const auto* option = parsed.get(); option != nullptr && option->keyword != nullptr; ++option)
+    if (option->val != nullptr && std::string_view{option->keyword} == "sslrootcert") return option->val;
+  return "";
 }
 
 } // namespace
@@ -80,7 +90,9 @@ result<std::string> pg_login::connection_string(bool replication) const {
 }
 
 result<pg_connection> pg_connection::open(const pg_login& login, bool replication) {
-  PESSOA_TRY(const auto options, login.connection_string(replication));
+  PESSOA_TRY(auto options, login.connection_string(replication));
+  const anchor_file anchors{find_ca_file(options)};
+  if (!anchors.path().empty()) options += "sslrootcert=" + anchors.path(); // the last value of a key wins
   pg_connection out{PQconnectdb(options.c_str())};
   const auto is_connected = [&out] { return PQstatus(out.connection_.get()) == CONNECTION_OK; };
   // A refusal has no SQLSTATE. It needs a person if the server is up, and refuses once more.
