@@ -1,6 +1,7 @@
 #include "client/access_control.hpp"
 
 #include "client/call_admin.hpp"
+#include "schema/access/match_checks.hpp"
 #include "schema/wire/access_codec.hpp"
 
 namespace pessoa::client {
@@ -16,6 +17,18 @@ result<access_listing> access_control::list() const {
 }
 
 result<void> access_control::change(const access_changed& change) const {
+  user_list users;
+  if (depends_on_users(change)) {
+    // Quotas can be set on an open cluster, and without the right to list users.
+    auto all = list();
+    if (!all && all.error().code != ec::denied) return all.error();
+    if (all) users = std::move(all->users);
+  }
+  PESSOA_CHECK(check_can_match(change, std::move(users)));
+  return store(change);
+}
+
+result<void> access_control::store(const access_changed& change) const {
   const auto done = call_admin<bool>(
       *cluster_.internals(), "change users and rules", engine::repeat::when_certain,
       [change](wire::Admin::Client& admin) {

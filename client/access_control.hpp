@@ -18,7 +18,10 @@ public:
   explicit access_control(cluster on) : cluster_(std::move(on)) {}
 
   [[nodiscard]] result<access_listing> list() const;
+  // Error also: invalid_argument, for a user, rule or quota that can match nothing.
   [[nodiscard]] result<void> change(const access_changed& change) const;
+  // Stores entries of a backup as they are, whether they can match or not.
+  [[nodiscard]] result<void> store(const access_changed& change) const;
   // `question.host` is the caller's address.
   [[nodiscard]] result<access_verdict> check(const access_rule& question) const;
   [[nodiscard]] result<std::vector<quota_change>> quotas() const;

@@ -3,7 +3,9 @@ pessoa_library(pessoa_schema
   SOURCES
     access/access_records.cpp
     access/cluster_secret.cpp
+    access/match_checks.cpp
     access/scram.cpp
+    access/subject_name.cpp
     base/assert.cpp
     base/crypto.cpp
     base/prometheus_text.cpp

@@ -1,5 +1,7 @@
 // DescribeAcls, CreateAcls and DeleteAcls. The valid entries of a request are one atomic change.
+#include "api/user_listing.hpp"
 #include "kafka/handlers/handlers.hpp"
+#include "schema/access/match_checks.hpp"
 
 namespace pessoa::kafka {
 
@@ -54,7 +56,7 @@ result<void> permit_acl_change(const api::front& to) {
                                   : to.permit(access_operation::alter, resource_kind::cluster);
 }
 
-result<access_rule> read_creation(const create_acls_request::creation& in) {
+result<access_rule> read_creation(const create_acls_request::creation& in, const user_list& users) {
   if ((in.pattern_type != pattern_literal && in.pattern_type != pattern_prefixed)
       || (in.permission_type != acl_deny && in.permission_type != acl_allow))
     return error{ec::invalid_argument, "a rule is literal or prefixed, and allows or denies"};
@@ -66,6 +68,8 @@ result<access_rule> read_creation(const create_acls_request::creation& in) {
                    in.permission_type == acl_deny,
                    in.host};
   PESSOA_CHECK(protocol::check_rule(rule));
+  // Kafka stores any rule, so programs count on that. Only a denial that matches nothing does harm in silence.
+  if (rule.deny) PESSOA_CHECK(check_can_match(rule, users));
   return rule;
 }
 
@@ -114,11 +118,12 @@ template <>
 kj::Promise<answer> create_acls_handler::handle(exchange x, create_acls_request asked) {
   if (const auto count = check_acl_count(asked.creations.size()); !count) return closing(count.error());
   const auto allowed = permit_acl_change(x.to());
+  const auto users = api::list_users(*x.to().routes()->access);
   create_acls_response out;
   access_changed change;
   for (const auto& in : asked.creations) {
     auto& told = out.results.emplace_back();
-    if (const auto rule = allowed ? read_creation(in) : allowed.error())
+    if (const auto rule = allowed ? read_creation(in, users) : allowed.error())
       change.added.push_back(*rule);
     else
       write_acl_error(x, rule.error(), told);

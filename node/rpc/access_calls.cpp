@@ -1,5 +1,6 @@
 #include "node/rpc/access_calls.hpp"
 
+#include "api/user_listing.hpp"
 #include "node/rpc/translate.hpp"
 #include "schema/wire/access_codec.hpp"
 
@@ -64,12 +65,7 @@ list_access(const api::front& to,
             capnp::CallContext<wire::Admin::AccessParams, wire::Admin::AccessResults> context) {
   if (to.security() == nullptr) return fail(context, api::no_security());
   const auto state = to.routes()->access;
-  access_changed all{{}, {state->rules.begin(), state->rules.end()}};
-  for (const auto& [name, account] : state->users) {
-    auto& shown = all.users.emplace_back(user_change{name, user_change::action::put, account.admin});
-    for (size_t i = 0; i < shown.verifiers.size(); ++i)
-      shown.verifiers[i].emplace().iterations = account.verifiers[i].iterations;
-  }
+  const access_changed all{api::list_users(*state), {state->rules.begin(), state->rules.end()}};
   wire::write_access_change(all, context.getResults().initAll());
   context.getResults().setAuthorities(text(to.security()->authorities()));
   return kj::READY_NOW;

@@ -19,7 +19,7 @@ class SavedAccess(SecuredWorld):
         self.ok("produce", "orders", stdin=b"record\n")
         self.user("app", "--consume", "orders")
         self.user("root", "--admin")
-        self.ok("acl", "add", "app", "read", "--topic", "pay%41*", "--host", "10.0.0.0/8", "--deny")
+        self.ok("acl", "add", "app", "read", "--group", "pay%41*", "--host", "10.0.0.0/8", "--deny")
         self.ok("quota", "set", "--user", "app", "--consume", "10MB")
         self.ok("quota", "set", "--client-id", "*", "--produce", "20MB")
 

@@ -2,6 +2,7 @@
 pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
   SOURCES
     access/acl.cpp
+    access/checked_change.cpp
     access/login_text.cpp
     access/quota.cpp
     access/security.cpp

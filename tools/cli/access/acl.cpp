@@ -1,6 +1,8 @@
 // pessoa acl add | remove | check | list
 #include "client/access_control.hpp"
+#include "schema/access/match_checks.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/cli/access/checked_change.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"
@@ -43,7 +45,8 @@ result<access_operation> parse_operation(const std::string& text) {
 }
 
 int add_rules(console& term, const acl_options& o, const client::access_control& control) {
-  if (const auto done = control.change({{}, o.rules()}); !done) return fail(term, done.error());
+  if (const auto done = change_and_warn(term, control, {{}, o.rules()}); !done)
+    return fail(term, done.error());
   for (const auto& rule : o.rules())
     term.say("added: " + to_string(rule));
   return exit_ok;
@@ -65,6 +68,9 @@ int remove_rules(console& term, const acl_options& o, const client::access_contr
 int check_rules(console& term, const acl_options& o, const client::access_control& control) {
   int status = exit_ok;
   for (const auto& question : o.rules()) {
+    // A stored rule for such a name would answer, although it matches no topic.
+    if (question.kind == resource_kind::topic && question.name != "*" && !question.prefixed)
+      if (const auto valid = check_topic_name(question.name); !valid) return term.fail(valid.error());
     const auto verdict = control.check(question);
     if (!verdict) return fail(term, verdict.error());
     term.line((verdict->allowed ? "allowed: " : "denied: ") + verdict->reason);
@@ -80,6 +86,7 @@ int list_rules(console& term, const acl_options& o, const client::access_control
   table text{{"principal", "permission", "operation", "resource", "name", "host"}};
   for (const auto& rule : all->rules) {
     if (!o.user.empty() && rule.principal != principal_named(o.user)) continue;
+    if (const auto matches = check_can_match(rule, all->users); !matches) term.warn(matches.error().message);
     rows.push_back(rule_as_json(rule));
     text.row({rule.principal, rule.deny ? "deny" : "allow", std::string{name_of(rule.operation)},
               std::string{name_of(rule.kind)}, pattern_of(rule), rule.host});

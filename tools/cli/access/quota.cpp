@@ -1,6 +1,7 @@
 // pessoa quota set | remove | list
 #include "client/access_control.hpp"
 #include "schema/base/units.hpp"
+#include "tools/cli/access/checked_change.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/program/values.hpp"
@@ -46,7 +47,7 @@ int set_quotas(console& term, const quota_options& o, const client::access_contr
   for (const auto kind : quota_kinds)
     if (const auto rate = o.rates.at(static_cast<size_t>(kind)); rate > 0)
       change.quotas.push_back({o.key(kind), rate});
-  if (const auto done = control.change(change); !done) return fail(term, done.error());
+  if (const auto done = change_and_warn(term, control, change); !done) return fail(term, done.error());
   for (const auto& quota : change.quotas)
     term.say("set: " + to_string(quota.key) + ", " + format_quota(quota) + " on each node");
   return exit_ok;

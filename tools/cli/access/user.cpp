@@ -1,6 +1,7 @@
 // pessoa user create | alter | delete | list
 #include "client/access_control.hpp"
 #include "schema/access/scram.hpp"
+#include "tools/cli/access/checked_change.hpp"
 #include "tools/cli/access/login_text.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/program/files.hpp"
@@ -59,16 +60,19 @@ int store_user(console& term, const user_options& o, const client::cluster& clus
   if (o.password_file || o.new_password || (action == user_change::action::create && !o.no_password)) {
     const auto password = choose_password(o);
     if (!password) return term.fail(password.error());
+    const auto login = password_text(o.family, o.name, *password);
+    if (!login) return term.fail(login.error());
     const auto all = control.list();
     const auto info = cluster.info();
     if (!all || !info) return fail(term, all ? info.error() : all.error());
     const auto text = connection_text(o.family, *info, all->authorities, term.env());
     if (!text) return term.fail(text.error());
-    settings = *text + password_text(o.family, o.name, *password);
+    settings = *text + *login;
     user.verifiers = {make_verifier(digest_kind::sha256, *password),
                       make_verifier(digest_kind::sha512, *password)};
   }
-  if (const auto done = control.change({{user}, granted_rules(o)}); !done) return fail(term, done.error());
+  if (const auto done = change_and_warn(term, control, {{user}, granted_rules(o)}); !done)
+    return fail(term, done.error());
   term.say("user " + pessoa::quoted(o.name)
            + (action == user_change::action::create ? " is created" : " is changed")
            + (settings.empty() ? "" : "; save these settings, which are shown only now"));

@@ -82,7 +82,7 @@ client::result<void> add_in_parts(const client::access_control& control, const a
     const auto next = rest.first(std::min(rest.size(), entries_per_change_max));
     access_changed change;
     (change.*part).assign(next.begin(), next.end());
-    PESSOA_CHECK(control.change(change));
+    PESSOA_CHECK(control.store(change));
     rest = rest.subspan(next.size());
   }
   return {};
