@@ -4,6 +4,7 @@ pessoa_library(pessoa_api
     access.cpp
     actor_tree.cpp
     caller.cpp
+    change_rights.cpp
     front.cpp
     front_access.cpp
     front_backup.cpp

@@ -1,6 +1,9 @@
 #include "api/front.hpp"
 
 #include "api/bridge.hpp"
+#include "api/change_rights.hpp"
+#include "api/user_listing.hpp"
+#include "schema/access/match_checks.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
@@ -35,10 +38,16 @@ bool succeeded(const result<protocol::group_answer>& done) {
 
 // Kafka's tools send settings that mean nothing here. All other callers are told so, and the controller reports the
 // remaining mistakes.
-result<void> refuse_kafka_only_settings(const caller& who, const std::map<std::string, std::string>& config) {
+result<void> refuse_kafka_only_settings(const caller& who, const actors::routing_snapshot& routes,
+                                        const std::map<std::string, std::string>& config) {
   if (who.protocol == client_protocol::kafka) return {};
-  for (const auto& [name, value] : config)
-    if (!value.empty() && classify_setting(name, value)) PESSOA_CHECK(topic_config{}.set(name, value));
+  for (const auto& [name, value] : config) {
+    const auto kind = classify_setting(name, value);
+    if (value.empty() || !kind) continue;
+    PESSOA_CHECK(topic_config{}.set(name, value));
+    // A codec in compression.type: nodes of earlier releases stop at a topic that has one.
+    if (*kind == setting_kind::no_effect) PESSOA_CHECK(check_upgraded(routes));
+  }
   return {};
 }
 
@@ -130,6 +139,8 @@ kj::Promise<result<controller_outcome>> front::change_access(access_changed chan
   if (allowed && change.entries() > protocol::access_change_entries_max)
     allowed = routes()->access->check(change);
   if (!allowed) return result<controller_outcome>{allowed.error()};
+  if (const auto matches = check_can_match(change, list_users(*routes()->access)); !matches)
+    log().warn("access", matches.error().message);
   const auto action = describe_access_change(change);
   return logged(action, send_to_controller(std::move(change)));
 }
@@ -176,6 +187,7 @@ kj::Promise<result<offset>> front::delete_records(const topic_id& topic, partiti
                                                   offset before) {
   auto snapshot = routes();
   auto found = writable_topic(*snapshot, topic);
+  if (auto allowed = permit(access_operation::remove, topic); !allowed) found = allowed.error();
   if (!found) return result<offset>{found.error()};
   auto records = before == offset{-1} ? "all records" : joined("the records before offset ", before);
   return logged(joined("deleted ", records, " of ", (*found)->name, "[", partition, "]"),
@@ -270,7 +282,7 @@ void front::request_abort(const partition_key& key, const producer_identity& pro
 // -- the cluster ---
 
 kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request request) {
-  if (auto allowed = permit_creation(request.name); !allowed)
+  if (auto allowed = permit_change(*this, request); !allowed)
     return result<controller_outcome>{allowed.error()};
   if (request.restore_source != 0) { // with all the settings that the topic had, Kafka's too
     if (auto level = check_upgraded(*routes(), request.origins.empty() ? feature_level_2 : feature_level_3);
@@ -279,7 +291,7 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
     auto action = "began to restore topic " + pessoa::quoted(request.name);
     return logged(action, send_to_controller(std::move(request)));
   }
-  if (auto checked = refuse_kafka_only_settings(who_, request.config); !checked)
+  if (auto checked = refuse_kafka_only_settings(who_, *routes(), request.config); !checked)
     return result<controller_outcome>{checked.error()};
   if (auto level = check_upgraded(*routes()); !level && !request.assignment.empty())
     return result<controller_outcome>{level.error()};
@@ -294,7 +306,9 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
 }
 
 kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request request) {
-  if (auto checked = refuse_kafka_only_settings(who_, request.config); !checked)
+  if (auto allowed = permit_change(*this, request); !allowed)
+    return result<controller_outcome>{allowed.error()};
+  if (auto checked = refuse_kafka_only_settings(who_, *routes(), request.config); !checked)
     return result<controller_outcome>{checked.error()};
   if (auto level = check_upgraded(*routes());
       !level && (!request.assignment.empty() || request.replicas != -1 || request.restore_source != 0))
@@ -331,6 +345,8 @@ kj::Promise<result<controller_outcome>> front::delete_topic(topic_id id) {
 }
 
 kj::Promise<result<controller_outcome>> front::acknowledge_recovery() {
+  if (auto allowed = permit(access_operation::alter, resource_kind::cluster); !allowed)
+    return result<controller_outcome>{allowed.error()};
   // A controller of an earlier release does not know the request, and its cluster has neither.
   if (auto now = routes(); now->recovery.removed.empty() && now->losses.empty())
     return result<controller_outcome>{ec::not_found,
@@ -341,6 +357,8 @@ kj::Promise<result<controller_outcome>> front::acknowledge_recovery() {
 }
 
 kj::Promise<result<controller_outcome>> front::operate(operator_request request) {
+  if (auto allowed = permit_change(*this, request); !allowed)
+    return result<controller_outcome>{allowed.error()};
   if (auto level = check_upgraded(*routes()); !level) return result<controller_outcome>{level.error()};
   auto action = describe_change(request);
   auto sent =

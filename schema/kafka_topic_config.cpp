@@ -106,11 +106,11 @@ result<setting_kind> set_kafka_setting(topic_config& config, std::string_view na
   value = trim_setting(value);
   if (const auto* ignored = find_ignored_config_key(name)) return check_ignored(*ignored, value);
   const auto native = config.set(name, value);
-  if (native) return setting_kind::native;
   const auto* key = find_native_key(name);
   if (key == nullptr) return native.error();
   const auto spelled = normalized(key->kafka_type, value);
   if (std::ranges::find(key->ignored, spelled) != key->ignored.end()) return setting_kind::no_effect;
+  if (native) return setting_kind::native;
   if (config.set(name, spelled) || set_beyond_range(config, name, value)) return setting_kind::mapped;
   if (key->kafka_type == k::boolean)
     return check_ignored({key->name, k::boolean}, value); // it is neither value

@@ -136,6 +136,14 @@ row fixed(topic_config_key key) {
 }
 constexpr std::string_view off = "false", producer = "producer";
 
+// Nodes never recompress a batch. Readers get the same records with any codec, so definitions of Kafka's topics may name one.
+result<void> check_compression_type(topic_config& /*config*/, std::string_view name, std::string_view text) {
+  const auto* key = find_key(name);
+  if (text == producer || std::ranges::count(key->ignored, text) > 0) return {};
+  return error{ec::invalid_config,
+               std::string{name} + '=' + quoted(text) + " is not " + std::string{key->type}};
+}
+
 // All about each setting but its default, which topic_config.hpp has. In order of name.
 const std::vector<row>& rows() {
   using t = topic_config;
@@ -148,12 +156,14 @@ const std::vector<row>& rows() {
         .broker_name = "log.cleanup.policy"},
        set_cleanup_policy,
        show_cleanup_policy},
-      fixed<producer>({.name = "compression.type",
-                       .type = "one of producer",
-                       .about = "batches keep the codec their producer chose",
-                       .kafka_type = k::string,
-                       .broker_name = "compression.type",
-                       .ignored = {"uncompressed", "gzip", "snappy", "lz4", "zstd"}}),
+      {{.name = "compression.type",
+        .type = "one of producer, uncompressed, gzip, snappy, lz4, zstd",
+        .about = "every value acts as producer: batches keep the codec their producer chose",
+        .kafka_type = k::string,
+        .broker_name = "compression.type",
+        .ignored = {"uncompressed", "gzip", "snappy", "lz4", "zstd"}},
+       check_compression_type,
+       [](const topic_config&) { return std::string{producer}; }},
       number<&t::delete_retention_ms, 0, no_maximum>(
           {.name = "delete.retention.ms",
            .type = "ms",

@@ -123,7 +123,7 @@ TEST_CASE("kafka: settings are taken under Kafka's names, or refused by name", "
     std::optional<std::string> value;
     const char* text;
   } const refused[] = {{"cleanup.policy", "shrink", "is not delete, compact"},
-                       {"compression.type", "zip", "only supported value"},
+                       {"compression.type", "zip", "is not one of producer"},
                        {"retention.ms", "soon", "whole number"},
                        {"retention.ms", std::nullopt, "no value"},
                        {"delete.retention.ms", "soon", "whole number"},

@@ -194,8 +194,7 @@ TEST_CASE(
 }
 
 TEST_CASE("topic config: values whose effect does not exist are refused, not ignored", "[schema][config]") {
-  CHECK(refused("compression.type", "zstd", "not implemented yet"));
-  CHECK(refused("compression.type", "brotli", "is not producer"));
+  CHECK(refused("compression.type", "brotli", "is not one of producer, uncompressed, gzip"));
   CHECK(refused("unclean.leader.election.enable", "true", "not implemented yet"));
   CHECK(refused("preallocate", "yes", "is not false"));
   for (auto key : {"file.delete.delay.ms", "segment.index.bytes", "message.format.version"})

@@ -19,7 +19,7 @@ ROWS = {
     "GroupMembership": {"heartbeat": "read G", "commit": "read G, read T", "subscribe": "read G, describe T", "leave": ""},
     "Producer": dict.fromkeys(("produce", "produceRecords", "produceMany"), "write T"),
     "Consumer": {"offset": "describe T", **dict.fromkeys(("fetch", "fetchRecords", "fetchMany"), "read T")},
-    "Admin": {"createTopic": "create T", "alterTopic": "alter T, alter-configs T", "describeTopic": "describe T", "cluster": "",
+    "Admin": {"createTopic": "create T", "alterTopic": "alter T, alter-configs T, alter C", "describeTopic": "describe T", "cluster": "",
               "deleteRecords": "delete T", "listGroups": "", "describeGroup": "describe G", "deleteGroup": "delete G",
               "seekGroup": "read G, read T", "deleteGroupOffsets": "delete G, read T", "beginRestore": "alter C, create T",
               "restoreBatches": "alter C, write T", "listTransactions": "describe X", "describeTransaction": "describe X",
@@ -45,16 +45,17 @@ def parameters(method, topic):
         "beginRestore": {"request": {"name": "orders"}, "source": 1}, "deleteGroupOffsets": {**group, **named}, "drainNode": {"node": 99},
         **dict.fromkeys(("fetch", "fetchRecords"), {"request": position}), **dict.fromkeys(("describeGroup", "deleteGroup"), group),
         **dict.fromkeys(("initTransactions", "endTransaction", "describeTransaction", "abortTransaction"), transaction),
-        **dict.fromkeys(("createTopic", "alterTopic"), {"request": {"name": "orders"}}),
+        "createTopic": {"request": {"name": "orders"}}, "finishRestore": {"name": "orders", "source": 1}, "removeNodes": {"nodes": [99]},
+        "alterTopic": {"request": {"name": "orders", "partitions": 1, "replicas": 1, "config": [{"key": "retention.ms", "value": "-1"}]}},
         **dict.fromkeys(("describeTopic", "deleteTopic"), {"name": "orders"}),
-        **dict.fromkeys(("deleteRecords", "verifyPartition"), named),
+        **dict.fromkeys(("deleteRecords", "verifyPartition", "movePartition", "electLeader"), named),
         **dict.fromkeys(("verifyReplica", "restoreBatches", "cutPartition"), {"topic": topic}), "changeHold": {"action": "renew"},
     }.get(method, {})
 
 
 def call(target, method, given):
     # pycapnp takes the keyword `name` for itself.
-    return getattr(target, method)(given["name"]) if "name" in given else getattr(target, method)(**given)
+    return getattr(target, method)(*given.values()) if "name" in given else getattr(target, method)(**given)
 
 
 class Listener(schema.GroupListener.Server):  # type: ignore[name-defined]

@@ -52,6 +52,16 @@ class Topic(World):
         self.assertIn("max.compaction.lag.ms unlimited", rows)
         self.fails(2, "retention.ms='1GiB' is not .* such as .*7d", "topic", "alter", "t", "-c", "retention.ms=1GiB")
 
+    def test_compression_type_takes_every_codec_with_a_warning(self):
+        for codec in "uncompressed", "gzip", "snappy", "lz4", "zstd":
+            self.assertIn(b"batches keep their producer's codec", self.ok("topic", "create", codec, "-c", f"compression.type={codec}").err)
+            self.ok("produce", codec, "-z", "lz4", stdin=b"record\n")
+            self.assertEqual(self.ok("consume", codec, "-e").out, b"record\n")
+        self.assertIn(b"pessoa produce -z gzip", self.ok("topic", "alter", "zstd", "-c", "compression.type=gzip").err)
+        for value in "producer", "":
+            self.assertNotIn(b"warning", self.ok("topic", "alter", "zstd", "-c", f"compression.type={value}").err)
+        self.fails(2, "is not one of producer, uncompressed", "topic", "alter", "zstd", "-c", "compression.type=brotli")
+
     def test_the_flags_of_kafkas_tools_are_understood(self):
         topic = ("--bootstrap-server", self.node.rpc, "--topic", "t")
         self.ok("topic", "create", *topic, "--partitions", "2", "--replication-factor", "1", "--config", "retention.ms=1h")

@@ -1,4 +1,5 @@
 // pessoa topic alter NAME
+#include "tools/cli/topic/ignored_codec.hpp"
 #include "tools/cli/topic/topic.hpp"
 #include "tools/common/program/values.hpp"
 
@@ -30,6 +31,7 @@ int alter(console& term, const alter_options& o) {
     auto now = altered->config.find(entry.first);
     if (now != altered->config.end()) term.say("  " + entry.first + " is " + now->second);
   }
+  warn_of_ignored_codec(term, o.config);
   if (o.partitions)
     term.say("  " + std::to_string(altered->partitions.size())
              + " partitions: from now on some keys go to other partitions than before");

@@ -1,4 +1,5 @@
 // pessoa topic create NAME
+#include "tools/cli/topic/ignored_codec.hpp"
 #include "tools/cli/topic/topic.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/values.hpp"
@@ -69,6 +70,7 @@ client::result<client::topic_info> create_topic(console& term, const client::clu
   // With two replicas one may be down, and then a record is on one disk.
   if (replicas == 2) term.say("  while one of the two is down, acknowledged means one disk");
   tell_of_late_syncs(term, *created);
+  warn_of_ignored_codec(term, wanted.config);
   return created;
 }
 
