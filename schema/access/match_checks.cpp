@@ -129,6 +129,9 @@ bool implies_describe(const access_rule& rule) {
 }
 
 std::string diagnose_host(const access_rule& rule) {
+  constexpr std::string_view mapped_prefix = "::ffff:";
+  if (lower_case(rule.host).starts_with(mapped_prefix))
+    return "nodes see such clients by their IPv4 address; write it without " + shown(mapped_prefix);
   return rule.host == "0.0.0.0" || rule.host == "::" ? "no client has that address; write '*' for all hosts"
                                                      : "";
 }

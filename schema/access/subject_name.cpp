@@ -18,7 +18,11 @@ constexpr std::pair<std::string_view, std::string_view> attribute_types[] = {
   {"cn", "CN"}, {"o", "O"}, {"ou", "OU"}, {"c", "C"}, {"l", "L"}, {"st", "ST"}, {"s", "ST"}, {"dc", "DC"},
   {"street", "street"}, {"serialnumber", "serialNumber"}, {"2.5.4.5", "serialNumber"},
   {"e", "emailAddress"}, {"emailaddress", "emailAddress"}, {"1.2.840.113549.1.9.1", "emailAddress"},
-  {"uid", "UID"}};
+  {"uid", "UID"}, {"title", "title"}, {"t", "title"}, {"2.5.4.12", "title"}, {"sn", "SN"}, {"surname", "SN"}, {"2.5.4.4", "SN"},
+  {"gn", "GN"}, {"givenname", "GN"}, {"2.5.4.42", "GN"}, {"initials", "initials"}, {"2.5.4.43", "initials"},
+  {"generation", "generationQualifier"}, {"2.5.4.44", "generationQualifier"},
+  {"dnq", "dnQualifier"}, {"dnqualifier", "dnQualifier"}, {"2.5.4.46", "dnQualifier"},
+  {"2.5.4.15", "businessCategory"}, {"2.5.4.17", "postalCode"}, {"2.5.4.97", "organizationIdentifier"}};
 // clang-format on
 
 // A blank behind a backslash belongs to the value.

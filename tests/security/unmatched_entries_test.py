@@ -42,6 +42,8 @@ class UnmatchedEntries(ConsoleWorld, SecuredWorld):
         self.refuses("choose one of all, read", "acl", "add", "intern", "write", "--group", "billing", "--deny")
         self.refuses("choose one of", "acl", "add", "intern", "idempotent-write", "--topic", "orders")
         self.refuses("all hosts", "acl", "add", "intern", "read", "--topic", "orders", "--host", "0.0.0.0", "--deny")
+        self.refuses("IPv4 address", "acl", "add", "intern", "read", "--topic", "orders", "--host", "::ffff:127.0.0.1", "--deny")
+        self.refuses("'CN=app,title=boss,SN=x'", "acl", "add", "CN=app,T=boss,SURNAME=x", "read", "--topic", "orders", "--deny")
         for name, words in ("intern*", "patterns or lists"), ("intern,root", "patterns or lists"), ("intern ", "blank"):
             self.refuses(words, "acl", "add", name, "read", "--topic", "orders", "--deny")
             self.refuses(words, "quota", "set", "--user", name, "--produce", "1M")

@@ -62,7 +62,7 @@ export function overviewPage({signal}) {
   // It asks every partition, and so less often than the rest.
   const diskNote = live(signal, async () => {
     disk = await get('disk', {}, signal);
-    return h('small', "On disk: the logs of a node's replicas, each with the size that its leader reports. ",
+    return h('small', "On disk: the logs of a node's replicas of the topics that you may see, each with the size that its leader reports. ",
       disk.unmeasuredPartitions > 0 && h('b', `The sums lack ${plural(disk.unmeasuredPartitions, 'partition')}.`));
   }, 15000);
   for (const box of [connectors, diskNote]) box.classList.add('optional');
