@@ -16,7 +16,7 @@ void result_grid::add(values result) {
     append_integer(buffer_, static_cast<int64_t>(at->second));
     append_value(buffer_, cell);
   }
-  memory_.grow(sizeof buffer_ + heap_bytes(rows_.emplace_back(buffer_)));
+  memory_.grow(sizeof(std::string) + heap_bytes(rows_.emplace_back(buffer_)));
 }
 
 std::vector<std::string> result_grid::columns() const {

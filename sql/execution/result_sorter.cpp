@@ -28,7 +28,7 @@ bool result_sorter::is_new(const values& result) {
     throw fail_result("DISTINCT", e);
   }
   const auto [at, is_first] = seen_.insert(key);
-  if (is_first) distinct_memory_.grow(tree_node_bytes + sizeof key + heap_bytes(*at));
+  if (is_first) distinct_memory_.grow(tree_node_bytes + sizeof(std::string) + heap_bytes(*at));
   return is_first;
 }
 

@@ -15,7 +15,7 @@ from secured_world import SecuredWorld
 KAFKA_DENIALS = {29, 30, 31, 53}
 EVERYTHING = {"topic": "*", "group": "*", "transactional-id": "*", "cluster": "kafka-cluster"}
 TOPIC = {"name": "orders", "timeout_ms": 10_000}
-COMMIT = {**TOPIC, "group_id": "billing"}
+COMMIT: dict[str, object] = {**TOPIC, "group_id": "billing"}
 RULE = {"principal": "User:other", "operation": "read", "resource": "topic", "name": "orders"}
 RATE = struct.unpack(">q", struct.pack(">d", 1e6))[0]
 

@@ -38,7 +38,7 @@ def all_commands(command=()):
 
 
 class Commands(World):
-    maxDiff = None
+    maxDiff = 20_000
 
     def test_every_command_in_a_text_of_the_sources_exists(self):
         paths = [path for folder in SOURCE_FOLDERS for path in (ROOT / folder).rglob("*") if path.suffix in (".cpp", ".hpp", ".py", ".js")]
