@@ -2,6 +2,8 @@
 import csv
 import io
 import json
+import os
+import select
 import subprocess
 import unittest
 from decimal import Decimal
@@ -166,6 +168,18 @@ class Select(SqlWorld):
         self.ok("txn", "abort", "loader", "--yes")
         self.assertEqual(query.process.wait(PATIENCE), 0)
         self.assertIn("sum\n101\n", query.log())
+
+    def test_progress_appears_in_a_terminal(self):
+        self.stream("t", [{"n": 1}])
+        writer = self.open_transaction("t", "loader", '{"n":10}')
+        screen, terminal = os.openpty()
+        self.addCleanup(os.close, screen)
+        with subprocess.Popen([BINARY, "sql", "SELECT sum(n) FROM t"], stdout=subprocess.PIPE, stderr=terminal, env=self.env) as query:
+            os.close(terminal)
+            shown = os.read(screen, 4096) if select.select([screen], [], [], PATIENCE)[0] else b""
+            writer.communicate(timeout=PATIENCE)
+            self.assertEqual(query.communicate(timeout=PATIENCE)[0], b"sum\n 11\n")
+        self.assertIn(b"% of the input read", shown)
 
     def test_a_topic_that_is_created_again_before_it_is_read_stops_the_query(self):
         self.stream("t", [{"id": 1}])
