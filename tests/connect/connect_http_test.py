@@ -121,7 +121,7 @@ class Http(ConnectWorld):
         self.serve(lambda request: (307, "", {"Location": "/there"}) if request.path == "/moved" else (401, f"{request.headers}"))
         self.produce("events", ["a"])
         self.is_blocked(self.sink(url=self.url + "/moved"), "redirects are not followed")
-        self.assertEqual(len(self.requests), 1)
+        self.assertEqual({request.path for request in self.requests}, {"/moved"})  # a blocked task tries again
         self.env["SECRET"] = "hunter2"
         for login in ({"token": {"env": "SECRET"}}, {"user": "u", "password": {"env": "SECRET"}}):
             said = self.is_blocked(self.sink(**login), r"HTTP 401: .*Authorization: \w+ \*\*\*").err.decode()
