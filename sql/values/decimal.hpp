@@ -1,6 +1,6 @@
 // SQL's numeric: an exact decimal number with a scale, computed as PostgreSQL does. The only user of Boost's cpp_int.
 //
-// Whatever would need more than `digits_max` digits throws data_error, and so does a division by zero.
+// A result of more than `digits_max` digits throws data_error, and so does a division by zero.
 #pragma once
 
 #include "sql/text/number_text.hpp"

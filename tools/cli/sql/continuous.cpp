@@ -42,15 +42,14 @@ client::result<void> prepare_table_target(const client::cluster& cluster, const 
     if (!found && found.error().code == ec::topic_exists) return {};
   }
   if (!found) return found.error();
-  if (found->config["cleanup.policy"].find("compact") == std::string::npos)
+  if (!is_compacted(*found))
     term.warn("each result replaces the earlier one with its key, but " + target
               + " is not compacted, so a query sees them all; read it as latest(\"" + target + "\")");
   return {};
 }
 
 void warn_of_compacted_target(const client::cluster& cluster, const std::string& target, console& term) {
-  if (auto found = cluster.topic(target);
-      found && found->config["cleanup.policy"].find("compact") != std::string::npos)
+  if (auto found = cluster.topic(target); found && is_compacted(*found))
     term.warn(
         target
         + " is compacted, so it keeps one result for each key, and refuses those without one; results keep "

@@ -1,6 +1,7 @@
 #include "tools/cli/sql/followed_tables.hpp"
 
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/partition_choice.hpp"
 
 namespace pessoa::cli {
 
@@ -119,7 +120,7 @@ client::result<void> followed_tables::run_round(const std::stop_token& stop) {
     const auto held = lock();
     return wanted_;
   }();
-  auto partitions = partitions_of(query_.topics.front());
+  auto partitions = partitions_of({query_.topics.front()});
   for (auto index = static_cast<int32_t>(partitions.size()); !ends.empty() && index <= ends.rbegin()->first;
        ++index)
     partitions.push_back({partitions.front().topic, index});

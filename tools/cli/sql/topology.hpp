@@ -1,6 +1,6 @@
 // The stream application of a continuous query.
 //
-// Whatever concerns one record happens while it is decoded, where a failure makes it a bad record: conversions, WHERE, joins
+// The work on one record is done while it is decoded, where a failure makes it a bad record: conversions, WHERE, joins
 // with tables, and the select list or the inputs of aggregates. Groups and joins of streams always repartition.
 #pragma once
 

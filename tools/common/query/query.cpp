@@ -99,8 +99,7 @@ client::result<planned_query> plan_query(const client::cluster& cluster, sql::st
   sql::plan_options options{.zone = zone};
   for (const auto& source : parsed.sources) {
     PESSOA_TRY(auto topic, cluster.topic(source.topic));
-    if (topic.config["cleanup.policy"].find("compact") != std::string::npos)
-      options.compacted.insert(topic.name);
+    if (is_compacted(topic)) options.compacted.insert(topic.name);
     out.topics.push_back(std::move(topic));
   }
   if (!is_continuous)

@@ -1,6 +1,9 @@
 #include "tools/common/query/topic_reader.hpp"
 
+#include "client/worker/remedy.hpp"
 #include "tools/common/reports/open_transactions.hpp"
+#include "tools/common/reports/partition_choice.hpp"
+#include "tools/common/reports/range_reader.hpp"
 
 #include <algorithm>
 
@@ -10,36 +13,20 @@ namespace {
 
 constexpr std::chrono::milliseconds poll_time{20}, silent_wait_max{1000};
 
-client::error with_hint(client::error why, std::string hint) {
-  why.hint = std::move(hint);
-  return why;
-}
-
 } // namespace
 
 client::result<client::consumer> make_uncommitted_consumer(const client::cluster& cluster) {
-  auto settings = cluster.settings();
-  PESSOA_CHECK(settings.set("isolation.level", "read_uncommitted"));
-  return client::consumer::create(cluster, settings);
-}
-
-std::vector<client::topic_partition> partitions_of(const client::topic_info& topic) {
-  std::vector<client::topic_partition> out;
-  out.reserve(topic.partitions.size());
-  for (const auto& each : topic.partitions)
-    out.push_back({topic.name, each.index});
-  return out;
+  return create_lone_consumer(cluster, {{"isolation.level", "read_uncommitted"}});
 }
 
 client::result<topic_reader> topic_reader::open(const client::cluster& cluster, client::topic_info topic,
                                                 size_t fetch_bytes,
                                                 std::function<void(const std::string&)> say) {
-  auto settings = cluster.settings();
-  PESSOA_CHECK(settings.set_all({{"isolation.level", "read_committed"},
-                                 {"auto.offset.reset", "none"},
-                                 {"fetch.max.bytes", std::to_string(fetch_bytes)},
-                                 {"max.partition.fetch.bytes", std::to_string(fetch_bytes / 8)}}));
-  PESSOA_TRY(auto committed, client::consumer::create(cluster, settings));
+  PESSOA_TRY(auto committed,
+             create_lone_consumer(cluster, {{"isolation.level", "read_committed"},
+                                            {"auto.offset.reset", "none"},
+                                            {"fetch.max.bytes", std::to_string(fetch_bytes)},
+                                            {"max.partition.fetch.bytes", std::to_string(fetch_bytes / 8)}}));
   PESSOA_TRY(auto uncommitted, make_uncommitted_consumer(cluster));
   return topic_reader{cluster, std::move(topic), std::move(committed), std::move(uncommitted),
                       std::move(say)};
@@ -53,14 +40,15 @@ topic_reader::topic_reader(client::cluster cluster, client::topic_info topic, cl
 client::result<client::topic_info> topic_reader::find_same_topic() const {
   PESSOA_TRY(auto now, cluster_.topic(topic_.name));
   if (now.id != topic_.id)
-    return with_hint({ec::unknown_topic_id, "topic " + topic_.name + " was deleted and created again"},
-                     "start the query again");
+    return client::with_remedy(ec::unknown_topic_id,
+                               "topic " + topic_.name + " was deleted and created again",
+                               "start the query again");
   return now;
 }
 
 client::result<void> topic_reader::note_ends() {
   PESSOA_TRY(topic_, find_same_topic());
-  PESSOA_TRY(const auto ranges, uncommitted_.offsets_of(partitions_of(topic_)));
+  PESSOA_TRY(const auto ranges, uncommitted_.offsets_of(partitions_of({topic_})));
   for (size_t i = 0; i < ranges.size(); ++i) {
     if (i == partitions_.size()) partitions_.push_back({ranges[i].start, ranges[i].start, ranges[i].start});
     move_end(static_cast<int32_t>(i), ranges[i].end);
@@ -91,7 +79,7 @@ client::result<void> topic_reader::extend_past_compaction() {
 
 client::result<void> topic_reader::start_fetching() {
   if (assigned_ < partitions_.size()) {
-    const auto all = partitions_of(topic_);
+    const auto all = partitions_of({topic_});
     PESSOA_CHECK(committed_.assign(all));
     // The consumer goes by the name, and notices only a later deletion.
     PESSOA_CHECK(find_same_topic());
@@ -114,7 +102,8 @@ client::result<void> topic_reader::read(const std::function<void(const client::r
   // Markers move a position without a record, so the first poll of a wait does not block.
   const auto records = committed_.poll(quiet_since_ ? poll_time : std::chrono::milliseconds{0});
   if (!records && records.error().code == ec::offset_out_of_range)
-    return with_hint(records.error(), "records were deleted before the query had read them: start it again");
+    return client::with_remedy(ec::offset_out_of_range, records.error().message,
+                               "records were deleted before the query had read them: start it again");
   if (!records) return records.error();
   for (const auto& record : *records)
     if (auto& of = partitions_[static_cast<size_t>(record.partition)]; overshoots || record.offset < of.end) {

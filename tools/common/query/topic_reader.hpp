@@ -55,6 +55,5 @@ private:
 
 // A consumer whose offsets_of() gives high watermarks.
 client::result<client::consumer> make_uncommitted_consumer(const client::cluster& cluster);
-std::vector<client::topic_partition> partitions_of(const client::topic_info& topic);
 
 } // namespace pessoa::cli

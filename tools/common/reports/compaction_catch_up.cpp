@@ -7,6 +7,11 @@
 
 namespace pessoa::cli {
 
+bool is_compacted(const client::topic_info& topic) {
+  const auto policy = topic.config.find("cleanup.policy");
+  return policy != topic.config.end() && policy->second.find("compact") != std::string::npos;
+}
+
 // Compaction stays below the last stable offset, so the successor of a removed record is below it too. The keys are complete
 // after a range from which nothing was removed.
 client::result<compaction_catch_up::ranges> compaction_catch_up::next_ranges(const ranges& read) {
@@ -18,9 +23,7 @@ client::result<compaction_catch_up::ranges> compaction_catch_up::next_ranges(con
   ranges out;
   for (const auto& [at, range] : read) {
     const auto& topic = *std::ranges::find(topics_, at.topic, &client::topic_info::name);
-    if (const auto policy = topic.config.find("cleanup.policy");
-        policy == topic.config.end() || policy->second.find("compact") == std::string::npos)
-      continue;
+    if (!is_compacted(topic)) continue;
     const client::partition_ref partition{&topic, at.partition};
     PESSOA_TRY(const bool may_lack_keys,
                is_first ? client::result<bool>{true} : was_compacted(partition, range));

@@ -11,6 +11,8 @@
 
 namespace pessoa::cli {
 
+bool is_compacted(const client::topic_info& topic);
+
 class compaction_catch_up {
 public:
   using ranges = std::map<client::topic_partition, client::offset_range>;
