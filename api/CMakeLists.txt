@@ -4,7 +4,6 @@ pessoa_library(pessoa_api
     access.cpp
     actor_tree.cpp
     caller.cpp
-    change_rights.cpp
     front.cpp
     front_access.cpp
     front_backup.cpp
@@ -19,5 +18,6 @@ pessoa_library(pessoa_api
     quota_meter.cpp
     replica_statuses.cpp
     reports.cpp
+    rights.cpp
     verification.cpp
   LINK pessoa_routing pessoa_wire)

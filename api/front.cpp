@@ -1,7 +1,7 @@
 #include "api/front.hpp"
 
 #include "api/bridge.hpp"
-#include "api/change_rights.hpp"
+#include "api/rights.hpp"
 #include "api/user_listing.hpp"
 #include "schema/access/match_checks.hpp"
 #include "schema/base/joined.hpp"
@@ -57,16 +57,6 @@ create_topic_request as_internal_topic(create_topic_request request, int32_t off
     request.partitions = request.name == offsets_topic ? offsets_partitions : transactions_topic_partitions;
   request.config = effective_config(request.name, std::move(request.config));
   return request;
-}
-
-access_operation operation_of(const protocol::group_request& request) {
-  if (std::holds_alternative<protocol::delete_group>(request)
-      || std::holds_alternative<protocol::delete_offsets>(request))
-    return access_operation::remove;
-  if (std::holds_alternative<protocol::describe_group>(request)
-      || std::holds_alternative<protocol::fetch_offsets>(request))
-    return access_operation::describe;
-  return access_operation::read;
 }
 
 int64_t partitions_of(const actors::routing_snapshot& routes, const std::string& name) {
@@ -187,7 +177,7 @@ kj::Promise<result<offset>> front::delete_records(const topic_id& topic, partiti
                                                   offset before) {
   auto snapshot = routes();
   auto found = writable_topic(*snapshot, topic);
-  if (auto allowed = permit(access_operation::remove, topic); !allowed) found = allowed.error();
+  if (auto allowed = api::permit(*this, rights::delete_records, topic); !allowed) found = allowed.error();
   if (!found) return result<offset>{found.error()};
   auto records = before == offset{-1} ? "all records" : joined("the records before offset ", before);
   return logged(joined("deleted ", records, " of ", (*found)->name, "[", partition, "]"),
@@ -198,7 +188,7 @@ kj::Promise<result<offset>> front::delete_records(const topic_id& topic, partiti
 
 kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& group,
                                                              protocol::group_request request) {
-  if (auto allowed = permit(operation_of(request), resource_kind::group, group); !allowed)
+  if (auto allowed = api::permit(*this, needs_of(request), resource_kind::group, group); !allowed)
     return result<protocol::group_answer>{allowed.error()};
   if (std::holds_alternative<protocol::delete_group>(request))
     return logged("deleted consumer group " + pessoa::quoted(group),
@@ -259,10 +249,7 @@ kj::Promise<result<protocol::transaction_answer>>
 front::ask_transaction(protocol::transaction_request request) {
   using outcome = result<protocol::transaction_answer>;
   const auto id = *protocol::transactional_id_of(request);
-  const bool describes = std::holds_alternative<protocol::describe_transaction>(request);
-  if (auto allowed = permit(describes ? access_operation::describe : access_operation::write,
-                            resource_kind::transactional_id, id);
-      !allowed)
+  if (auto allowed = api::permit(*this, needs_of(request), resource_kind::transactional_id, id); !allowed)
     return outcome{allowed.error()};
   const auto snapshot = routes();
   const auto* topic = snapshot->find(transactions_topic);
@@ -333,9 +320,9 @@ kj::Promise<result<controller_outcome>> front::delete_topic(std::string name) {
 kj::Promise<result<controller_outcome>> front::delete_topic(topic_id id) {
   auto snapshot = routes();
   auto* topic = snapshot->find(id);
-  if (auto allowed = topic != nullptr && may(access_operation::describe, resource_kind::topic, topic->name)
+  if (auto allowed = topic != nullptr && sees_topic(*this, topic->name)
                          ? permit_deletion(topic->name)
-                         : permit(access_operation::describe, id);
+                         : api::permit(*this, rights::see_topic, id);
       !allowed)
     return result<controller_outcome>{allowed.error()};
   if (auto charged = charge_mutations(topic != nullptr ? std::ssize(topic->partitions) : 0); !charged)
@@ -345,7 +332,7 @@ kj::Promise<result<controller_outcome>> front::delete_topic(topic_id id) {
 }
 
 kj::Promise<result<controller_outcome>> front::acknowledge_recovery() {
-  if (auto allowed = permit(access_operation::alter, resource_kind::cluster); !allowed)
+  if (auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster); !allowed)
     return result<controller_outcome>{allowed.error()};
   // A controller of an earlier release does not know the request, and its cluster has neither.
   if (auto now = routes(); now->recovery.removed.empty() && now->losses.empty())

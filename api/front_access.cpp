@@ -1,5 +1,5 @@
 // The front's decisions about its caller.
-#include "api/front.hpp"
+#include "api/rights.hpp"
 #include "schema/base/joined.hpp"
 
 namespace pessoa::api {
@@ -112,7 +112,7 @@ result<void> front::permit(access_operation operation, const topic_id& topic) co
   const auto* found = snapshot->find(topic);
   if (found == nullptr) return is_permissive() ? result<void>{} : no_topic_with_id(topic);
   auto allowed = permit(operation, resource_kind::topic, found->name);
-  if (allowed || may(access_operation::describe, resource_kind::topic, found->name)) return allowed;
+  if (allowed || sees_topic(*this, found->name)) return allowed;
   return denial(who_, operation, resource_kind::topic, "topic " + pessoa::to_string(topic));
 }
 
@@ -133,9 +133,9 @@ result<void> front::permit_all(access_operation operation, resource_kind kind) c
 }
 
 void front::hide_groups(protocol::groups_listed& listed) const {
-  if (may(access_operation::describe, resource_kind::cluster)) return;
+  if (api::may(*this, rights::see_cluster, resource_kind::cluster)) return;
   std::erase_if(listed.groups, [this](const auto& group) {
-    return !may(access_operation::describe, resource_kind::group, group.id);
+    return !api::may(*this, rights::see_group, resource_kind::group, group.id);
   });
 }
 
@@ -147,24 +147,26 @@ result<void> front::permit_creation(std::string_view topic) const {
 result<void> front::permit_deletion(std::string_view topic) const {
   if (has_right(access_operation::remove, resource_kind::cluster)) return {};
   PESSOA_CHECK(permit(access_operation::remove, resource_kind::topic, topic));
-  return permit(access_operation::describe, resource_kind::topic, topic);
+  return api::permit(*this, rights::see_topic, resource_kind::topic, topic);
 }
 
 result<void> front::permit_producer_id() const {
   if (has_right(access_operation::idempotent_write, resource_kind::cluster)) return {};
-  const auto writes = permit_some(access_operation::write, resource_kind::topic);
+  const auto writes = api::permit_some(*this, rights::produce, resource_kind::topic);
   return writes ? writes : error{ec::denied, writes.error().message};
 }
 
 result<void> front::permit_batch(const produce_request& request) const {
   if (who_.is_unrestricted()) return {};
-  PESSOA_CHECK(permit(access_operation::write, request.to.topic));
+  PESSOA_CHECK(api::permit(*this, rights::produce, request.to.topic));
   if (!has_transactional_bit(request)) return {};
-  if (!request.transactional_id) return permit_some(access_operation::write, resource_kind::transactional_id);
+  if (!request.transactional_id)
+    return api::permit_some(*this, rights::produce_in_transaction, resource_kind::transactional_id);
   if (request.transactional_id->empty())
-    return denial(who_, access_operation::write, resource_kind::transactional_id,
+    return denial(who_, *rights::produce_in_transaction.transactional_id, resource_kind::transactional_id,
                   "a transaction without an id");
-  return permit(access_operation::write, resource_kind::transactional_id, *request.transactional_id);
+  return api::permit(*this, rights::produce_in_transaction, resource_kind::transactional_id,
+                     *request.transactional_id);
 }
 
 peer::write_origin front::origin(peer::write_origin relayed_for) const {
@@ -177,8 +179,8 @@ result<void> front::permit_access_change(const access_changed& change) const {
   const bool has_only_quotas = !change.quotas.empty() && change.entries() == change.quotas.size()
                                && change.mode == security_mode::none;
   if (!has_only_quotas && security() == nullptr) return no_security();
-  for (const auto& [operation, is_needed] : {std::pair{access_operation::alter, !has_only_quotas},
-                                             {access_operation::alter_configs, !change.quotas.empty()}}) {
+  for (const auto& [operation, is_needed] : {std::pair{*rights::change_access.cluster, !has_only_quotas},
+                                             {*rights::change_quotas.cluster, !change.quotas.empty()}}) {
     if (!is_needed || has_right(operation, resource_kind::cluster)) continue;
     const auto what = describe_resource(resource_kind::cluster, "");
     auto why = denial(who_, operation, resource_kind::cluster, what);

@@ -1,10 +1,10 @@
 // The requests with which a backup makes its cut.
-#include "api/front.hpp"
+#include "api/rights.hpp"
 
 namespace pessoa::api {
 
 kj::Promise<result<controller_outcome>> front::change_hold(change_hold_request request) {
-  auto allowed = permit(access_operation::alter, resource_kind::cluster);
+  auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster);
   if (allowed) allowed = check_upgraded(*routes(), feature_level_3);
   if (!allowed) return result<controller_outcome>{allowed.error()};
   if (request.what != change_hold_request::action::begin) return send_to_controller(std::move(request));
@@ -19,14 +19,14 @@ kj::Promise<result<controller_outcome>> front::change_hold(change_hold_request r
 
 kj::Promise<result<protocol::transaction_answer>> front::change_pause(partition_id partition,
                                                                       protocol::transaction_request request) {
-  if (auto allowed = permit(access_operation::alter, resource_kind::cluster); !allowed)
+  if (auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster); !allowed)
     return result<protocol::transaction_answer>{allowed.error()};
   return send_to_transactions(partition, std::move(request));
 }
 
 kj::Promise<result<protocol::offsets_listed>> front::list_offsets(partition_id partition, std::string from) {
   using outcome = result<protocol::offsets_listed>;
-  if (auto allowed = permit(access_operation::alter, resource_kind::cluster); !allowed)
+  if (auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster); !allowed)
     return outcome{allowed.error()};
   return send_to_groups(partition, protocol::list_offsets{std::move(from)})
       .then([this](result<protocol::group_answer> done) -> outcome {
@@ -35,17 +35,18 @@ kj::Promise<result<protocol::offsets_listed>> front::list_offsets(partition_id p
         const auto snapshot = routes();
         std::erase_if(page.offsets, [&](const protocol::offsets_listed::entry& entry) {
           const auto* topic = snapshot->find(entry.partition.topic);
-          return topic != nullptr && !may(access_operation::describe, resource_kind::topic, topic->name);
+          return topic != nullptr && !sees_topic(*this, topic->name);
         });
         for (const auto& entry : page.offsets)
-          PESSOA_CHECK(permit(access_operation::describe, resource_kind::group, entry.group));
+          PESSOA_CHECK(api::permit(*this, rights::fetch_offsets, resource_kind::group, entry.group));
         return std::move(page);
       });
 }
 
 kj::Promise<result<protocol::partition_cut>> front::cut_partition(const partition_key& key) {
   using outcome = result<protocol::partition_cut>;
-  if (auto allowed = permit(access_operation::describe, key.topic); !allowed) return outcome{allowed.error()};
+  if (auto allowed = api::permit(*this, rights::see_topic, key.topic); !allowed)
+    return outcome{allowed.error()};
   return send_cut_query(key).then([](result<actors::partition_status> status) -> outcome {
     if (!status) return status.error();
     if (!status->cut)

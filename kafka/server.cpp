@@ -36,10 +36,11 @@ constexpr row row_of(guard guarded) {
 }
 
 // For an API that needs one right on the cluster.
-template <class Handler, class Response, access_operation Needed>
+template <class Handler, class Response, const api::needs& Operation>
 constexpr row cluster_row() {
+  static_assert(Operation.cluster.has_value());
   auto serve = [](exchange x, const request_head& head) -> kj::Promise<answer> {
-    const auto allowed = x.to().permit(Needed, resource_kind::cluster);
+    const auto allowed = api::permit(x.to(), Operation, resource_kind::cluster);
     if (allowed) return decode_and_handle<Handler>(std::move(x), head);
     Response out;
     out.error_code = x.number_of(allowed.error().code);
@@ -73,21 +74,20 @@ constexpr std::array rows{
     row_of<delete_groups_handler>(guard::by_handler),
     row_of<offset_delete_handler>(guard::by_handler),
     row_of<describe_cluster_handler>(guard::login_only),
-    cluster_row<elect_leaders_handler, elect_leaders_response, access_operation::alter>(),
+    cluster_row<elect_leaders_handler, elect_leaders_response, api::rights::operate_cluster>(),
     cluster_row<alter_partition_reassignments_handler, alter_partition_reassignments_response,
-                access_operation::alter>(),
+                api::rights::operate_cluster>(),
     cluster_row<list_partition_reassignments_handler, list_partition_reassignments_response,
-                access_operation::describe>(),
-    cluster_row<describe_quorum_handler, describe_quorum_response, access_operation::describe>(),
-    cluster_row<unregister_broker_handler, unregister_broker_response, access_operation::alter>(),
-    cluster_row<list_config_resources_handler, list_config_resources_response,
-                access_operation::describe_configs>(),
+                api::rights::see_cluster>(),
+    cluster_row<describe_quorum_handler, describe_quorum_response, api::rights::see_cluster>(),
+    cluster_row<unregister_broker_handler, unregister_broker_response, api::rights::operate_cluster>(),
+    cluster_row<list_config_resources_handler, list_config_resources_response, api::rights::see_settings>(),
     row_of<describe_topic_partitions_handler>(guard::by_handler),
     row_of<delete_records_handler>(guard::by_handler),
     row_of<create_partitions_handler>(guard::by_handler),
     row_of<alter_configs_handler>(guard::by_handler),
     row_of<incremental_alter_configs_handler>(guard::by_handler),
-    cluster_row<describe_log_dirs_handler, describe_log_dirs_response, access_operation::describe>(),
+    cluster_row<describe_log_dirs_handler, describe_log_dirs_response, api::rights::see_cluster>(),
     row_of<consumer_group_heartbeat_handler>(guard::by_handler),
     row_of<consumer_group_describe_handler>(guard::by_handler),
     row_of<add_partitions_to_txn_handler>(guard::by_handler),
@@ -99,15 +99,14 @@ constexpr std::array rows{
     row_of<describe_transactions_handler>(guard::by_handler),
     row_of<list_transactions_handler>(guard::by_handler),
     row_of<sasl_handshake_handler>(guard::before_login),
-    cluster_row<describe_acls_handler, describe_acls_response, access_operation::describe>(),
+    cluster_row<describe_acls_handler, describe_acls_response, api::rights::see_access>(),
     row_of<create_acls_handler>(guard::by_handler),
     row_of<delete_acls_handler>(guard::by_handler),
     row_of<sasl_authenticate_handler>(guard::before_login),
     cluster_row<describe_user_scram_credentials_handler, describe_user_scram_credentials_response,
-                access_operation::describe>(),
+                api::rights::see_access>(),
     row_of<alter_user_scram_credentials_handler>(guard::by_handler),
-    cluster_row<describe_client_quotas_handler, describe_client_quotas_response,
-                access_operation::describe_configs>(),
+    cluster_row<describe_client_quotas_handler, describe_client_quotas_response, api::rights::see_quotas>(),
     row_of<alter_client_quotas_handler>(guard::by_handler),
 };
 static_assert(rows.size() == api_promises.size(), "what is promised has a handler");

@@ -4,6 +4,7 @@
 #include "actors/type_ids.hpp"
 #include "api/bridge.hpp"
 #include "api/groups.hpp"
+#include "api/rights.hpp"
 #include "node/member_registry.hpp"
 #include "node/node_view.hpp"
 #include "schema/internal_topics.hpp"
@@ -114,7 +115,7 @@ void front::send_batch(const actors::routing_snapshot& routes, const actors::top
 
 kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partition_id partition,
                                                   std::shared_ptr<actors::fetch_command> command) {
-  if (auto allowed = permit(access_operation::read, topic); !allowed)
+  if (auto allowed = api::permit(*this, api::rights::fetch, topic); !allowed)
     return result<actors::fetched>{allowed.error()};
   auto leader = local_leader(topic, partition);
   if (!leader) return result<actors::fetched>{leader.error()};
@@ -138,7 +139,8 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
       .then([this, answered, may_redirect, topic,
              partition](result<actors::fetched> outcome) -> result<actors::fetched> {
         *answered = true;
-        PESSOA_CHECK(permit(access_operation::read, topic)); // the rules may have changed while it was parked
+        PESSOA_CHECK(
+            api::permit(*this, api::rights::fetch, topic)); // the rules may have changed while it was parked
         if (outcome && (!may_redirect || !outcome->batches.empty())) return outcome;
         if (!cut_off(topic, partition)) return outcome;
         note_cut_off_request();

@@ -53,7 +53,7 @@ void write_acl_error(const exchange& x, const error& why, Entry& out) {
 
 result<void> permit_acl_change(const api::front& to) {
   return to.security() == nullptr ? api::no_security()
-                                  : to.permit(access_operation::alter, resource_kind::cluster);
+                                  : api::permit(to, api::rights::change_access, resource_kind::cluster);
 }
 
 result<access_rule> read_creation(const create_acls_request::creation& in, const user_list& users) {

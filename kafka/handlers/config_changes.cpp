@@ -116,7 +116,7 @@ result<alteration> read(const open_changes& r, const resource_change& in) {
 kj::Promise<void> change_next(const std::shared_ptr<open_changes>& r) {
   while (r->outcomes.size() < r->asked->resources.size()) {
     const auto& in = r->asked->resources[r->outcomes.size()];
-    if (auto allowed = permit_settings(r->x.to(), access_operation::alter_configs, in.type, in.name);
+    if (auto allowed = permit_settings(r->x.to(), api::rights::change_settings, in.type, in.name);
         !allowed || changes_only_throttles(in)) {
       r->outcomes.push_back(std::move(allowed));
       continue;

@@ -41,13 +41,13 @@ answer refuse_until_upgraded(const exchange& x) {
 
 // The coordinator matches a pattern against all topics, without knowing who asks.
 result<void> permit_subscription(const api::front& to, const consumer_group_heartbeat_request& asked) {
-  PESSOA_CHECK(to.permit(access_operation::read, resource_kind::group, asked.group_id));
+  PESSOA_CHECK(api::permit(to, api::rights::join_group, resource_kind::group, asked.group_id));
   if (asked.subscribed_topic_names)
     for (const auto& name : *asked.subscribed_topic_names)
-      PESSOA_CHECK(to.permit(access_operation::describe, resource_kind::topic, name));
+      PESSOA_CHECK(api::permit(to, api::rights::join_group, resource_kind::topic, name));
   return asked.subscribed_topic_regex.value_or("").empty()
              ? result<void>{}
-             : to.permit_all(access_operation::describe, resource_kind::topic);
+             : api::permit_all(to, api::rights::join_group, resource_kind::topic);
 }
 
 } // namespace

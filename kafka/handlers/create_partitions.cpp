@@ -39,7 +39,7 @@ std::optional<refusal> refuse(const open_request& r, const topic_question& in) {
   if (r.x.to().time().now() >= r.deadline)
     return because(ec::timed_out, quoted(in.name) + " was not changed: the request timed out in the queue");
   auto routes = r.x.to().routes();
-  auto topic = r.x.topic_for(access_operation::alter, *routes, in.name);
+  auto topic = r.x.topic_for(api::rights::add_partitions, *routes, in.name);
   if (!topic) return because(topic.error().code, topic.error().message);
   auto have = (*topic)->partitions.size();
   // Fewer and too many are the controller's to refuse; as many as there are would be no error to it.

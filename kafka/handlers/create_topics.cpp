@@ -89,7 +89,7 @@ void describe(const open_request& r, const create_topic_request& made, topic_ent
     if (auto parsed = topic_config::from(made.config)) config = *parsed;
     chosen = made.config;
   }
-  if (!r.x.to().may(access_operation::describe_configs, resource_kind::topic, made.name)) {
+  if (!api::may(r.x.to(), api::rights::see_settings, resource_kind::topic, made.name)) {
     out.topic_config_error_code = r.x.number_of(ec::topic_denied);
     return;
   }

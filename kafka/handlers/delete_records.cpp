@@ -37,7 +37,7 @@ kj::Promise<answer> delete_records_handler::handle(exchange x, delete_records_re
   auto routes = x.to().routes();
   auto all = kj::heapArrayBuilder<kj::Promise<outcome>>(*count);
   for (auto& topic : asked.topics) {
-    auto found = x.topic_for(access_operation::remove, *routes, topic.name);
+    auto found = x.topic_for(api::rights::delete_records, *routes, topic.name);
     for (auto& partition : topic.partitions)
       all.add(remove(x, found, partition, patience));
   }

@@ -122,8 +122,7 @@ result<void> describe_node(const exchange& x, const describe_configs_request& as
 result<void> describe_resource(const exchange& x, const describe_configs_request& asked,
                                const resource_question& in, const actors::routing_snapshot& routes,
                                resource_entry& out) {
-  PESSOA_CHECK(
-      permit_settings(x.to(), access_operation::describe_configs, in.resource_type, in.resource_name));
+  PESSOA_CHECK(permit_settings(x.to(), api::rights::see_settings, in.resource_type, in.resource_name));
   switch (in.resource_type) {
   case topic_resource: {
     PESSOA_CHECK(check_topic_name(in.resource_name));

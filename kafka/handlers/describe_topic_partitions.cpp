@@ -48,7 +48,7 @@ answer describe_page(const exchange& x, const describe_topic_partitions_request&
   partition_page out;
   for (auto name : names) {
     if (!is_bad_cursor && cursor && name < cursor->topic_name) continue;
-    const auto denied = x.denial_of(access_operation::describe, resource_kind::topic, name);
+    const auto denied = x.denial_of(api::rights::see_topic, resource_kind::topic, name);
     const auto* topic = is_bad_cursor || denied != 0 ? nullptr : routes->find(name);
     if (topic != nullptr && room == 0) {
       out.next_cursor = {std::string{name}, 0};

@@ -38,9 +38,8 @@ size_t bytes_of(int32_t asked, size_t most) {
 // Errors: unknown_topic for a name, unknown_topic_id for an id.
 result<const actors::topic_route*> find_topic(const exchange& x, const actors::routing_snapshot& routes,
                                               const fetch_request::topic& wanted) {
-  if (x.version < first_fetch_with_topic_ids)
-    return x.topic_for(access_operation::read, routes, wanted.topic);
-  PESSOA_CHECK(x.to().permit(access_operation::read, wanted.topic_id));
+  if (x.version < first_fetch_with_topic_ids) return x.topic_for(api::rights::fetch, routes, wanted.topic);
+  PESSOA_CHECK(api::permit(x.to(), api::rights::fetch, wanted.topic_id));
   if (auto* found = routes.find(wanted.topic_id)) return found;
   return error{ec::unknown_topic_id, "there is no topic with the id " + to_string(wanted.topic_id)};
 }

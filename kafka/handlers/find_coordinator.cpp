@@ -91,9 +91,10 @@ kj::Promise<answer> find_coordinator_handler::handle(exchange x, find_coordinato
               {ec::not_leader, "this node is cut off from the others, so the client has to ask another"});
         auto brokers = broker_addresses(x, *routes);
         return finish(x, asked, [x, routes, topic, brokers](const std::string& group) {
-          const auto allowed = x.to().permit(
-              access_operation::describe,
-              topic == offsets_topic ? resource_kind::group : resource_kind::transactional_id, group);
+          const auto allowed =
+              topic == offsets_topic
+                  ? api::permit(x.to(), api::rights::see_group, resource_kind::group, group)
+                  : api::permit(x.to(), api::rights::see_transaction, resource_kind::transactional_id, group);
           if (!allowed) return refused_entry(x.number_of(allowed.error().code), client_text(allowed.error()));
           return find(group, topic, *routes, brokers);
         });

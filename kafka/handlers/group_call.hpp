@@ -33,13 +33,14 @@ kj::Promise<answer> ask_group(exchange x, const std::string& group, protocol::gr
       });
 }
 
-// Calls add(key, topic, partition) for each partition of the request that exists and may be read. Returns the others' error numbers, by place in the request; 0 for those.
+// Calls add(key, topic, partition) for each partition of the request that exists and allows the operation. Returns the others' error numbers, by place in the request; 0 for those.
 template <class Topics, class Add>
-std::vector<int16_t> add_existing(const exchange& x, const Topics& topics, Add add) {
+std::vector<int16_t> add_existing(const exchange& x, const api::needs& operation, const Topics& topics,
+                                  Add add) {
   std::vector<int16_t> refused;
   auto routes = x.to().routes();
   for (auto& topic : topics) {
-    const auto denied = x.denial_of(access_operation::read, resource_kind::topic, topic.name);
+    const auto denied = x.denial_of(operation, resource_kind::topic, topic.name);
     auto* route = denied == 0 ? routes->find(topic.name) : nullptr;
     for (auto& in : topic.partitions) {
       auto key = partition_of(route, in.partition_index);

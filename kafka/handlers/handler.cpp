@@ -5,15 +5,15 @@
 
 namespace pessoa::kafka {
 
-result<const actors::topic_route*> exchange::topic_for(access_operation operation,
+result<const actors::topic_route*> exchange::topic_for(const api::needs& operation,
                                                        const actors::routing_snapshot& routes,
                                                        const std::string& name) const {
-  PESSOA_CHECK(to().permit(operation, resource_kind::topic, name));
+  PESSOA_CHECK(api::permit(to(), operation, resource_kind::topic, name));
   return routes.topic_named(name);
 }
 
-int16_t exchange::denial_of(access_operation operation, resource_kind kind, std::string_view name) const {
-  const auto allowed = to().permit(operation, kind, name);
+int16_t exchange::denial_of(const api::needs& operation, resource_kind kind, std::string_view name) const {
+  const auto allowed = api::permit(to(), operation, kind, name);
   return allowed ? int16_t{0} : number_of(allowed.error().code);
 }
 

@@ -9,6 +9,7 @@
 // before it returns.
 #pragma once
 
+#include "api/rights.hpp"
 #include "kafka/codec/frame.hpp"
 #include "kafka/codec/promises.hpp"
 #include "kafka/errors.hpp"
@@ -31,15 +32,13 @@ struct exchange {
   [[nodiscard]] api::front& to() const { return *from->to; }
   [[nodiscard]] int16_t number_of(ec code) const { return kafka_number(code, key, version); }
   // The right comes before the topic's existence. Errors: topic_denied, unknown_topic.
-  [[nodiscard]] result<const actors::topic_route*> topic_for(access_operation operation,
+  [[nodiscard]] result<const actors::topic_route*> topic_for(const api::needs& operation,
                                                              const actors::routing_snapshot& routes,
                                                              const std::string& name) const;
   // 0, or Kafka's number of the denial.
-  [[nodiscard]] int16_t denial_of(access_operation operation, resource_kind kind,
-                                  std::string_view name = cluster_resource) const;
-  [[nodiscard]] bool sees_topic(std::string_view name) const {
-    return to().may(access_operation::describe, resource_kind::topic, name);
-  }
+  [[nodiscard]] int16_t denial_of(const api::needs& operation, resource_kind kind,
+                                  std::string_view name) const;
+  [[nodiscard]] bool sees_topic(std::string_view name) const { return api::sees_topic(to(), name); }
   // Those of the bit set `offered` that the caller has the right to.
   [[nodiscard]] int32_t allowed_of(int32_t offered, resource_kind kind,
                                    std::string_view name = cluster_resource) const;

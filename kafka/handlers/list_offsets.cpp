@@ -104,7 +104,7 @@ kj::Promise<answer> list_offsets_handler::handle(exchange x, list_offsets_reques
   auto routes = r->x.to().routes();
   auto all = kj::heapArrayBuilder<pending>(count);
   for (auto& topic : r->asked.topics) {
-    auto found = r->x.topic_for(access_operation::describe, *routes, topic.name);
+    auto found = r->x.topic_for(api::rights::see_topic, *routes, topic.name);
     for (auto& partition : topic.partitions)
       all.add(ask(*r, found, partition));
   }

@@ -133,8 +133,7 @@ public:
 private:
   topic_entry find(const wanted& topic) {
     if (topic.name) {
-      if (const auto denied =
-              exchange_.denial_of(access_operation::describe, resource_kind::topic, *topic.name))
+      if (const auto denied = exchange_.denial_of(api::rights::see_topic, resource_kind::topic, *topic.name))
         return missing(topic, denied);
       if (auto* route = routes_->find(*topic.name)) return describe(*route);
       return missing(topic, exchange_.number_of(why_missing(*topic.name)));

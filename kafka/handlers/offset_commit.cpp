@@ -40,10 +40,12 @@ kj::Promise<answer> offset_commit_handler::handle(exchange x, offset_commit_requ
   request.group = asked.group_id;
   request.generation = asked.generation_id;
   request.who = {asked.member_id, asked.group_instance_id};
-  auto refused = add_existing(x, asked.topics, [&](auto& key, auto& topic, auto& in) {
-    request.offsets.push_back({key, topic.name, offset{in.committed_offset},
-                               leader_epoch{in.committed_leader_epoch}, in.committed_metadata.value_or("")});
-  });
+  auto refused =
+      add_existing(x, api::rights::commit_offsets, asked.topics, [&](auto& key, auto& topic, auto& in) {
+        request.offsets.push_back({key, topic.name, offset{in.committed_offset},
+                                   leader_epoch{in.committed_leader_epoch},
+                                   in.committed_metadata.value_or("")});
+      });
   x.frame = {};
   auto group = asked.group_id;
   return ask_group<protocol::offsets_committed>(std::move(x), group, std::move(request),

@@ -31,9 +31,9 @@ kj::Promise<answer> offset_delete_handler::handle(exchange x, offset_delete_requ
   if (auto count = count_partitions(asked.topics); !count) return closing(count.error());
   protocol::delete_offsets request;
   request.group = asked.group_id;
-  auto refused = add_existing(x, asked.topics, [&](auto& key, auto& topic, auto&) {
-    request.partitions.emplace_back(topic.name, key);
-  });
+  auto refused =
+      add_existing(x, api::rights::delete_offsets, asked.topics,
+                   [&](auto& key, auto& topic, auto&) { request.partitions.emplace_back(topic.name, key); });
   x.frame = {};
   auto group = asked.group_id;
   return ask_group<protocol::offsets_deleted>(std::move(x), group, std::move(request),

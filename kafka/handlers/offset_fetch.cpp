@@ -39,7 +39,7 @@ question read(const exchange& x, const std::string& group, const std::optional<T
   auto& partitions = out.partitions.emplace();
   const auto routes = x.to().routes();
   for (auto& topic : *topics) {
-    const auto denied = x.denial_of(access_operation::describe, resource_kind::topic, topic.name);
+    const auto denied = x.denial_of(api::rights::fetch_offsets, resource_kind::topic, topic.name);
     auto* route = denied == 0 ? routes->find(topic.name) : nullptr;
     for (auto index : topic.partition_indexes)
       partitions.push_back({topic.name, index, partition_of(route, index), denied});

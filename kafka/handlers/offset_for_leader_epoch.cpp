@@ -50,7 +50,7 @@ kj::Promise<answer> offset_for_leader_epoch_handler::handle(exchange x,
   auto routes = r->x.to().routes();
   auto all = kj::heapArrayBuilder<kj::Promise<outcome>>(*count);
   for (auto& topic : r->asked.topics) {
-    auto found = r->x.topic_for(access_operation::describe, *routes, topic.topic);
+    auto found = r->x.topic_for(api::rights::see_topic, *routes, topic.topic);
     for (auto& partition : topic.partitions)
       all.add(ask(*r, found, partition));
   }

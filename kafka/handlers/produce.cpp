@@ -140,7 +140,7 @@ result<void> open_produce::send(const produce_request::topic& topic,
       slot_at(place).is_transactional = header->transactional();
     }
   }
-  PESSOA_TRY(auto* route, exchange_.topic_for(access_operation::write, routes, topic.name));
+  PESSOA_TRY(auto* route, exchange_.topic_for(api::rights::produce, routes, topic.name));
   api::produce_request request;
   request.follows_unacknowledged = ticket.follows_unacknowledged;
   request.to = {route->id, partition_id{in.index}};

@@ -90,7 +90,7 @@ kj::Promise<answer> alter_user_scram_credentials_handler::handle(exchange x,
   auto changes = read_credential_changes(asked, *x.to().routes()->access);
   const auto allowed = x.to().security() == nullptr
                            ? api::no_security()
-                           : x.to().permit(access_operation::alter, resource_kind::cluster);
+                           : api::permit(x.to(), api::rights::change_access, resource_kind::cluster);
   access_changed valid;
   for (const auto& [name, each] : changes)
     if (allowed && each.error_code == 0) valid.users.push_back(each.change);

@@ -48,10 +48,12 @@ std::vector<shown_setting> show_settings(const topic_config& config,
   return out;
 }
 
-result<void> permit_settings(const api::front& to, access_operation operation, int8_t type,
+result<void> permit_settings(const api::front& to, const api::needs& operation, int8_t type,
                              const std::string& name) {
-  if (type != topic_resource && type != group_resource) return to.permit(operation, resource_kind::cluster);
-  return to.permit(operation, type == topic_resource ? resource_kind::topic : resource_kind::group, name);
+  if (type != topic_resource && type != group_resource)
+    return api::permit(to, operation, resource_kind::cluster);
+  return api::permit(to, operation, type == topic_resource ? resource_kind::topic : resource_kind::group,
+                     name);
 }
 
 bool should_store(std::string_view name, std::string_view value, int32_t feature_level) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "api/front.hpp"
+#include "api/rights.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::kafka {
@@ -12,7 +13,7 @@ enum class config_source : int8_t { topic = 1, broker = 4, default_value = 5 };
 inline constexpr int8_t topic_resource = 2, broker_resource = 4, logger_resource = 8, group_resource = 32;
 
 // The right on a resource of one of these types.
-result<void> permit_settings(const api::front& to, access_operation operation, int8_t type,
+result<void> permit_settings(const api::front& to, const api::needs& operation, int8_t type,
                              const std::string& name);
 
 struct shown_setting {

@@ -40,7 +40,7 @@ list_transactions_response filter_transactions(const exchange& x, const list_tra
       out.error_code = x.number_of(listing.error().code);
     if (!listing) continue;
     for (const auto& each : listing->listed)
-      if (matches(each) && x.to().may(access_operation::describe, resource_kind::transactional_id, each.id))
+      if (matches(each) && api::sees_transaction(x.to(), each.id))
         out.transaction_states.push_back({each.id, each.producer.producer.value(), each.state});
   }
   return out;
@@ -95,7 +95,8 @@ kj::Promise<void> each_partition(Topics& topics, Visit visit, size_t topic = 0, 
 }
 
 kj::Promise<producers_outcome> producers_of(const exchange& x, const std::string& topic, int32_t index) {
-  if (const auto allowed = x.to().permit(access_operation::read, resource_kind::topic, topic); !allowed)
+  if (const auto allowed = api::permit(x.to(), api::rights::describe_producers, resource_kind::topic, topic);
+      !allowed)
     return producers_outcome{allowed.error()};
   const auto key = partition_of(x.to().routes()->find(topic), index);
   if (!key) return producers_outcome{ec::unknown_partition, "there is no such partition"};
@@ -195,9 +196,8 @@ kj::Promise<answer> write_txn_markers_handler::handle(exchange x, write_txn_mark
   constexpr size_t partitions_max = 100; // Kafka's tool sends one
   x.frame = {};
   const auto out = std::make_shared<write_txn_markers_response>();
-  const auto denied = x.to().may(access_operation::cluster_action, resource_kind::cluster)
-                          ? int16_t{0}
-                          : x.denial_of(access_operation::alter, resource_kind::cluster);
+  const auto allowed = api::permit_abort_in_partition(x.to());
+  const auto denied = allowed ? int16_t{0} : x.number_of(allowed.error().code);
   size_t count = 0;
   for (const auto& marker : asked.markers) {
     auto& told = out->markers.emplace_back();

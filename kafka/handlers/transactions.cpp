@@ -40,9 +40,10 @@ kj::Promise<answer> add_partitions_to_txn_handler::handle(exchange x, add_partit
     const auto* route = routes->find(topic.name);
     auto& entry = out.topics.emplace_back();
     entry.name = topic.name;
-    auto denied =
-        x.denial_of(access_operation::write, resource_kind::transactional_id, asked.transactional_id);
-    if (denied == 0) denied = x.denial_of(access_operation::write, resource_kind::topic, topic.name);
+    auto denied = x.denial_of(api::rights::produce_in_transaction, resource_kind::transactional_id,
+                              asked.transactional_id);
+    if (denied == 0)
+      denied = x.denial_of(api::rights::produce_in_transaction, resource_kind::topic, topic.name);
     for (const auto index : topic.partitions) {
       const auto key = partition_of(route, index);
       auto& told = entry.partitions.emplace_back();
@@ -77,10 +78,11 @@ kj::Promise<answer> add_offsets_to_txn_handler::handle(exchange x, add_offsets_t
     out.error_code = code;
     return reply(x, out);
   };
-  if (const auto denied =
-          x.denial_of(access_operation::write, resource_kind::transactional_id, asked.transactional_id))
+  if (const auto denied = x.denial_of(api::rights::commit_offsets_in_transaction,
+                                      resource_kind::transactional_id, asked.transactional_id))
     return finish(denied, {});
-  if (const auto denied = x.denial_of(access_operation::read, resource_kind::group, asked.group_id))
+  if (const auto denied =
+          x.denial_of(api::rights::commit_offsets_in_transaction, resource_kind::group, asked.group_id))
     return finish(denied, {});
   if (const auto where = api::find_group_partition(*x.to().routes(), asked.group_id))
     return ask_coordinator(
@@ -117,10 +119,12 @@ kj::Promise<answer> txn_offset_commit_handler::handle(exchange x, txn_offset_com
       {asked.member_id, asked.group_instance_id},
       {},
       protocol::transactional_write{producer.producer, producer.epoch, x.version >= first_of_kip_890}};
-  auto refused = add_existing(x, asked.topics, [&](auto& key, auto& topic, auto& in) {
-    request.offsets.push_back({key, topic.name, offset{in.committed_offset},
-                               leader_epoch{in.committed_leader_epoch}, in.committed_metadata.value_or("")});
-  });
+  auto refused = add_existing(x, api::rights::commit_offsets_in_transaction, asked.topics,
+                              [&](auto& key, auto& topic, auto& in) {
+                                request.offsets.push_back({key, topic.name, offset{in.committed_offset},
+                                                           leader_epoch{in.committed_leader_epoch},
+                                                           in.committed_metadata.value_or("")});
+                              });
   const auto group = asked.group_id;
   auto finish = [topics = std::move(asked.topics), refused = std::move(refused)](
                     const exchange& from, const group_reply<protocol::offsets_committed>& done) {
@@ -136,8 +140,8 @@ kj::Promise<answer> txn_offset_commit_handler::handle(exchange x, txn_offset_com
     });
     return reply(from, out);
   };
-  if (const auto denied =
-          x.denial_of(access_operation::write, resource_kind::transactional_id, asked.transactional_id))
+  if (const auto denied = x.denial_of(api::rights::commit_offsets_in_transaction,
+                                      resource_kind::transactional_id, asked.transactional_id))
     return finish(x, {std::nullopt, denied});
   if (producer.producer < producer_id{0} || producer.epoch < producer_epoch{0})
     return finish(x, {std::nullopt, x.number_of(ec::unknown_producer)});

@@ -1,5 +1,6 @@
 #include "node/rpc/call_rights.hpp"
 
+#include "api/rights.hpp"
 #include "node/rpc/requests.hpp"
 #include "schema/wire/convert.hpp"
 
@@ -9,76 +10,63 @@ namespace pessoa::node {
 
 namespace {
 
-struct needed_right {
-  enum class scope : uint8_t { parameter, cluster, own_group, some, all };
-  access_operation operation;
-  resource_kind kind;
-  scope where;
-  std::string_view path = {}; // of a parameter with a name or a topic's id; each entry of a list counts
+// In place of a parameter: the group of the membership; a transactional id that only the coordinator knows.
+constexpr std::string_view own_group = "(own)", unnamed = "(unnamed)";
+
+// The operation of a call, and the paths of the parameters that name its resources. Each entry of a list counts.
+struct call_row {
+  api::needs operation = {};
+  std::vector<std::string_view> topics = {}; // names or ids
+  std::string_view group = "group", transactional_id = "transactionalId";
 };
 
-using rights_table = std::map<std::string_view, std::vector<needed_right>>; // by "Interface.method"
+using call_table = std::map<std::string_view, call_row>; // by "Interface.method"
 
-rights_table make_rights_table() {
-  using enum access_operation;
-  using scope = needed_right::scope;
-  const auto topic = [](access_operation operation, std::string_view path) {
-    return needed_right{operation, resource_kind::topic, scope::parameter, path};
-  };
-  const auto group = [](access_operation operation, std::string_view path = "group") {
-    return needed_right{operation, resource_kind::group, scope::parameter, path};
-  };
-  const auto transaction = [](access_operation operation) {
-    return needed_right{operation, resource_kind::transactional_id, scope::parameter, "transactionalId"};
-  };
-  const needed_right sees_cluster{describe, resource_kind::cluster, scope::cluster},
-      alters_cluster{alter, resource_kind::cluster, scope::cluster},
-      member{read, resource_kind::group, scope::own_group};
+call_table make_call_table() {
+  namespace rights = api::rights;
   // For calls that the front decides, and for lists, which leave out what is hidden.
-  const std::vector<needed_right> by_front, filtered, login_only;
+  const call_row by_front, filtered, login_only;
   return {
       {"Session.admin", login_only},
       {"Session.producer", by_front},
       {"Session.consumer", login_only},
       {"Session.metadata", filtered},
-      {"Session.joinGroup",
-       {group(read, "request.group"), topic(describe, "request.topics"), topic(describe, "request.bundles")}},
-      {"Session.initTransactions", {transaction(write)}},
-      {"Session.sendOffsets",
-       {{write, resource_kind::transactional_id, scope::some}, group(read), topic(read, "offsets")}},
-      {"Session.endTransaction", {transaction(write)}},
-      {"Session.stableOffsets", {group(describe), topic(describe, "partitions.topic")}},
-      {"GroupMembership.heartbeat", {member}},
-      {"GroupMembership.commit", {member, topic(read, "offsets")}},
-      {"GroupMembership.subscribe", {member, topic(describe, "topics")}},
+      {"Session.joinGroup", {rights::join_group, {"request.topics", "request.bundles"}, "request.group"}},
+      {"Session.initTransactions", {rights::run_transaction}},
+      {"Session.sendOffsets", {rights::commit_offsets_in_transaction, {"offsets"}, "group", unnamed}},
+      {"Session.endTransaction", {rights::run_transaction}},
+      {"Session.stableOffsets", {rights::fetch_offsets, {"partitions.topic"}}},
+      {"GroupMembership.heartbeat", {rights::stay_in_group, {}, own_group}},
+      {"GroupMembership.commit", {rights::commit_offsets, {"offsets"}, own_group}},
+      {"GroupMembership.subscribe", {rights::join_group, {"topics"}, own_group}},
       {"GroupMembership.leave", login_only},
       {"Producer.produce", by_front},
       {"Producer.produceRecords", by_front},
       {"Producer.produceMany", by_front},
-      {"Consumer.fetch", {topic(read, "request.position.topic")}},
-      {"Consumer.offset", {topic(describe, "request.topic")}},
-      {"Consumer.fetchRecords", {topic(read, "request.position.topic")}},
+      {"Consumer.fetch", {rights::fetch, {"request.position.topic"}}},
+      {"Consumer.offset", {rights::see_topic, {"request.topic"}}},
+      {"Consumer.fetchRecords", {rights::fetch, {"request.position.topic"}}},
       {"Consumer.fetchMany", by_front},
       {"Admin.createTopic", by_front},
       {"Admin.deleteTopic", by_front},
       {"Admin.alterTopic", by_front},
-      {"Admin.describeTopic", {topic(describe, "name")}},
+      {"Admin.describeTopic", {rights::see_topic, {"name"}}},
       {"Admin.cluster", login_only},
-      {"Admin.health", {sees_cluster}},
+      {"Admin.health", {rights::see_cluster}},
       // The front decides it too, but a forwarded call reaches the leader's front as that of a node.
-      {"Admin.deleteRecords", {topic(remove, "topic")}},
+      {"Admin.deleteRecords", {rights::delete_records, {"topic"}}},
       {"Admin.listGroups", filtered},
-      {"Admin.describeGroup", {group(describe)}},
-      {"Admin.deleteGroup", {group(remove)}},
-      {"Admin.seekGroup", {group(read), topic(read, "offsets")}},
+      {"Admin.describeGroup", {rights::see_group}},
+      {"Admin.deleteGroup", {rights::delete_group}},
+      {"Admin.seekGroup", {rights::commit_offsets, {"offsets"}}},
       {"Admin.acknowledgeRecovery", by_front},
-      {"Admin.verifyPartition", {sees_cluster, topic(read, "topic")}},
-      {"Admin.verifyReplica", {sees_cluster, topic(read, "topic")}},
-      {"Admin.events", {sees_cluster}},
-      {"Admin.actors", {sees_cluster}},
-      {"Admin.deleteGroupOffsets", {group(remove), topic(read, "topic")}},
-      {"Admin.replicaStatuses", {sees_cluster}},
-      {"Admin.moves", {sees_cluster}},
+      {"Admin.verifyPartition", {rights::verify_replicas, {"topic"}}},
+      {"Admin.verifyReplica", {rights::verify_replicas, {"topic"}}},
+      {"Admin.events", {rights::see_cluster}},
+      {"Admin.actors", {rights::see_cluster}},
+      {"Admin.deleteGroupOffsets", {rights::delete_offsets, {"topic"}}},
+      {"Admin.replicaStatuses", {rights::see_cluster}},
+      {"Admin.moves", {rights::see_cluster}},
       {"Admin.movePartition", by_front},
       {"Admin.configureMoves", by_front},
       {"Admin.electLeader", by_front},
@@ -86,12 +74,12 @@ rights_table make_rights_table() {
       {"Admin.drainNode", by_front},
       {"Admin.removeNodes", by_front},
       {"Admin.beginRestore", by_front},
-      {"Admin.restoreBatches", {alters_cluster, topic(write, "topic")}},
+      {"Admin.restoreBatches", {rights::restore_records, {"topic"}}},
       {"Admin.finishRestore", by_front},
-      {"Admin.listTransactions", {{describe, resource_kind::transactional_id, scope::all}}},
-      {"Admin.describeTransaction", {transaction(describe)}},
-      {"Admin.abortTransaction", {transaction(write)}},
-      {"Admin.access", {sees_cluster}},
+      {"Admin.listTransactions", filtered},
+      {"Admin.describeTransaction", {rights::see_transaction}},
+      {"Admin.abortTransaction", {rights::run_transaction}},
+      {"Admin.access", {rights::see_access}},
       {"Admin.changeAccess", by_front},
       {"Admin.exportAccess", by_front},
       {"Admin.changeHold", by_front},
@@ -99,54 +87,59 @@ rights_table make_rights_table() {
       {"Admin.resumeCommits", by_front},
       {"Admin.listGroupOffsets", by_front},
       {"Admin.cutPartition", by_front},
-      {"Admin.checkAccess", {sees_cluster}},
-      {"Admin.securityStatus", {sees_cluster}},
-      {"Admin.quotas", {{describe_configs, resource_kind::cluster, scope::cluster}}},
+      {"Admin.checkAccess", {rights::see_access}},
+      {"Admin.securityStatus", {rights::see_access}},
+      {"Admin.quotas", {rights::see_quotas}},
   };
 }
 
-const std::vector<needed_right>* rights_of(const capnp::InterfaceSchema::Method& method) {
-  static const auto table = make_rights_table();
+const call_row* find_call(const capnp::InterfaceSchema::Method& method) {
+  static const auto table = make_call_table();
   const auto found = table.find(std::string{method.getContainingInterface().getShortDisplayName().cStr()}
                                 + '.' + method.getProto().getName().cStr());
   return found == table.end() ? nullptr : &found->second;
 }
 
-result<void> permit_parameter(const api::front& to, const needed_right& right,
+result<void> permit_parameter(const api::front& to, const api::needs& operation, resource_kind kind,
                               const capnp::DynamicValue::Reader& value, std::string_view path) {
   if (value.getType() == capnp::DynamicValue::LIST) {
     for (const auto entry : value.as<capnp::DynamicList>())
-      PESSOA_CHECK(permit_parameter(to, right, entry, path));
+      PESSOA_CHECK(permit_parameter(to, operation, kind, entry, path));
     return {};
   }
   if (value.getType() == capnp::DynamicValue::TEXT)
-    return to.permit(right.operation, right.kind, text_of(value.as<capnp::Text>()));
+    return api::permit(to, operation, kind, text_of(value.as<capnp::Text>()));
   if (value.as<capnp::DynamicStruct>().getSchema()
       == capnp::Schema::from<wire::GroupPosition>()) { // its id wins over its name
     const auto position = value.as<wire::GroupPosition>();
     const auto id = wire::read<topic_id>(position.getTopicId());
-    return id.is_nil() ? to.permit(right.operation, right.kind, text_of(position.getAt().getTopic()))
-                       : to.permit(right.operation, id);
+    return id.is_nil() ? api::permit(to, operation, kind, text_of(position.getAt().getTopic()))
+                       : api::permit(to, operation, id);
   }
-  if (path.empty()) return to.permit(right.operation, wire::read<topic_id>(value.as<wire::Uuid>()));
+  if (path.empty()) return api::permit(to, operation, wire::read<topic_id>(value.as<wire::Uuid>()));
   const std::string field{path.substr(0, path.find('.'))};
-  return permit_parameter(to, right, value.as<capnp::DynamicStruct>().get(field.c_str()),
+  return permit_parameter(to, operation, kind, value.as<capnp::DynamicStruct>().get(field.c_str()),
                           path.substr(std::min(field.size() + 1, path.size())));
 }
 
 result<void> permit_call(const api::front& to, const capnp::InterfaceSchema::Method& method,
                          const std::string& group, untyped_call& call) {
-  using scope = needed_right::scope;
-  const auto* rights = rights_of(method);
-  if (rights == nullptr) return {ec::denied, "this call needs the cluster's secret"};
-  for (const auto& right : *rights)
-    PESSOA_CHECK(
-        right.where == scope::parameter ? permit_parameter(
-            to, right, call.getParams().getAs<capnp::DynamicStruct>(method.getParamType()), right.path)
-        : right.where == scope::some ? to.permit_some(right.operation, right.kind)
-        : right.where == scope::all  ? to.permit_all(right.operation, right.kind)
-                                     : to.permit(right.operation, right.kind,
-                                                right.where == scope::cluster ? cluster_resource : group));
+  const auto* row = find_call(method);
+  if (row == nullptr || (row->operation.topic && row->topics.empty()))
+    return {ec::denied, "this call needs the cluster's secret"};
+  const auto& operation = row->operation;
+  const auto permit_at = [&](resource_kind kind, std::string_view path) -> result<void> {
+    if (!operation.on(kind)) return {};
+    if (path == own_group) return api::permit(to, operation, kind, group);
+    if (path == unnamed) return api::permit_some(to, operation, kind);
+    return permit_parameter(to, operation, kind,
+                            call.getParams().getAs<capnp::DynamicStruct>(method.getParamType()), path);
+  };
+  PESSOA_CHECK(api::permit(to, operation, resource_kind::cluster));
+  PESSOA_CHECK(permit_at(resource_kind::transactional_id, row->transactional_id));
+  PESSOA_CHECK(permit_at(resource_kind::group, row->group));
+  for (const auto path : row->topics)
+    PESSOA_CHECK(permit_at(resource_kind::topic, path));
   return {};
 }
 

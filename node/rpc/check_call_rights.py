@@ -19,7 +19,7 @@ def calls_of(schema: str) -> set[str]:
 def main() -> int:
     schema, table, stamp = map(Path, sys.argv[1:])
     calls = calls_of(schema.read_text(encoding="utf-8"))
-    rows = set(re.findall(r'\{"(\w+\.\w+)",', table.read_text(encoding="utf-8")))
+    rows = set(re.findall(r'\{"([A-Z]\w+\.\w+)",', table.read_text(encoding="utf-8")))
     for call in sorted(calls ^ rows):
         print(f"{table}: error: {call} " + ("needs a row with its rights" if call in calls else "is no call of the schema"),
               file=sys.stderr)

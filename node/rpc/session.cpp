@@ -1,5 +1,6 @@
 #include "node/rpc/session.hpp"
 
+#include "api/rights.hpp"
 #include "node/rpc/admin.hpp"
 #include "node/rpc/call_rights.hpp"
 #include "node/rpc/consumer.hpp"
@@ -131,14 +132,12 @@ private:
     }
   }
 
-  [[nodiscard]] bool is_visible(const std::string& name) const {
-    return caller_->to.may(access_operation::describe, resource_kind::topic, name);
-  }
+  [[nodiscard]] bool is_visible(const std::string& name) const { return api::sees_topic(caller_->to, name); }
 
   [[nodiscard]] error why_missing(const std::string& name, const api::creation_errors& not_created) const {
     if (auto allowed = is_internal_topic(name)
                            ? result<void>{}
-                           : caller_->to.permit(access_operation::describe, resource_kind::topic, name);
+                           : api::permit(caller_->to, api::rights::see_topic, resource_kind::topic, name);
         !allowed)
       return allowed.error();
     if (auto valid = check_topic_name(name); !valid) return valid.error();

@@ -1,6 +1,7 @@
 #include "node/rpc/transactions.hpp"
 
 #include "api/groups.hpp"
+#include "api/rights.hpp"
 #include "node/rpc/coordinator_route.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
@@ -98,6 +99,65 @@ result<protocol::fetch_offsets> read_stable_fetch(wire::Session::StableOffsetsPa
     out.partitions->push_back({topic->id, partition_id{at.getPartition()}});
   }
   return out;
+}
+
+using listing_context =
+    capnp::CallContext<wire::Admin::ListTransactionsParams, wire::Admin::ListTransactionsResults>;
+
+kj::Promise<void> list_transactions_here(rpc_caller& caller, listing_context context) {
+  return caller.to.transactions_of(partition_id{context.getParams().getPartition()})
+      .then([&caller, context](const transaction_outcome& done) mutable {
+        if (!done) return refuse(context, done.error());
+        std::vector<const protocol::transaction_description*> page;
+        auto next = std::ranges::upper_bound(done->listed, text_of(context.getParams().getAfter()), {},
+                                             &protocol::transaction_description::id);
+        for (; next != done->listed.end() && page.size() < listed_transactions_max; ++next)
+          if (api::sees_transaction(caller.to, next->id)) page.push_back(&*next);
+        auto list = context.getResults().initTransactions(static_cast<unsigned>(page.size()));
+        context.getResults().setMore(next != done->listed.end());
+        const auto routes = caller.to.routes();
+        for (unsigned i = 0; i < list.size(); ++i)
+          write_transaction(*page[i], *routes, list[i]);
+      });
+}
+
+// Answers with the part of another node's page that the caller may see. A client continues after the last id that it got, so a
+// page without any is no answer yet: then this returns the id to continue after.
+std::optional<std::string> pass_on_visible(const api::front& to,
+                                           wire::Admin::ListTransactionsResults::Reader page,
+                                           listing_context context) {
+  const auto all = page.getTransactions();
+  std::vector<wire::TransactionInfo::Reader> visible;
+  for (const auto each : all)
+    if (api::sees_transaction(to, text_of(each.getId()))) visible.push_back(each);
+  if (visible.empty() && page.getMore() && all.size() > 0) return text_of(all[all.size() - 1].getId());
+  auto list = context.getResults().initTransactions(static_cast<unsigned>(visible.size()));
+  for (unsigned i = 0; i < list.size(); ++i)
+    list.setWithCaveats(i, visible[i]);
+  context.getResults().setMore(page.getMore());
+  return std::nullopt;
+}
+
+// The coordinator takes this node for the caller, and lists every id.
+kj::Promise<void> list_transactions_at(const std::shared_ptr<other_node>& coordinator, rpc_caller& caller,
+                                       listing_context context, const std::string& after) {
+  using continuation = std::optional<std::string>;
+  auto ask = [partition = context.getParams().getPartition(), after](wire::Session::Client session) {
+    auto request = admin_of(session).listTransactionsRequest();
+    request.setPartition(partition);
+    request.setAfter(text(after));
+    return request.send();
+  };
+  auto pass_on = [&caller, context](wire::Admin::ListTransactionsResults::Reader page) {
+    return pass_on_visible(caller.to, page, context);
+  };
+  return caller.others.sessions()
+      .request<continuation>(coordinator, coordinator_timeout, ec::leader_not_available, ask, pass_on)
+      .then([coordinator, &caller, context](const result<continuation>& next) mutable -> kj::Promise<void> {
+        if (!next) return fail(context, next.error());
+        if (!next->has_value()) return kj::READY_NOW;
+        return list_transactions_at(coordinator, caller, context, **next);
+      });
 }
 
 } // namespace
@@ -215,23 +275,15 @@ kj::Promise<void> list_transactions(
     rpc_caller& caller,
     capnp::CallContext<wire::Admin::ListTransactionsParams, wire::Admin::ListTransactionsResults> context) {
   context.allowCancellation();
-  const partition_id partition{context.getParams().getPartition()};
-  auto answer = [&caller, context](const transaction_outcome& done) mutable {
-    if (!done) return refuse(context, done.error());
-    const auto first = std::ranges::upper_bound(done->listed, text_of(context.getParams().getAfter()), {},
-                                                &protocol::transaction_description::id);
-    const auto left = static_cast<size_t>(done->listed.end() - first);
-    auto list =
-        context.getResults().initTransactions(static_cast<unsigned>(std::min(left, listed_transactions_max)));
-    context.getResults().setMore(left > list.size());
-    const auto routes = caller.to.routes();
-    for (unsigned i = 0; i < list.size(); ++i)
-      write_transaction(first[i], *routes, list[i]);
-  };
-  return at_coordinator(
-      caller, context, route_to_coordinator(caller, partition, transactions_topic), ec::leader_not_available,
-      [](wire::Session::Client& session) { return admin_of(session).listTransactionsRequest(); },
-      [&] { return caller.to.transactions_of(partition).then(std::move(answer)); });
+  const auto route =
+      route_to_coordinator(caller, partition_id{context.getParams().getPartition()}, transactions_topic);
+  if (!route) return fail(context, route.error());
+  auto parked = caller.park();
+  if (!parked) return fail(context, parked.error());
+  auto listed = *route
+                    ? list_transactions_at(*route, caller, context, text_of(context.getParams().getAfter()))
+                    : list_transactions_here(caller, context);
+  return listed.attach(std::move(*parked));
 }
 
 kj::Promise<void> describe_transaction(

@@ -1,6 +1,7 @@
 #include "node/security/metrics_login.hpp"
 
 #include "api/login.hpp"
+#include "api/rights.hpp"
 #include "schema/base/crypto.hpp"
 
 #include <strings.h>
@@ -15,7 +16,7 @@ metrics_refusal check_metrics_right(api::front& to) {
   if (!to.admit_request())
     return http_reply{401,
                       "/metrics needs a user name and password, unless the node has --metrics-open on\n"};
-  const auto allowed = to.permit(access_operation::describe, resource_kind::cluster);
+  const auto allowed = api::permit(to, api::rights::see_cluster, resource_kind::cluster);
   return allowed ? metrics_refusal{} : http_reply{403, allowed.error().message + '\n'};
 }
 

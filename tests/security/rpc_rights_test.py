@@ -1,6 +1,7 @@
 """Every RPC call, on each of three nodes, so direct and forwarded: without rights, without each right, and with all."""
 import asyncio
 import os
+import struct
 import subprocess
 import sys
 import unittest
@@ -22,7 +23,7 @@ ROWS = {
     "Admin": {"createTopic": "create T", "alterTopic": "alter T, alter-configs T, alter C", "describeTopic": "describe T", "cluster": "",
               "deleteRecords": "delete T", "listGroups": "", "describeGroup": "describe G", "deleteGroup": "delete G",
               "seekGroup": "read G, read T", "deleteGroupOffsets": "delete G, read T", "beginRestore": "alter C, create T",
-              "restoreBatches": "alter C, write T", "listTransactions": "describe X", "describeTransaction": "describe X",
+              "restoreBatches": "alter C, write T", "listTransactions": "", "describeTransaction": "describe X",
               "abortTransaction": "write X", **dict.fromkeys(("verifyPartition", "verifyReplica"), "describe C, read T"),
               "securityStatus": "describe C", "quotas": "describe-configs C",
               **dict.fromkeys(("health", "events", "actors", "replicaStatuses", "moves", "canStop", "access", "checkAccess"), "describe C"),
@@ -56,6 +57,17 @@ def parameters(method, topic):
 def call(target, method, given):
     # pycapnp takes the keyword `name` for itself.
     return getattr(target, method)(*given.values()) if "name" in given else getattr(target, method)(**given)
+
+
+def coordinator_partition(name):
+    """Of the 8 for transactions, by Kafka's murmur2; for names of whole 32-bit words."""
+    def mixed(value):
+        return value * 0x5bd1e995 & 0xffffffff
+    state = 0x9747b28c ^ len(name)
+    for word in map(mixed, struct.unpack(f"<{len(name) // 4}I", name.encode())):
+        state = mixed(state) ^ mixed(word ^ word >> 24)
+    state = mixed(state ^ state >> 13)
+    return (state ^ state >> 15) % 8
 
 
 class Listener(schema.GroupListener.Server):  # type: ignore[name-defined]
@@ -138,6 +150,34 @@ class RpcRights(SecuredWorld):
                             self.assertEqual(await denied(targets, method), [True] * 3, missing)
                         self.grant(rights)
                         self.assertEqual(await denied(targets, method), [False] * 3)
+
+        self.run_async(check)
+
+    def test_every_node_lists_the_visible_transactions_behind_a_page_of_hidden_ones(self):
+        for _ in range(3):
+            self.node()
+        names = [name for name in (f"id-{number:05}" for number in range(40_000)) if coordinator_partition(name) == 0][:4100]
+        visible = [names[2050], names[-1]]
+        self.user("root", "--admin")
+        self.user("app", "--transactional-id", visible[0], "--transactional-id", visible[1])
+
+        async def listed(session):
+            admin, ids, more = (await session.admin()).admin, [], True
+            while more:
+                page = await admin.listTransactions(0, ids[-1] if ids else "")
+                self.assertEqual((page.error.message, len(page.transactions) > 0), ("", True))
+                ids, more = ids + [each.id for each in page.transactions], page.more
+            return ids
+
+        async def check():
+            root = await self.session(self.nodes[0], "root")
+            missing = names
+            while missing:
+                answers = await asyncio.gather(*(root.initTransactions(name, 60_000) for name in missing[:100]))
+                missing = [name for name, answer in zip(missing, answers) if answer.error.name] + missing[100:]
+            for node in self.nodes:
+                self.assertEqual(await listed(await self.session(node, "app")), visible)
+                self.assertEqual(await listed(await self.session(node, "root")), names)
 
         self.run_async(check)
 
