@@ -6,6 +6,23 @@
 
 namespace pessoa::client {
 
+namespace {
+
+// A user with a password may have any name, so a caller who cannot look must assume one for each name.
+user_list assume_password_users(const access_changed& change) {
+  user_list out;
+  const auto assume = [&out](std::string name) {
+    out.emplace_back(user_change{std::move(name)}).verifiers[0].emplace().iterations = 1;
+  };
+  for (const auto& rule : change.added)
+    assume(rule.principal.substr(rule.principal.find(':') + 1));
+  for (const auto& quota : change.quotas)
+    if (quota.key.user) assume(*quota.key.user);
+  return out;
+}
+
+} // namespace
+
 result<access_listing> access_control::list() const {
   return call_admin<access_listing>(
       *cluster_.internals(), "list users and rules", engine::repeat::always,
@@ -22,7 +39,10 @@ result<void> access_control::change(const access_changed& change) const {
     // Quotas can be set on an open cluster, and without the right to list users.
     auto all = list();
     if (!all && all.error().code != ec::denied) return all.error();
-    if (all) users = std::move(all->users);
+    if (all)
+      users = std::move(all->users);
+    else if (!status()) // an open cluster has no users, and tells everyone its status
+      users = assume_password_users(change);
   }
   PESSOA_CHECK(check_can_match(change, std::move(users)));
   return store(change);

@@ -154,6 +154,15 @@ std::string doubt_user(std::string_view name, const user_list& users) {
            "creates the user";
 }
 
+std::string doubt_unlisted_user(std::string_view name) {
+  const auto reason = diagnose_user(name, {});
+  return reason.empty() ? ""
+                        : shown(name)
+                              + " matches only if a user with a password has this very name, and you may not "
+                                "list users; otherwise, "
+                              + reason;
+}
+
 std::string doubt_order(std::string_view name) {
   if (!normalize_subject(name) || name.find(",CN=") == name.npos
       || name.find('=', name.rfind(",CN=") + 4) != name.npos || name.starts_with("CN=")
@@ -229,7 +238,8 @@ std::vector<std::string> find_doubts(const access_changed& change, std::optional
     if (!doubt.empty() && std::ranges::count(out, doubt) == 0) out.push_back(std::move(doubt));
   };
   const auto add_for_user = [&](std::string_view name) {
-    if (!users || is_user(name, *users)) return;
+    if (!users) return add(doubt_unlisted_user(name));
+    if (is_user(name, *users)) return;
     add(doubt_user(name, *users));
     add(doubt_order(name));
   };
@@ -243,7 +253,7 @@ std::vector<std::string> find_doubts(const access_changed& change, std::optional
       add("the rule allows only describe: " + reason);
   }
   for (const auto& [key, rate] : change.quotas) {
-    if (!key.user.value_or("").empty()) add_for_user(*key.user);
+    if (!key.user.value_or("").empty() && (users || rate != 0)) add_for_user(*key.user);
     add(doubt_pattern("client id", key.client_id.value_or("")));
   }
   return out;
