@@ -99,6 +99,8 @@ class Login(ConsoleWorld, SecuredWorld):
             browser.see(name, "td")
         browser.click("Set quota")
         browser.fill(user=MARKUP, clientId="*", rate="2KiB\n")
+        browser.see("there is no user '" + MARKUP, "dialog .notice.warn")
+        browser.click("✕")
         browser.dialog_closes()
         browser.see("producer_byte_rate", "td")
         self.assertEqual(self.ok("quota", "list", "--output", "json").json(),

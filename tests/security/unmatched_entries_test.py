@@ -100,6 +100,28 @@ class UnmatchedEntries(ConsoleWorld, SecuredWorld):
                             ("quotas", {"user": "User:intern", "quota": "producer_byte_rate", "rate": 1000})):
             self.refused(api.request("POST", route, body, ROOT), 400, "can never match")
 
+    def test_the_console_warns_of_doubtful_ones(self):
+        api = self.start_console()
+        for route, field, body in (("acls", "principal", {"operation": "read", "resource": "topic", "name": "orders"}),
+                                   ("quotas", "user", {"quota": "producer_byte_rate", "rate": 1000})):
+            self.assertNotIn("warnings", api.call("POST", route, {**body, field: "intern"}, ROOT))
+            stored = api.call("POST", route, {**body, field: "intren"}, ROOT)
+            self.assertIn("did you mean 'intern'?", stored["warnings"][0])
+            api.call("DELETE", route, stored, ROOT)
+
+    def test_a_caller_who_may_not_list_users_sets_a_quota_for_any_name(self):
+        self.user("a,b")
+        self.assertEqual(self.warnings("quota", "set", "--user", "a,b", "--consume", "1M"), "")
+        limited = "--client-settings", self.user("operator")
+        self.ok("acl", "add", "operator", "alter-configs", "--cluster")
+        self.assertIn("you may not list users", self.warnings("quota", "set", "--user", "a,b", "--produce", "1M", *limited))
+        self.assertEqual(self.warnings("quota", "set", "--user", "intern", "--produce", "1M", *limited), "")
+        self.assertEqual([quota["user"] for quota in self.listed("quota")], ["a,b", "a,b", "intern"])
+        self.only.end()
+        del self.env["PESSOA_SECRET_FILE"]
+        self.start(self.path("open"))
+        self.refuses("patterns or lists", "quota", "set", "--user", "a,b", "--produce", "1M")
+
     def test_kafka_clients_store_no_such_denial_and_stored_rules_stay_usable(self):
         with Connection(self.only.kafka, self.tls()) as root:
             root.log_in("root")

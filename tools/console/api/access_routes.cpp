@@ -3,6 +3,7 @@
 #include "schema/access/scram.hpp"
 #include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/common/reports/access_doubts.hpp"
 #include "tools/common/reports/rule_text.hpp"
 #include "tools/common/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
@@ -12,6 +13,13 @@ namespace pessoa::cli::web {
 namespace {
 
 client::access_control access_of(const call& c) { return client::access_control{c.caller->cluster}; }
+
+// Answers with `entry`, and with warnings if it looks unintended.
+reply store_entry(const call& c, const access_changed& change, json entry, int status) {
+  PESSOA_CHECK(access_of(c).change(change));
+  if (const auto doubts = doubts_about(access_of(c), change); !doubts.empty()) entry["warnings"] = doubts;
+  return json_response(entry, status);
+}
 
 reply list_users(const call& c) {
   PESSOA_TRY(const auto all, access_of(c).list());
@@ -51,10 +59,10 @@ reply list_rules(const call& c) {
   return json_response({{"acls", std::move(list)}});
 }
 
-// In the form in which it is listed.
+// In the form in which it is listed or was answered.
 result<access_rule> parse_rule(const request& from) {
   PESSOA_TRY(const auto body, json_body::parse(from, {"principal", "permission", "operation", "resource",
-                                                      "name", "prefixed", "host"}));
+                                                      "name", "prefixed", "host", "warnings"}));
   PESSOA_TRY(const auto principal, body.text("principal"));
   PESSOA_TRY(const auto permission, body.text("permission", "allow"));
   PESSOA_CHECK(check_name(permission, {"allow", "deny"}, "permission"));
@@ -77,8 +85,7 @@ result<access_rule> parse_rule(const request& from) {
 
 reply add_rule(const call& c) {
   PESSOA_TRY(const auto rule, parse_rule(c.http));
-  PESSOA_CHECK(access_of(c).change({{}, {rule}}));
-  return json_response(rule_as_json(rule), 201);
+  return store_entry(c, {{}, {rule}}, rule_as_json(rule), 201);
 }
 
 reply remove_rule(const call& c) {
@@ -97,9 +104,9 @@ reply list_quotas(const call& c) {
   return json_response({{"quotas", std::move(list)}});
 }
 
-// In the form in which it is listed.
+// In the form in which it is listed or was answered.
 result<quota_change> parse_quota(const request& from, bool needs_rate) {
-  PESSOA_TRY(const auto body, json_body::parse(from, {"user", "clientId", "quota", "rate"}));
+  PESSOA_TRY(const auto body, json_body::parse(from, {"user", "clientId", "quota", "rate", "warnings"}));
   PESSOA_TRY(const auto name, body.text("quota"));
   const auto kind = quota_named(name);
   if (!kind) return error{ec::invalid_argument, "there is no quota " + pessoa::quoted(name)};
@@ -123,8 +130,7 @@ result<quota_change> parse_quota(const request& from, bool needs_rate) {
 
 reply set_quota(const call& c) {
   PESSOA_TRY(const auto quota, parse_quota(c.http, true));
-  PESSOA_CHECK(access_of(c).change({.users = {}, .quotas = {quota}}));
-  return json_response(quota_as_json(quota));
+  return store_entry(c, {.users = {}, .quotas = {quota}}, quota_as_json(quota), 200);
 }
 
 reply remove_quota(const call& c) {

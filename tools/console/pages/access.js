@@ -3,7 +3,7 @@ import {get, path, send} from './api.js';
 import {h} from './dom.js';
 import {pessoa} from './format.js';
 import {quotasCard} from './quotas.js';
-import {badge, button, card, checkbox, confirmDeletion, copyButton, empty, field, formDialog, heading, input, live, openDialog, select, table} from './widgets.js';
+import {badge, button, card, checkbox, confirmDeletion, copyButton, empty, field, formDialog, heading, input, live, openDialog, select, showWarnings, table} from './widgets.js';
 
 const OPERATIONS = ['read', 'write', 'describe', 'create', 'delete', 'alter', 'describe-configs', 'alter-configs', 'idempotent-write', 'cluster-action', 'all'];
 
@@ -39,7 +39,7 @@ function addRule(done) {
       h('div.row', field('Resource', select('resource', ['topic', 'group', 'transactional-id', 'cluster'])), field('Name', input('name'), 'pay* is a prefix')),
       field('From', input('host', {placeholder: 'everywhere'}), 'An address, or a network such as 10.0.0.0/8')],
     command: values => ruleCommand('add', typedRule(values)),
-    submit: values => send('POST', 'acls', typedRule(values)).then(done),
+    submit: values => send('POST', 'acls', typedRule(values)).then(showWarnings).then(done),
   });
 }
 

@@ -2,7 +2,7 @@
 import {get, send} from './api.js';
 import {h} from './dom.js';
 import {bytes, pessoa} from './format.js';
-import {button, card, field, formDialog, input, live, select, table} from './widgets.js';
+import {button, card, field, formDialog, input, live, select, showWarnings, table} from './widgets.js';
 
 const FLAGS = {producer_byte_rate: '--produce', consumer_byte_rate: '--consume', controller_mutation_rate: '--mutations'};
 
@@ -17,7 +17,7 @@ const setQuota = done => formDialog({
     h('div.row', field('Quota', select('quota', Object.keys(FLAGS))),
       field('Rate', input('rate', {required: true}), 'Bytes, such as 1MB, or partitions in a second, on each node'))],
   command: values => quotaCommand('set', values, values.rate || 'RATE'),
-  submit: values => send('POST', 'quotas', {...values, rate: Number(values.rate) || values.rate}).then(done),
+  submit: values => send('POST', 'quotas', {...values, rate: Number(values.rate) || values.rate}).then(showWarnings).then(done),
 });
 
 const removeQuota = (quota, done) => formDialog({

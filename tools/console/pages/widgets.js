@@ -138,6 +138,11 @@ export function openDialog(title, style, ...content) {
   return dialog;
 }
 
+// For the answer to a change that was stored, but looks unintended.
+export function showWarnings({warnings}) {
+  if (warnings) openDialog('Stored, but check it', '', h('div.stack', warnings.map(warning => notice('warn', warning))));
+}
+
 // A form that shows its command as it is filled in. It stays open if `submit` throws, or returns false.
 export function formDialog({title, fields, action, danger, command, submit, oninput, style = ''}) {
   const outcome = h('div'), shown = h('div');
