@@ -126,6 +126,9 @@ class Consumer(Closable):
 
     async def begin_at(self, place: Beginning) -> None:
         """`place` returns the first offset to read in each partition of a topic that is new to the group, instead of auto.offset.reset."""
+        if not self._in_group:
+            raise t.Error("invalid_argument", "begin_at() places only the partitions of a group, and this consumer has none",
+                          "give the consumer a group, or call seek()")
         self._beginning = place
         await self._session.waiter.result(self._native.ask_for_beginnings())
 

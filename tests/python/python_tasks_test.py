@@ -162,6 +162,12 @@ def test_begin_at_places_the_partitions_without_a_committed_offset(cluster, ten,
     assert (sorted(asked), sorted(seen)) == ([(name, 0), (name, 1)], [(0, 4), (0, 9), (1, 4)])
 
 
+def test_begin_at_is_refused_without_a_group(cluster, ten):
+    with pytest.raises(pessoa.Error, match="only the partitions of a group") as refusal:
+        cluster.consumer(ten).begin_at(lambda partition: 5)
+    assert "seek()" in str(refusal.value)
+
+
 def test_begin_at_is_asked_again_after_a_failure_and_may_be_a_coroutine(bootstrap, ten):
     answers = [None, None, 6]
 
