@@ -4,19 +4,22 @@ namespace pessoa::actors {
 
 namespace {
 
-constexpr size_t skipped_bytes_max = 64U << 10;
+constexpr size_t first_read_bytes = 64U << 10, further_read_bytes = 1U << 20, skipped_bytes_max = 16U << 20;
 
-// The first offset from `from` on that is neither a marker nor aborted, as far as one small read shows.
+// The first offset from `from` on that is neither a marker nor aborted, as far as a limited search shows.
 offset first_readable(const persistence::partition_log& log, offset from, offset end) {
   if (!log.has_transactions()) return from;
-  const auto read = log.read_with_aborted(from, end, skipped_bytes_max);
-  if (!read) return from;
-  const aborted_batches aborted{read->aborted};
-  for (byte_view rest = read->data; !rest.empty();) {
-    const auto header = parse_batch_header(rest).value();
-    if (!header.control() && header.record_count > 0 && !aborted.contains(header)) break;
-    from = header.next_offset();
-    rest = rest.subspan(header.size());
+  for (size_t skipped = 0; from < end && skipped < skipped_bytes_max;) {
+    const auto read = log.read_with_aborted(from, end, skipped == 0 ? first_read_bytes : further_read_bytes);
+    if (!read || read->data.empty()) return from;
+    const aborted_batches aborted{read->aborted};
+    for (byte_view rest = read->data; !rest.empty();) {
+      const auto header = parse_batch_header(rest).value();
+      if (!header.control() && header.record_count > 0 && !aborted.contains(header)) return from;
+      from = header.next_offset();
+      rest = rest.subspan(header.size());
+    }
+    skipped += read->data.size();
   }
   return from;
 }

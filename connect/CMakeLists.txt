@@ -32,7 +32,7 @@ pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
     command/settings.cpp
     command/snapshot.cpp
     command/status.cpp
-  LINK pessoa_connect_runtime pessoa_cli_worker)
+  LINK pessoa_connect_runtime pessoa_cli_reports pessoa_cli_worker)
 
 pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connectors/postgres/row_encoder.cpp LINK pessoa_cli_words)
 

@@ -119,7 +119,8 @@ std::string to_prometheus(const metrics& values, std::string_view application) {
       {"restored_records_total", values.restored_records, "Changelog records applied to local state."},
       {"tasks", values.tasks, "Tasks that this worker owns."},
       {"running_tasks", values.running_tasks, "Tasks that have restored their state."},
-      {"lag", values.lag, "Input offsets of the running tasks that are not processed yet."},
+      {"lag", values.lag,
+       "Input records that the running tasks have not processed yet: at most; counted by offsets."},
   };
   const auto label = format_metric_label("application", application);
   std::string out;

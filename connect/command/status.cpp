@@ -7,6 +7,7 @@
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/record_counts.hpp"
 
 #include <algorithm>
 
@@ -20,7 +21,7 @@ struct task_row {
   std::string task;
   task_status status;
   const client::group_member* owner = nullptr;
-  std::optional<int64_t> lag = {}; // of a sink, in offsets
+  std::optional<cli::record_count> lag = {}; // of a sink
 };
 
 task_row row_for(const description& of, const std::string& task, const client::topic_partition& at) {
@@ -42,19 +43,24 @@ result<std::vector<task_row>> rows_for(const client::cluster& cluster, const std
     rows.push_back({setup_task, setup->second.status});
   for (int32_t number = 0; number < of.source_tasks; ++number)
     rows.push_back(row_for(of, std::to_string(number), {state_topic_of(name), number}));
+  cli::partition_ranges unwritten;
+  std::map<client::topic_partition, size_t> row_numbers;
   for (const auto& topic : of.state.topics) {
     const auto input = client::admin{cluster}.describe_topic(topic);
     if (!input && input.error().code == ec::unknown_topic) continue;
     if (!input) return input.error();
     for (const auto& each : input->partitions) {
       const client::topic_partition at{topic, each.partition.index};
-      auto& row = rows.emplace_back(row_for(of, to_string(at), at));
+      row_numbers[at] = rows.size();
+      rows.push_back(row_for(of, to_string(at), at));
       const auto stored = std::ranges::find(of.group.offsets, at, &client::group_offset::at);
       const auto position =
           std::max(each.log_start, stored == of.group.offsets.end() ? 0 : stored->committed);
-      if (!each.error) row.lag = std::max<int64_t>(0, each.high_watermark - position);
+      if (!each.error) unwritten[at] = {position, each.high_watermark};
     }
   }
+  for (const auto& [at, count] : cli::count_records(cluster, unwritten))
+    rows[row_numbers.at(at)].lag = count;
   return rows;
 }
 
@@ -64,7 +70,8 @@ json row_as_json(const task_row& row) {
           {"state", status.state},
           {"owner", row.owner != nullptr ? json(row.owner->id) : json{}},
           {"host", row.owner != nullptr ? json(row.owner->host) : json{}},
-          {"lag", row.lag ? json(*row.lag) : json{}},
+          {"lag", row.lag ? json(row.lag->records) : json{}},
+          {"lagExact", row.lag && row.lag->is_exact},
           {"gauges", status.gauges},
           {"lastError",
            status.error.empty()
@@ -94,7 +101,7 @@ std::string rows_as_text(const std::vector<task_row>& rows) {
   for (const auto& [task, status, owner, lag] : rows) {
     const auto bytes = status.gauges.find("lag_bytes");
     tasks.row({task, status.state,
-               lag                            ? std::to_string(*lag)
+               lag                            ? cli::count_as_text(lag->records, lag->is_exact)
                : bytes != status.gauges.end() ? cli::format_bytes(static_cast<double>(bytes->second))
                                               : "-",
                owner != nullptr ? owner->id : "-", owner != nullptr ? owner->host : "-"});
@@ -106,7 +113,9 @@ std::string rows_as_text(const std::vector<task_row>& rows) {
                                                    status.remedy))
                  + '\n';
   }
-  return tasks.text() + details;
+  const bool has_bound =
+      std::ranges::any_of(rows, [](const auto& row) { return row.lag && !row.lag->is_exact; });
+  return tasks.text() + (has_bound ? cli::upper_bound_note : "") + details;
 }
 
 result<std::vector<std::string>> connector_names(const client::cluster& cluster) {

@@ -75,9 +75,7 @@ std::optional<group_lag::lag> group_lag::lag_in(const actors::topic_route& topic
     auto [next, end] = log->second;
     if (auto found = committed.find(key.index); found != committed.end())
       next = std::max(next, found->second);
-    if (end <= next) continue;
-    out.records += end - next;
-    out.unread.emplace_back(key, next);
+    if (next < end) out.emplace(place{key, next}, end);
   }
   return out;
 }
@@ -100,20 +98,23 @@ kj::Promise<group_lag::extents> group_lag::find_extents(const std::set<topic_id>
 }
 
 kj::Promise<void> group_lag::find_times(const lags& now) {
-  std::set<place> unread;
+  lag unread;
   for (auto& [key, lag] : now)
-    unread.insert(lag.unread.begin(), lag.unread.end());
+    unread.insert(lag.begin(), lag.end());
   std::erase_if(times_, [&](auto& known) {
-    return !unread.contains(known.first) || known.second == actors::no_record_follows;
+    const auto found = unread.find(known.first);
+    return found == unread.end()
+           || (known.second.time == actors::no_record_follows && known.second.end != found->second);
   });
-  std::erase_if(unread, [&](auto& each) { return times_.contains(each); });
+  std::erase_if(unread, [&](auto& each) { return times_.contains(each.first); });
 
   api::replica_queries wanted;
   auto next = last_read_ ? unread.upper_bound(*last_read_) : unread.begin();
   for (size_t i = 0; i < std::min(unread.size(), api::queried_offsets_max); ++i, ++next) {
     if (next == unread.end()) next = unread.begin();
-    wanted[next->first].push_back(next->second);
-    last_read_ = *next;
+    const auto& [partition, position] = next->first;
+    wanted[partition].push_back(position);
+    last_read_ = next->first;
   }
   return api::gather_replica_statuses(*to_, *others_, wanted)
       .then([this, wanted](const std::vector<actors::partition_status>& statuses) {
@@ -121,7 +122,7 @@ kj::Promise<void> group_lag::find_times(const lags& now) {
           auto offsets = wanted.find(status.key);
           if (offsets == wanted.end() || status.times.size() != offsets->second.size()) continue;
           for (size_t i = 0; i < status.times.size(); ++i)
-            times_[{status.key, offsets->second[i]}] = status.times[i];
+            times_[{status.key, offsets->second[i]}] = {status.times[i], status.high_watermark};
         }
       });
 }
@@ -140,22 +141,26 @@ void group_lag::show(const lags& now) {
   std::erase_if(shown_, [&](auto& each) { return !now.contains(each.first); });
   for (auto& [key, lag] : now) {
     auto& series = shown_[key];
-    set(series.records, "pessoa_group_lag_records", "Records of a topic that a consumer group has not read.",
-        key, static_cast<double>(lag.records));
+    int64_t records = 0;
     auto oldest = no_timestamp;
     bool all_known = true;
-    for (auto& each : lag.unread) {
-      auto found = times_.find(each);
+    for (auto& [from, end] : lag) {
+      auto found = times_.find(from);
       all_known = all_known && found != times_.end();
-      if (found == times_.end() || found->second == no_timestamp) continue;
-      oldest = oldest == no_timestamp ? found->second : std::min(oldest, found->second);
+      const auto time = found == times_.end() ? no_timestamp : found->second.time;
+      if (time != actors::no_record_follows || found->second.end < end) records += end - from.second;
+      if (time == no_timestamp) continue;
+      oldest = oldest == no_timestamp ? time : std::min(oldest, time);
     }
+    set(series.records, "pessoa_group_lag_records",
+        "Records of a topic that a consumer group has not read: at most; counted by offsets.", key,
+        static_cast<double>(records));
     if (all_known) series.oldest = oldest;
-    if (!lag.unread.empty() && series.oldest == no_timestamp) {
+    if (!lag.empty() && series.oldest == no_timestamp) {
       series.seconds = {}; // not known yet, or the records have no time
       continue;
     }
-    auto age = lag.unread.empty() ? 0 : to_->time().wall().value() - series.oldest.value();
+    auto age = lag.empty() ? 0 : to_->time().wall().value() - series.oldest.value();
     set(series.seconds, "pessoa_group_lag_seconds",
         "Age of the oldest record of a topic that a consumer group has not read.", key,
         static_cast<double>(std::max<int64_t>(0, age)) * ms);

@@ -4,6 +4,8 @@
 // partition without a committed offset counts from its start, if the group has one in the same topic. A value that cannot be computed is dropped, never kept: a
 // frozen lag would look like a group that keeps up.
 //
+// Records are counted by offsets, but a partition in which only markers and aborted records are left counts as 0.
+//
 // Ages come from the disk. A group that stands still is looked up once, and a scrape reads a limited number of
 // the others: with thousands of busy groups an age may be that of a few scrapes ago, and is then too high.
 #pragma once
@@ -37,9 +39,11 @@ private:
   };
   using extents = std::map<partition_key, extent>;
   using positions = std::map<partition_id, offset>; // of a group in a topic
-  struct lag {
-    int64_t records = 0;
-    std::vector<place> unread; // where the group stands in the partitions that have more
+  // Where the group stands in the partitions that have more offsets, and where these end.
+  using lag = std::map<place, offset>;
+  struct first_record { // from a place on
+    timestamp time;     // or actors::no_record_follows
+    offset end;         // of the log that was searched
   };
   using lags = std::map<group_topic, lag>;
   struct gauge {
@@ -65,7 +69,7 @@ private:
   std::shared_ptr<api::other_nodes> others_;
   metrics_registry& registry_;
   std::map<group_topic, series> shown_;
-  std::map<place, timestamp> times_;
+  std::map<place, first_record> times_;
   std::optional<place> last_read_; // the next scrape goes on behind it
 };
 

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from connect_servers import DIRECT
 from connect_world import ConnectWorld, toml_text
+from record_history import Transaction, write_transaction
 from tier import long_test
 
 
@@ -158,6 +159,27 @@ class Files(ConnectWorld):
         self.is_blocked(self.sink(format="values"), "bad record at topic logs, partition 0, offset 1: its value has a line break")
         self.assertEqual(self.archived(), ["a"])
         self.assertRegex(self.ok("connect", "status").out.decode(), r"logs-0 +stopped +2 [^$]*last error, \d+ s ago: bad record")
+
+    def test_the_lag_of_a_sink_counts_records(self):
+        def lags():
+            return [(task["lag"], task["lagExact"]) for task in self.tasks("archive")]
+
+        self.ok("topic", "create", "logs")
+        worker = self.worker(self.config(self.sink(object_age="10ms")), "--http-listen", "127.0.0.1:0")
+        self.await_state("archive", "running")
+        url = re.search(r"metrics at (\S+)", worker.log())[1]
+        for commit in True, False:
+            write_transaction(self, "logs", ["a", "b"], commit)
+            self.until(lambda: lags() == [(0, True)], "no lag")
+            self.until(lambda: b'pessoa_connect_lag{connector="archive"} 0\n' in DIRECT.open(url, timeout=30).read(), "no lag in metrics")
+        self.assertEqual(worker.stop(), 0)
+        write_transaction(self, "logs", ["c"], commit=False)
+        self.assertEqual(lags(), [(0, True)])
+        write_transaction(self, "logs", ["d", "e"])
+        self.assertEqual(lags(), [(2, True)])
+        Transaction(self, "logs", "open").write(["0 k f\n"])
+        self.until(lambda: lags() == [(3, False)], "the open transaction counts by offsets")
+        self.assertRegex(self.ok("connect", "status").out.decode(), r"(?s) <=3 .*at most; counted by offsets")
 
     def test_status_metrics_and_a_missing_topic(self):
         worker = self.worker(self.config(self.sink(object_age="10ms")), "--http-listen", "127.0.0.1:0")

@@ -7,6 +7,7 @@ import time
 import unittest
 import urllib.request
 
+from record_history import write_transaction
 from world import BINARY, PATIENCE, World
 
 
@@ -48,6 +49,20 @@ class GroupLag(World):
         self.ok("produce", "t", stdin=b"x\ny\n")
         self.assertEqual(self.described(), [("t", 0, 0, 2)])
         self.assertEqual(self.metric("records"), {"t": 2})
+
+    def test_a_group_that_has_read_every_record_has_no_lag(self):
+        self.start()
+        self.ok("topic", "create", "t")
+        write_transaction(self, "t", ["a", "b"])
+        self.ok("group", "seek", "g", "--topic", "t", "--to", "2")  # before the marker, where Kafka's clients commit
+        for aborted in [], ["x"], ["x" * 1000] * 3000:
+            if aborted:
+                write_transaction(self, "t", aborted, commit=False)
+            self.eventually(lambda: self.metric("records"), {"t": 0})
+            self.assertEqual((self.metric("seconds"), self.described()), ({"t": 0}, [("t", 0, 2, 0)]))
+        self.ok("produce", "t", stdin=b"unread\n")
+        self.assertGreaterEqual(self.metric("records")["t"], 1)
+        self.assertEqual(self.described(), [("t", 0, 2, 1)])
 
     def test_an_added_partition_counts_from_its_start(self):
         self.start()

@@ -59,6 +59,8 @@ class Counts(World):
             self.ok("group", "seek", "g", "--topic", "t", "--to", to)
             described, = self.ok("group", "describe", "g", "--output", "json").json()["offsets"]
             self.assertEqual((described["lag"], described["lagExact"]), expected)
+            text = self.ok("group", "describe", "g").out
+            self.assertEqual((b" <=3001 " in text, b"at most; counted by offsets" in text), (to == "start",) * 2)
 
 
 class BehindAnOpenTransaction(World):

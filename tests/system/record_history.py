@@ -53,6 +53,15 @@ def await_markers(world):
         time.sleep(0.02)
 
 
+def write_transaction(world, topic, values, commit=True):
+    """To partition 0. Returns when its marker is stored."""
+    transaction = Transaction(world, topic, f"{topic}-writer")
+    for first in range(0, len(values), 500):  # so that the pipe of its reports does not fill
+        transaction.write([f"0 k {value}\n" for value in values[first:first + 500]])
+    transaction.end(commit)
+    await_markers(world)
+
+
 def write_history(world, topic, partitions, draw, steps=30, keys=1000):
     """Plain writes between overlapping transactions that commit or abort. Returns the committed values of each partition."""
     written, open_ones = [], []

@@ -7,6 +7,7 @@ import unittest
 import urllib.request
 from pathlib import Path
 
+from record_history import Transaction, write_transaction
 from stream_world import StreamWorld
 from world import BINARY, PATIENCE
 
@@ -99,6 +100,32 @@ class Preview(Orders):
 class Workers(Orders):
     def describe(self, application):
         return self.ok("streams", "describe", application, "--output", "json").json()
+
+    def test_the_lag_counts_records(self):
+        def lag():
+            task = self.describe("copy")["stages"][0]["tasks"][0]
+            return task["lag"], task["lagExact"]
+
+        def metrics():
+            with urllib.request.urlopen(re.search(r"http://\S+", worker.log())[0], timeout=PATIENCE) as page:
+                return page.read().decode()
+
+        worker = self.worker("copy", "--from", "orders", "--to", "copies", "--metrics-listen", "127.0.0.1:0")
+        write_transaction(self, "orders", ["1", "2"])
+        self.read("copies", 2)
+        write_transaction(self, "orders", ["3"], commit=False)
+        self.until(lambda: lag() == (0, True), "no lag")
+        self.until(lambda: 'pessoa_streams_lag{application="copy"} 0\n' in metrics(), "no lag in the metrics")
+        self.assertEqual(worker.stop(), 0)
+        write_transaction(self, "orders", ["4"], commit=False)
+        self.assertEqual(lag(), (0, True))
+        write_transaction(self, "orders", ["5", "6"])
+        self.assertEqual(lag(), (2, True))
+        self.assertNotIn(b"<=", self.ok("streams", "describe", "copy").out)
+        Transaction(self, "orders", "open").write(["0 k 7\n"])
+        self.until(lambda: lag() == (3, False), "the open transaction counts by offsets")
+        for command in ["list"], ["describe", "copy"]:
+            self.assertRegex(self.ok("streams", *command).out.decode(), r"(?s) <=3\b.*at most; counted by offsets")
 
     def test_workers_share_the_tasks_and_results_survive_their_end(self):
         first = self.worker("revenue", "--to", "revenue", "--metrics-listen", "127.0.0.1:0", *REVENUE)

@@ -58,13 +58,14 @@ pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
     reports/place_offsets.cpp
     reports/range_reader.cpp
     reports/readable_logs.cpp
+    reports/record_counts.cpp
     reports/seek_plan.cpp
     reports/state_json.cpp
   LINK pessoa_cli_base)
 # A library of its own, so that the command does not link streams.
 pessoa_library(pessoa_cli_stream_reports PRECOMPILED pessoa_cli_headers
   SOURCES reports/application_json.cpp
-  LINK pessoa_cli_base pessoa_streams)
+  LINK pessoa_cli_reports pessoa_streams)
 
 # Runs SQL over a cluster's topics, for the command and the console.
 pessoa_library(pessoa_cli_query PRECOMPILED pessoa_cli_headers

@@ -3,6 +3,7 @@
 #include "tools/common/program/interrupt.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/reports/group_progress.hpp"
+#include "tools/common/reports/record_counts.hpp"
 
 #include <chrono>
 #include <map>
@@ -31,12 +32,16 @@ std::string as_text(const client::group_description& group, const std::vector<pa
   }
   if (offsets.empty()) return out;
   table places{{"topic", ">partition", ">committed", ">end", ">lag", ">seconds", "member"}};
-  for (auto& each : offsets)
+  bool has_bound = false;
+  for (auto& each : offsets) {
+    const auto lag = each.lag();
+    has_bound = has_bound || (lag > 0 && !each.is_counted);
     places.row({each.offset.at.topic, std::to_string(each.offset.at.partition),
                 each.offset.committed < 0 ? "-" : std::to_string(each.offset.committed),
-                or_unknown(each.log_end), or_unknown(each.lag()), or_unknown(each.lag_seconds),
-                owners[each.offset.at]});
-  return out + "\n" + places.text();
+                or_unknown(each.log_end), lag ? count_as_text(*lag, each.is_counted) : "?",
+                or_unknown(each.lag_seconds), owners[each.offset.at]});
+  }
+  return out + "\n" + places.text() + (has_bound ? upper_bound_note : "");
 }
 
 client::result<std::string> look(const client::cluster& cluster, const group_options& o,

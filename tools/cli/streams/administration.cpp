@@ -6,6 +6,7 @@
 #include "tools/common/program/table.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/application_json.hpp"
+#include "tools/common/reports/record_counts.hpp"
 
 namespace pessoa::cli {
 
@@ -18,18 +19,20 @@ struct application_options {
   bool as_json = false;
 };
 
-std::string application_as_text(const std::string& id, const streams::application_description& found) {
+std::string application_as_text(const std::string& id, const application_report& found) {
   auto out = id + ": " + std::to_string(found.workers) + (found.workers == 1 ? " worker, " : " workers, ")
              + found.state + "\n";
   for (size_t i = 0; i < found.stages.size(); ++i) {
     const auto& stage = found.stages[i];
     table tasks{{">task", ">lag", "owner", "host"}};
     for (const auto& task : stage.tasks)
-      tasks.row({std::to_string(task.partition), task.lag ? std::to_string(*task.lag) : "?",
+      tasks.row({std::to_string(task.partition),
+                 task.lag ? count_as_text(*task.lag, found.is_lag_exact(i, task)) : "?",
                  task.owner.empty() ? "-" : task.owner, task.owner.empty() ? "-" : task.host});
     out += "\nstage " + std::to_string(i + 1) + ": " + join(stage.inputs, ", ") + " -> "
            + (stage.outputs.empty() ? "nothing" : join(stage.outputs, ", ")) + "\n" + tasks.text();
   }
+  if (!found.bounded.empty()) out += upper_bound_note;
   table names{{"name", "definition"}};
   for (const auto& [name, definition] : found.names)
     names.row({name, definition});
@@ -38,6 +41,7 @@ std::string application_as_text(const std::string& id, const streams::applicatio
 
 std::string applications_as_text(const applications& all) {
   table rows{{"application", "state", ">workers", ">tasks", ">lag"}};
+  bool has_bound = false;
   for (const auto& [id, found] : all) {
     size_t tasks = 0;
     int64_t lag = 0;
@@ -49,9 +53,10 @@ std::string applications_as_text(const applications& all) {
         is_lag_known = is_lag_known && task.lag;
       }
     rows.row({id, found.state, std::to_string(found.workers), std::to_string(tasks),
-              is_lag_known ? std::to_string(lag) : "?"});
+              is_lag_known ? count_as_text(lag, found.bounded.empty()) : "?"});
+    has_bound = has_bound || (is_lag_known && !found.bounded.empty());
   }
-  return rows.text();
+  return rows.text() + (has_bound ? upper_bound_note : "");
 }
 
 int list_applications(console& term, const application_options& o) {
@@ -76,7 +81,7 @@ int list_applications(console& term, const application_options& o) {
 int describe_application(console& term, const application_options& o) {
   const auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
-  const auto found = streams::describe(*cluster, o.application);
+  const auto found = report_application(*cluster, o.application);
   if (!found) return fail(term, found.error());
   term.write(o.as_json ? print(application_as_json(o.application, *found)) + "\n"
                        : application_as_text(o.application, *found));

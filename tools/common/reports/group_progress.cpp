@@ -1,7 +1,7 @@
 #include "tools/common/reports/group_progress.hpp"
 
-#include "tools/common/reports/range_reader.hpp"
 #include "tools/common/reports/readable_logs.hpp"
+#include "tools/common/reports/record_counts.hpp"
 #include "tools/common/reports/state_json.hpp"
 
 #include <set>
@@ -36,48 +36,23 @@ std::vector<client::group_offset> with_all_partitions(const warning_sink& warn,
 
 // Reads the first unread record of each partition for its age, and counts records for as long as that is cheap.
 void read_backlogs(const client::cluster& cluster, std::vector<partition_progress>& all) {
-  constexpr auto patience = std::chrono::seconds{5};
-  constexpr size_t partition_bytes_max = 1U << 20U, all_bytes_max = 16U << 20U, record_overhead_bytes = 16;
-  struct backlog {
-    partition_progress* of = nullptr;
-    int64_t position = 0;
-    size_t bytes = 0;
-  };
-  std::map<client::topic_partition, backlog> backlogs;
+  constexpr std::chrono::seconds patience{5};
   partition_ranges unread;
-  for (auto& each : all) {
-    if (!each.log_end) continue;
-    each.is_counted = each.lag() == 0;
-    if (each.is_counted) {
-      each.lag_seconds = 0;
-      continue;
-    }
-    backlogs[each.offset.at] = {&each, each.position()};
-    unread[each.offset.at] = {each.position(), *each.log_end};
-  }
-  if (unread.empty()) return;
-  const auto deadline = std::chrono::steady_clock::now() + patience;
-  auto reader =
-      range_reader::create(cluster, [deadline] { return std::chrono::steady_clock::now() > deadline; });
-  if (!reader) return;
-  const auto bytes_max = std::min(partition_bytes_max, all_bytes_max / unread.size());
+  for (const auto& each : all)
+    if (each.log_end) unread[each.offset.at] = {each.position() + each.gaps, *each.log_end};
   const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
                        std::chrono::system_clock::now().time_since_epoch())
                        .count();
-  // After a failure, the partitions that are left in `unread` keep their upper bounds.
-  (void)reader->read(unread, [&](const auto& at, const client::received& record) {
-    auto& [of, position, bytes] = backlogs.at(at);
-    if (!of->lag_seconds) of->lag_seconds = std::max<int64_t>(0, (now - record.timestamp_ms) / 1000);
-    of->gaps += record.offset - std::exchange(position, record.offset + 1);
-    bytes += record_overhead_bytes + record.key.value_or("").size() + record.value.value_or("").size();
-    return bytes <= bytes_max;
-  });
-  for (const auto& [at, each] : backlogs) {
-    const auto rest = each.of->log_end.value_or(0) - each.position;
-    if (unread.contains(at) || (each.bytes > bytes_max && rest > 0)) continue;
-    each.of->gaps += rest;
-    each.of->is_counted = true;
-    if (!each.of->lag_seconds) each.of->lag_seconds = 0;
+  const auto counts = count_readable_records(cluster, unread, patience);
+  for (auto& each : all) {
+    if (!each.log_end) continue;
+    const auto& count = counts.at(each.offset.at);
+    each.gaps += each.lag().value_or(0) - count.records;
+    each.is_counted = count.is_exact;
+    if (count.first_timestamp_ms)
+      each.lag_seconds = std::max<int64_t>(0, (now - *count.first_timestamp_ms) / 1000);
+    else if (count.is_exact)
+      each.lag_seconds = 0;
   }
 }
 

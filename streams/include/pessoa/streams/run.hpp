@@ -27,7 +27,7 @@ struct task_description {
   int32_t partition = 0;
   std::string owner;          // a member id; empty: none
   std::string host;           // of the owner
-  std::optional<int64_t> lag; // none: a leader has not answered
+  std::optional<int64_t> lag; // at most so many records; counted by offsets. None: a leader has not answered
 };
 struct stage_description {
   std::vector<std::string> inputs, outputs; // topics

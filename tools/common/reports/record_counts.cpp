@@ -1,0 +1,74 @@
+#include "tools/common/reports/record_counts.hpp"
+
+#include "tools/common/reports/readable_logs.hpp"
+
+namespace pessoa::cli {
+
+record_counts count_readable_records(const client::cluster& cluster, const partition_ranges& ranges,
+                                     std::chrono::milliseconds patience) {
+  constexpr size_t all_bytes_max = 16U << 20U, record_overhead_bytes = 16;
+  struct progress {
+    int64_t position = 0;
+    size_t bytes = 0;
+  };
+  record_counts counts;
+  std::map<client::topic_partition, progress> read;
+  partition_ranges unread;
+  for (const auto& [at, range] : ranges) {
+    counts[at] = {std::max<int64_t>(0, range.end - range.start), range.end <= range.start};
+    if (range.end <= range.start) continue;
+    read[at] = {range.start};
+    unread[at] = range;
+  }
+  if (unread.empty()) return counts;
+  const auto deadline = std::chrono::steady_clock::now() + patience;
+  auto reader =
+      range_reader::create(cluster, [deadline] { return std::chrono::steady_clock::now() > deadline; });
+  if (!reader) return counts;
+  const auto bytes_max = std::min(counted_partition_bytes_max, all_bytes_max / unread.size());
+  // After a failure, the partitions that are left in `unread` keep their upper bounds.
+  (void)reader->read(unread, [&](const auto& at, const client::received& record) {
+    auto& count = counts.at(at);
+    auto& [position, bytes] = read.at(at);
+    if (!count.first_timestamp_ms) count.first_timestamp_ms = record.timestamp_ms;
+    count.records -= record.offset - std::exchange(position, record.offset + 1);
+    bytes += record_overhead_bytes + record.key.value_or("").size() + record.value.value_or("").size();
+    return bytes <= bytes_max;
+  });
+  for (const auto& [at, each] : read) {
+    const auto rest = ranges.at(at).end - each.position;
+    if (unread.contains(at) || (each.bytes > bytes_max && rest > 0)) continue;
+    counts.at(at).records -= rest;
+    counts.at(at).is_exact = true;
+  }
+  return counts;
+}
+
+record_counts count_records(const client::cluster& cluster, const partition_ranges& ranges) {
+  constexpr std::chrono::seconds patience{2};
+  std::vector<client::topic_partition> filled;
+  auto readable = ranges;
+  for (auto& [at, range] : readable) {
+    if (range.start < range.end) filled.push_back(at);
+    range.end = range.start; // until it is known how far it can be read
+  }
+  if (!filled.empty())
+    if (const auto logs = find_readable_logs(cluster, filled))
+      for (size_t i = 0; i < filled.size(); ++i) {
+        const auto& whole = ranges.at(filled[i]);
+        readable.at(filled[i]).end = std::clamp(logs->ranges[i].end, whole.start, whole.end);
+      }
+  auto counts = count_readable_records(cluster, readable, patience);
+  for (const auto& at : filled)
+    if (const auto held_back = ranges.at(at).end - readable.at(at).end; held_back > 0) {
+      counts.at(at).records += held_back;
+      counts.at(at).is_exact = false;
+    }
+  return counts;
+}
+
+std::string count_as_text(int64_t records, bool is_exact) {
+  return (is_exact || records == 0 ? "" : "<=") + std::to_string(records);
+}
+
+} // namespace pessoa::cli
