@@ -57,9 +57,12 @@ class Topic(World):
             self.assertIn(b"batches keep their producer's codec", self.ok("topic", "create", codec, "-c", f"compression.type={codec}").err)
             self.ok("produce", codec, "-z", "lz4", stdin=b"record\n")
             self.assertEqual(self.ok("consume", codec, "-e").out, b"record\n")
+            self.assertRegex(self.ok("topic", "describe", codec).out.decode(), rf"compression.type +{codec} +\* acts as producer")
+            self.assertEqual(self.ok("topic", "describe", codec, "--output", "json").json()["config"]["compression.type"], codec)
         self.assertIn(b"pessoa produce -z gzip", self.ok("topic", "alter", "zstd", "-c", "compression.type=gzip").err)
         for value in "producer", "":
             self.assertNotIn(b"warning", self.ok("topic", "alter", "zstd", "-c", f"compression.type={value}").err)
+            self.assertRegex(self.ok("topic", "describe", "zstd").out.decode(), r"compression.type +producer *\n")
         self.fails(2, "is not one of producer, uncompressed", "topic", "alter", "zstd", "-c", "compression.type=brotli")
 
     def test_the_flags_of_kafkas_tools_are_understood(self):

@@ -5,6 +5,7 @@
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/state_json.hpp"
 
 namespace pessoa::cli {
 
@@ -37,11 +38,13 @@ void print_table(console& term, const client::topic_description& found) {
   term.line("");
   table config{{"setting", "value", ""}};
   auto defaults = topic_config{}.entries();
-  for (auto& [key, value] : found.topic.config) {
+  for (auto& [key, value] : shown_config(found)) {
     auto usual = defaults.find(key); // a newer node has more settings
     bool changed = usual != defaults.end() && usual->second != value;
-    config.row({key, setting_with_unit(key, value),
-                changed ? "* changed from " + setting_with_unit(key, usual->second) : ""});
+    auto remark = changed ? "* changed from " + setting_with_unit(key, usual->second) : "";
+    if (changed && key == "compression.type")
+      remark = "* acts as producer: batches keep their producer's codec";
+    config.row({key, setting_with_unit(key, value), remark});
   }
   term.write(config.text());
 }

@@ -102,6 +102,14 @@ json topic_summary_as_json(const client::topic_info& topic) {
           {"replicas", replicas_of(topic)}};
 }
 
+std::map<std::string, std::string> shown_config(const client::topic_description& found) {
+  auto config = found.topic.config;
+  if (found.chosen_config)
+    if (const auto codec = found.chosen_config->find("compression.type"); codec != found.chosen_config->end())
+      config[codec->first] = codec->second;
+  return config;
+}
+
 json topic_as_json(const client::topic_description& found) {
   json partitions = json::array();
   for (auto& p : found.partitions)
@@ -115,7 +123,7 @@ json topic_as_json(const client::topic_description& found) {
                           {"highWatermark", p.high_watermark},
                           {"logEnd", p.log_end}});
   json config = json::object();
-  for (auto& entry : found.topic.config)
+  for (auto& entry : shown_config(found))
     config[entry.first] = entry.second;
   json origins = json::array();
   for (const auto& [id, cut, ends, stable_ends] : found.topic.origins)

@@ -16,6 +16,8 @@ json moves_as_json(const client::move_report& report);
 // How many copies each partition has now; more may be wanted than there are nodes.
 size_t replicas_of(const client::topic_info& topic);
 json topic_summary_as_json(const client::topic_info& topic);
+// The settings in force, but compression.type as it was set, although every codec acts as "producer".
+std::map<std::string, std::string> shown_config(const client::topic_description& found);
 json topic_as_json(const client::topic_description& found);
 
 json group_summary_as_json(const client::group_info& group);
