@@ -6,6 +6,7 @@ from urllib.parse import quote, urlencode
 
 from browser import Browser
 from console_world import ConsoleWorld
+from record_history import write_transaction
 
 LONG_ID = "billing-" + "0123456789abcdef" * 8
 
@@ -44,6 +45,23 @@ class Details(ConsoleWorld):
         self.browser.visit("topics/payments")
         self.browser.see("100 records", "h2")
         self.assertEqual(self.browser.find_all(".notice"), [])
+
+    def test_a_topic_counts_its_records_or_says_that_it_has_not(self):
+        self.ok("topic", "create", "t", "-c", "compression.type=zstd")
+        write_transaction(self, "t", ["a", "b"])
+        write_transaction(self, "t", ["c"], commit=False)
+        self.browser.visit("topics/t/settings")
+        self.browser.wait(lambda: self.browser.figure("Records") == "2", "the exact count")
+        self.browser.see("zstd", "td code")
+        self.write("t", ["x" * 1000] * 2000)
+        self.browser.wait(lambda: self.browser.figure("Records") == "≤ 2,005", "the upper bound")
+        self.browser.see("at most; counted by offsets", ".stat")
+
+    def test_csv_is_imported_by_its_content_type(self):
+        self.ok("topic", "create", "t")
+        for route in "topics/t/records", "topics/t/records?format=csv":
+            self.api.call("POST", route, b"id,city\n1,Porto\n", {"Content-Type": "text/csv; charset=utf-8"})
+        self.assertEqual(self.ok("consume", "t", "-e").out, b'{"id":"1","city":"Porto"}\n' * 2)
 
     def import_file(self, name, content, **fields):
         Path(self.path(name)).write_text(content)
@@ -135,9 +153,9 @@ class Details(ConsoleWorld):
         for name, size in ("t51", 20_000), ("t07", 800), ("t30", 3_000):
             self.api.call("POST", f"topics/{name}/records", [{"value": "x" * (size // 2)}] * 2)
         self.browser.visit("topics")
-        self.browser.click("On disk")
+        self.browser.click("On disk, estimated")
         self.browser.wait(lambda: self.column(1)[:3] == ["t51", "t30", "t07"], "the largest topics first")
-        self.browser.click("On disk")
+        self.browser.click("On disk, estimated")
         self.browser.click("Next")
         self.browser.wait(lambda: self.column(1) == ["t30", "t51"], "the largest topics last")
 

@@ -5,6 +5,7 @@ import unittest
 
 from browser import Browser
 from console_world import MARKUP, ConsoleWorld
+from record_history import Transaction
 from secured_world import SecuredWorld
 
 
@@ -27,6 +28,16 @@ class Login(ConsoleWorld, SecuredWorld):
                 self.refused(api.request(route["method"], route["path"]), 401, "secured")
         for headers in basic("ana", "wrong"), basic("nobody"), {"Authorization": "Bearer guess"}, {"Authorization": "Basic !"}:
             self.assertEqual(api.request("GET", "topics", headers=headers).status, 401)
+
+    def test_one_user_cannot_hold_both_query_slots(self):
+        self.user("bob", "--admin")
+        api, count = self.start_console(), {"statement": "SELECT count(*) FROM payroll"}
+        holder = Transaction(self, "orders", "loader")
+        holder.write(["0 k {}\n"])
+        with api.open("POST", "query", {"statement": "SELECT count(*) FROM orders", "progress": True}, basic("ana")):
+            self.refused(api.request("POST", "query", count, basic("ana")), 503, "one for each user")
+            self.assertEqual(api.call("POST", "query", count, basic("bob"))["rows"], [[1]])
+        self.until(lambda: api.request("POST", "query", count, basic("ana")).status == 200, "her turn is free again")
 
     def test_the_cluster_decides_what_each_user_sees(self):
         api, ana = self.start_console(), basic("ana")

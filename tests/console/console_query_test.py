@@ -111,6 +111,16 @@ class Queries(ConsoleWorld):
     def search(self, topic, **parameters):
         return self.api.request("GET", f"topics/{topic}/records?" + urlencode(parameters))
 
+    def test_an_export_warns_of_absent_members(self):
+        for form in "jsonl", "csv":
+            warning, = json.loads(self.search("orders", where="shpo = 'a'", format=form).headers["Pessoa-Warnings"])
+            self.assertRegex(warning, "shpo is NULL.*no such member")
+        export = self.search("orders", where="shop = 'a'", format="jsonl")
+        self.assertEqual((len(export.body.splitlines()), export.headers["Pessoa-Warnings"]), (600, None))
+        self.write("odd", [{f"ü\r\n{n}" * 200: 1 for n in range(20)}])
+        warning, = json.loads(self.search("odd", where="n = 1", format="jsonl").headers["Pessoa-Warnings"])
+        self.assertIn("n is NULL", warning)
+
     def test_a_condition_chooses_records_and_counts_the_bad_ones(self):
         def offsets(where, **more):
             return [record["offset"] for record in self.search("orders", where=where, **more).json()["records"]]

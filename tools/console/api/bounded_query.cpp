@@ -7,6 +7,7 @@
 #include "tools/console/api/without_flags.hpp"
 
 #include <condition_variable>
+#include <set>
 
 namespace pessoa::cli::web {
 
@@ -74,37 +75,44 @@ void append_rows(std::string& out, const sql::result_grid& grid, bool has_text_c
 
 class bounded_query::turn {
 public:
-  // Null if all are taken.
-  static std::shared_ptr<turn> take() {
+  // Error: overloaded.
+  static client::result<std::shared_ptr<turn>> take(const std::string& user) {
     std::unique_lock lock{mutex_};
-    if (!released_.wait_for(lock, turn_wait_max, [] { return taken_ < queries_max; })) return nullptr;
-    ++taken_;
-    return std::make_shared<turn>();
+    const auto has_one = [&] { return !user.empty() && holders_.contains(user); };
+    if (released_.wait_for(lock, turn_wait_max, [&] { return holders_.size() < queries_max && !has_one(); }))
+      return std::make_shared<turn>(user);
+    return client::with_remedy(
+        ec::overloaded,
+        has_one() ? "you are running a query already, and the console runs one for each user"
+                  : joined("the console is running ", queries_max, " queries already"),
+        joined("try again within ", query_time_max.count(), " s, or use 'pessoa sql'"));
   }
 
+  // Requires: the mutex is held.
+  explicit turn(const std::string& user) : holder_(holders_.insert(user)) {}
+  turn(const turn&) = delete;
+  turn& operator=(const turn&) = delete;
   ~turn() {
     const std::lock_guard lock{mutex_};
-    --taken_;
-    released_.notify_one();
+    holders_.erase(holder_);
+    released_.notify_all();
   }
 
 private:
   static inline std::mutex mutex_;
   static inline std::condition_variable released_;
-  static inline size_t taken_ = 0;
+  static inline std::multiset<std::string> holders_;
+  std::multiset<std::string>::iterator holder_;
 };
 
-client::result<bounded_query> bounded_query::prepare(const client::cluster& cluster, query_request wanted) {
+client::result<bounded_query> bounded_query::prepare(const client::cluster& cluster, const std::string& user,
+                                                     query_request wanted) {
   auto parsed = sql::parse_statement(wanted.statement);
   if (!parsed) return without_flags(parsed.error());
   if (parsed->target) return refuse_insert(wanted.statement);
   auto planned = plan_query(cluster, std::move(*parsed), wanted.zone, false);
   if (!planned) return without_flags(planned.error());
-  auto held = turn::take();
-  if (!held)
-    return client::with_remedy(
-        ec::overloaded, joined("the console is running ", queries_max, " queries already"),
-        joined("try again within ", query_time_max.count(), " s, or use 'pessoa sql'"));
+  PESSOA_TRY(auto held, turn::take(user));
   return bounded_query{cluster, std::move(wanted), std::move(*planned), std::move(held)};
 }
 

@@ -22,7 +22,9 @@ public:
   using observer = std::function<bool(double share, const std::vector<std::string>& notices)>;
 
   // Errors: those of plan_query(); invalid_argument for an INSERT; overloaded while too many queries run.
-  static client::result<bounded_query> prepare(const client::cluster& cluster, query_request wanted);
+  // A user runs one at a time. `user` is empty on an open cluster, where callers cannot be told apart.
+  static client::result<bounded_query> prepare(const client::cluster& cluster, const std::string& user,
+                                               query_request wanted);
 
   // The result as a line of JSON. Errors: those of run_query(), and timed_out. Call it once.
   client::result<std::string> run(const observer& observe);

@@ -46,7 +46,7 @@ result<input_options> parse_input_options(const request& from) {
 }
 
 result<warning_list> for_each_parsed_record(const request& from, const record_sink& take) {
-  const auto name = text_parameter(from, "format").value_or("json");
+  const auto name = text_parameter(from, "format").value_or(from.media_type() == "text/csv" ? "csv" : "json");
   PESSOA_CHECK(check_name(name, {"json", "jsonl", "csv"}, "format"));
   PESSOA_TRY(const auto options, parse_input_options(from));
   PESSOA_TRY(const auto format, input_format::choose(input_format::parse(name).value(), options));

@@ -39,7 +39,7 @@ reply run_select(const call& c) {
                                                         "textCells", "timeoutSeconds", "progress"}));
   PESSOA_TRY(auto wanted, parse_query_request(body));
   PESSOA_TRY(const bool shows_progress, body.flag("progress"));
-  PESSOA_TRY(auto query, bounded_query::prepare(c.caller->cluster, std::move(wanted)));
+  PESSOA_TRY(auto query, bounded_query::prepare(c.caller->cluster, c.caller->user, std::move(wanted)));
   response out;
   if (shows_progress) {
     out.content_type = "application/x-ndjson";

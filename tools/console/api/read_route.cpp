@@ -204,6 +204,37 @@ bool stream_records(record_scan& scan, read_options& options, const body_writer&
   return write(std::move(chunk));
 }
 
+// An export has only records, so the warnings of its condition come from a trial before its headers are sent.
+client::result<std::vector<std::string>> try_condition(const call& c, const scan_request& wanted) {
+  constexpr int64_t tried_records_max = 1000;
+  PESSOA_TRY(auto filter, parse_filter(c));
+  if (!filter.where) return std::vector<std::string>{};
+  PESSOA_TRY(auto scan, record_scan::open(c.caller->cluster, wanted));
+  const auto deadline = scan_clock::now() + search_time_max;
+  for (int64_t tried = 0; tried < tried_records_max && !scan.is_done();) {
+    if (!scan.has_buffered() && (scan_clock::now() > deadline || *c.http.cancelled)) break;
+    PESSOA_TRY(const auto* record, scan.next());
+    if (record == nullptr || !filter.text.matches(*record)) continue;
+    ++tried;
+    (void)filter.where->holds(*record); // the export deals with bad records
+  }
+  auto warnings = filter.where->take_warnings();
+  std::ranges::move(filter.where->take_notices(), std::back_inserter(warnings));
+  return warnings;
+}
+
+// A JSON array in ASCII, because warnings quote the names of members. It is shortened to fit a header.
+std::string warnings_as_header(std::vector<std::string> warnings) {
+  for (;;) {
+    auto text = json(warnings).dump(-1, ' ', true, json::error_handler_t::replace);
+    if (text.size() <= header_bytes_max) return text;
+    if (warnings.size() > 1)
+      warnings.pop_back();
+    else
+      warnings.front().resize(warnings.front().size() / 2);
+  }
+}
+
 reply read_records(const call& c) {
   PESSOA_TRY(const auto wanted, parse_scan_request(c));
   PESSOA_TRY(auto options, parse_read_options(c, wanted.follow));
@@ -220,6 +251,10 @@ reply read_records(const call& c) {
   // The body has only records. The text has no control characters: describe_blocked() escapes them.
   if (!scan.blocked().empty())
     out.headers["Pessoa-Blocked"] = describe_blocked(c.admin(), scan.blocked()).substr(0, header_bytes_max);
+  if (options.filter.where && !wanted.follow) {
+    PESSOA_TRY(auto warnings, try_condition(c, wanted));
+    if (!warnings.empty()) out.headers["Pessoa-Warnings"] = warnings_as_header(std::move(warnings));
+  }
   out.stream = [scan = std::make_shared<record_scan>(std::move(scan)),
                 options = std::make_shared<read_options>(std::move(options))](const body_writer& write) {
     return stream_records(*scan, *options, write);

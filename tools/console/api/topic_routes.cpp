@@ -5,6 +5,7 @@
 #include "schema/setting_units.hpp"
 #include "tools/common/reports/partition_choice.hpp"
 #include "tools/common/reports/place_offsets.hpp"
+#include "tools/common/reports/record_counts.hpp"
 #include "tools/common/reports/seek_plan.hpp"
 #include "tools/common/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
@@ -87,14 +88,40 @@ reply create_topic(const call& c) {
   return json_response(topic_summary_as_json(created), 201);
 }
 
+// Only a small topic is read, because a page asks again every few seconds.
+void add_record_count(json& out, const client::cluster& cluster, const client::topic_description& found) {
+  partition_ranges ranges;
+  uint64_t bytes = 0;
+  record_count total;
+  for (const auto& each : found.partitions) {
+    if (each.error) return;
+    ranges[{found.topic.name, each.partition.index}] = {each.log_start, each.high_watermark};
+    bytes += each.bytes;
+    total.records += each.high_watermark - each.log_start;
+  }
+  total.is_exact = total.records == 0;
+  if (bytes <= counted_partition_bytes_max) {
+    total = {};
+    for (const auto& [at, count] : count_records(cluster, ranges)) {
+      total.records += count.records;
+      total.is_exact = total.is_exact && count.is_exact;
+    }
+  }
+  out["records"] = total.records;
+  out["recordsExact"] = total.is_exact;
+}
+
 reply describe_topic(const call& c) {
+  PESSOA_TRY(const bool counts, flag_parameter(c.http, "count"));
   PESSOA_TRY(const auto found, c.admin().describe_topic(c.name()));
   auto out = topic_as_json(found);
   for (size_t i = 0; i < found.partitions.size(); ++i)
     out["partitions"][i]["bytes"] = found.partitions[i].bytes;
+  if (counts) add_record_count(out, c.caller->cluster, found);
+  const auto config = shown_config(found);
   auto settings = json::array();
   for (const auto& key : topic_config_keys())
-    if (const auto value = found.topic.config.find(std::string{key.name}); value != found.topic.config.end())
+    if (const auto value = config.find(std::string{key.name}); value != config.end())
       settings.push_back({{"name", key.name},
                           {"value", setting_with_unit(key.name, value->second)},
                           {"isSet", found.chosen_config && found.chosen_config->contains(value->first)},
@@ -150,7 +177,7 @@ reply delete_records(const call& c) {
 void add_topic_routes(route_table& routes) {
   routes.push_back({"GET", "topics", list_topics, {"search", "skip", "limit", "internal", "sizes", "stale"}});
   routes.push_back({"POST", "topics", create_topic});
-  routes.push_back({"GET", "topics/{topic}", describe_topic});
+  routes.push_back({"GET", "topics/{topic}", describe_topic, {"count"}});
   routes.push_back({"PATCH", "topics/{topic}", alter_topic});
   routes.push_back({"DELETE", "topics/{topic}", delete_topic});
   routes.push_back({"DELETE", "topics/{topic}/records", delete_records, {"before", "partition"}});

@@ -64,11 +64,11 @@ std::optional<response> check_caller(const request& head, const std::optional<pu
   // A browser sends these types to a foreign server only after a preflight, which gets no consent.
   const auto type = head.media_type();
   if (type == "application/json" || type == "application/x-ndjson" || type == "application/octet-stream"
-      || (type.empty() && head.body_bytes == 0U))
+      || type == "text/csv" || (type.empty() && head.body_bytes == 0U))
     return std::nullopt;
   return error_response(
       415, ec::invalid_argument, "the body has the type " + pessoa::quoted(type),
-      "send application/json (curl --json), application/x-ndjson or application/octet-stream");
+      "send application/json (curl --json), application/x-ndjson, text/csv or application/octet-stream");
 }
 
 } // namespace pessoa::cli::web

@@ -1,7 +1,7 @@
 // Transactions, stream applications and connectors.
 import {get, path, send} from './api.js';
 import {h} from './dom.js';
-import {bytes, count, dateTime, duration, hostName, pessoa, plural} from './format.js';
+import {BY_OFFSETS, bytes, dateTime, duration, hostName, pessoa, plural, recordCount} from './format.js';
 import {badge, button, card, commandLine, empty, formDialog, heading, link, live, table, toast} from './widgets.js';
 
 const TRANSACTIONS_MAX = 500;
@@ -49,10 +49,14 @@ export function transactionsPage({session, signal}) {
 const topicChips = names => names.length ? names.map(name => h('span.chip', link(path`topics/${name}`, name))) : h('span.muted', 'no topic');
 const owner = task => task.owner ? h('code', task.owner) : h('span.muted', 'none');
 
+const lagOf = task => recordCount(task.lag, task.lagExact);
+const boundNote = tasks => tasks.some(task => task.lag > 0 && !task.lagExact) && h('footer.pager', h('small', `≤ means ${BY_OFFSETS}`));
+
 const applicationCard = ({application, state, workers, stages}) => card([application, badge(workers ? state : 'stopped')], h('small', plural(workers, 'worker')),
   stages.map((stage, i) => [
     h('div.flow', topicChips(stage.inputs), h('i', '→'), h('b', `Stage ${i + 1}`), h('i', '→'), topicChips(stage.outputs)),
-    table({'Task': task => task.partition, 'Worker': owner, 'Host': task => hostName(task.host), '>Lag': task => count(task.lag)}, stage.tasks)]),
+    table({'Task': task => task.partition, 'Worker': owner, 'Host': task => hostName(task.host), '>Lag': [lagOf, task => task.lag]}, stage.tasks)]),
+  boundNote(stages.flatMap(stage => stage.tasks)),
   commandLine(pessoa('streams', 'describe', application)));
 
 export const streamsPage = ({signal}) => [
@@ -70,9 +74,9 @@ const connectorCard = ({name, type, workers, tasks}) => card([name, badge(type |
     'Task': task => task.task,
     'State': task => badge(task.state),
     'Worker': owner,
-    '>Lag': [task => task.lag === null ? bytes(task.gauges.lag_bytes) : count(task.lag), task => task.lag ?? task.gauges.lag_bytes],
+    '>Lag': [task => task.lag === null ? bytes(task.gauges.lag_bytes) : lagOf(task), task => task.lag ?? task.gauges.lag_bytes],
     'Last error': task => lastError(task.lastError),
-  }, tasks), commandLine(pessoa('connect', 'status', name)));
+  }, tasks), boundNote(tasks), commandLine(pessoa('connect', 'status', name)));
 
 export const connectorsPage = ({signal}) => [
   heading('Connectors', 'Move records from and to files, databases and other systems'),

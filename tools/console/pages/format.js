@@ -2,6 +2,9 @@
 
 export const count = number => number == null ? '–' : number.toLocaleString('en-US');
 export const plural = (number, noun) => `${count(number)} ${noun}${number === 1 ? '' : 's'}`;
+// Offsets include transaction markers and aborted or compacted records, so a count by offsets is an upper bound.
+export const BY_OFFSETS = 'at most; counted by offsets';
+export const recordCount = (number, isExact) => (number > 0 && !isExact ? '≤ ' : '') + count(number);
 export const sum = numbers => numbers.reduce((a, b) => a + b, 0);
 
 export function bytes(number) {

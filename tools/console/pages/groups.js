@@ -1,7 +1,7 @@
 // Consumer groups: their lag, their members, and a reset of their offsets.
 import {get, path, send} from './api.js';
 import {h, update} from './dom.js';
-import {count, hostName, pessoa, placeOf, plural, seconds, sum} from './format.js';
+import {BY_OFFSETS, count, hostName, pessoa, placeOf, plural, recordCount, seconds, sum} from './format.js';
 import {lineChart} from './line_chart.js';
 import {pager, skipOf} from './topics.js';
 import {badge, button, card, confirmDeletion, empty, field, formDialog, heading, input, isSorted, link, live, notice, stat, stats, table, toast} from './widgets.js';
@@ -13,8 +13,8 @@ const totalLag = ({offsets}) => offsets.some(each => each.lag === null) ? null :
 const oldestLag = ({offsets}) => offsets.some(each => each.lagSeconds === null) ? null : Math.max(0, ...offsets.map(each => each.lagSeconds));
 const topicsOf = ({offsets}) => [...new Set(offsets.map(each => each.topic))];
 
-// The lag is an upper bound where its records were not counted.
-const lagText = (lag, offsets) => (lag > 0 && offsets.some(each => !each.lagExact) ? '≤ ' : '') + count(lag);
+const isExact = offsets => offsets.every(each => each.lagExact);
+const lagText = (lag, offsets) => recordCount(lag, isExact(offsets));
 
 // `detailsOf` gives a row's members and offsets, or nothing while they are unknown.
 function progressColumns(detailsOf) {
@@ -141,7 +141,7 @@ export function groupPage({names: [id], session, signal}) {
     chart.add(totalLag(group));
     update(tables, groupTables(group));
     return [stats(
-      stat('Lag', lagText(totalLag(group), group.offsets), 'records not yet read'),
+      stat('Lag', lagText(totalLag(group), group.offsets), isExact(group.offsets) ? 'records not yet read' : BY_OFFSETS),
       stat('Behind by', seconds(oldestLag(group)), 'age of the oldest of them'),
       stat('Members', count(group.members.length), `reading ${plural(topicsOf(group).length, 'topic')}`),
       stat('State', group.state.replace(/.*Rebalance/, 'Rebalancing'), `epoch ${group.epoch}`)),

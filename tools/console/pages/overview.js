@@ -43,7 +43,7 @@ const nodeTable = (cluster, disk) => table({
   'Voter': node => node.voter ? 'yes' : 'no',
   '>Leaders': node => count(node.leaders),
   '>Replicas': node => count(node.replicas),
-  '>On disk': [node => bytes(bytesOn(disk, node)), node => bytesOn(disk, node)],
+  '>On disk, estimated': [node => bytes(bytesOn(disk, node)), node => bytesOn(disk, node)],
 }, cluster.nodes);
 
 function busiestTopics(rates) {
@@ -62,7 +62,8 @@ export function overviewPage({signal}) {
   // It asks every partition, and so less often than the rest.
   const diskNote = live(signal, async () => {
     disk = await get('disk', {}, signal);
-    return h('small', "On disk: the logs of a node's replicas of the topics that you may see, each with the size that its leader reports. ",
+    return h('small', "On disk, estimated: a node's replicas of the topics that you may see, each with the size of its leader's log. ",
+      'Free space is in the metric ', h('code', 'pessoa_storage_disk_free_bytes'), '. ',
       disk.unmeasuredPartitions > 0 && h('b', `The sums lack ${plural(disk.unmeasuredPartitions, 'partition')}.`));
   }, 15000);
   for (const box of [connectors, diskNote]) box.classList.add('optional');

@@ -1,7 +1,7 @@
 // One topic: its records, partitions, consumers and settings.
 import {get, path, send} from './api.js';
 import {h} from './dom.js';
-import {bytes, count, pessoa, placeOf, sum} from './format.js';
+import {BY_OFFSETS, bytes, count, pessoa, placeOf, recordCount, sum} from './format.js';
 import {consumersTab} from './groups.js';
 import {importRecords, produceRecord} from './produce.js';
 import {recordsTab} from './records.js';
@@ -89,13 +89,13 @@ function settingsTab(page, topic, refresh) {
       button('Delete topic', () => deleteTopic(topic.name), 'caution')])];
 }
 
-function topicStats({partitions, wantedReplicas, settings}) {
+function topicStats({partitions, wantedReplicas, settings, records, recordsExact}) {
   const setting = name => settings.find(each => each.name === name)?.value;
   const complete = partitions.every(p => p.logStart >= 0), lagging = partitions.filter(p => p.isr.length < p.replicas.length).length;
   return stats(
-    stat('Records', count(complete ? sum(partitions.map(p => p.highWatermark - p.logStart)) : null), 'at most; counted by offsets'),
+    stat('Records', recordCount(records, recordsExact), complete && (recordsExact ? 'that can be read' : BY_OFFSETS)),
     stat('Size', bytes(complete ? sum(partitions.map(p => p.bytes)) : null),
-      complete && `${bytes(sum(partitions.map(p => p.bytes * p.replicas.length)))} on disk, with all replicas`),
+      complete && `${bytes(sum(partitions.map(p => p.bytes * p.replicas.length)))} on disk with all replicas, estimated`),
     stat('Partitions', count(partitions.length), lagging ? `${lagging} under-replicated` : `replication factor ${wantedReplicas}`, lagging ? 'warn' : ''),
     stat('Retention', setting('retention.ms'), `policy: ${setting('cleanup.policy')}`));
 }
@@ -108,7 +108,7 @@ export function topicPage(page) {
   const holder = h('div', tab === 'consumers' && consumersTab(name, page.signal));
   let records;
   const summary = live(page.signal, async () => {
-    const topic = await get(path`topics/${name}`, {}, page.signal);
+    const topic = await get(path`topics/${name}`, {count: true}, page.signal);
     if (tab === 'records' && !records) holder.append(records = recordsTab(page, topic));
     records?.setTopic(topic);
     return [topicStats(topic), tabs(), details?.(page, topic, summary.refresh)];

@@ -58,9 +58,9 @@ export function topicsPage(page) {
     'Replication': [replicationBadge, topic => -(topic.leaderless * 1e6 + topic.underReplicated)],
     '>Partitions': topic => count(topic.partitions),
     '>Replicas': topic => count(topic.replicas),
-    '>Records': size('records', count),
+    '>Records, at most': size('records', count),
     '>Size': size('bytes', bytes),
-    '>On disk': size('diskBytes', bytes),
+    '>On disk, estimated': size('diskBytes', bytes),
   };
   const render = ({topics, total, hidden}, hasAll, isFinal) => {
     const skip = skipOf(page), unsized = topics.filter(topic => !sizes.has(topic.id)).length;
