@@ -124,7 +124,7 @@ class Login(ConsoleWorld, SecuredWorld):
         browser.click("Topics")
         browser.click("orders")
         browser.see("bob", ".notice.bad")
-        self.assertEqual(browser.figure("Records"), "1")
+        self.assertEqual(browser.figure("Records"), "≤ 1")  # counting would need the right to read
         self.assertNotIn("confidential", browser.text())
 
 

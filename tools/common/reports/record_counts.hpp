@@ -15,12 +15,12 @@ struct record_count {
 };
 using record_counts = std::map<client::topic_partition, record_count>;
 
-// Has an entry for each range. What cannot be read in time, or at all, is counted by offsets.
+// Has an entry for each range. A part that cannot be read in time, or at all, is counted by offsets.
 // Requires: no range reaches beyond a last stable offset.
 record_counts count_readable_records(const client::cluster& cluster, const partition_ranges& ranges,
                                      std::chrono::milliseconds patience);
 
-// The same for ranges that end at high watermarks. What an open transaction holds back is counted by offsets.
+// The same for ranges that end at high watermarks. The part behind an open transaction is counted by offsets.
 record_counts count_records(const client::cluster& cluster, const partition_ranges& ranges);
 
 // "12", or "<=12" for an upper bound.
