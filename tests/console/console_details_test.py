@@ -53,6 +53,7 @@ class Details(ConsoleWorld):
         self.browser.visit("topics/t/settings")
         self.browser.wait(lambda: self.browser.figure("Records") == "2", "the exact count")
         self.browser.see("zstd", "td code")
+        self.browser.see("1 replica of 3 wanted", ".stat")
         self.write("t", ["x" * 1000] * 2000)
         self.browser.wait(lambda: self.browser.figure("Records") == "≤ 2,005", "the upper bound")
         self.browser.see("at most; counted by offsets", ".stat")

@@ -143,7 +143,7 @@ export function groupPage({names: [id], session, signal}) {
     return [stats(
       stat('Lag', lagText(totalLag(group), group.offsets), isExact(group.offsets) ? 'records not yet read' : BY_OFFSETS),
       stat('Behind by', seconds(oldestLag(group)), 'age of the oldest of them'),
-      stat('Members', count(group.members.length), `reading ${plural(topicsOf(group).length, 'topic')}`),
+      stat('Members', count(group.members.length), `${group.members.length ? 'reading' : 'it has offsets in'} ${plural(topicsOf(group).length, 'topic')}`),
       stat('State', group.state.replace(/.*Rebalance/, 'Rebalancing'), `epoch ${group.epoch}`)),
     group.warnings.length > 0 && notice('warn', 'The lag is incomplete', group.warnings)];
   }, 1000);

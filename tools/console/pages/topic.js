@@ -1,7 +1,7 @@
 // One topic: its records, partitions, consumers and settings.
 import {get, path, send} from './api.js';
 import {h} from './dom.js';
-import {BY_OFFSETS, bytes, count, pessoa, placeOf, recordCount, sum} from './format.js';
+import {BY_OFFSETS, bytes, count, pessoa, placeOf, plural, recordCount, sum} from './format.js';
 import {consumersTab} from './groups.js';
 import {importRecords, produceRecord} from './produce.js';
 import {recordsTab} from './records.js';
@@ -92,11 +92,13 @@ function settingsTab(page, topic, refresh) {
 function topicStats({partitions, wantedReplicas, settings, records, recordsExact}) {
   const setting = name => settings.find(each => each.name === name)?.value;
   const complete = partitions.every(p => p.logStart >= 0), lagging = partitions.filter(p => p.isr.length < p.replicas.length).length;
+  const replicas = partitions.reduce((least, p) => Math.min(least, p.replicas.length), Infinity);
+  const replication = replicas < wantedReplicas ? `${plural(replicas, 'replica')} of ${wantedReplicas} wanted` : `replication factor ${wantedReplicas}`;
   return stats(
     stat('Records', recordCount(records, recordsExact), complete && (recordsExact ? 'that can be read' : BY_OFFSETS)),
     stat('Size', bytes(complete ? sum(partitions.map(p => p.bytes)) : null),
       complete && `${bytes(sum(partitions.map(p => p.bytes * p.replicas.length)))} on disk with all replicas, estimated`),
-    stat('Partitions', count(partitions.length), lagging ? `${lagging} under-replicated` : `replication factor ${wantedReplicas}`, lagging ? 'warn' : ''),
+    stat('Partitions', count(partitions.length), lagging ? `${lagging} under-replicated` : replication, lagging ? 'warn' : ''),
     stat('Retention', setting('retention.ms'), `policy: ${setting('cleanup.policy')}`));
 }
 
