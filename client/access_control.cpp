@@ -39,10 +39,13 @@ result<void> access_control::change(const access_changed& change) const {
     // Quotas can be set on an open cluster, and without the right to list users.
     auto all = list();
     if (!all && all.error().code != ec::denied) return all.error();
-    if (all)
+    if (all) {
       users = std::move(all->users);
-    else if (!status()) // an open cluster has no users, and tells everyone its status
+    } else if (const auto known = status();
+               !known) { // an open cluster has no users, and tells everyone its status
+      if (known.error().code != ec::denied) return known.error();
       users = assume_password_users(change);
+    }
   }
   PESSOA_CHECK(check_can_match(change, std::move(users)));
   return store(change);

@@ -120,7 +120,8 @@ std::string to_prometheus(const metrics& values, std::string_view application) {
       {"tasks", values.tasks, "Tasks that this worker owns."},
       {"running_tasks", values.running_tasks, "Tasks that have restored their state."},
       {"lag", values.lag,
-       "Input records that the running tasks have not processed yet: at most; counted by offsets."},
+       "Input records that the running tasks have not processed yet, up to the oldest open transaction: at "
+       "most; counted by offsets."},
   };
   const auto label = format_metric_label("application", application);
   std::string out;

@@ -34,9 +34,9 @@ std::string to_prometheus(const std::map<std::string, metrics>& by_connector) {
       add(name + "_total", value, "Counted by the sink; see docs/reference/connectors.md.");
     for (const auto& [name, value] : values.gauges)
       add(name, value,
-          name == "lag"
-              ? "Records that this worker's tasks have not written yet: at most; counted by offsets."
-              : "Summed over this worker's tasks; see docs/reference/connectors.md.");
+          name == "lag" ? "Records that this worker's tasks have not written yet, up to the oldest open "
+                          "transaction: at most; counted by offsets."
+                        : "Summed over this worker's tasks; see docs/reference/connectors.md.");
   }
   std::string out;
   for (const auto& [name, lines] : series)

@@ -106,7 +106,11 @@ kj::Promise<void> group_lag::find_times(const lags& now) {
     return found == unread.end()
            || (known.second.time == actors::no_record_follows && known.second.end != found->second);
   });
-  std::erase_if(unread, [&](auto& each) { return times_.contains(each.first); });
+  // A log that has grown may have aborted the record that was found.
+  std::erase_if(unread, [&](auto& each) {
+    const auto known = times_.find(each.first);
+    return known != times_.end() && known->second.end == each.second;
+  });
 
   api::replica_queries wanted;
   auto next = last_read_ ? unread.upper_bound(*last_read_) : unread.begin();

@@ -7,7 +7,7 @@ import time
 import unittest
 import urllib.request
 
-from record_history import write_transaction
+from record_history import Transaction, await_markers, write_transaction
 from world import BINARY, PATIENCE, World
 
 
@@ -63,6 +63,21 @@ class GroupLag(World):
         self.ok("produce", "t", stdin=b"unread\n")
         self.assertGreaterEqual(self.metric("records")["t"], 1)
         self.assertEqual(self.described(), [("t", 0, 2, 1)])
+
+    def test_what_an_open_transaction_holds_back_is_lag_until_it_aborts(self):
+        self.start()
+        self.ok("topic", "create", "t")
+        self.ok("produce", "t", stdin=b"read\n")
+        self.ok("group", "seek", "g", "--topic", "t", "--to", "1")
+        transaction = Transaction(self, "t", "writer")
+        transaction.write(["0 k a\n", "0 k b\n"])
+        self.eventually(lambda: self.metric("records"), {"t": 2})
+        offset, = json.loads(self.ok("group", "describe", "g", "--output", "json").out)["offsets"]
+        self.assertEqual((offset["lag"], offset["lagExact"]), (2, False))
+        transaction.end(commit=False)
+        await_markers(self)
+        self.eventually(lambda: self.metric("records"), {"t": 0})
+        self.assertEqual(self.described(), [("t", 0, 1, 0)])
 
     def test_an_added_partition_counts_from_its_start(self):
         self.start()

@@ -39,8 +39,9 @@ int list_txn(console& term, const txn_options& o, const client::admin& admin) {
       rows.push_back(transaction_as_json(each));
     term.line(print(rows));
   } else if (all->empty()) {
-    term.say(o.only_open ? "no transaction is open"
-                         : "there are no transactional ids; a producer with a transactional.id creates one");
+    term.say(o.only_open ? "no transaction that you may describe is open"
+                         : "there are no transactional ids that you may describe; a producer with a "
+                           "transactional.id creates one");
   } else {
     term.write(transaction_table_text(*all));
   }
@@ -96,7 +97,7 @@ void add_txn(command root, invocation& inv) {
         [&inv, o, action] { inv.run = [&term = inv.term, o, action] { return run_txn(term, *o, action); }; });
     return sub;
   };
-  auto listing = add("list", "All transactional ids", list_txn);
+  auto listing = add("list", "The transactional ids that you may describe", list_txn);
   listing.add_flag("--open", o->only_open, "Only those with an open transaction");
   add_output(listing, o->as_json);
   add_connection(listing, o->connection);

@@ -56,6 +56,16 @@ void read_backlogs(const client::cluster& cluster, std::vector<partition_progres
   }
 }
 
+void add_held_back(const std::vector<blocked_partition>& blocked, std::vector<partition_progress>& all) {
+  for (const auto& [at, missing] : blocked) {
+    const auto found = std::ranges::find(all, at, [](const auto& each) { return each.offset.at; });
+    if (found == all.end() || found->position() >= missing.end) continue;
+    found->log_end = missing.end;
+    found->is_counted = false;
+    if (found->lag_seconds == 0) found->lag_seconds.reset();
+  }
+}
+
 // Stream applications always have a transaction open, so only one that lasts is worth a warning.
 void warn_of_lasting_transactions(const client::cluster& cluster, std::vector<blocked_partition> blocked,
                                   const warning_sink& warn) {
@@ -69,7 +79,7 @@ void warn_of_lasting_transactions(const client::cluster& cluster, std::vector<bl
     if (transaction.started_ms.value_or(INT64_MAX) <= started_by.count())
       lasting.insert(transaction.partitions.begin(), transaction.partitions.end());
   std::erase_if(blocked, [&](const auto& each) { return !lasting.contains(each.at); });
-  if (!blocked.empty()) warn("the lag leaves out " + describe_blocked(admin, blocked));
+  if (!blocked.empty()) warn("the lag includes " + describe_blocked(admin, blocked));
 }
 
 json or_null(const std::optional<int64_t>& number) { return number ? json(*number) : json(nullptr); }
@@ -105,9 +115,13 @@ client::result<std::vector<partition_progress>> measure_progress(const client::c
       warn(client::to_string(places[i]) + ": " + log.error().message);
     }
   }
-  std::erase_if(offsets, [](auto& each) { return each.offset.committed < 0 && each.lag() == 0; });
   read_backlogs(cluster, offsets);
-  if (logs) warn_of_lasting_transactions(cluster, logs->blocked, warn);
+  if (logs) {
+    std::erase_if(logs->blocked, [&](const auto& each) { return ownership_only.contains(each.at); });
+    add_held_back(logs->blocked, offsets);
+    warn_of_lasting_transactions(cluster, logs->blocked, warn);
+  }
+  std::erase_if(offsets, [](auto& each) { return each.offset.committed < 0 && each.lag() == 0; });
   return offsets;
 }
 

@@ -26,8 +26,8 @@ struct partition_progress {
 
 using warning_sink = std::function<void(const std::string&)>;
 
-// A partition that does not answer gets a warning, and its lag is unknown. A transaction that has been open for
-// some seconds gets a warning too: the lag ends before it.
+// A partition that does not answer gets a warning, and its lag is unknown. Records behind an open transaction
+// are counted by offsets, with a warning if it has been open for some seconds.
 client::result<std::vector<partition_progress>> measure_progress(const client::cluster& cluster,
                                                                  const client::group_description& group,
                                                                  const warning_sink& warn);

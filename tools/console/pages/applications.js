@@ -28,7 +28,7 @@ export function transactionsPage({session, signal}) {
   const list = live(signal, async () => {
     const {transactions} = await get('transactions', {}, signal);
     if (transactions.length === 0) {
-      return card(null, null, empty('transactions', 'No transactional producers', 'A producer with a transactional.id appears here.', 'pessoa txn list'));
+      return card(null, null, empty('transactions', 'No transactional producers', 'A producer with a transactional.id appears here, if you may describe that id.', 'pessoa txn list'));
     }
     const oldestOpenFirst = transactions.sort((a, b) => (a.started ?? Number.MAX_VALUE) - (b.started ?? Number.MAX_VALUE));
     return [card(plural(transactions.length, 'transactional id'), transactions.length > TRANSACTIONS_MAX && h('small', `the first ${TRANSACTIONS_MAX} are shown`),

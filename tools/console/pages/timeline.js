@@ -25,7 +25,7 @@ export const kindOf = event => KINDS[event.kind] ?? [event.kind, 'plain'];
 export const isTrouble = event => kindOf(event)[1] === 'bad';
 
 const QUIET_MS = 1000, MERGE_MS = 500, STEPS_MAX = 80, LISTED_MAX = 300;
-const LABEL_WIDTH = 76, STEP_WIDTH_MIN = 76, STEP_WIDTH_MAX = 110, MARGINS = 100, AXIS_HEIGHT = 34, LANE_HEIGHT = 54;
+const LABEL_WIDTH = 76, STEP_WIDTH_MIN = 96, STEP_WIDTH_MAX = 110, MARGINS = 100, AXIS_HEIGHT = 34, LANE_HEIGHT = 54;
 
 // A simulated fault, or trouble after a quiet second, begins an incident. The recovery belongs to it, however late it comes.
 // Events are in causal order, and clocks differ, so a time that goes back is raised.
@@ -101,7 +101,7 @@ function titleOf(events) {
 export function incidentCard(events, nodes, formatTime) {
   const steps = toSteps(events), began = events[0].time;
   const milestone = (kind, text, tone) => {
-    const event = isTrouble(events[0]) && events.find(each => each.kind === kind);
+    const event = isTrouble(events[0]) && events.find(each => each.kind === kind && !each.topic?.startsWith('__'));
     return event && badge(`${text} after ${duration(event.time - began)}`, tone);
   };
   return card([titleOf(events), h('small', formatTime(began))], [milestone('elected', 'new leader', 'info'), milestone('first_ack', 'first write', 'good')],

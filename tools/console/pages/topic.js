@@ -102,15 +102,32 @@ function topicStats({partitions, wantedReplicas, settings, records, recordsExact
     stat('Retention', setting('retention.ms'), `policy: ${setting('cleanup.policy')}`));
 }
 
+// Counting reads records with the viewer's rights and quota. So it is repeated only if the log has changed, and not at all once it
+// has failed to give an exact count.
+function topicLoader(name, signal) {
+  let counted;
+  const extent = topic => topic.partitions.map(p => `${p.logStart}-${p.highWatermark}`).join();
+  return async () => {
+    const topic = counted && await get(path`topics/${name}`, {}, signal);
+    if (!topic || (counted.recordsExact && extent(topic) !== extent(counted))) {
+      return counted = await get(path`topics/${name}`, {count: true}, signal);
+    }
+    if (counted.recordsExact) return {...topic, records: counted.records, recordsExact: true};
+    const complete = topic.partitions.every(p => p.logStart >= 0);
+    return {...topic, records: complete ? sum(topic.partitions.map(p => p.highWatermark - p.logStart)) : null, recordsExact: false};
+  };
+}
+
 export function topicPage(page) {
   const name = page.names[0], tab = ['partitions', 'consumers', 'settings'].includes(page.names[1]) ? page.names[1] : 'records';
   const details = {partitions: partitionsTab, settings: settingsTab}[tab];
   const tabs = () => h('nav.tabs', {'aria-label': 'Parts of the topic'}, ['Records', 'Partitions', 'Consumers', 'Settings'].map(title =>
     h('a', {href: path`#/topics/${name}/${title.toLowerCase()}`, 'aria-current': title.toLowerCase() === tab && 'page'}, title)));
   const holder = h('div', tab === 'consumers' && consumersTab(name, page.signal));
+  const loadTopic = topicLoader(name, page.signal);
   let records;
   const summary = live(page.signal, async () => {
-    const topic = await get(path`topics/${name}`, {count: true}, page.signal);
+    const topic = await loadTopic();
     if (tab === 'records' && !records) holder.append(records = recordsTab(page, topic));
     records?.setTopic(topic);
     return [topicStats(topic), tabs(), details?.(page, topic, summary.refresh)];
