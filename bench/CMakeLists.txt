@@ -31,7 +31,8 @@ pessoa_bench(growth SOURCES growth.cpp support/processes.cpp LINK pessoa_client 
 pessoa_bench(kafka_fetch SOURCES kafka_fetch.cpp support/processes.cpp LINK pessoa_kafka_codec)
 pessoa_bench(cold_reader SOURCES cold_reader.cpp support/processes.cpp)
 
-# A client for bench/compare.
+# Clients for bench/compare.
+pessoa_bench(flood SOURCES flood.cpp support/processes.cpp LINK pessoa_kafka_codec)
 pessoa_bench(waiting_clients SOURCES waiting_clients.cpp support/processes.cpp LINK pessoa_kafka_codec)
 
 # The worker of bench/nexmark.

@@ -98,8 +98,9 @@ private:
 
 int measure(const arguments& o) {
   experiment files{o};
-  std::array<contestant, 2> both{contestant{"budget", {"--cold-read-share", std::to_string(o.share)}},
-                                 contestant{"kernel", {"--page-cache", "0"}}};
+  std::array<contestant, 2> both{
+      contestant{"budget", {"--page-cache", "256MiB", "--cold-read-share", std::to_string(o.share)}},
+      contestant{"kernel", {"--page-cache", "0"}}};
   for (size_t round = 0; round < static_cast<size_t>(o.rounds); ++round)
     for (size_t turn = 0; turn < both.size(); ++turn)
       files.round(both[(round + turn) % both.size()]);

@@ -107,6 +107,7 @@ ec run_node(const node_settings& settings) {
   seams.net = net.get();
   seams.log = log.get();
   seams.boot = machine_boot();
+  seams.memory_bytes = usable_memory_bytes();
   seams.make_pool = make_thread_pool;
   seams.direct_delivery = true;
   seams.fatal = [](const std::string& what) {

@@ -38,7 +38,7 @@ persistence::log_settings log_settings_of(const node_settings& settings) {
   persistence::log_settings out;
   out.index_interval_bytes = static_cast<int64_t>(settings.index_interval_bytes);
   out.producer_snapshot_bytes = settings.producer_snapshot_bytes;
-  out.producer_snapshot_pause_ms = 1000;
+  out.producer_snapshot_pause_ms = 5000;
   out.producers_max = settings.producers_max;
   out.producer_expiry_ms = settings.producer_expiry / std::chrono::milliseconds{1};
   return out;
@@ -177,12 +177,13 @@ result<void> running_node::open_stores() {
   env_.scrub_interval = settings_.scrub_interval;
   env_.scrub_bytes_per_second = settings_.scrub_bytes_per_second;
   env_.logs = log_settings_of(settings_);
-  if (settings_.page_cache_bytes > 0)
+  const auto page_cache_bytes = settings_.page_cache_bytes.value_or(seams_.memory_bytes / 2);
+  if (page_cache_bytes > 0)
     page_cache_ = std::make_unique<persistence::page_cache>(
         [disk = seams_.disk](const std::string& path, auto bytes) {
           disk->evict(path, bytes.begin, bytes.end);
         },
-        *commit_pool_, settings_.page_cache_bytes);
+        *commit_pool_, page_cache_bytes);
   env_.logs.cache = page_cache_.get();
   env_.cold_reads.set_share(settings_.cold_read_percent);
   env_.disk_reserve_bytes = settings_.disk_reserve_bytes;

@@ -49,7 +49,8 @@ struct node_seams {
   persistence::storage_env* disk = nullptr;
   network* net = nullptr;
   log_sink* log = nullptr;
-  std::string boot; // of the machine: another text each time it starts; empty: unknown
+  std::string boot;                   // of the machine: another text each time it starts; empty: unknown
+  uint64_t memory_bytes = 512u << 20; // that the node can use; 0: unknown
   std::function<std::unique_ptr<thread_pool>(size_t threads, std::string name)> make_pool;
   // The last word on the actor system's configuration (the simulator brings its own scheduler). May be empty.
   std::function<void(caf::actor_system_config&)> configure_actors;

@@ -5,6 +5,7 @@ pessoa_library(pessoa_persistence PLANTED
     directory_identity.cpp
     snapshot_files.cpp
     vote_file.cpp
+    commit/direct_appender.cpp
     commit/group_commit.cpp
     commit/group_commit_journal.cpp
     commit/journal.cpp
@@ -14,6 +15,7 @@ pessoa_library(pessoa_persistence PLANTED
     env/storage_env_leveldb.cpp
     env/storage_env_posix.cpp
     log/active_scan.cpp
+    log/batch_collector.cpp
     log/epoch_lineage.cpp
     log/frame.cpp
     log/frame_walk.cpp

@@ -5,12 +5,15 @@ import re
 import socket
 import subprocess
 import time
+from contextlib import closing, suppress
 from pathlib import Path
 
+from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 HOST = "127.0.0.1"
 PATIENCE_SECONDS = 120
+KAFKA_DELETE_DELAY_SECONDS = 1  # a deleted topic must not fill the disk for the next round
 # The options of Kafka's own start script, with a heap of 2 GB.
 BROKER_JVM = ["-server", "-Xms2G", "-Xmx2G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
               "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15"]
@@ -32,6 +35,7 @@ class Cluster:
         self.home = home
         self.processes: list[subprocess.Popen[str]] = []
         self.addresses: list[str] = []
+        self.is_kafka = False
         self.topics_made = 0
 
     @property
@@ -55,6 +59,7 @@ class Cluster:
             entry = ["--join", ready["peer"]]
 
     def start_kafka(self, jars: str, nodes: int) -> None:
+        self.is_kafka = True
         ports = free_ports(2 * nodes)
         voters = ",".join(f"{node}@{HOST}:{ports[nodes + node]}" for node in range(nodes))
         cluster_id = base64.urlsafe_b64encode(b"beside kafka....").decode().rstrip("=")
@@ -67,7 +72,7 @@ class Cluster:
                 "controller.listener.names": "CONTROLLER",
                 "listeners": f"PLAINTEXT://{self.addresses[node]},CONTROLLER://{HOST}:{ports[nodes + node]}",
                 "log.dirs": self.home / str(node),
-                "log.segment.delete.delay.ms": 1000,  # a deleted topic must not fill the disk for the next round
+                "log.segment.delete.delay.ms": 1000 * KAFKA_DELETE_DELAY_SECONDS,
                 "log.initial.task.delay.ms": 1000,
             }
             file = self.home / f"{node}.properties"
@@ -99,12 +104,41 @@ class Cluster:
         admin = self.admin()
         wanted = NewTopic(name, partitions, replicas, config={"min.insync.replicas": str(replicas // 2 + 1), **settings})
         admin.create_topics([wanted], operation_timeout=30)[name].result()
-        time.sleep(0.3 + partitions * replicas / 150)  # Kafka answers before its brokers have made the logs
+        seconds = 0.3 + partitions * replicas / 150
+        if self.is_kafka:
+            time.sleep(seconds)  # it answers before its brokers have made the logs
+        self.wait_until_led(name, partitions)
+        self.wait_until_idle(seconds)
         return name
+
+    def wait_until_led(self, topic: str, partitions: int) -> None:
+        """Only the leader of a partition answers a search for an offset."""
+        end = time.monotonic() + PATIENCE_SECONDS
+        while time.monotonic() < end:
+            settings = {"bootstrap.servers": self.bootstrap, "group.id": "unused", "enable.auto.commit": False, "log_level": 0}
+            with closing(Consumer(settings)) as consumer, suppress(KafkaException):
+                found = consumer.offsets_for_times([TopicPartition(topic, number, 0) for number in range(partitions)], timeout=10)
+                if not any(each.error for each in found):
+                    return
+            time.sleep(0.2)
+        raise RuntimeError(f"topic {topic} has partitions without a leader")
 
     def delete_topic(self, name: str) -> None:
         admin = self.admin()
         admin.delete_topics([name], operation_timeout=30)[name].result()
+        # The removal of the files must not count for the next run.
+        if self.is_kafka:
+            time.sleep(KAFKA_DELETE_DELAY_SECONDS)
+        self.wait_until_idle(10)
+
+    def wait_until_idle(self, seconds_max: float) -> None:
+        """Idle: each server uses less than a tenth of a core."""
+        step, end = 0.25, time.monotonic() + seconds_max
+        while time.monotonic() < end:
+            before = self.cpu_seconds()
+            time.sleep(step)
+            if self.cpu_seconds() - before < 0.1 * step * len(self.processes):
+                return
 
     def leader_port(self, topic: str) -> int:
         # The broker that answers may not have heard of a new topic yet.

@@ -44,16 +44,26 @@ public:
   }
   // The next frame, without its length. Each has memory of its own that nothing has touched: a vector would clear it.
   bytes receive() {
-    uint8_t length[4];
-    fill(length, sizeof length);
-    auto size = static_cast<size_t>(load_be<uint32_t>(length));
-    if (size > (256u << 20)) throw std::runtime_error("a frame of " + std::to_string(size) + " bytes");
+    auto size = next_size(256u << 20);
     std::shared_ptr<uint8_t[]> frame{new uint8_t[size]};
     fill(frame.get(), size);
     return {frame, byte_view{frame.get(), size}};
   }
+  // The same into a buffer that the caller uses again.
+  byte_view receive_into(std::span<uint8_t> buffer) {
+    auto size = next_size(buffer.size());
+    fill(buffer.data(), size);
+    return buffer.first(size);
+  }
 
 private:
+  size_t next_size(size_t size_max) {
+    uint8_t length[4];
+    fill(length, sizeof length);
+    auto size = static_cast<size_t>(load_be<uint32_t>(length));
+    if (size > size_max) throw std::runtime_error("a frame of " + std::to_string(size) + " bytes");
+    return size;
+  }
   void fill(uint8_t* into, size_t count) {
     for (size_t have = 0; have < count;) {
       auto n = read(socket_, into + have, count - have);

@@ -109,6 +109,11 @@ result<void> set_tls_names(node_settings& s, std::string_view text) {
   if (s.tls_names.size() > names_max) return error{ec::invalid_argument, "more than 100 names"};
   return {};
 }
+result<void> set_page_cache(node_settings& s, std::string_view text) {
+  s.page_cache_bytes.reset();
+  if (text == "auto") return {};
+  return set_bytes<&node_settings::page_cache_bytes, 0, 1ull << 40>(s, text);
+}
 result<void> set_log_level(node_settings& s, std::string_view text) {
   auto word = lower_case(text);
   if (word == "warn") word = "warning"; // as Kafka's log4j has it
@@ -289,11 +294,11 @@ const std::vector<row>& rows() {
       {{"commit-overlap", "bytes", "1 to 1TiB", "256KiB",
         "Size from which the next commit is written while the one before is synced.", "1", "1TiB"},
        set_bytes<&s::commit_overlap_bytes, 1, 1ull << 40>},
-      {{"page-cache", "bytes", "0 to 1TiB", "256MiB",
-        "Records that stay in the kernel's page cache; older ones are read from the disk. 0: the kernel "
-        "decides.",
+      {{"page-cache", "bytes", "0 to 1TiB, or auto", "auto",
+        "Records that stay in the kernel's page cache; older ones are read from the disk. auto: half the "
+        "memory of the machine or cgroup. 0: the kernel decides.",
         "1", "1TiB"},
-       set_bytes<&s::page_cache_bytes, 0, 1ull << 40>},
+       set_page_cache},
       {{"cold-read-share", "count", "1 to 100", "100",
         "Percent of the time in which consumers that read from disk may do so while the node writes.", "1",
         "100"},
@@ -303,7 +308,7 @@ const std::vector<row>& rows() {
        set_bytes<&s::index_interval_bytes, 512, 1ull << 30>},
       {{"producer-snapshot-interval", "bytes", "1KiB to 1GiB", "64KiB",
         "Bytes of a log that startup may have to read to restore its idempotent producers, beside the last "
-        "second of a busy log.",
+        "five seconds of a busy log.",
         "1KiB", "1GiB"},
        set_bytes<&s::producer_snapshot_bytes, 1 << 10, 1ull << 30>},
       {{"metadata-snapshot-interval", "bytes", "4KiB to 1GiB", "4MiB",

@@ -100,7 +100,7 @@ struct node_settings {
   uint32_t journal_from_logs = 1;
   uint64_t journal_bytes_max = 256ull << 20;
   uint64_t commit_overlap_bytes = 256 << 10;
-  uint64_t page_cache_bytes = 256ull << 20;
+  std::optional<uint64_t> page_cache_bytes; // nullopt: by the memory of the machine
   uint32_t cold_read_percent = 100;
   uint64_t index_interval_bytes = 64 << 10;
   uint64_t producer_snapshot_bytes = 64 << 10;

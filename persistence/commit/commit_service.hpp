@@ -9,6 +9,9 @@
 // two commits of a log in flight. They are written in order; the second always syncs the segment, which covers the first,
 // and fails if the first was refused or its sync has failed. Their answers may come in either order.
 //
+// Writers that a round has just answered are likely to write again. So a small round that follows at once waits for as many
+// batches as were on their way, for a part of the last round's duration. A lone writer never waits.
+//
 // `done` runs on a storage thread, exactly once per request, or is
 // destroyed unrun when the service dies first. A commit that `done` requests goes with the next round.
 #pragma once
@@ -69,6 +72,11 @@ public:
   // `done` runs.
   virtual void commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
                       std::function<void(commit_outcome)> done) = 0;
+  // Adds `frames` to the newest commit of `log` if no round has taken that yet; its outcome then covers them. False: nothing
+  // was added. Never blocks.
+  virtual bool extend(const partition_log& /*log*/, const std::vector<frame_input>& /*frames*/) {
+    return false;
+  }
   // The commits that this thread requests during `requests` go into the same round.
   virtual void together(const std::function<void()>& requests) { requests(); }
   // Syncs every segment that leans on the journal, and trims it: before a clean stop. Blocking.

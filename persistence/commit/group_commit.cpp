@@ -12,8 +12,17 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr duration space_probe_interval = 1s; // while writes are refused
+constexpr duration round_wait_max = 1ms;
+constexpr size_t wait_backoff_max = 64; // rounds
 
 thread_local const group_commit* collecting_for = nullptr; // within together()
+
+uint64_t bytes_of(const std::vector<frame_input>& frames) {
+  uint64_t bytes = 0;
+  for (const auto& frame : frames)
+    bytes += frame.batch.size();
+  return bytes;
+}
 
 std::string mib(uint64_t bytes) { return std::to_string(bytes >> 20) + " MiB"; }
 
@@ -36,6 +45,7 @@ group_commit::~group_commit() {
   std::unique_lock lock{mutex_};
   stopping_ = true;
   dropped.swap(waiting_);
+  newest_waiting_.clear();
   idle_.wait(lock, [&] { return jobs_ == 0; });
 }
 
@@ -58,15 +68,61 @@ result<void> group_commit::open() {
 
 void group_commit::commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
                           std::function<void(commit_outcome)> done) {
-  uint64_t bytes = 0;
-  for (auto& frame : frames)
-    bytes += frame.batch.size();
+  const auto bytes = bytes_of(frames);
   std::lock_guard lock{mutex_};
   ++counters_.requests;
   const auto* of = log.get();
+  note_waiting(frames.size(), bytes);
+  newest_waiting_[of] = waiting_.size();
   waiting_.push_back({std::move(log), std::move(frames), std::move(done), bytes, of});
-  waiting_bytes_ += bytes;
   if (collecting_for != this) post_round_if_due();
+}
+
+bool group_commit::extend(const partition_log& log, const std::vector<frame_input>& frames) {
+  std::lock_guard lock{mutex_};
+  const auto found = newest_waiting_.find(&log);
+  // On a full disk, a commit that may use the reserve would be refused with the new frames.
+  if (found == newest_waiting_.end() || refusing_) return false;
+  PESSOA_PROBE("commit_extended");
+  auto& extended = waiting_[found->second];
+  const auto bytes = bytes_of(frames);
+  extended.frames.insert(extended.frames.end(), frames.begin(), frames.end());
+  extended.bytes += bytes;
+  note_waiting(frames.size(), bytes);
+  if (collecting_for != this) post_round_if_due();
+  return true;
+}
+
+// Requires: mutex_ held, as the next three do.
+void group_commit::note_waiting(size_t frames, uint64_t bytes) {
+  waiting_frames_ += frames;
+  waiting_bytes_ += bytes;
+  if (has_expected_frames()) arrived_.notify_one();
+}
+
+bool group_commit::has_expected_frames() const {
+  return waiting_frames_ >= expected_frames_ || waiting_bytes_ >= settings_.overlap_bytes_min;
+}
+
+void group_commit::expect_frames_after(const round& ended) {
+  if (!ended.began) return;
+  if (rounds_without_wait_ > 0) return void(--rounds_without_wait_);
+  const auto now = time_.now();
+  expected_frames_ = ended.frames + waiting_frames_;
+  expected_until_ = now + std::min((now - *ended.began) / 2, round_wait_max);
+}
+
+// Writers that come back too late, such as those that wait for other replicas, make it wait more and more rarely.
+void group_commit::await_expected_frames(std::unique_lock<std::mutex>& lock) {
+  const auto left = std::exchange(expected_until_, {}) - time_.now();
+  if (left <= 0s || has_expected_frames()) return;
+  pool_.wait(arrived_, lock, left);
+  if (has_expected_frames()) {
+    wait_backoff_ /= 4;
+    return;
+  }
+  rounds_without_wait_ = wait_backoff_;
+  wait_backoff_ = std::min(2 * wait_backoff_ + 1, wait_backoff_max);
 }
 
 // A round that another thread begins meanwhile takes those that are there: no thread holds up the others.
@@ -92,20 +148,26 @@ void group_commit::post_round_if_due() {
 // -- a round ---
 
 void group_commit::take_waiting(round& current) {
-  std::lock_guard lock{mutex_};
+  std::unique_lock lock{mutex_};
+  await_expected_frames(lock);
   // A log's second request waits for the next round.
   std::set<const partition_log*> seen;
   std::vector<request> later;
   for (auto& r : waiting_)
     (seen.insert(r.of).second ? current.requests : later).push_back(std::move(r));
   waiting_ = std::move(later);
+  newest_waiting_.clear();
+  for (size_t i = 0; i < waiting_.size(); ++i)
+    newest_waiting_[waiting_[i].of] = i;
   ++counters_.rounds;
   uint64_t bytes = 0;
   for (auto& r : current.requests) {
     r.follows = ++in_flight_[r.of] > 1;
-    counters_.frames += r.frames.size();
+    current.frames += r.frames.size();
     bytes += r.bytes;
   }
+  counters_.frames += current.frames;
+  waiting_frames_ -= current.frames;
   counters_.bytes += bytes;
   waiting_bytes_ -= bytes;
   current.overlaps = bytes >= settings_.overlap_bytes_min;
@@ -124,6 +186,7 @@ void group_commit::divide(round& current) const {
   if (!others.empty()) current.shares.push_back({std::move(others)});
   const auto logs = synced.size();
   if (logs == 0) return;
+  current.began = time_.now();
   const bool pays =
       logs >= settings_.journal_from_logs && bytes <= logs * settings_.journal_bytes_per_log_max;
   if (pays && journal_->usable() && !journal_->full() && !refusing())
@@ -139,6 +202,7 @@ void group_commit::run_round(const round_ptr& current) {
   take_waiting(*current);
   check_space(*current);
   divide(*current);
+  if (current->shares.empty()) current->shares.emplace_back(); // the service has dropped the requests
   current->unwritten = current->unanswered = current->shares.size();
   for (auto& part : std::span{current->shares}.subspan(1))
     pool_.post([this, current, &part] { run_share(*current, part); },
@@ -184,6 +248,7 @@ void group_commit::answer_share(round& current, share& part) {
     std::lock_guard lock{mutex_};
     if (--current.unanswered > 0) return;
     --rounds_;
+    expect_frames_after(current);
     if (!current.overlaps) writing_ = false;
   });
 }

@@ -14,6 +14,7 @@
 #include <condition_variable>
 #include <map>
 #include <mutex>
+#include <unordered_map>
 
 namespace pessoa::persistence {
 
@@ -29,6 +30,7 @@ public:
   result<void> recovery_complete() override;
   void commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
               std::function<void(commit_outcome)> done) override;
+  bool extend(const partition_log& log, const std::vector<frame_input>& frames) override;
   void together(const std::function<void()>& requests) override;
   result<void> flush() override;
   result<void> detach(partition_log& log) override;
@@ -78,12 +80,18 @@ private:
     job_count alive;
     std::vector<request> requests;
     std::vector<share> shares;
+    size_t frames = 0;
+    std::optional<instant> began;         // if it syncs
     bool overlaps = false;                // the next round may be written while this one is synced
     size_t unwritten = 0, unanswered = 0; // shares; under mutex_
   };
   using round_ptr = std::shared_ptr<round>;
 
   void post_round_if_due();
+  void note_waiting(size_t frames, uint64_t bytes);
+  [[nodiscard]] bool has_expected_frames() const;
+  void expect_frames_after(const round& ended);
+  void await_expected_frames(std::unique_lock<std::mutex>& lock);
   void take_waiting(round& current);
   void divide(round& current) const;
   void run_round(const round_ptr& current);
@@ -113,9 +121,15 @@ private:
   mutable std::mutex mutex_;
   mutable std::condition_variable idle_;
   std::vector<request> waiting_;
+  std::unordered_map<const partition_log*, size_t> newest_waiting_; // of each log: its index in waiting_
   uint64_t waiting_bytes_ = 0;
-  size_t rounds_ = 0;    // in flight
-  bool writing_ = false; // one of them, or it does not overlap
+  size_t waiting_frames_ = 0;
+  size_t expected_frames_ = 0; // for the next round, until expected_until_
+  instant expected_until_{};
+  size_t rounds_without_wait_ = 0, wait_backoff_ = 0;
+  std::condition_variable arrived_; // the expected frames
+  size_t rounds_ = 0;               // in flight
+  bool writing_ = false;            // one of them, or it does not overlap
   std::map<const partition_log*, int> in_flight_;
   bool stopping_ = false;
   mutable size_t jobs_ = 0;

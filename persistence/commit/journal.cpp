@@ -103,12 +103,8 @@ result<uint64_t> journal::write(std::vector<entry>& round) {
       parts.push_back(piece.view());
     bytes += length;
   }
-  auto room = to->room;
-  if (auto end = to->size + bytes; end > room) {
-    auto zeros = zeros_behind(bytes, end, sizes_.file_bytes_max);
-    if (!zeros.empty()) parts.push_back(zeros);
-    room = end + zeros.size();
-  }
+  const auto end = to->size + bytes;
+  const auto zeros = end > to->room ? zeros_behind(bytes, end, sizes_.file_bytes_max) : byte_view{};
   {
     // Before the write: a failed write may have reached the disk.
     std::lock_guard lock{mutex_};
@@ -116,7 +112,8 @@ result<uint64_t> journal::write(std::vector<entry>& round) {
       if (entry.record.kind == journal_kind::frames) to->holds[entry.record.key] = true;
   }
   PESSOA_PROBE("journal_written");
-  PESSOA_CHECK(write_with_write_back(*to->open, to->size, parts));
+  PESSOA_TRY(const auto written_end, to->open->append(parts, zeros));
+  const auto room = std::max(to->room, written_end);
   PESSOA_CHECK(to->open->sync());
   std::lock_guard lock{mutex_};
   to->size += bytes;
@@ -157,7 +154,8 @@ result<void> journal::begin_file() {
   made->size = data.size();
   made->room = old ? old->room : data.size();
   made->last_crc = header.crc;
-  PESSOA_TRY(made->open, make_file(data, header.number, old));
+  PESSOA_TRY(auto opened, make_file(data, header.number, old));
+  made->open = std::make_unique<direct_appender>(std::move(opened), data);
   PESSOA_CHECK(env_.sync_directory(directory_));
   std::lock_guard lock{mutex_};
   ++next_number_;

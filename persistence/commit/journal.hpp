@@ -11,6 +11,7 @@
 // docs/internals/formats/journal.md has the bytes, journal_recovery.hpp the way back.
 #pragma once
 
+#include "persistence/commit/direct_appender.hpp"
 #include "persistence/commit/journal_format.hpp"
 #include "persistence/log/partition_log.hpp"
 #include "schema/seams/clock.hpp"
@@ -69,9 +70,9 @@ private:
   };
   struct file {
     uint64_t number;
-    uint64_t size = 0;                 // of what was synced
-    uint64_t room = 0;                 // its length on the disk: zeros or old content may lie behind `size`
-    std::unique_ptr<random_file> open; // the newest
+    uint64_t size = 0; // of what was synced
+    uint64_t room = 0; // its length on the disk: zeros or old content may lie behind `size`
+    std::unique_ptr<direct_appender> open; // the newest
     uint32_t tag = 0;
     uint32_t last_crc = 0;
     std::map<partition_key, lean> leans;

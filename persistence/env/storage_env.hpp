@@ -44,6 +44,9 @@ public:
   virtual void start_write_back() {}
   // A hint: it is read from the disk in order, so more read-ahead pays.
   virtual void expect_sequential_reads() {}
+  // Makes writes skip the page cache, and returns a block size: from now on their position, length and address in memory must
+  // be multiples of it, and the file is not read. They still need sync(). 0: not supported here, and nothing has changed.
+  virtual size_t bypass_page_cache() { return 0; }
   virtual result<void> truncate(uint64_t size) = 0;
   virtual result<uint64_t> size() const = 0;
 

@@ -135,6 +135,18 @@ public:
   // Not POSIX_FADV_WILLNEED, which reads into single pages: that costs more than three times the CPU.
   void expect_sequential_reads() override { (void)::posix_fadvise(*fd_, 0, 0, POSIX_FADV_SEQUENTIAL); }
 
+  // Not the 512 bytes that most disks accept, because they would read their larger sector first. The read shows whether this
+  // disk needs more.
+  size_t bypass_page_cache() override {
+    constexpr size_t block_bytes = 4096;
+    const int flags = ::fcntl(*fd_, F_GETFL);
+    if (flags < 0 || ::fcntl(*fd_, F_SETFL, flags | O_DIRECT) != 0) return 0;
+    alignas(block_bytes) std::array<uint8_t, block_bytes> block;
+    if (::pread(*fd_, block.data(), block.size(), 0) >= 0) return block_bytes;
+    (void)::fcntl(*fd_, F_SETFL, flags);
+    return 0;
+  }
+
   result<void> truncate(uint64_t size) override {
     int done;
     do

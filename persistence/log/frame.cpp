@@ -115,13 +115,18 @@ frame_defect parse_frame_head(byte_view data, const partition_key& key, frame_vi
   return check_batch_head(out.header, out.batch);
 }
 
+frame_defect check_frame_body(byte_view body, const frame_header& header) {
+  if (!batch_crc_matches(body.first(header.batch_length))) return frame_defect::bad_batch;
+  for (const auto padding : body.subspan(header.batch_length))
+    if (padding != 0) return frame_defect::bad_batch;
+  return frame_defect::none;
+}
+
 frame_defect parse_frame(byte_view data, const partition_key& key, frame_view& out) {
   if (auto defect = parse_frame_head(data, key, out); defect != frame_defect::none) return defect;
   if (data.size() < out.header.frame_length) return frame_defect::incomplete;
-  if (!batch_crc_matches(data.subspan(frame_header_size, out.header.batch_length)))
-    return frame_defect::bad_batch;
-  for (size_t i = frame_header_size + out.header.batch_length; i < out.header.frame_length; ++i)
-    if (data[i] != 0) return frame_defect::bad_batch;
+  const auto body = data.first(out.header.frame_length).subspan(frame_header_size);
+  if (auto defect = check_frame_body(body, out.header); defect != frame_defect::none) return defect;
   if (out.batch.control()) out.marker = read_marker(data.subspan(frame_header_size, out.header.batch_length));
   return frame_defect::none;
 }

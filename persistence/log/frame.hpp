@@ -86,7 +86,9 @@ struct frame_view {
 frame_defect parse_frame_header(byte_view data, const partition_key& key, frame_header& out);
 // And the first 61 bytes of the batch. Needs frame_head_size bytes.
 frame_defect parse_frame_head(byte_view data, const partition_key& key, frame_view& out);
-// And every byte of it. Needs the whole frame.
+// The rest of a frame whose head has passed: `body` has its batch and padding.
+frame_defect check_frame_body(byte_view body, const frame_header& header);
+// The head and every other byte. Needs the whole frame.
 frame_defect parse_frame(byte_view data, const partition_key& key, frame_view& out);
 
 } // namespace pessoa::persistence

@@ -1,5 +1,6 @@
 #include "persistence/log/log_reader.hpp"
 
+#include "persistence/log/batch_collector.hpp"
 #include "persistence/log/segment_tail.hpp"
 
 #include <algorithm>
@@ -8,14 +9,9 @@ namespace pessoa::persistence {
 
 namespace {
 
-// Index entries are a settings' interval apart, the frames of one write may be longer.
-constexpr size_t read_ahead_min = 64u << 10;
-
 error damage_in(const segment& file, uint64_t position, frame_defect defect) {
   return {ec::corrupt_data, describe_damage(file, position, defect)};
 }
-
-std::shared_ptr<uint8_t[]> buffer_of(size_t size) { return std::shared_ptr<uint8_t[]>(new uint8_t[size]); }
 
 // Whether the frame that an index entry names is really there.
 result<bool> entry_is_valid(const random_file& file, const partition_key& key, const index_entry& entry) {
@@ -179,93 +175,55 @@ result<std::pair<offset, transaction_table>> log_reader::start_with_markers() {
   return std::pair{state.log_start, std::move(markers)};
 }
 
-// One read of a chunk into one buffer. Every checksum is verified, and the batches are moved together over
-// the frame headers.
+// Every checksum is verified. Damage behind the first batch ends the read, and the next one reports it.
 result<read_batches> log_reader::read_batches_from(offset from, offset limit, size_t bytes_max) {
   if (is_empty_range(from, limit)) return read_batches{{}, from, from};
   PESSOA_TRY(auto at, locate(from));
   PESSOA_TRY(auto file, at.file->file());
-  auto damaged = [&](uint64_t position, frame_defect defect) {
-    return damage_in(*at.file, position, defect);
-  };
-  auto left = at.facts.size - at.position;
-  auto wanted =
-      static_cast<size_t>(std::min<uint64_t>(left, std::max(bytes_max, read_ahead_min) + frame_head_size));
-  auto buffer = buffer_of(wanted);
-  uint64_t begin = at.position; // of the buffer in the file
-  PESSOA_TRY(auto have, file->read_at(begin, buffer.get(), wanted));
+  auto* cache = log_.current_settings().cache;
+  batch_collector frames{*file, at.position, at.facts.size, bytes_max,
+                         cache != nullptr && !cache->holds(*at.file, at.position)};
   read_batches out{{}, from, from};
-  size_t in = 0, packed = 0; // read so far, and kept at the front
-  bool crosses = false;      // the batch asked for ends above the limit
+  auto defect = frame_defect::none;
+  bool crosses = false; // the batch asked for ends above the limit
   std::optional<offset> expected;
-  for (;;) {
-    auto position = begin + in;
-    if (position >= at.facts.size) break;
-    byte_view rest{buffer.get() + in, have - in};
+  while (frames.position() < at.facts.size && out.next < limit) {
+    const bool first = frames.collected_bytes() == 0;
+    PESSOA_TRY(const auto head, frames.head());
     frame_view view;
-    auto defect = parse_frame_head(rest, log_.directory.key(), view);
-    bool more = defect == frame_defect::incomplete
-                || (defect == frame_defect::none && rest.size() < view.header.frame_length);
-    if (more && packed > 0) break; // an incomplete frame belongs to the next read
-    if (more) {
-      // Nothing was kept yet: go on from here with a buffer that holds at least this frame.
-      auto size = defect == frame_defect::none ? std::max<size_t>(view.header.frame_length, wanted) : wanted;
-      size = static_cast<size_t>(std::min<uint64_t>(size, at.facts.size - position));
-      if (size <= rest.size()) return damaged(position, frame_defect::incomplete);
-      buffer = buffer_of(size);
-      begin = position;
-      in = 0;
-      PESSOA_TRY(have, file->read_at(begin, buffer.get(), size));
-      if (have < size) return damaged(position, frame_defect::incomplete);
-      continue;
-    }
+    defect = parse_frame_head(head, log_.directory.key(), view);
     if (defect == frame_defect::none && expected && view.header.base != *expected)
       defect = frame_defect::wrong_offset;
-    if (defect != frame_defect::none) {
-      if (packed > 0) break; // return the valid batches; the next read reports the damage
-      return damaged(position, defect);
-    }
+    if (defect != frame_defect::none) break;
     expected = view.next_offset();
     if (view.next_offset() <= from) { // between the index entry and the place asked for
-      in += view.header.frame_length;
+      frames.skip(view.header);
       continue;
     }
-    bool enough = view.next_offset() > limit || packed + view.header.batch_length > bytes_max;
-    if (packed > 0 && enough) break;
-    // Verifies the batch as well, and with it its record count.
-    defect = parse_frame(rest.first(view.header.frame_length), log_.directory.key(), view);
-    if (defect != frame_defect::none) {
-      if (packed > 0) break;
-      return damaged(position, defect);
-    }
-    if (view.next_offset() > at.facts.end) {
-      if (packed > 0) break;
-      return damaged(position, frame_defect::wrong_offset);
-    }
-    if (view.next_offset() > limit) {
-      crosses = true;
-      break;
-    }
-    if (packed == 0) {
-      if (view.header.base > from) return damaged(position, frame_defect::wrong_offset);
-      out.first = view.header.base;
-    }
-    std::memmove(buffer.get() + packed, rest.data() + frame_header_size, view.header.batch_length);
-    packed += view.header.batch_length;
-    in += view.header.frame_length;
+    crosses = view.next_offset() > limit;
+    if (!first && (crosses || frames.collected_bytes() + view.header.batch_length > bytes_max)) break;
+    PESSOA_TRY(const auto body, frames.body(view.header));
+    // Verifies the batch, and with it its record count.
+    defect = body.size() + frame_header_size < view.header.frame_length ? frame_defect::incomplete
+                                                                        : check_frame_body(body, view.header);
+    const bool misplaced =
+        view.next_offset() > at.facts.end || (first && !crosses && view.header.base > from);
+    if (defect == frame_defect::none && misplaced) defect = frame_defect::wrong_offset;
+    if (defect != frame_defect::none || crosses) break;
+    if (first) out.first = view.header.base;
+    frames.keep(view.header);
     out.next = view.next_offset();
     out.append_time = std::max(out.append_time, view.header.append_time);
   }
-  // The segment ends before its recorded end.
-  if (packed == 0 && !crosses) return damaged(begin + in, frame_defect::wrong_offset);
-  if (packed > 0) {
-    // A small part of a large buffer would keep all of it in memory.
-    out.data =
-        packed * 4 < wanted ? bytes::copy({buffer.get(), packed}) : bytes{buffer, {buffer.get(), packed}};
-    hint(out.next, at.file->base(), begin + in);
-    auto* cache = log_.current_settings().cache;
-    out.cold = cache != nullptr && cache->read(at.file, {at.position, begin + in});
+  const auto end = frames.position();
+  if (frames.collected_bytes() > 0) {
+    out.data = std::move(frames).finish();
+    hint(out.next, at.file->base(), end);
+    out.cold = cache != nullptr && cache->read(at.file, {at.position, end});
     if (out.cold) file->expect_sequential_reads();
+  } else if (defect != frame_defect::none || !crosses) {
+    // Without a defect, the segment ends before its recorded end.
+    return damage_in(*at.file, end, defect == frame_defect::none ? frame_defect::wrong_offset : defect);
   }
   keep_few_open(at);
   return out;

@@ -66,6 +66,11 @@ bool page_cache::read(const std::shared_ptr<segment>& file, byte_range bytes) {
   return true;
 }
 
+bool page_cache::holds(segment& file, uint64_t position) const {
+  std::lock_guard lock{mutex_};
+  return position >= file.pages().cached_from;
+}
+
 page_cache::usage page_cache::current_usage() const {
   std::lock_guard lock{mutex_};
   return {written_.bytes + read_.bytes, read_.clock, written_.clock};

@@ -50,6 +50,9 @@ public:
   // After a read. Returns whether it was behind the cached end of the segment.
   bool read(const std::shared_ptr<segment>& file, byte_range bytes);
 
+  // Whether a read from there is expected to find its bytes in memory.
+  [[nodiscard]] bool holds(segment& file, uint64_t position) const;
+
   [[nodiscard]] usage current_usage() const;
 
 private:

@@ -1,5 +1,6 @@
 #include "schema/seams/process_posix.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
@@ -39,6 +40,33 @@ uint64_t descriptor_limit() {
   constexpr uint64_t unknown = 1024;
   struct rlimit limit {};
   return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : unknown;
+}
+
+uint64_t cgroup_memory_limit(std::istream& groups, const std::string& root) {
+  uint64_t lowest = UINT64_MAX;
+  for (std::string line; std::getline(groups, line);) {
+    const bool unified = line.starts_with("0::");
+    if (!unified && line.find(":memory:") == std::string::npos) continue;
+    // Up to the root, which in a container is the container's own group.
+    for (auto group = line.substr(line.find(':', line.find(':') + 1) + 1);;) {
+      auto path = root;
+      path.append(unified ? "" : "/memory").append(group);
+      path.append(unified ? "/memory.max" : "/memory.limit_in_bytes");
+      if (uint64_t limit = 0; std::ifstream{path} >> limit) lowest = std::min(lowest, limit);
+      const auto parent = group.rfind('/');
+      if (parent == std::string::npos) break;
+      group.resize(parent);
+    }
+  }
+  return lowest;
+}
+
+uint64_t usable_memory_bytes() {
+  const auto pages = ::sysconf(_SC_PHYS_PAGES);
+  if (pages <= 0) return 0;
+  const auto machine = static_cast<uint64_t>(pages) * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+  std::ifstream groups{"/proc/self/cgroup"};
+  return std::min(machine, cgroup_memory_limit(groups, "/sys/fs/cgroup"));
 }
 
 std::string machine_boot() {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <iosfwd>
 #include <string>
 
 namespace pessoa {
@@ -21,6 +22,13 @@ uint64_t raise_descriptor_limit();
 
 // Connections take no descriptor from this one on: the rest is for files.
 constexpr uint64_t descriptors_for_connections(uint64_t limit) { return limit - limit / 8; }
+
+// The memory that this process can use: that of the machine, or the limit of its cgroup if that is lower. 0: unknown.
+[[nodiscard]] uint64_t usable_memory_bytes();
+
+// The lowest memory limit of a process's cgroups and their parents, in version 1 or 2; UINT64_MAX without one. `groups` has
+// the format of /proc/self/cgroup, and `root` is where they are mounted.
+[[nodiscard]] uint64_t cgroup_memory_limit(std::istream& groups, const std::string& root);
 
 // Names the present run of this machine: another text after each restart, the same for all containers on it. Empty if the system
 // does not tell.

@@ -78,6 +78,10 @@ public:
     wake->notify_one();
   }
 
+  void wait(std::condition_variable& signal, std::unique_lock<std::mutex>& lock, duration limit) override {
+    signal.wait_for(lock, limit);
+  }
+
 private:
   struct work {
     std::function<void()> job, done;

@@ -1,7 +1,10 @@
 // Threads that may block. No file or LevelDB call runs anywhere else (docs/internals/architecture.md, Threads).
 #pragma once
 
+#include <chrono>
+#include <condition_variable>
 #include <functional>
+#include <mutex>
 
 namespace pessoa {
 
@@ -15,6 +18,11 @@ public:
   // A pool that is destroyed runs or drops what waits; dropping destroys both functions, so a shared object they hold
   // can answer from its destructor. `done` must not block: a job that it posts may wait for its return.
   virtual void post(std::function<void()> job, std::function<void()> done = {}) = 0;
+
+  // For a job that expects more input: blocks until `signal` is notified, for at most `limit`. It may return earlier, and
+  // does so at once in a pool without threads.
+  virtual void wait(std::condition_variable& /*signal*/, std::unique_lock<std::mutex>& /*lock*/,
+                    std::chrono::nanoseconds /*limit*/) {}
 };
 
 } // namespace pessoa

@@ -29,6 +29,7 @@ const named_list& probes() {
       {"sequences_settled", "a producer renumbered its batches after one was lost"},
       // -- persistence ---
       {"commits_overlapped", "a log's commit was written while the one before was in flight"},
+      {"commit_extended", "a waiting commit took further batches of its log"},
       {"cold_read", "a reader was behind the cached end of its log"},
       {"synced_for_eviction", "a log was synced so that its pages could be evicted"},
       {"doubtful_frames_written_again", "frames not known to be synced were written again"},
@@ -50,6 +51,7 @@ const named_list& probes() {
       {"journal_replayed", "a log got frames back from the journal"},
       {"journal_trimmed", "an old file of the journal was removed"},
       {"journal_written", "a commit went through the journal"},
+      {"journal_bypassed_page_cache", "the journal was written in whole blocks"},
       {"journal_written_over", "a journal file was made of one that had been trimmed"},
       {"log_failed", "a log took no more writes after an error"},
       {"loss_reported", "a start found that durable records were missing"},
@@ -123,6 +125,7 @@ const named_list& probes() {
       // -- the world ---
       {"kafka_incremental_fetch", "a Kafka client continued a fetch session"},
       {"idle_partition_woken", "an idle partition of a fetch session became active"},
+      {"read_ahead_used", "a Kafka fetch took records that had been read ahead"},
       {"kafka_fetch_by_topic_id", "a Kafka client's fetch named its topics by id"},
       {"kafka_leader_hint_followed", "a Kafka client learned of a new leader from an error"},
       {"power_cut_in_write", "the power failed during a disk operation"},

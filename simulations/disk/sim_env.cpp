@@ -1,5 +1,9 @@
 #include "simulations/disk/sim_env.hpp"
 
+#include "schema/base/crc32c.hpp"
+
+#include <algorithm>
+
 namespace pessoa::sim {
 
 using persistence::open_mode;
@@ -194,7 +198,31 @@ void sim_handle::put(uint64_t position, std::span<const byte_view> parts, uint64
   env_.disk_.used_ += node_->file.size() - before;
 }
 
+// Half of the files can, so that both ways are simulated.
+size_t sim_handle::bypass_page_cache() {
+  constexpr size_t sector_bytes = 512;
+  block_bytes_ = crc32c(as_bytes(path_)) % 2 == 0 ? sector_bytes : 0;
+  return block_bytes_;
+}
+
+// A torn sector has its old or its new content, so the bytes that a write repeats in its first block are safe.
 result<void> sim_handle::write_at(uint64_t position, std::span<const byte_view> parts) {
+  if (block_bytes_ == 0) return write_changed(position, parts);
+  std::vector<uint8_t> all;
+  bool aligned = position % block_bytes_ == 0;
+  for (const auto part : parts) {
+    aligned = aligned && (reinterpret_cast<uintptr_t>(part.data()) | part.size()) % block_bytes_ == 0;
+    all.insert(all.end(), part.begin(), part.end());
+  }
+  if (!aligned) return refused(disk_operation::write, path_, "EINVAL: not aligned to blocks");
+  std::vector<uint8_t> before(block_bytes_);
+  before.resize(node_->file.read(position, before.data(), before.size()));
+  const auto repeated = static_cast<size_t>(std::ranges::mismatch(all, before).in1 - all.begin());
+  const auto changed = byte_view{all}.subspan(repeated);
+  return write_changed(position + repeated, {&changed, 1});
+}
+
+result<void> sim_handle::write_changed(uint64_t position, std::span<const byte_view> parts) {
   PESSOA_TRY(auto fault, env_.enter(disk_operation::write, path_));
   if (!writable_) return refused(disk_operation::write, path_, "opened for reading");
   auto& disk = env_.disk_;

@@ -80,6 +80,7 @@ public:
   result<void> write_at(uint64_t position, std::span<const byte_view> parts) override;
   result<size_t> read_at(uint64_t position, uint8_t* into, size_t size) const override;
   result<void> sync() override;
+  size_t bypass_page_cache() override;
   result<void> truncate(uint64_t size) override;
   result<uint64_t> size() const override {
     if (env_.state_ != life::alive) return refused(disk_operation::read, path_, "the process is dead");
@@ -87,6 +88,7 @@ public:
   }
 
 private:
+  result<void> write_changed(uint64_t position, std::span<const byte_view> parts);
   // Writes the first `limit` bytes of `parts`.
   void put(uint64_t position, std::span<const byte_view> parts, uint64_t limit);
 
@@ -94,6 +96,7 @@ private:
   std::string path_;
   node_ptr node_;
   bool writable_;
+  size_t block_bytes_ = 0; // of writes that bypass the page cache
 };
 
 } // namespace pessoa::sim

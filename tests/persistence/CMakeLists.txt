@@ -2,11 +2,13 @@ pessoa_test(persistence
   SOURCES
     commit_service_test.cpp
     data_directory_test.cpp
+    direct_appender_test.cpp
     folded_table_test.cpp
     journal_recovery_test.cpp
     log_cut_test.cpp
     log_disk_test.cpp
     log_loss_test.cpp
+    log_read_test.cpp
     log_recovery_test.cpp
     stale_index_test.cpp
     log_rewrite_test.cpp

@@ -850,3 +850,51 @@ TEST_CASE_METHOD(service_fixture, "commit: requests made together begin one roun
   CHECK(service->counters().rounds == 1);
   CHECK(logs[1]->durable_end() == offset{1});
 }
+
+TEST_CASE_METHOD(service_fixture, "commit: a waiting commit takes further batches, and one sync covers them",
+                 "[persistence][commit]") {
+  settings.journal_from_logs = GENERATE(1, 4);
+  start(2);
+  const auto batch_at = [](int64_t base) {
+    return std::vector<frame_input>{{make_batch(offset{base}, leader_epoch{0}), timestamp{1000}}};
+  };
+  const auto first = commit(0);
+  CHECK_FALSE(service->extend(*logs[1], batch_at(0)));
+  CHECK(service->extend(*logs[0], batch_at(1)));
+  pool.run_job();
+  CHECK_FALSE(service->extend(*logs[0], batch_at(2)));
+  pool.run();
+  CHECK(first->outcome.durable_end.value() == offset{2});
+  CHECK(service->counters().segment_syncs + service->counters().journal_syncs == 1);
+  crash();
+  start(2);
+  CHECK(logs[0]->log_end() == offset{2});
+}
+
+TEST_CASE_METHOD(service_fixture, "commit: a round waits briefly for the writers of the one before",
+                 "[persistence][commit]") {
+  start(2);
+  const auto round_of = [&](size_t writers) {
+    for (size_t log = 0; log < writers; ++log)
+      commit(log);
+    pool.run_job();
+    time.pass(400us);
+    pool.run();
+    return std::exchange(pool.waited, 0us);
+  };
+  CHECK(round_of(1) == 0us);
+  CHECK(round_of(1) == 0us);
+  CHECK(round_of(2) == 0us);
+  CHECK(round_of(2) == 0us);
+  SECTION("one is missing") { CHECK(round_of(1) == 200us); }
+  SECTION("less often after waiting in vain") {
+    int waits = 0;
+    for (int i = 0; i < 100; ++i)
+      waits += round_of(1) + round_of(2) > 0us ? 1 : 0;
+    CHECK(waits < 15);
+  }
+  SECTION("not after a pause") {
+    time.pass(1ms);
+    CHECK(round_of(1) == 0us);
+  }
+}

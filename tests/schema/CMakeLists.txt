@@ -11,6 +11,7 @@ pessoa_test(schema
     host_port_test.cpp
     ids_test.cpp
     murmur2_test.cpp
+    process_test.cpp
     producer_table_test.cpp
     record_batch_test.cpp
     record_page_test.cpp

@@ -15,6 +15,12 @@ public:
   void post(std::function<void()> job, std::function<void()> done) override {
     waiting_.push_back({std::move(job), std::move(done)});
   }
+  void wait(std::condition_variable& /*signal*/, std::unique_lock<std::mutex>& /*lock*/,
+            duration limit) override {
+    waited += limit;
+  }
+  duration waited{0}; // the sum of the limits
+
   // Job `index` of those that wait; its answer then waits, too.
   void run_job(size_t index = 0) {
     auto work = std::move(waiting_[index]);
