@@ -5,6 +5,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     events.cpp
     follower_read_budget.cpp
     late_sync.cpp
+    leader_offsets.cpp
     log_loan.cpp
     log_status.cpp
     broker/broker.cpp

@@ -4,6 +4,7 @@
 
 #include "actors/direct_delivery.hpp"
 #include "actors/follower_read_budget.hpp"
+#include "actors/leader_offsets.hpp"
 #include "actors/transaction/transaction_watch.hpp"
 #include "persistence/commit/commit_service.hpp"
 #include "persistence/env/storage_env.hpp"
@@ -131,6 +132,7 @@ struct environment {
   protocol::move_budget moves_in, moves_out;           // the broker sets their rate
   protocol::cold_read_pacer cold_reads;
   follower_read_budget follower_reads;
+  leader_offsets offsets_of_leaders;
 
   protocol::group_settings groups;
   protocol::transaction_settings transactions;

@@ -36,7 +36,6 @@ struct settings_change {
 
 struct commit_done { // INTERNAL, from the commit service
   persistence::commit_outcome outcome;
-  size_t bytes = 0;
 };
 struct upkeep_done { // INTERNAL, retention or DeleteRecords ran
   result<uint64_t> freed_bytes;

@@ -10,6 +10,7 @@
 
 #include "actors/client_requests.hpp"
 #include "actors/events.hpp"
+#include "actors/leader_offsets.hpp"
 #include "actors/routing.hpp"
 #include "api/access.hpp"
 #include "api/health.hpp"
@@ -145,6 +146,8 @@ public:
   [[nodiscard]] virtual data_place data() const = 0;
   // A place for so many bytes in the node's memory for answers; null when it is full.
   [[nodiscard]] virtual std::shared_ptr<void> reserve_reply(size_t bytes) = 0;
+  // Whether so much of that memory is free that answers may be larger, and be read ahead.
+  [[nodiscard]] virtual bool has_spare_reply_memory() const { return false; }
   [[nodiscard]] virtual log_sink& log() const = 0;
   // The node's recent events. Their sequence numbers start again with each process().
   [[nodiscard]] virtual actors::event_log& events() const = 0;
@@ -180,6 +183,11 @@ public:
   // Dropping it abandons a parked fetch.
   virtual kj::Promise<result<actors::fetched>> fetch(const topic_id& topic, partition_id partition,
                                                      std::shared_ptr<actors::fetch_command> command) = 0;
+  // The offsets that a fetch would get now, without asking the partition. nullopt: it has to ask, and may get an error.
+  [[nodiscard]] virtual std::optional<actors::readable_offsets>
+  readable_offsets(const partition_key& /*key*/) const {
+    return std::nullopt;
+  }
   // A fetch whose batches are decoded on a storage thread. Errors also: those of read_record_page.
   virtual kj::Promise<result<fetched_records>> fetch_records(const topic_id& topic, partition_id partition,
                                                              std::shared_ptr<actors::fetch_command> command,

@@ -89,6 +89,7 @@ pessoa_library(pessoa_kafka PLANTED
     handlers/offset_for_leader_epoch.cpp
     handlers/operator_calls.cpp
     handlers/produce.cpp
+    handlers/read_ahead.cpp
     handlers/sasl.cpp
     handlers/scram_credentials.cpp
     handlers/sliced_reply.cpp

@@ -27,6 +27,7 @@ struct request_frame {
 };
 
 class fetch_session;
+class read_ahead;
 
 // One connection, as handlers see it. Only on its loop; lives as long as the connection or the last request on it.
 struct caller {
@@ -38,6 +39,7 @@ struct caller {
   bool is_login_raw = false;
   duration pause{0}; // set by serve_directly(): from now on the connection is not read for so long
   api::unacknowledged_batches batches = {};
+  std::shared_ptr<read_ahead> ahead = nullptr;
 };
 
 struct answer {

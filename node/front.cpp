@@ -47,6 +47,11 @@ api::node_view front::view() const { return view_of(*node_.env); }
 
 std::shared_ptr<void> front::reserve_reply(size_t bytes) { return reserve(*replies_, bytes); }
 
+bool front::has_spare_reply_memory() const {
+  const auto memory = node_.replies->now();
+  return memory.used < memory.limit / 2;
+}
+
 // -- while this node is cut off from the others ---
 
 bool front::cut_off(const topic_id& topic, partition_id index) const {
@@ -148,6 +153,12 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
         return outcome;
       })
       .attach(kj::mv(watch));
+}
+
+std::optional<actors::readable_offsets> front::readable_offsets(const partition_key& key) const {
+  if (!api::permit(*this, api::rights::fetch, key.topic) || !local_leader(key.topic, key.index))
+    return std::nullopt;
+  return node_.env->offsets_of_leaders.find(key);
 }
 
 kj::Promise<result<fetched_records>> front::fetch_records(const topic_id& topic, partition_id partition,

@@ -38,6 +38,7 @@ public:
     return out;
   }
   [[nodiscard]] std::shared_ptr<void> reserve_reply(size_t bytes) override;
+  [[nodiscard]] bool has_spare_reply_memory() const override;
   [[nodiscard]] int32_t offsets_partitions() const override { return node_.offsets_partitions; }
 
   [[nodiscard]] std::map<node_id, instant> broken_links() const override {
@@ -49,6 +50,8 @@ public:
 
   kj::Promise<result<actors::fetched>> fetch(const topic_id& topic, partition_id partition,
                                              std::shared_ptr<actors::fetch_command> command) override;
+  [[nodiscard]] std::optional<actors::readable_offsets>
+  readable_offsets(const partition_key& key) const override;
   kj::Promise<result<api::fetched_records>> fetch_records(const topic_id& topic, partition_id partition,
                                                           std::shared_ptr<actors::fetch_command> command,
                                                           const page_limits& limits) override;

@@ -54,6 +54,8 @@ void leader_state::start(leader_options options) {
                      [me = leader_actor{self}] { caf::anon_send(me, upkeep_atom::value); });
   reporter_.emplace(env_->open_transactions, leader_->key());
   reporter_->update(leader_->transactions());
+  publisher_.emplace(env_->offsets_of_leaders, leader_->key());
+  publish_offsets();
   tell_of_late_syncs();
   env_->counters->leaderships.fetch_add(1, std::memory_order_relaxed);
   record_leadership(*env_, event_kind::elected, leader_->key(), leader_->epoch());
@@ -243,7 +245,14 @@ void leader_state::carry_out(protocol::effects effects) {
   schedule_tick();
 }
 
+void leader_state::publish_offsets() {
+  if (!leader_->serves() || !leader_->check_epoch(std::nullopt)) return publisher_->publish(std::nullopt);
+  publisher_->publish(readable_offsets{leader_->epoch(), leader_->log_start(), leader_->last_stable(),
+                                       leader_->high_watermark()});
+}
+
 void leader_state::perform(protocol::effects effects) {
+  publish_offsets();
   for (auto& next : effects)
     std::visit([this](auto& decided) { perform(decided); }, next);
 }
@@ -375,7 +384,9 @@ void leader_state::perform(answer_fetch& answer) {
 // -- the log: one job at a time ---
 
 void leader_state::next_job() {
-  if (wants_second_commit()) return write_waiting();
+  if (commits_ > 0 && may_write_on() && !waiting_.empty() && env_->commits->extend(*log_, waiting_))
+    return void(take_waiting());
+  if (commits_ == 1 && may_write_on() && waiting_bytes_ >= env_->commit_overlap_bytes) return write_waiting();
   if (commits_ > 0 || upkeep_running_) return;
   if (new_config_) log_->apply(env_->logs.with(*std::exchange(new_config_, std::nullopt)));
   if (!log_->failed()) delete_waiting();
@@ -387,22 +398,24 @@ void leader_state::next_job() {
 }
 
 // Not while other work waits for the log, or that would never get its turn.
-bool leader_state::wants_second_commit() const {
-  if (commits_ != 1 || refusal_ || waiting_bytes_ < env_->commit_overlap_bytes) return false;
-  return !new_config_ && waiting_deletes_.empty() && !retention_ && !upkeep_due_
+bool leader_state::may_write_on() const {
+  return !refusal_ && !new_config_ && waiting_deletes_.empty() && !retention_ && !upkeep_due_
          && !compactor_->wants_to_be_alone();
+}
+
+std::vector<persistence::frame_input> leader_state::take_waiting() {
+  used_since_upkeep_ = files_open_ = true;
+  if (!leader_->in_sync().followers().empty() || leader_->parked_fetches() > 0) tail_.add(waiting_);
+  waiting_bytes_ = 0;
+  return std::exchange(waiting_, {});
 }
 
 void leader_state::write_waiting() {
   if (waiting_.empty()) return;
   ++commits_;
-  used_since_upkeep_ = files_open_ = true;
-  if (!leader_->in_sync().followers().empty() || leader_->parked_fetches() > 0) tail_.add(waiting_);
-  auto size = std::exchange(waiting_bytes_, 0);
   env_->commits->commit(
-      log_, std::exchange(waiting_, {}),
-      [me = leader_actor{self}, env = env_, size](persistence::commit_outcome outcome) {
-        env->direct.send(me, std::make_shared<commit_done>(commit_done{std::move(outcome), size}));
+      log_, take_waiting(), [me = leader_actor{self}, env = env_](persistence::commit_outcome outcome) {
+        env->direct.send(me, std::make_shared<commit_done>(commit_done{std::move(outcome)}));
       });
 }
 

@@ -111,6 +111,7 @@ private:
   void wait_for_offsets(waiting_query query);
   void answer(const ptr<offset_query>& query, const result<void>& confirmed);
   void answer(const ptr<status_query>& query, const result<void>& confirmed);
+  void publish_offsets();
   void carry_out(protocol::effects effects);
   void perform(protocol::effects effects);
   void perform(protocol::append_batch& decided);
@@ -133,7 +134,8 @@ private:
   void answer_paced_fetches();
   void tell_of_late_syncs() const;
   void next_job();
-  [[nodiscard]] bool wants_second_commit() const;
+  [[nodiscard]] bool may_write_on() const; // beside a commit in flight
+  std::vector<persistence::frame_input> take_waiting();
   void write_waiting();
   void announce_deletions();
   void delete_waiting();
@@ -172,6 +174,7 @@ private:
   std::optional<compactor> compactor_;
   std::optional<late_sync> late_sync_;
   std::optional<transaction_watch::reporter> reporter_;
+  std::optional<leader_offsets::publisher> publisher_;
   bool used_since_upkeep_ = false;
   bool files_open_ = true; // as far as we know, from an earlier role, too: then an idle upkeep closes them
   deadline_timer timer_;

@@ -17,7 +17,7 @@ public:
   static constexpr size_t bytes_max = 256u << 10;
   // Of all leaders of the process together: a follower that stalls holds up thousands of high watermarks.
   static constexpr size_t total_bytes_max = 8u << 20;
-  static constexpr size_t commits_max = 16;
+  static constexpr size_t commits_max = 128; // an extension of a commit counts as one
 
   tail_cache() = default;
   tail_cache(const tail_cache&) = delete;

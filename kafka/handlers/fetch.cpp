@@ -5,6 +5,7 @@
 #include "kafka/handlers/fetched_batches.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/leader_hints.hpp"
+#include "kafka/handlers/read_ahead.hpp"
 #include "schema/batch/batch_filter.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
@@ -180,6 +181,7 @@ answer finish(open_request& r) {
   if (made.message && r.x.options->counted != nullptr) count(*r.x.options->counted, reads, *made.message);
   for (auto& read : reads)
     if (read.got.charge) made.charges.push_back(std::move(read.got.charge));
+  if (made.mute == duration{0}) r.bounds.ahead->begin(reads, r.bounds.bytes_max);
   return made;
 }
 
@@ -244,9 +246,13 @@ kj::Promise<answer> fetch_handler::handle(exchange x, fetch_request asked) {
     return reply(x, out);
   }
   fetch_bounds bounds;
-  bounds.bytes_max = x.to().read_allowance(bytes_of(asked.max_bytes, fetch_answer_bytes_max));
+  if (!x.from->ahead) x.from->ahead = std::make_shared<read_ahead>(x.to());
+  bounds.ahead = x.from->ahead;
+  const bool has_memory = bounds.ahead->has_reads() || x.to().has_spare_reply_memory();
+  const auto most = has_memory ? fetch_answer_bytes_max : fetch_answer_bytes_max / 2;
+  bounds.bytes_max = x.to().read_allowance(bytes_of(asked.max_bytes, most));
   bounds.bytes_min =
-      std::min(bytes_of(asked.min_bytes, fetch_answer_bytes_max), std::max<size_t>(bounds.bytes_max, 1));
+      std::min(bytes_of(asked.min_bytes, fetch_answer_bytes_max / 2), std::max<size_t>(bounds.bytes_max, 1));
   bounds.deadline = x.deadline_in(asked.max_wait_ms);
   auto r = std::make_shared<open_request>(
       open_request{std::move(x), std::move(asked), bounds, std::move(session)});

@@ -1,5 +1,7 @@
 #include "kafka/handlers/fetch_reads.hpp"
 
+#include "kafka/handlers/read_ahead.hpp"
+
 #include <algorithm>
 
 namespace pessoa::kafka {
@@ -8,6 +10,8 @@ namespace {
 
 // The least that a parked partition waits with when many share the bound.
 constexpr size_t share_min = 64u << 10;
+// Partitions are asked for their sizes in growing groups, because the answer may be full after any of them.
+constexpr size_t measured_at_first = 8, measured_growth = 4;
 
 kj::Promise<void> all_of(std::vector<kj::Promise<void>> promises) {
   auto list = kj::heapArrayBuilder<kj::Promise<void>>(promises.size());
@@ -18,6 +22,25 @@ kj::Promise<void> all_of(std::vector<kj::Promise<void>> promises) {
 
 } // namespace
 
+std::shared_ptr<actors::fetch_command> partition_read::command(size_t bytes, instant deadline) const {
+  auto out = std::make_shared<actors::fetch_command>();
+  out->from = from;
+  out->bytes_min = 0;
+  out->bytes_max = bytes;
+  out->whole_batch = false;
+  out->deadline = deadline;
+  out->known_epoch = known_epoch;
+  out->committed = committed;
+  return out;
+}
+
+void partition_read::forget_batches() {
+  got.batches = {};
+  got.aborted.clear();
+  got.charge.reset();
+  got.next = from;
+}
+
 fetch_reads::fetch_reads(api::front& to, std::vector<partition_read> all, fetch_bounds bounds)
     : to_(to), all_(std::move(all)), bounds_(bounds) {}
 
@@ -26,6 +49,25 @@ size_t fetch_reads::bytes() const {
   for (auto& p : all_)
     sum += p.got.batches.size();
   return sum;
+}
+
+// A read keeps the memory for all that it might have brought, which can be much more than its batches.
+size_t fetch_reads::room_left() const {
+  const auto used = bytes();
+  const auto room = bounds_.bytes_max - std::min(used, bounds_.bytes_max);
+  if (used < bounds_.bytes_min) return room;
+  uint64_t reserved = 0;
+  for (const auto& p : all_)
+    if (!p.got.batches.empty()) reserved += std::min<uint64_t>(p.bytes_max, p.got.there.bytes_left);
+  return std::min<uint64_t>(room,
+                            fetch_answer_bytes_max - std::min<uint64_t>(reserved, fetch_answer_bytes_max));
+}
+
+// A little room is not worth a message to each of many partitions.
+bool fetch_reads::is_full() const {
+  const auto used = bytes();
+  const auto negligible = all_.size() > measured_at_first ? bounds_.bytes_max / 16 : 0;
+  return used > 0 && used >= bounds_.bytes_min && room_left() <= negligible;
 }
 
 size_t fetch_reads::count_open() const {
@@ -73,17 +115,20 @@ kj::Promise<void> fetch_reads::next_round() {
   for (auto& p : all_) {
     p.got = {};
     p.read = false;
+    p.published_in.reset();
   }
   return first_wave()
-      .then([this] { return hand_out_room(); })
+      .then([this] { return hand_out_room(true, measured_at_first); })
       .then([this] { return ask_held_back_for_facts(); })
       .then([this]() -> kj::Promise<void> {
+        drop_excess();
+        held_back_ = held_back_ && !is_full();
         if (done()) return kj::READY_NOW;
         return wait();
       });
 }
 
-// Asks all partitions at once. If everything that they may give fits into the answer, they return data; otherwise they say
+// Asks the partitions whose published offsets do not tell. If everything that they may give fits into the answer, they return data; otherwise they say
 // only how much they have.
 kj::Promise<void> fetch_reads::first_wave() {
   size_t wanted = 0;
@@ -93,32 +138,94 @@ kj::Promise<void> fetch_reads::first_wave() {
   bool all_fit = wanted <= bounds_.bytes_max || alone;
   std::vector<kj::Promise<void>> asked;
   for (auto& p : all_)
-    if (!p.settled()) asked.push_back(ask(p, all_fit ? std::min(p.bytes_max, bounds_.bytes_max) : 0, alone));
+    if (!p.settled() && !take_published_offsets(p))
+      asked.push_back(ask(p, all_fit ? std::min(p.bytes_max, bounds_.bytes_max) : 0, alone));
   return all_of(std::move(asked));
 }
 
-// In the order of the request, which clients rotate: each gets what it has and may give, whole batches at a
-// time, as long as there is room. Sizes are known, so nothing is read in vain. Room that was not used is
+bool fetch_reads::take_published_offsets(partition_read& which) const {
+  const auto known = to_.readable_offsets({which.topic, which.partition});
+  if (!known || which.known_epoch.value_or(known->epoch) != known->epoch) return false;
+  if (which.from < known->log_start || which.from > known->high_watermark) return false;
+  which.published_in = known->epoch;
+  which.got.next = which.from;
+  which.got.log_start = known->log_start;
+  which.got.last_stable = known->last_stable;
+  which.got.high_watermark = known->high_watermark;
+  return true;
+}
+
+// In the order of the request, which clients rotate: each gets what it has and may give, whole batches at a time, as long as
+// there is room. One of unknown size counts with all that it may give, so nothing is read in vain. Room that was not used is
 // handed out again.
-kj::Promise<void> fetch_reads::hand_out_room() {
+kj::Promise<void> fetch_reads::hand_out_room(bool first_pass, size_t measured_max) {
   if (held_back_) return kj::READY_NOW;
-  auto used = bytes();
-  size_t room = used < bounds_.bytes_max ? bounds_.bytes_max - used : 0;
+  const size_t room_before = room_left();
+  auto room = room_before;
+  const bool full = is_full();
   bool first = true;
   std::vector<kj::Promise<void>> asked;
   for (auto& p : all_) {
     if (!p.has_data()) continue;
     bool must_give = std::exchange(first, false);
     if (p.read || !p.got.batches.empty()) continue;
-    auto next = p.got.there.first_bytes;
-    auto given = std::min<uint64_t>({p.bytes_max, room, p.got.there.bytes_left});
-    if (next == 0 || (next > given && !must_give)) continue;
-    p.read = true;
-    asked.push_back(ask(p, given, must_give));
-    room -= std::min<size_t>(room, std::max<size_t>(given, next));
+    auto given = std::min(p.bytes_max, room);
+    if (p.published_in) {
+      // Otherwise many partitions with few records would take a pass each.
+      const bool has_ample_room = first_pass || room_before / measured_at_first >= p.bytes_max;
+      if (!must_give && full) break;
+      if (!must_give && (p.bytes_max > room || !has_ample_room)) {
+        if (!asked.empty()) break;
+        return measure(measured_max).then([this, measured_max] {
+          return hand_out_room(false, measured_max * measured_growth);
+        });
+      }
+      asked.push_back(read_unmeasured(p, given, must_give));
+      p.read = must_give; // otherwise it may yet become the first, and give a batch that did not fit
+    } else {
+      const auto next = p.got.there.first_bytes;
+      given = std::min<uint64_t>(given, p.got.there.bytes_left);
+      if (next == 0 || (next > given && !must_give)) continue;
+      asked.push_back(ask(p, given, must_give));
+      given = std::max(given, next);
+      p.read = true;
+    }
+    room -= std::min(room, given);
   }
   if (asked.empty()) return kj::READY_NOW;
-  return all_of(std::move(asked)).then([this] { return hand_out_room(); });
+  return all_of(std::move(asked)).then([this, measured_max] { return hand_out_room(false, measured_max); });
+}
+
+kj::Promise<void> fetch_reads::measure(size_t count) {
+  std::vector<kj::Promise<void>> asked;
+  for (auto p = all_.begin(); p != all_.end() && asked.size() < count; ++p)
+    if (p->has_data() && p->published_in) asked.push_back(ask(*p, 0, false));
+  return all_of(std::move(asked));
+}
+
+// The first batch may have been larger than the room that was counted for it.
+void fetch_reads::drop_excess() {
+  size_t used = 0;
+  for (auto& p : all_) {
+    if (used == 0 || used + p.got.batches.size() <= bounds_.bytes_max)
+      used += p.got.batches.size();
+    else
+      p.forget_batches();
+  }
+}
+
+kj::Promise<void> fetch_reads::read_unmeasured(partition_read& which, size_t bytes_max, bool whole_batch) {
+  auto early = bounds_.ahead ? bounds_.ahead->take(which) : std::nullopt;
+  if (!early) return ask(which, bytes_max, whole_batch);
+  return early->then([=, this, &which](result<actors::fetched> read) -> kj::Promise<void> {
+    if (!read || read->batches.empty() || read->batches.size() > bytes_max)
+      return ask(which, bytes_max, whole_batch);
+    read->last_stable = std::max(read->stable_end(), which.got.last_stable);
+    read->high_watermark = std::max(read->high_watermark, which.got.high_watermark);
+    read->log_start = std::max(read->log_start, which.got.log_start);
+    take(which, std::move(read));
+    return kj::READY_NOW;
+  });
 }
 
 // A client takes an answer without a high watermark for the end of the partition.
@@ -133,19 +240,14 @@ kj::Promise<void> fetch_reads::ask_held_back_for_facts() {
 }
 
 kj::Promise<void> fetch_reads::ask(partition_read& which, size_t bytes_max, bool whole_batch) {
-  auto command = std::make_shared<actors::fetch_command>();
-  command->from = which.from;
-  command->bytes_min = 0;
-  command->bytes_max = bytes_max;
+  auto command = which.command(bytes_max, bounds_.deadline);
   command->whole_batch = whole_batch;
-  command->deadline = bounds_.deadline;
-  command->known_epoch = which.known_epoch;
-  command->committed = which.committed;
   return to_.fetch(which.topic, which.partition, std::move(command))
       .then([this, &which](result<actors::fetched> outcome) { take(which, std::move(outcome)); });
 }
 
 void fetch_reads::take(partition_read& which, result<actors::fetched> outcome) {
+  which.published_in.reset();
   if (outcome) {
     which.got = std::move(*outcome);
     return;
@@ -167,18 +269,12 @@ kj::Promise<void> fetch_reads::wait() {
   for (size_t i = 0; i < all_.size(); ++i) {
     auto& p = all_[i];
     if (p.bytes_max == 0) continue; // never gives anything
-    auto command = std::make_shared<actors::fetch_command>();
-    command->from = p.from;
-    command->bytes_min = p.got.batches.size() + part;
-    command->bytes_max = std::max(std::min({p.bytes_max, share, bounds_.bytes_max}), command->bytes_min);
+    const auto bytes_min = p.got.batches.size() + part;
+    auto command =
+        p.command(std::max(std::min({p.bytes_max, share, bounds_.bytes_max}), bytes_min), bounds_.deadline);
+    command->bytes_min = bytes_min;
     command->whole_batch = count == 1;
-    command->deadline = bounds_.deadline;
-    command->known_epoch = p.known_epoch;
-    command->committed = p.committed;
-    p.got.batches = {};
-    p.got.aborted.clear();
-    p.got.charge.reset();
-    p.got.next = p.from;
+    p.forget_batches();
     parked_.push_back(to_.fetch(p.topic, p.partition, std::move(command))
                           .then([this, i, bell](result<actors::fetched> outcome) {
                             wakes_.push_back({i, std::move(outcome)});

@@ -1,7 +1,8 @@
 // The reading behind one Fetch: from many partitions at a time within one bound, and waiting until there is enough.
 //
-// A reading goes in rounds. One round asks every partition at once; where the bound may not hold what they
-// could give, it first asks how much each has, and then gives room in the order of the request, as Kafka does.
+// A reading goes in rounds. One round takes the offsets that the leaders have published, and reads the partitions that have
+// records in the order of the request, as Kafka does, until the answer is full. Those for which there is room are read
+// together; near the bound, the next few are first asked how much they have. The others get no message.
 // The first partition with data gives a whole batch even if that is larger than every bound, so that clients
 // make progress (KIP-74); the others give as much as fits. Between rounds it waits for all partitions
 // together: each wakes at its part of the missing bytes, so that their sum is noticed. Nothing is held while
@@ -11,14 +12,17 @@
 #pragma once
 
 #include "api/front.hpp"
+#include "schema/limits.hpp"
 
 #include <optional>
 #include <vector>
 
 namespace pessoa::kafka {
 
-// The largest answer, whatever the client asks for; one batch may exceed it.
-inline constexpr size_t fetch_answer_bytes_max = 8u << 20;
+class read_ahead;
+
+// The largest answer, whatever the client asks for; one batch may exceed it. The connection's memory holds it and the next.
+inline constexpr size_t fetch_answer_bytes_max = connection_bytes_budget / 2;
 // After so many rounds the answer is sent as it is: otherwise a few bytes here and there could cause reads of
 // thousands of partitions again and again.
 inline constexpr int fetch_rounds_max = 16;
@@ -37,10 +41,15 @@ struct partition_read {
       diverging;       // the client's log went another way: this is where ours parts from it
   actors::fetched got; // empty: nothing (more) fits, or is there
   bool read = false;   // room was handed out to it in this round
+  // Set while `got` has only the offsets that the leader of this epoch has published, and no sizes.
+  std::optional<leader_epoch> published_in;
 
   [[nodiscard]] bool settled() const { return failed || diverging; }
   [[nodiscard]] offset end() const { return committed ? got.stable_end() : got.high_watermark; }
   [[nodiscard]] bool has_data() const { return !settled() && from < end(); }
+  // A command that reads from `from` on, and does not wait.
+  [[nodiscard]] std::shared_ptr<actors::fetch_command> command(size_t bytes, instant deadline) const;
+  void forget_batches();
 };
 
 struct fetch_bounds {
@@ -48,6 +57,7 @@ struct fetch_bounds {
   instant deadline;
   // Optional: its promise ends the waiting, because there are more partitions to read.
   std::function<kj::Promise<void>()> interruption = {};
+  std::shared_ptr<read_ahead> ahead = nullptr; // optional
 };
 
 class fetch_reads {
@@ -67,7 +77,11 @@ private:
   kj::Promise<void> find_divergence();
   kj::Promise<void> next_round();
   kj::Promise<void> first_wave();
-  kj::Promise<void> hand_out_room();
+  bool take_published_offsets(partition_read& which) const;
+  kj::Promise<void> hand_out_room(bool first_pass, size_t measured_max);
+  kj::Promise<void> measure(size_t count);
+  void drop_excess();
+  kj::Promise<void> read_unmeasured(partition_read& which, size_t bytes_max, bool whole_batch);
   kj::Promise<void> ask_held_back_for_facts();
   kj::Promise<void> ask(partition_read& which, size_t bytes_max, bool whole_batch);
   void take(partition_read& which, result<actors::fetched> outcome);
@@ -75,6 +89,8 @@ private:
   kj::Promise<void> woken();
   [[nodiscard]] bool done() const;
   [[nodiscard]] size_t bytes() const;
+  [[nodiscard]] size_t room_left() const;
+  [[nodiscard]] bool is_full() const;
   [[nodiscard]] size_t count_open() const;
 
   api::front& to_;

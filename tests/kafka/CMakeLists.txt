@@ -25,6 +25,7 @@ pessoa_test(kafka CAF
     operations_test.cpp
     produce_test.cpp
     producer_id_test.cpp
+    read_ahead_test.cpp
     scripted_test.cpp
     server_test.cpp
     topics_test.cpp

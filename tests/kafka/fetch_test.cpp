@@ -277,8 +277,8 @@ TEST_CASE("kafka: many partitions fill the bound of one answer, in the order of 
   }
   given.resize(5);
   CHECK(given == std::vector<size_t>{3, 3, 3, 1, 0});
-  // Nothing was read in vain.
-  CHECK(n.node->service().env->counters->bytes_out - read_before == 10 * batch.size());
+  // Only the answer was read, and ahead the three batches of the partition whose turn is next.
+  CHECK(n.node->service().env->counters->bytes_out - read_before == 13 * batch.size());
 }
 
 TEST_CASE("kafka: what a fetch reads has its own size in the memory for answers", "[kafka]") {
