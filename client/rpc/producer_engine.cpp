@@ -147,7 +147,9 @@ result<void> producer_engine::append(std::string_view topic, const record_ref& r
       return {ec::message_too_large,
               "a record of " + std::to_string(bytes) + " bytes is above the topic's max.message.bytes"};
     }
-    due = sink->queue.append(view, charge, std::move(done), cluster_->now());
+    const auto now = cluster_->now();
+    newest_record_.store(now, std::memory_order_relaxed);
+    due = sink->queue.append(view, charge, std::move(done), now);
     ++sink->accepted;
   }
   records_sent_.fetch_add(1, std::memory_order_relaxed);
@@ -305,13 +307,15 @@ void producer_engine::pump(const sink_ptr& sink) {
     auto found = got.ok() ? gates_.find(*got) : gates_.end();
     return found == gates_.end() ? nullptr : &found->second;
   }();
-  auto way = gate && gate->busy() ? partition_queue::way::busy : partition_queue::way::free;
+  const bool congested = gate && gate->busy();
+  auto way = congested || pacer_.is_pausing(cluster_->now()) ? partition_queue::way::busy
+                                                             : partition_queue::way::free;
   partition_queue::actions actions;
   {
     std::lock_guard lock{sink->mutex};
     actions = sink->queue.advance(cluster_->now(), hindrance, way);
   }
-  if (actions.held_back) gate->wait(sink);
+  if (actions.held_back) congested ? gate->wait(sink) : hold_until_pause_ends(sink);
   carry_out(sink, std::move(actions), got.ok() ? *got : nullptr);
 }
 
@@ -459,6 +463,20 @@ void producer_engine::schedule(const sink_ptr& sink) {
   alarm_.set(wakeups_.begin()->first.first);
 }
 
+void producer_engine::hold_until_pause_ends(const sink_ptr& sink) {
+  paused_.emplace(sink->number, sink);
+  alarm_.set(pacer_.pause_end());
+}
+
+// Requires: within together().
+void producer_engine::resume_after_pause() {
+  const auto now = cluster_->now();
+  if (paused_.empty() || pacer_.is_pausing(now)) return;
+  pacer_.resumed(now, newest_record_.load(std::memory_order_relaxed));
+  for (const auto& [number, sink] : std::exchange(paused_, {}))
+    pump(sink);
+}
+
 void producer_engine::ring() {
   auto now = cluster_->now();
   together([&] {
@@ -470,6 +488,7 @@ void producer_engine::ring() {
     }
   });
   if (!wakeups_.empty()) alarm_.set(wakeups_.begin()->first.first);
+  if (!paused_.empty()) alarm_.set(pacer_.pause_end());
 }
 
 // -- metadata ---
@@ -589,6 +608,7 @@ void producer_engine::end(const error& why) {
     end_topic(topic, why);
   alarm_.stop();
   wakeups_.clear();
+  paused_.clear();
   check_flushed();
   changed();
 }

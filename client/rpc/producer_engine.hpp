@@ -7,6 +7,7 @@
 #include "client/core/partition_queue.hpp"
 #include "client/core/partitioner.hpp"
 #include "client/core/send_gate.hpp"
+#include "client/core/send_pacer.hpp"
 #include "client/rpc/engine.hpp"
 #include "client/rpc/many_call.hpp"
 #include "pessoa/producer.hpp"
@@ -139,6 +140,8 @@ private:
   void ask_identity(std::function<void(result<int64_t>)> done);
   void schedule(const sink_ptr& sink);
   void ring();
+  void hold_until_pause_ends(const sink_ptr& sink);
+  void resume_after_pause();
   void take_metadata();
   std::shared_ptr<topic_sink> make_topic(const known_topic& known);
   void update_topic(topic_sink& topic, const known_topic& known);
@@ -175,6 +178,7 @@ private:
   std::atomic<bool> accepting_;              // records
 
   std::atomic<uint64_t> records_sent_{0}, records_stored_{0}, records_failed_{0};
+  std::atomic<instant> newest_record_{};
   std::atomic<uint64_t> batches_sent_{0}, batches_repeated_{0}, bytes_sent_{0};
 
   // -- of the loop ---
@@ -186,6 +190,8 @@ private:
   std::map<std::shared_ptr<link>, send_gate<sink_ptr>> gates_; // while a request is on its way
   by_link<outgoing_batch> outgoing_;                           // within together()
   bool collecting_ = false;
+  send_pacer pacer_;
+  std::map<uint64_t, sink_ptr> paused_; // by number
   // Never in the order of addresses: a run must be replayable.
   std::map<std::pair<instant, uint64_t>, sink_ptr> wakeups_; // by moment and sink's number
   uint64_t sinks_ = 0;                                       // made so far

@@ -34,8 +34,12 @@ void producer_engine::together(const std::function<void()>& work) {
     collecting_ = true;
     KJ_DEFER(collecting_ = false);
     work();
+    resume_after_pause();
   }
-  for (const auto& [at, batches] : outgoing_.take())
+  const auto collected = outgoing_.take();
+  if (!collected.empty() && config_.linger == duration{0})
+    pacer_.sent(cluster_->now(), records_sent_ - records_stored_ - records_failed_);
+  for (const auto& [at, batches] : collected)
     send_to(at, batches);
 }
 

@@ -11,6 +11,7 @@ pessoa_test(client
     partition_queue_test.cpp
     process_test.cpp
     round_trip_test.cpp
+    send_pacer_test.cpp
     throughput_bench.cpp
     wakeup_test.cpp
   LINK pessoa_fake_node)
