@@ -26,6 +26,13 @@ std::optional<std::string> leader_state::check_invariants() const {
   if (!upkeep_running_ && leader_->log_start() != log_->log_start())
     return "the log begins at " + std::to_string(log_->log_start().value()) + ", and its leader tells "
            + std::to_string(leader_->log_start().value());
+  // Fetches take the published offsets for the leader's answer.
+  const auto published = env_->offsets_of_leaders.find(leader_->key());
+  if (published && published->epoch == leader_->epoch()
+      && (!leader_->serves() || published->high_watermark != leader_->high_watermark()
+          || published->last_stable != leader_->last_stable()
+          || published->log_start != leader_->log_start()))
+    return "the published offsets are not those of the leader";
   return std::nullopt;
 }
 

@@ -1,4 +1,4 @@
-// Lets the batches of a producer grow for a millisecond when its records come without a pause.
+// Lets the batches of a producer grow for two milliseconds when its records come without a pause.
 //
 // With linger.ms = 0, each few records of a steady stream would be a request, a sync and a fetch of their own. A program
 // that waits for its records before it sends more would only lose time. It is recognised by a pause at whose end no
@@ -16,7 +16,7 @@ namespace pessoa::client {
 
 class send_pacer {
 public:
-  static constexpr duration pause = std::chrono::milliseconds{1};
+  static constexpr duration pause = std::chrono::milliseconds{2};
   static constexpr duration backoff_min = 8 * pause, backoff_max = 512 * pause;
 
   // After batches were sent. `unanswered`: the producer's records without a result.

@@ -15,7 +15,7 @@ TEST_CASE("send_pacer: lone records never wait", "[client]") {
   }
 }
 
-TEST_CASE("send_pacer: a steady stream is sent once a millisecond", "[client]") {
+TEST_CASE("send_pacer: a steady stream is sent every two milliseconds", "[client]") {
   send_pacer pacer;
   int sends = 0;
   for (instant now{}; now < instant{1s}; now += 100us) {
@@ -24,13 +24,13 @@ TEST_CASE("send_pacer: a steady stream is sent once a millisecond", "[client]") 
     pacer.sent(now, 10);
     ++sends;
   }
-  CHECK(sends == Approx(1000).margin(2));
+  CHECK(sends == Approx(500).margin(2));
 }
 
 TEST_CASE("send_pacer: a program that waits for its records loses less than one percent", "[client]") {
   send_pacer pacer;
   duration lost{0};
-  for (instant now{}; now < instant{1s}; now += 300us) {
+  for (instant now{}; now < instant{2s}; now += 300us) {
     if (pacer.is_pausing(now)) {
       const auto newest_record = std::exchange(now, pacer.pause_end());
       lost += now - newest_record;
@@ -39,5 +39,5 @@ TEST_CASE("send_pacer: a program that waits for its records loses less than one 
     pacer.sent(now, 16);
   }
   CHECK(lost > 0ms);
-  CHECK(lost < 10ms);
+  CHECK(lost < 20ms);
 }
