@@ -10,7 +10,7 @@
 // and fails if the first was refused or its sync has failed. Their answers may come in either order.
 //
 // Writers that a round has just answered are likely to write again. So a small round that follows at once waits for as many
-// batches as were on their way, for a part of the last round's duration. A lone writer never waits.
+// batches as were on their way, for a part of the last round's duration. A writer that sends one batch at a time never waits.
 //
 // `done` runs on a storage thread, exactly once per request, or is
 // destroyed unrun when the service dies first. A commit that `done` requests goes with the next round.

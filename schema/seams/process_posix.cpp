@@ -22,7 +22,7 @@ void keep_standard_streams() {
 }
 
 void keep_freed_buffers() {
-  constexpr int bytes_per_arena = 16 << 20; // two answers of the largest size
+  constexpr int bytes_per_arena = 16 << 20; // an answer of the largest size
   ::mallopt(M_MMAP_THRESHOLD, bytes_per_arena);
   ::mallopt(M_TRIM_THRESHOLD, bytes_per_arena);
 }
