@@ -89,6 +89,7 @@ using leader_actor = caf::typed_actor<
   // Answers all waiting requests, returns the log and ends.
   caf::reacts_to<retire_atom>,
   // INTERNAL
+  caf::reacts_to<ptr<commit_written>>,
   caf::reacts_to<ptr<commit_done>>,
   caf::reacts_to<ptr<upkeep_done>>,
   caf::reacts_to<ptr<compaction_done>>,

@@ -34,6 +34,9 @@ struct settings_change {
   topic_config config;
 };
 
+struct commit_written { // INTERNAL, from the commit service, before the sync
+  offset end;
+};
 struct commit_done { // INTERNAL, from the commit service
   persistence::commit_outcome outcome;
 };

@@ -26,6 +26,7 @@ leader_actor::behavior_type leader(leader_actor::stateful_pointer<leader_state> 
       [self](const ptr<transaction_message>& m) { self->state.receive(*m); },
       [self](routes_atom) { self->state.on_routes(); },
       [self](retire_atom) { self->state.retire(); },
+      [self](const ptr<commit_written>& m) { self->state.on_written(m->end); },
       [self](const ptr<commit_done>& m) { self->state.commit_finished(*m); },
       [self](const ptr<upkeep_done>& m) { self->state.upkeep_finished(*m); },
       [self](const ptr<compaction_done>& m) { self->state.compacted(*m); },

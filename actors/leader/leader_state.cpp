@@ -413,11 +413,19 @@ std::vector<persistence::frame_input> leader_state::take_waiting() {
 void leader_state::write_waiting() {
   if (waiting_.empty()) return;
   ++commits_;
-  env_->commits->commit(
-      log_, take_waiting(), [me = leader_actor{self}, env = env_](persistence::commit_outcome outcome) {
+  const leader_actor me{self};
+  std::function<void(offset)> written;
+  if (!leader_->in_sync().followers().empty())
+    written = [me, env = env_](offset end) {
+      env->direct.send(me, std::make_shared<commit_written>(commit_written{end}));
+    };
+  env_->commits->commit_in_steps(
+      log_, take_waiting(), std::move(written), [me, env = env_](persistence::commit_outcome outcome) {
         env->direct.send(me, std::make_shared<commit_done>(commit_done{std::move(outcome)}));
       });
 }
+
+void leader_state::on_written(offset end) { carry_out(leader_->written(end, env_->time->now())); }
 
 void leader_state::commit_finished(const commit_done& done) {
   --commits_;

@@ -69,6 +69,7 @@ struct leader_state {
   void on_routes();
 
   // -- from the commit service and the pool ---
+  void on_written(offset end);
   void commit_finished(const commit_done& done);
   void upkeep_finished(const upkeep_done& done);
   void compacted(const compaction_done& done);

@@ -33,8 +33,8 @@ struct commit_outcome {
 };
 
 struct commit_settings {
-  // The journal is used in rounds of at least so many dirty logs, with at most so many bytes for each on average: more
-  // bytes cost more when they are written twice than the syncs they save (docs/reference/performance.md).
+  // The journal is used in rounds of at least so many dirty logs, with at most so many bytes for each and once more for
+  // the round: more bytes cost more when they are written twice than the syncs they save (docs/reference/performance.md).
   size_t journal_from_logs = 4;
   uint64_t journal_bytes_per_log_max = 32u << 10;
   // Smaller rounds do not overlap: more rounds would cost them more than the waiting does.
@@ -70,8 +70,15 @@ public:
 
   // Writes and syncs `frames` to `log`. Never blocks. The shared pointer is the loan: it is let go of before
   // `done` runs.
-  virtual void commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
-                      std::function<void(commit_outcome)> done) = 0;
+  void commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
+              std::function<void(commit_outcome)> done) {
+    commit_in_steps(std::move(log), std::move(frames), {}, std::move(done));
+  }
+  // Likewise. While a sync is still to come, `written` gets the end of the frames, on a storage thread. A full disk can no
+  // longer undo them then: they become durable, or the log fails. It may run beside `done`, or after it.
+  virtual void commit_in_steps(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
+                               std::function<void(offset)> written,
+                               std::function<void(commit_outcome)> done) = 0;
   // Adds `frames` to the newest commit of `log` if no round has taken that yet; its outcome then covers them. False: nothing
   // was added. Never blocks.
   virtual bool extend(const partition_log& /*log*/, const std::vector<frame_input>& /*frames*/) {

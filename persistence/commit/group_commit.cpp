@@ -66,15 +66,16 @@ result<void> group_commit::open() {
 
 // -- the queue ---
 
-void group_commit::commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
-                          std::function<void(commit_outcome)> done) {
+void group_commit::commit_in_steps(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
+                                   std::function<void(offset)> written,
+                                   std::function<void(commit_outcome)> done) {
   const auto bytes = bytes_of(frames);
   std::lock_guard lock{mutex_};
   ++counters_.requests;
   const auto* of = log.get();
   note_waiting(frames.size(), bytes);
   newest_waiting_[of] = waiting_.size();
-  waiting_.push_back({std::move(log), std::move(frames), std::move(done), bytes, of});
+  waiting_.push_back({std::move(log), std::move(frames), std::move(written), std::move(done), bytes, of});
   if (collecting_for != this) post_round_if_due();
 }
 
@@ -187,8 +188,9 @@ void group_commit::divide(round& current) const {
   const auto logs = synced.size();
   if (logs == 0) return;
   current.began = time_.now();
-  const bool pays =
-      logs >= settings_.journal_from_logs && bytes <= logs * settings_.journal_bytes_per_log_max;
+  // The journal is written over, so even a single log saves the writes of its file's length and blocks.
+  const auto bytes_max = (logs + 1) * settings_.journal_bytes_per_log_max;
+  const bool pays = logs >= settings_.journal_from_logs && bytes <= bytes_max;
   if (pays && journal_->usable() && !journal_->full() && !refusing())
     return current.shares.push_back({std::move(synced), true});
   const auto first = current.shares.size(), count = std::min(logs, file_shares_max);
@@ -215,13 +217,20 @@ void group_commit::run_share(const round& current, share& part) {
     write_for_journal(part);
   else
     write_to_files(part);
-  if (!current.overlaps) sync_share(part);
+  for (const auto* unsynced : {&part.to_sync, &part.journalled})
+    for (auto* r : *unsynced)
+      if (r->written) part.notices.emplace_back(std::bind_front(std::move(r->written), r->end));
+  part.syncs_apart = current.overlaps || !part.notices.empty();
+  if (!part.syncs_apart) sync_share(part);
 }
 
 void group_commit::share_written(const round_ptr& current, share& part) {
-  if (!current->overlaps) return answer_share(*current, part);
+  if (!part.syncs_apart) return answer_share(*current, part);
+  for (const auto& notice : std::exchange(part.notices, {}))
+    notice();
   pool_.post([this, current, &part] { sync_share(part); },
              [this, current, &part] { answer_share(*current, part); });
+  if (!current->overlaps) return;
   std::lock_guard lock{mutex_};
   if (--current->unwritten > 0) return;
   writing_ = false;
@@ -232,8 +241,10 @@ void group_commit::sync_share(share& part) {
   if (part.uses_journal) sync_journal(part);
   for (auto* r : part.to_sync)
     sync(*r);
-  for (auto* r : part.requests)
+  for (auto* r : part.requests) {
     r->log.reset();
+    r->written = nullptr; // like the loan, it must not outlive the answer
+  }
 }
 
 void group_commit::answer_share(round& current, share& part) {

@@ -28,8 +28,9 @@ public:
   journal_frames recovered(const partition_key& key) override;
   void recovered_in_vain(const partition_key& key) override;
   result<void> recovery_complete() override;
-  void commit(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
-              std::function<void(commit_outcome)> done) override;
+  void commit_in_steps(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
+                       std::function<void(offset)> written,
+                       std::function<void(commit_outcome)> done) override;
   bool extend(const partition_log& log, const std::vector<frame_input>& frames) override;
   void together(const std::function<void()>& requests) override;
   result<void> flush() override;
@@ -43,6 +44,7 @@ private:
   struct request {
     std::shared_ptr<partition_log> log;
     std::vector<frame_input> frames;
+    std::function<void(offset)> written;
     std::function<void(commit_outcome)> done;
     uint64_t bytes = 0;
     const partition_log* of = nullptr; // outlasts the loan; only compared
@@ -56,7 +58,9 @@ private:
     // -- once it is written ---
     std::vector<request*> to_sync = {};
     std::vector<request*> journalled = {};
-    std::vector<journal::entry> entries = {}; // one for each of `journalled`
+    std::vector<journal::entry> entries = {};        // one for each of `journalled`
+    std::vector<std::function<void()>> notices = {}; // of the requests that listen for `written`
+    bool syncs_apart = false;                        // in a job of its own
   };
   // One per posted job; the destructor of the service waits until there is none.
   class job_count {

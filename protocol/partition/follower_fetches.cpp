@@ -5,13 +5,13 @@
 
 namespace pessoa::protocol {
 
-std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, offset durable_end,
+std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, offset written_end,
                                                               offset high_watermark, offset cleaned_by_all,
                                                               instant now) {
   std::vector<due> out;
   for (auto& [node, f] : followers_) {
     if (!f.parked || f.reading) continue;
-    bool data = f.parked->from < durable_end;
+    bool data = f.parked->from < written_end;
     // A follower without an answer in this epoch waits to learn that its log matches.
     bool first = f.parked->told < offset{0};
     // Somebody waits for the removal. A follower that does not say what it knows learns it with the next data.

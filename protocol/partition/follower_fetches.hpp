@@ -28,7 +28,7 @@ public:
 
   void park(node_id follower, const peer::replica_fetch& fetch) { followers_[follower].parked = fetch; }
   // Takes those that are to be answered now. Of those with data a read is running from here on.
-  std::vector<due> take_due(offset log_start, offset durable_end, offset high_watermark,
+  std::vector<due> take_due(offset log_start, offset written_end, offset high_watermark,
                             offset cleaned_by_all, instant now);
   void read_ended(node_id follower) { followers_[follower].reading = false; }
   // Takes all; none is answered later.

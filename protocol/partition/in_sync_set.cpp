@@ -98,7 +98,7 @@ void in_sync_set::leader_goes_on(offset end, instant now) {
 void in_sync_set::progressed(node_id node, offset durable_end, offset leader_end, instant now) {
   auto& follower = followers_.at(node);
   follower.reported = true;
-  follower.durable_end = std::max(follower.durable_end, std::min(durable_end, leader_end));
+  follower.durable_end = std::max(follower.durable_end, durable_end);
   // Under steady load a follower is always a little behind. It counts as caught up at its last message if it
   // now has everything that the leader had then.
   if (follower.durable_end >= leader_end)

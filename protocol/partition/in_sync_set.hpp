@@ -69,7 +69,8 @@ public:
   // The leader's disk goes on from `end`. A follower that had everything until now falls behind now, not when
   // it was last heard.
   void leader_goes_on(offset end, instant now);
-  // After hear(): it has everything below `durable_end` on disk. `leader_end` is what the leader has there.
+  // After hear(): it has everything below `durable_end` on disk. `leader_end` is what the leader has there, which may
+  // be less.
   void progressed(node_id node, offset durable_end, offset leader_end, instant now);
   // After hear(): its log begins there, on its disk. no_offset: it cannot say.
   void begins_at(node_id node, offset log_start);

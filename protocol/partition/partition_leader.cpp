@@ -25,9 +25,9 @@ constexpr duration cut_off_wait_max = std::chrono::milliseconds{250};
 partition_leader::partition_leader(leader_start start)
     : key_(start.key), epoch_(start.epoch), begin_(start.log_end), log_start_(start.log_start),
       wanted_start_(start.log_start), log_end_(start.log_end),
-      high_watermark_(std::max(start.high_watermark, start.log_start)), durable_end_(start.log_end),
-      producers_(std::move(start.producers)), settings_(std::move(start.settings)),
-      lineage_(std::move(start.lineage)),
+      high_watermark_(std::max(start.high_watermark, start.log_start)), written_end_(start.log_end),
+      durable_end_(start.log_end), producers_(std::move(start.producers)),
+      settings_(std::move(start.settings)), lineage_(std::move(start.lineage)),
       in_sync_(start.key, start.self, start.epoch, start.log_end, std::move(start.committed), start.now),
       appended_(start.log_end), participant_(start.key, start.epoch), acknowledged_end_(start.log_start),
       now_(start.now) {
@@ -316,10 +316,20 @@ effects partition_leader::await_offsets(request_id id, instant deadline, instant
 
 // -- the log ---
 
+effects partition_leader::written(offset end, instant now) {
+  PESSOA_ASSERT(end <= log_end_, end, log_end_);
+  now_ = std::max(now_, now);
+  written_end_ = std::max(written_end_, end);
+  effects out;
+  feed(out);
+  return out;
+}
+
 effects partition_leader::committed(offset durable_end, instant now) {
   PESSOA_ASSERT(durable_end <= log_end_, durable_end, log_end_);
   now_ = std::max(now_, now);
   disk_waits_since_ = now_;
+  written_end_ = std::max(written_end_, durable_end);
   if (durable_end > durable_end_) in_sync_.leader_goes_on(std::exchange(durable_end_, durable_end), now_);
   effects out;
   advance(out);
@@ -359,7 +369,7 @@ void partition_leader::advance(effects& out) {
 }
 
 effects partition_leader::refused(const error& why, offset log_end, producer_table producers) {
-  PESSOA_ASSERT(high_watermark_ <= log_end && log_end <= log_end_, high_watermark_, log_end, log_end_);
+  PESSOA_ASSERT(written_end_ <= log_end && log_end <= log_end_, written_end_, log_end, log_end_);
   effects out;
   PESSOA_PROBE("decided_batches_undone");
   for (auto& item : waiting_.take_undone(log_end)) {

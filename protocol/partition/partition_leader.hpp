@@ -218,13 +218,16 @@ public:
   effects coordinators_changed(instant now);
 
   // -- the log ---
+  // Everything below `end` is in this log, and refused() will not take it back. The followers get it now, so that they sync
+  // while this node does. If this node loses it, its epoch ends. An older end than was told before changes nothing.
+  effects written(offset end, instant now);
   // Everything below `durable_end` is on disk here. An older end than was told before changes nothing.
   effects committed(offset durable_end, instant now = {});
   // Nothing at or above `log_end` was written (disk full, or refused before the first byte): what was decided
   // there is answered with `why` (definite), offsets go back to `log_end`, producers to what the log holds.
   // Batches decided after the refused ones go with them: the caller hands none of them to the log any more.
   // The refused sequences may come again, and until they do what follows them is refused with the same code
-  // (retriable) instead of out_of_order_sequence. Requires: high_watermark() <= log_end <= log_end(), at the
+  // (retriable) instead of out_of_order_sequence. Requires: written end <= log_end <= log_end(), at the
   // end of a batch; `producers` knows nothing above it.
   effects refused(const error& why, offset log_end, producer_table producers);
   // The log failed: what was decided and not committed is answered unknown_result, and every later produce
@@ -384,6 +387,7 @@ private:
   offset wanted_start_{0}; // that the followers are told: this log's own, or a later one
   offset log_end_{0};
   offset high_watermark_{0};
+  offset written_end_{0};      // here; at least the durable end
   offset durable_end_{0};      // here
   offset compacted_end_{0};    // likewise
   instant disk_waits_since_{}; // the last commit, or the first append after it

@@ -1,6 +1,8 @@
 // Requests and reports of the followers, and the proposals to the controller that follow from them.
 #include "protocol/partition/partition_leader.hpp"
 
+#include "schema/probes.hpp"
+
 #include <algorithm>
 
 namespace pessoa::protocol {
@@ -82,7 +84,8 @@ effects partition_leader::follower_reports(node_id follower, const peer::replica
   effects out;
   if (ended_ || progress.epoch != epoch_ || !in_sync_.hear(follower, progress.life, now)) return out;
   const bool first = !in_sync_.followers().at(follower).reported;
-  in_sync_.progressed(follower, progress.durable_end, durable_end_, now);
+  if (progress.durable_end > durable_end_) PESSOA_PROBE("follower_synced_first");
+  in_sync_.progressed(follower, std::min(progress.durable_end, written_end_), durable_end_, now);
   in_sync_.begins_at(follower, progress.log_start);
   in_sync_.compacted(follower, progress.compacted_end);
   in_sync_.confirms(follower, progress.round);
@@ -171,11 +174,11 @@ void partition_leader::feed(effects& out) {
   if (ended_) return;
   confirm_epoch(out);
   for (auto& due :
-       followers_.take_due(wanted_start_, durable_end_, high_watermark_, cleaned_by_all(), now_)) {
+       followers_.take_due(wanted_start_, written_end_, high_watermark_, cleaned_by_all(), now_)) {
     if (due.data) {
       // check_disks() lets nothing more in, so this is bounded. Without these records nothing commits, and nothing is deleted.
       const bool may_use_reserve = due.fetch.from >= high_watermark_ && in_sync_.is_short_of_space();
-      out.push_back(read_for_follower{due.follower, due.fetch, durable_end_,
+      out.push_back(read_for_follower{due.follower, due.fetch, written_end_,
                                       std::min<size_t>(due.fetch.bytes_max, settings_.follower_bytes_max),
                                       high_watermark_, wanted_start_, cleaned_by_all(), compactable_end(),
                                       may_use_reserve});

@@ -12,6 +12,8 @@ std::optional<std::string> partition_leader::check_invariants() const {
   if (high_watermark_ > log_end_) return joined("high watermark ", high_watermark_, " > log end ", log_end_);
   if (high_watermark_ > durable_end_)
     return joined("high watermark ", high_watermark_, " > durable end ", durable_end_);
+  if (durable_end_ > written_end_ || written_end_ > log_end_)
+    return joined("durable end ", durable_end_, ", written end ", written_end_, ", log end ", log_end_);
   if (acknowledged_end_ > durable_end_)
     return joined("acknowledged up to ", acknowledged_end_, " > durable end ", durable_end_);
   if (in_sync_.enough()) {

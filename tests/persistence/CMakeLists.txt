@@ -1,5 +1,6 @@
 pessoa_test(persistence
   SOURCES
+    commit_journal_test.cpp
     commit_service_test.cpp
     data_directory_test.cpp
     direct_appender_test.cpp

@@ -48,6 +48,7 @@ struct partition_fixture {
   std::vector<tell_follower> told;
   std::vector<change_in_sync_request> proposals;
   std::vector<written> log; // decided, in order of offset
+  offset written_end{0};
   std::vector<effect> last; // effects of the last step
 
   // -- what is given ---
@@ -92,6 +93,10 @@ struct partition_fixture {
         {id, offset{from}, bytes_min, bytes_max, now + std::chrono::milliseconds{wait_ms}, known, before},
         now));
     return id;
+  }
+  void write(int64_t end) {
+    written_end = offset{end};
+    note(leader->written(written_end, now));
   }
   void commit(int64_t durable_end) { note(leader->committed(offset{durable_end})); }
   void commit_all() { commit(leader->log_end().value()); }
@@ -171,7 +176,7 @@ private:
   }
   void note_one(const tell_offsets& e) { REQUIRE(offset_answers.emplace(e.id, e.outcome).second); }
   void note_one(const read_for_follower& e) {
-    REQUIRE(e.limit <= leader->durable_end()); // nothing that this node may still lose
+    REQUIRE(e.limit <= std::max(written_end, leader->durable_end())); // nothing that may still be refused
     follower_reads.push_back(e);
   }
   static void note_one(const append_marker& /*marker*/) { FAIL("a marker without a transaction"); }

@@ -16,6 +16,7 @@ namespace {
 // In order: the protocol itself, then what goes wrong.
 enum step : uint8_t {
   produce,
+  write_unsynced,
   sync,
   deliver,
   ask,
@@ -168,6 +169,9 @@ private:
       return;
     case repeat:
       w.produce(node, true);
+      return;
+    case write_unsynced:
+      w.write(node);
       return;
     case sync:
       w.sync(node);

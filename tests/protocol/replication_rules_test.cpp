@@ -87,6 +87,28 @@ TEST_CASE_METHOD(replicated_fixture,
   CHECK(leader->high_watermark() == offset{1});
 }
 
+TEST_CASE_METHOD(
+    replicated_fixture,
+    "replication: followers get a batch once it is written, and it commits when the leader has synced too",
+    "[protocol][replication]") {
+  join_all();
+  for (int node : {2, 3})
+    ask(node, 0, -1, 0);
+  const auto first = produce(plain_batch()), second = produce(plain_batch());
+  CHECK(follower_reads.empty());
+  write(1);
+  REQUIRE(follower_reads.size() == 2);
+  CHECK(follower_reads[0].limit == offset{1});
+  report(2, 1);
+  report(3, 2); // more than it can have
+  CHECK_FALSE(answered(first));
+  CHECK(leader->high_watermark() == offset{0});
+  commit(2);
+  CHECK(answer_of(first).base == offset{0});
+  report(2, 2);
+  CHECK_FALSE(answered(second));
+}
+
 TEST_CASE_METHOD(replicated_fixture,
                  "replication: with too few replicas in sync acks=all is refused and nothing appended",
                  "[protocol][replication]") {

@@ -159,6 +159,12 @@ public:
   }
 
   // -- disks ---
+  // The followers may get these records before the leader has synced them.
+  bool write(world_node& node) {
+    if (!node.up || !node.leader || node.pending.empty()) return false;
+    perform(node, node.leader->written(node.log.end() + std::ssize(node.pending), now));
+    return true;
+  }
   bool sync(world_node& node) {
     if (!node.up || (node.pending.empty() && !node.cutting)) return false;
     if (!node.pending.empty()) {
@@ -564,7 +570,7 @@ private:
   void perform(world_node& node, read_for_follower& e, std::vector<node_id>& read) {
     std::vector<uint8_t> data;
     for (auto o = e.fetch.from; o < e.limit && o < e.fetch.from + 2; ++o) {
-      auto& batch = node.log.at(o).data;
+      auto& batch = (o < node.log.end() ? node.log.at(o) : node.pending.at(o - node.log.end())).data;
       data.insert(data.end(), batch.data(), batch.data() + batch.size());
     }
     peer::replica_data answer;

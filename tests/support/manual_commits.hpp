@@ -13,8 +13,9 @@ public:
   persistence::journal_frames recovered(const partition_key&) override { return {}; }
   void recovered_in_vain(const partition_key&) override {}
   result<void> recovery_complete() override { return {}; }
-  void commit(std::shared_ptr<persistence::partition_log> log, std::vector<persistence::frame_input> frames,
-              std::function<void(persistence::commit_outcome)> done) override {
+  void commit_in_steps(std::shared_ptr<persistence::partition_log> log,
+                       std::vector<persistence::frame_input> frames, std::function<void(offset)> /*written*/,
+                       std::function<void(persistence::commit_outcome)> done) override {
     PESSOA_ASSERT(std::count_if(waiting.begin(), waiting.end(), [&](auto& r) { return r.log == log; }) < 2);
     waiting.push_back({std::move(log), std::move(frames), std::move(done)});
   }
