@@ -23,6 +23,7 @@ pessoa_library(pessoa_node_io
     metrics/node_metrics.cpp
     rpc/rpc_abort.cpp
     rpc/rpc_connection.cpp
+    rpc/zero_copy_network.cpp
     rpc/rpc_listener.cpp
     rpc/stream_filter.cpp
     stream/byte_budget.cpp

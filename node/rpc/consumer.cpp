@@ -54,10 +54,9 @@ void write_aborted(const std::vector<aborted_range>& ranges, wire::Fetched::Buil
 
 // The bytes for one answer: everything that was read, or the requested part of a batch that is larger than
 // an answer.
-result<byte_view> part_of(const bytes& all, const std::optional<size_t>& at) {
+result<bytes> part_of(const bytes& all, const std::optional<size_t>& at) {
   static_assert(fetch_bytes_max <= rpc_part_bytes_max);
-  byte_view whole = all;
-  if (whole.size() <= rpc_part_bytes_max) return whole;
+  if (all.size() <= rpc_part_bytes_max) return all;
   if (!at)
     return error{ec::message_too_large, "the next batch has " + std::to_string(all.size())
                                             + " bytes, and this client takes at most "
@@ -66,13 +65,14 @@ result<byte_view> part_of(const bytes& all, const std::optional<size_t>& at) {
   if (*at >= all.size())
     return error{ec::invalid_argument, "the batch has " + std::to_string(all.size())
                                            + " bytes, and none from byte " + std::to_string(*at) + " on"};
-  return whole.subspan(*at, std::min(rpc_part_bytes_max, all.size() - *at));
+  // A slice would keep the whole batch in memory until the client reads, and count only as the part.
+  return bytes::copy(all.view().subspan(*at, std::min(rpc_part_bytes_max, all.size() - *at)));
 }
 
 struct fetch_kind {
   struct value {
     actors::fetched read;
-    byte_view part; // of `read.batches`
+    pessoa::bytes part; // of `read.batches`
   };
   using outcomes = wire::FetchOutcomes;
   static constexpr duration linger{0};
@@ -80,11 +80,14 @@ struct fetch_kind {
   static size_t bytes(const value& got) {
     return got.part.size() + got.read.aborted.size() * sizeof(aborted_range);
   }
+  static size_t copied_bytes(const value& got) {
+    return bytes(got) - got.part.size() + data_writer::copied_bytes(got.part);
+  }
   // The client may have sent many fetches at once, so the bytes that wait for it are bounded here.
   static result<void> check(const rpc_caller& caller) { return caller.check_reads_responses(); }
-  static void write(const value& got, wire::Fetched::Builder out) {
+  static void write(const value& got, wire::Fetched::Builder out, const data_writer& data) {
     const auto& read = got.read;
-    out.setBatches(kj::arrayPtr(got.part.data(), got.part.size()));
+    out.adoptBatches(data.make(capnp::Orphanage::getForMessageContaining(out), got.part));
     if (got.part.size() < read.batches.size()) out.setBatchBytes(static_cast<uint32_t>(read.batches.size()));
     out.setHighWatermark(read.high_watermark.value());
     out.setLogStart(read.log_start.value());
@@ -124,8 +127,9 @@ public:
         .then([this, context](result<fetch_kind::value> got) mutable {
           if (!got) return refuse(context, got.error());
           if (auto reads = fetch_kind::check(*caller_); !reads) return refuse(context, reads.error());
-          capnp::MessageSize size{fetch_kind::bytes(*got) / sizeof(capnp::word) + 64, 0};
-          fetch_kind::write(*got, context.getResults(size).initResult());
+          capnp::MessageSize size{fetch_kind::copied_bytes(*got) / sizeof(capnp::word) + 64, 0};
+          const auto data = caller_->connection->begin_response([&] { context.getResults(size); });
+          fetch_kind::write(*got, context.getResults().initResult(), data);
         })
         .attach(std::move(*place));
   }

@@ -4,7 +4,8 @@
 // releases that, the open requests are abandoned. Only on the connection's loop.
 //
 // `Kind` has: value (of one request), outcomes (the wire struct), linger (how long ready outcomes wait for open ones),
-// bytes(value), write(value, builder), and check(caller), which may turn a value into an error just before it is sent.
+// bytes(value), copied_bytes(value), write(value, builder, data_writer), and check(caller), which may turn a value into an
+// error just before it is sent.
 #pragma once
 
 #include "node/rpc/caller.hpp"
@@ -120,7 +121,7 @@ private:
   void write(Context& context) {
     if (lost_) return refuse(context, *lost_);
     unsigned count = 0;
-    size_t bytes = 0;
+    size_t bytes = 0, copied_bytes = 0;
     for (; count < ready_.size(); ++count) {
       auto& done = ready_[count].done;
       if (done)
@@ -128,13 +129,17 @@ private:
       const auto size = entry_bytes + (done ? Kind::bytes(*done) : 0);
       if (count > 0 && bytes + size > fetch_bytes_max) break;
       bytes += size;
+      copied_bytes += entry_bytes + (done ? Kind::copied_bytes(*done) : 0);
     }
-    auto out = context.getResults(capnp::MessageSize{bytes / sizeof(capnp::word) + 8, 1});
+    const auto data = caller_->connection->begin_response([&] {
+      context.getResults(capnp::MessageSize{copied_bytes / sizeof(capnp::word) + 8, 1});
+    });
+    auto out = context.getResults();
     for (auto each : out.initOutcomes(count)) {
       const auto& first = ready_.front();
       each.setIndex(first.index);
       if (first.done)
-        Kind::write(*first.done, each.initResult());
+        Kind::write(*first.done, each.initResult(), data);
       else
         wire::write_error(first.done.error(), each.initError());
       ready_.pop_front();

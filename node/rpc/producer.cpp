@@ -21,8 +21,10 @@ struct produce_kind {
   static constexpr duration linger = std::chrono::milliseconds{2};
 
   static size_t bytes(const produced& /*stored*/) { return 0; }
+  static size_t copied_bytes(const produced& /*stored*/) { return 0; }
   static result<void> check(const rpc_caller& /*caller*/) { return {}; }
-  static void write(const produced& stored, wire::Produced::Builder out) {
+  static void write(const produced& stored, wire::Produced::Builder out,
+                    const data_writer& /*data*/ = data_writer{}) {
     out.setBaseOffset(stored.base.value());
     out.setAppendTime(stored.append_time.value());
     out.setLogStart(stored.log_start.value());

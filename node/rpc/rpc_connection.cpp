@@ -18,6 +18,12 @@ size_t words(size_t bytes) { return bytes / sizeof(capnp::word); }
 bool connection_context::logged_in() const { return connection_ && connection_->filter_->logged_in(); }
 size_t connection_context::outgoing_bytes() const { return connection_ ? connection_->outgoing_bytes() : 0; }
 
+data_writer connection_context::begin_response(kj::FunctionParam<void()> init_results) {
+  if (connection_ != nullptr) return connection_->network_->begin_response(init_results);
+  init_results();
+  return data_writer{};
+}
+
 void connection_context::set_logged_in() {
   if (!connection_) return;
   connection_->filter_->set_logged_in();
@@ -45,8 +51,7 @@ rpc_connection::rpc_connection(stream_arrival arrival, const rpc_connection_opti
                                       on_refused(context_->peer(), why);
                                       refused_.fulfiller->fulfill();
                                     });
-  network_ =
-      kj::heap<capnp::TwoPartyVatNetwork>(*filter_, capnp::rpc::twoparty::Side::SERVER, rpc_reader_options());
+  network_ = kj::heap<zero_copy_network>(*filter_, rpc_reader_options());
   context_->origin_ = kj::mv(arrival.accepted);
   context_->connection_ = this;
   KJ_ON_SCOPE_FAILURE(context_->connection_ = nullptr); // the factory threw
@@ -60,14 +65,14 @@ rpc_connection::~rpc_connection() noexcept(false) {
   context_->connection_ = nullptr;
 }
 
-size_t rpc_connection::outgoing_bytes() { return network_ ? network_->getCurrentQueueSize() : 0; }
+size_t rpc_connection::outgoing_bytes() { return network_ ? network_->queued_bytes() : 0; }
 
 kj::Promise<void> rpc_connection::run() {
   // After the disconnect nothing uses the network any more, and all answers are sent or lost. A refused peer
   // could delay this by reading nothing, so its time is limited.
   auto too_late = refused_.promise.then(
       [this] { return loop_.timer().afterDelay(options_.farewell.count() * kj::NANOSECONDS); });
-  return network_->onDisconnect().exclusiveJoin(kj::mv(too_late)).then([this] {
+  return network_->on_disconnect().exclusiveJoin(kj::mv(too_late)).then([this] {
     return kj::evalLater([this] { return finish(); });
   });
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "node/rpc/stream_filter.hpp"
+#include "node/rpc/zero_copy_network.hpp"
 #include "node/stream/stream_listener.hpp"
 
 #include <capnp/rpc-twoparty.h>
@@ -45,6 +46,8 @@ public:
   [[nodiscard]] bool logged_in() const;
   [[nodiscard]] size_t outgoing_bytes() const; // of answers that the peer has not taken yet
 
+  // As in zero_copy_network.
+  data_writer begin_response(kj::FunctionParam<void()> init_results);
   // Lifts the limits that hold before the login.
   void set_logged_in();
   // Says why to the peer and ends the connection soon. Safe inside a call; answers given until then may still
@@ -90,7 +93,7 @@ private:
   std::shared_ptr<connection_context> context_;
   kj::PromiseFulfillerPair<void> refused_ = kj::newPromiseAndFulfiller<void>();
   kj::Own<stream_filter> filter_;
-  kj::Own<capnp::TwoPartyVatNetwork> network_;
+  kj::Own<zero_copy_network> network_;
   kj::Own<capnp::RpcSystem<capnp::rpc::twoparty::VatId>> rpc_;
   kj::Maybe<kj::TimePoint> too_much_since_;
 };

@@ -10,6 +10,7 @@ pessoa_test(node
     metrics_test.cpp
     rpc_listener_test.cpp
     stream_filter_test.cpp
+    zero_copy_network_test.cpp
   LINK pessoa_node_io)
 # Kafka's clients before a service that does what the test says.
 pessoa_test(node_kafka

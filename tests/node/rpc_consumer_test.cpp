@@ -3,6 +3,8 @@
 
 #include <capnp/any.h>
 
+#include <malloc.h>
+
 using namespace pessoa;
 using namespace pessoa::test;
 using namespace std::chrono_literals;
@@ -87,6 +89,28 @@ TEST_CASE("rpc: a batch too large for one answer comes in parts, to whoever puts
   c.fill(beyond.initRequest(), "t", 1);
   beyond.getRequest().setPartAt(static_cast<int64_t>(all.size()));
   CHECK(name_of(c.ask(beyond).getError()) == "invalid_argument");
+}
+
+TEST_CASE("rpc: an unread part of a large batch does not keep the whole batch in memory", "[node][rpc]") {
+  constexpr size_t part_at = 8u << 20;
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  rpc_session c{n};
+  c.create("t", 1, {{"max.message.bytes", "67108864"}});
+  auto sending = c.producer.produceRequest();
+  c.fill(sending.initRequest(), "t", make_wire_batch(1, part_at + 200'000));
+  REQUIRE_FALSE(c.ask(sending).hasError());
+
+  const auto allocated = [] { return mallinfo2().uordblks + mallinfo2().hblkhd; };
+  const auto before = allocated();
+  c.stream->close_gate();
+  for (int i = 0; i < 20; ++i) {
+    auto request = c.consumer.fetchRequest();
+    c.fill(request.initRequest(), "t", 0);
+    request.getRequest().setPartAt(part_at);
+    c.begin(request);
+  }
+  CHECK(allocated() < before + 2 * part_at);
 }
 
 TEST_CASE("rpc: a fetch that cannot be is refused by name", "[node][rpc]") {

@@ -125,3 +125,24 @@ TEST_CASE_METHOD(many_fixture, "rpc: outcomes that nobody asks for give up their
   }
   CHECK(replies.now().used == 0);
 }
+
+TEST_CASE_METHOD(many_fixture, "rpc: fetchMany returns large and small batches of any length intact",
+                 "[node][rpc]") {
+  const size_t odd = GENERATE(range(0, 8));
+  const std::array sizes{40'000 + odd, 100 + odd, 17'000 + odd};
+  for (int32_t partition = 0; partition < 3; ++partition) {
+    auto call = produce_request({partition}, make_wire_batch(1, sizes.at(partition)));
+    c.ask(call);
+  }
+  size_t count = 0;
+  for (auto response = fetch(0);; response = next(response)) {
+    for (auto each : response.getOutcomes()) {
+      const auto data = each.getResult().getBatches();
+      CHECK(data.size() == make_wire_batch(1, sizes.at(each.getIndex())).size());
+      CHECK(batch_crc_matches({data.begin(), data.size()}));
+      ++count;
+    }
+    if (!response.hasRest()) break;
+  }
+  CHECK(count == 3);
+}
