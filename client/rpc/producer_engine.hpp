@@ -120,6 +120,7 @@ private:
     partition_queue::send what;
     topic_id topic;
     int32_t epoch;
+    instant sent{};
   };
   // Batches that become ready during `work` share requests.
   void together(const std::function<void()>& work);

@@ -51,7 +51,7 @@ void producer_engine::send(const sink_ptr& sink, const partition_queue::send& wh
   (what.number == 1 ? batches_sent_ : batches_repeated_) += 1;
   bytes_sent_ += what.size;
   gates_.try_emplace(at, batches_in_flight_busy, batches_per_burst).first->second.sent();
-  outgoing_.add(at, {sink, what, topic->known.id, epoch_of(*topic, *sink)});
+  outgoing_.add(at, {sink, what, topic->known.id, epoch_of(*topic, *sink), cluster_->now()});
 }
 
 void producer_engine::send_to(const std::shared_ptr<link>& at, std::span<const outgoing_batch> batches) {
@@ -147,6 +147,7 @@ void producer_engine::send_many(const std::shared_ptr<link>& at, std::span<const
 void producer_engine::take_outcome(const std::shared_ptr<link>& at, const outgoing_batch& batch,
                                    const result<stored>& outcome) {
   const auto& sink = batch.sink;
+  if (outcome.ok()) pacer_.acknowledged(cluster_->now() - batch.sent);
   partition_queue::actions actions;
   {
     std::lock_guard lock{sink->mutex};

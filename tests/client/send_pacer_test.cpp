@@ -15,8 +15,12 @@ TEST_CASE("send_pacer: lone records never wait", "[client]") {
   }
 }
 
-TEST_CASE("send_pacer: a steady stream is sent every two milliseconds", "[client]") {
+TEST_CASE("send_pacer: a steady stream is sent every 2 to 4 ms, depending on the round trip", "[client]") {
+  const auto [round_trip, expected] =
+      GENERATE(table<duration, int>({{300us, 500}, {1500us, 333}, {1s, 250}}));
   send_pacer pacer;
+  for (int i = 0; i < 100; ++i)
+    pacer.acknowledged(round_trip);
   int sends = 0;
   for (instant now{}; now < instant{1s}; now += 100us) {
     if (pacer.is_pausing(now)) continue;
@@ -24,7 +28,7 @@ TEST_CASE("send_pacer: a steady stream is sent every two milliseconds", "[client
     pacer.sent(now, 10);
     ++sends;
   }
-  CHECK(sends == Approx(500).margin(2));
+  CHECK(sends == Approx(expected).margin(2));
 }
 
 TEST_CASE("send_pacer: a program that waits for its records loses less than one percent", "[client]") {
