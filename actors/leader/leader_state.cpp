@@ -139,8 +139,15 @@ void leader_state::query(const ptr<offset_query>& query) {
   if (leader_->hands_over() && !(start && leader_->hands_over_for_links()))
     return query->reply->answer(
         error{ec::leader_not_available, to_string(leader_->key()) + " is changing its leader"});
-  if (start) return answer(query, {});
-  wait_for_offsets(query);
+  if (!start) return wait_for_offsets(query);
+  follow_log_start();
+  answer(query, {});
+}
+
+// The log refuses reads below its new start while the job that moved it is still deleting files. A reader that was
+// refused must not be told the old start.
+void leader_state::follow_log_start() {
+  if (upkeep_running_) perform(leader_->start_moved(log_->log_start()));
 }
 
 void leader_state::answer(const ptr<offset_query>& query, const result<void>& confirmed) {
@@ -194,6 +201,7 @@ std::vector<protocol::epoch_begin> leader_state::lineage() const {
 }
 
 void leader_state::status(const ptr<status_query>& query) {
+  follow_log_start();
   if (query->confirmed && leader_->serves()) return wait_for_offsets(query);
   answer(query, {});
 }

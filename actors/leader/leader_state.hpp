@@ -112,6 +112,7 @@ private:
   void wait_for_offsets(waiting_query query);
   void answer(const ptr<offset_query>& query, const result<void>& confirmed);
   void answer(const ptr<status_query>& query, const result<void>& confirmed);
+  void follow_log_start();
   void publish_offsets();
   void carry_out(protocol::effects effects);
   void perform(protocol::effects effects);

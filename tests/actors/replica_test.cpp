@@ -454,6 +454,26 @@ TEST_CASE_METHOD(replica_fixture, "replica: DeleteRecords that comes during a wr
 }
 
 TEST_CASE_METHOD(replica_fixture,
+                 "replica: the new log start is told as soon as the log refuses reads below it",
+                 "[actors][partition]") {
+  lead(0);
+  produce(leader(), "a");
+  commits.finish();
+  settle();
+  delete_records(leader(), 1);
+  auto [heard, reply] = listen<offset_answer>();
+  auto query = std::make_shared<offset_query>();
+  query->at = offset_query::place::start;
+  query->reply = std::move(reply);
+  caf::anon_send(leader(), std::move(query)); // before the end of the job in the leader's mailbox
+  pool.run();
+  REQUIRE(log->log_start() == offset{1});
+  run();
+  REQUIRE(heard->size() == 1);
+  CHECK(heard->front().value().at == offset{1});
+}
+
+TEST_CASE_METHOD(replica_fixture,
                  "replica: a partition that always writes is looked after between two writes",
                  "[actors][partition]") {
   lead(0);
