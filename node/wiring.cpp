@@ -56,6 +56,11 @@ bool removes(const actors::metadata_log& log, node_id node) {
          || std::ranges::count(log.records, metadata_record{node_removed{node}}) > 0;
 }
 
+error removed_error(node_id self, const std::string& data) {
+  return {ec::node_removed, "node " + std::to_string(self.value()) + " was removed from its cluster: empty "
+                                + data + ", and it joins as a new node with --join"};
+}
+
 } // namespace
 
 running_node::running_node(const node_settings& settings, node_seams seams)
@@ -369,10 +374,7 @@ result<void> running_node::start_actors() {
   PESSOA_TRY(auto opened, actors::open_or_repair_metadata_log(
                               env_, *directory_,
                               {settings_.metadata_snapshot_bytes, settings_.cut_metadata_log}, may_join));
-  if (removes(opened, env_.self))
-    return error{ec::node_removed, "node " + std::to_string(env_.self.value())
-                                       + " was removed from its cluster: empty " + settings_.data
-                                       + ", and it joins as a new node with --join"};
+  if (removes(opened, env_.self)) return removed_error(env_.self, settings_.data);
   // A node that was killed just after it got its id knows no address, and no other node knows its own.
   link_peers(!names_a_node(opened) && (env_.self != node_id{1} || opened.recovering));
   const auto founders = settings_.begin_new ? static_cast<int32_t>(settings_.join.size()) : 0;
@@ -511,8 +513,11 @@ void running_node::note_boot() {
 void running_node::serve(std::function<void(result<void>)> on_ready) {
   std::unique_lock life{life_mutex_};
   if (stopping_ || clients_ != stage::serving) {
+    // Only its removal stops the clients of a node that is not stopping itself.
+    auto why = stopping_ ? error{ec::shutting_down, "the node was stopped before it was ready"}
+                         : removed_error(env_.self, settings_.data);
     life.unlock();
-    return on_ready(error{ec::shutting_down, "the node was stopped before it was ready"});
+    return on_ready(std::move(why));
   }
   serve_rpc();
   serve_kafka();
