@@ -70,6 +70,7 @@ private:
   void work();
   void come_to_rest();
   void await_clients(const std::function<std::optional<std::string>()>& stalled);
+  void await_elections();
   void await_repairs();
   void rest();
   void restart_what_failed();
@@ -230,6 +231,7 @@ void run::come_to_rest() {
     check.calm();
   if (what_.nodes > 1 || what_.expect.recovery_within) restart_what_failed();
   world_.run_until(load_began_ + what_.seconds * second);
+  await_elections();
   await_clients([this] { return clients_.stalled(); });
   clients_.stop();
   if (!world_.run_while_not([this] { return !clients_.open(); }, world_.now() + calm_max) && !world_.failed())
@@ -247,6 +249,30 @@ void run::await_clients(const std::function<std::optional<std::string>()>& stall
   if (!limit || world_.failed()) return;
   if (!world_.run_while_not([&] { return !stalled(); }, world_.now() + *limit) && !world_.failed())
     world_.fail("clients_recover", format_span(*limit) + " after the faults, " + stalled().value_or(""));
+}
+
+// After a power loss, an election waits ten minutes for an eligible replica, also if that was switched off for good.
+void run::await_elections() {
+  std::vector<node_id> gone;
+  bool lost_power = false;
+  for (const auto& node : world_.nodes()) {
+    if (node.retired()) gone.push_back(node.id());
+    lost_power = lost_power || node.power_losses() > 0;
+  }
+  const auto waits = [&](const node_place& node) {
+    if (!node.ready() || node.retired()) return false;
+    const auto routes = node.environment()->routes->load();
+    for (const auto& [id, topic] : routes->topics)
+      for (const auto& partition : topic->partitions)
+        if (partition.leader == node_id{-1}
+            && std::ranges::find_first_of(partition.eligible, gone) != partition.eligible.end())
+          return true;
+    return false;
+  };
+  const auto deadline = world_.now() + whole_again_max;
+  while (lost_power && std::ranges::any_of(world_.nodes(), waits) && world_.now() < deadline
+         && !world_.failed())
+    world_.run_until(world_.now() + second);
 }
 
 // Damage that nobody reads is found by the scrub.
