@@ -75,7 +75,7 @@ public:
     commit_in_steps(std::move(log), std::move(frames), {}, std::move(done));
   }
   // Likewise. While a sync is still to come, `written` gets the end of the frames, on a storage thread. A full disk can no
-  // longer undo them then: they become durable, or the log fails. It may run beside `done`, or after it.
+  // longer undo them then: they become durable, or the log fails. It runs before `done`.
   virtual void commit_in_steps(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
                                std::function<void(offset)> written,
                                std::function<void(commit_outcome)> done) = 0;

@@ -40,6 +40,7 @@ pessoa_test(protocol
     reconciled_members_test.cpp
     reconnect_waits_test.cpp
     replication_model_test.cpp
+    follower_rules_test.cpp
     replication_rules_test.cpp
     stale_replicas_test.cpp
     transaction_crossings_test.cpp
