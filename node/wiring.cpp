@@ -5,6 +5,7 @@
 #include "actors/controller/metadata_repair.hpp"
 #include "actors/events.hpp"
 #include "actors/gateway/gateway.hpp"
+#include "actors/queue/node_queues.hpp"
 #include "actors/supervisor/supervisor.hpp"
 #include "actors/type_ids.hpp"
 #include "node/front.hpp"
@@ -173,6 +174,7 @@ result<void> running_node::open_stores() {
   env_.routes = &routes_;
   env_.counters = &counters_;
   env_.events = std::make_shared<actors::event_log>();
+  env_.queues = std::make_shared<actors::node_queues>();
   env_.self = directory_->identity().node;
   env_.directory = directory_->identity().directory;
   env_.process = process_;
