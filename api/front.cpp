@@ -205,10 +205,12 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
   if (share != nullptr) {
     if (auto level = check_upgraded(*routes(), feature_level_3); !level)
       return result<protocol::group_answer>{level.error()};
-    if (std::holds_alternative<protocol::seek_queue>(share->what))
+    if (const auto* seek = std::get_if<protocol::seek_queue>(&share->what);
+        seek != nullptr && !seek->positions.empty())
       return logged("reset the offsets of queue " + pessoa::quoted(group),
                     send_to_group(group, std::move(request)));
-    if (std::holds_alternative<protocol::forget_queue_topics>(share->what))
+    if (const auto* forget = std::get_if<protocol::forget_queue_topics>(&share->what);
+        forget != nullptr && !forget->topics.empty())
       return logged("deleted offsets of queue " + pessoa::quoted(group),
                     send_to_group(group, std::move(request)));
   }

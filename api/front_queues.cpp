@@ -110,14 +110,17 @@ kj::Promise<result<void>> front::configure_queue(const std::string& queue, peer:
   // Checked here too, so that only a few short settings travel to the coordinator.
   share_settings given;
   for (const auto& [name, value] : change.changes)
-    if (!value.empty()) given.emplace(name, value);
+    if (!value.empty() || !protocol::is_queue_setting(name)) given.emplace(name, value);
   if (auto parsed = protocol::queue_config::parse(given); !parsed) return outcome{parsed.error()};
-  std::erase_if(change.changes, [](const auto& entry) { return !protocol::is_queue_setting(entry.first); });
 
   const auto deadline = time().now() + queue_settings_timeout;
   auto apply = [this, queue, change = std::move(change),
                 deadline](const result<peer::queue_configured>& before) -> kj::Promise<outcome> {
     if (!before) return outcome{before.error()};
+    if (before->is_consumer_group)
+      return outcome{
+          error{ec::invalid_config,
+                pessoa::quoted(queue) + " is a consumer group, and only share groups have settings"}};
     if (auto permitted = permit_dead_letters(*this, change, *before); !permitted) return permitted;
     auto log_change = change.validate_only
                           ? std::function<void()>{[] {}}

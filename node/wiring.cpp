@@ -82,6 +82,7 @@ running_node::~running_node() {
   env_.ask_controller = nullptr;
   env_.disk_refused = [] {};
   joining_.reset();
+  env_.peers = nullptr; // the calls of queues that are dropped with their actors would answer through it
   peers_.reset();
   peer_loop_.reset();
   // Actors that were not stopped do not end by themselves: do not wait for them.

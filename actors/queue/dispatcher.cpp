@@ -193,9 +193,10 @@ void dispatcher_state::run(const protocol::queue_task& task, const protocol::fin
 void dispatcher_state::run(const protocol::queue_task& task, const protocol::read_from_log& read) {
   auto command = std::make_shared<fetch_command>();
   command->from = read.from;
+  command->bytes_max = read.bytes_max;
   command->committed = read.committed;
   command->deadline = env_->time->now() + (read.waits ? queue_read_wait : duration{0});
-  command->reserve = [memory = env_->queues->memory.batches](size_t bytes) {
+  command->reserve = [memory = read.memory](size_t bytes) {
     return memory->is_full() ? nullptr : memory->charge(bytes);
   };
   command->reply = reply_to<fetched>(task, [](fetched found) {

@@ -17,6 +17,15 @@ constexpr duration report_lifetime = std::chrono::seconds{3};
 constexpr size_t share_member_id_bytes_max = 255;
 constexpr const char* share_protocol_type = "share";
 
+// Every key has the queue's name, so the records of all partitions may not fit one batch.
+void decide_in_parts(std::vector<group_record> records, decision_queue& out) {
+  constexpr std::ptrdiff_t part_records = 1'000;
+  for (auto next = records.begin(); next != records.end();) {
+    const auto end = next + std::min(part_records, records.end() - next);
+    out.decide({std::make_move_iterator(std::exchange(next, end)), std::make_move_iterator(end)});
+  }
+}
+
 } // namespace
 
 // -- from the table ---
@@ -217,7 +226,11 @@ group_error share_group::check_unused(instant now) {
 void share_group::perform(request_id id, const seek_queue& asked, const group_context& at) {
   if (const auto why = check_unused(at.now); why != group_error::none)
     return at.out.answer(id, group_acknowledged{why});
-  if (is_blank() && !asked.positions.empty()) log_header(at);
+  const auto topics_before = header_.topics.size();
+  for (const auto& [key, position] : asked.positions)
+    if (const auto topic = at.topics.find(at.topics.name_of(key.topic)))
+      header_.topics.try_emplace(key.topic, topic->partitions);
+  if (header_.topics.size() != topics_before || (is_blank() && !asked.positions.empty())) log_header(at);
   std::vector<group_record> records;
   for (const auto& [key, position] : asked.positions) {
     auto& record = progress_.try_emplace(key, progress_changed{header_.group, key}).first->second;
@@ -230,7 +243,7 @@ void share_group::perform(request_id id, const seek_queue& asked, const group_co
     record.progress = encode(next);
     records.emplace_back(record);
   }
-  if (!records.empty()) at.out.decide(std::move(records));
+  decide_in_parts(std::move(records), at.out);
   at.out.answer_proven(id, group_acknowledged{});
 }
 
@@ -243,11 +256,12 @@ void share_group::perform(request_id id, const forget_queue_topics& asked, const
 void share_group::remove(request_id id, const group_context& at) {
   if (const auto why = check_unused(at.now); why != group_error::none)
     return at.out.answer(id, group_acknowledged{why});
-  std::vector<group_record> records{queue_removed{header_.group}};
+  std::vector<group_record> records;
   for (const auto& [key, record] : std::exchange(progress_, {}))
     records.emplace_back(progress_removed{header_.group, key});
+  records.emplace_back(queue_removed{header_.group});
   is_logged_ = false;
-  at.out.decide(std::move(records));
+  decide_in_parts(std::move(records), at.out);
   at.out.answer(id, group_acknowledged{});
 }
 
@@ -260,7 +274,7 @@ void share_group::forget(const std::set<topic_id>& topics, const group_context& 
   });
   if (std::erase_if(header_.topics, [&](const auto& entry) { return topics.contains(entry.first); }) > 0)
     records.emplace_back(header_);
-  if (!records.empty()) at.out.decide(std::move(records));
+  decide_in_parts(std::move(records), at.out);
 }
 
 std::set<topic_id> share_group::topics() const {

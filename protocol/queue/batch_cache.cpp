@@ -28,6 +28,7 @@ result<void> batch_cache::add(offset from, const bytes& batches, const std::shar
     if (!header.control() && header.record_count > 0) {
       range.stored_ = batches.slice(position, header.size());
       range.count_ = header.record_count;
+      range.is_compressed_ = header.codec() != compression::none;
       range.stored_charge_ = charge;
     }
     from = header.next_offset();
@@ -54,13 +55,6 @@ cached_range* batch_cache::find(offset at) {
 
 void batch_cache::keep_only(const std::function<bool(const cached_range&)>& is_needed) {
   std::erase_if(ranges_, [&](const auto& entry) { return !is_needed(entry.second); });
-}
-
-void batch_cache::drop_indexes() {
-  for (auto& [end, range] : ranges_) {
-    range.index_.reset();
-    range.index_charge_ = nullptr;
-  }
 }
 
 } // namespace pessoa::protocol

@@ -19,6 +19,10 @@ public:
   [[nodiscard]] bool is_dense() const { return count_ == end - begin; }
   [[nodiscard]] size_t record_count() const { return static_cast<size_t>(count_); }
   [[nodiscard]] const bytes& stored() const { return stored_; }
+  // False: it would have to be decompressed, and that memory is used up.
+  [[nodiscard]] bool may_index(const memory_account& memory) const {
+    return index_ || !is_compressed_ || !memory.is_full();
+  }
   // Expands the batch at the first call. Requires: !is_empty(). Errors: those of indexed_batch::open.
   result<const indexed_batch*> index(memory_account& memory);
   // Null: it has no record there.
@@ -29,6 +33,7 @@ private:
 
   bytes stored_;
   int32_t count_ = 0;
+  bool is_compressed_ = false;
   std::optional<indexed_batch> index_;
   std::shared_ptr<void> stored_charge_, index_charge_;
 };
@@ -42,7 +47,6 @@ public:
 
   // Drops the ranges for which `is_needed` says no.
   void keep_only(const std::function<bool(const cached_range&)>& is_needed);
-  void drop_indexes();
   void clear() { ranges_.clear(); }
   [[nodiscard]] bool empty() const { return ranges_.empty(); }
 

@@ -39,6 +39,8 @@ public:
   [[nodiscard]] bytes batch() const;
   // The batch is committed.
   void written(open_records& records);
+  // Frees its memory. prepare() makes it again from the intent.
+  void drop_batch();
   // The log has lost its records from this offset on.
   void cut(offset end, open_records& records);
 
@@ -47,7 +49,6 @@ private:
                            const letter_origin& origin);
   void add_letter(const open_record& record, record_view letter, const letter_origin& origin);
   [[nodiscard]] bool is_full() const;
-  void drop_batch();
   void changed(open_records& records);
 
   dead_letter_state state_;

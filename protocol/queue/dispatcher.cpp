@@ -6,10 +6,10 @@
 
 namespace pessoa::protocol {
 
-dispatcher::dispatcher(std::string group, node_id self, const queue_cluster& cluster, queue_memory memory,
-                       instant now)
-    : self_(self), context_{std::move(group), cluster, std::move(memory)}, store_at_(now), report_at_(now),
-      active_at_(now) {}
+dispatcher::dispatcher(std::string group, node_id self, const queue_cluster& cluster,
+                       const queue_memory& memory, instant now)
+    : self_(self), context_{std::move(group), cluster, memory.for_one_queue()}, store_at_(now),
+      report_at_(now), active_at_(now) {}
 
 // -- inputs ---
 
@@ -74,6 +74,7 @@ queue_partition* dispatcher::serving(const partition_key& key) {
 
 void dispatcher::add_partition(const partition_key& key, const queue_cluster::leadership& led) {
   partitions_.try_emplace(key, key, led, context_);
+  context_.partitions = partitions_.size();
   changed(key);
 }
 
@@ -97,6 +98,7 @@ void dispatcher::tick_partitions() {
 
 void dispatcher::drop(const partition_key& key) {
   if (partitions_.erase(key) == 0) return;
+  context_.partitions = partitions_.size();
   available_.erase(key);
   sent_versions_.erase(key);
   for (auto& [id, request] : requests_) {

@@ -20,7 +20,8 @@ public:
   static constexpr duration report_interval = std::chrono::seconds{1};
 
   // `cluster` outlives it.
-  dispatcher(std::string group, node_id self, const queue_cluster& cluster, queue_memory memory, instant now);
+  dispatcher(std::string group, node_id self, const queue_cluster& cluster, const queue_memory& memory,
+             instant now);
 
   void set_time(instant now, timestamp wall);
   // `connection` is not 0, and is never used again after lose_connection().
@@ -68,7 +69,7 @@ private:
   };
 
   // -- sessions (dispatcher_sessions.cpp) ---
-  queue_error check_session(const worker_request& asked);
+  queue_error check_session(const worker_request& asked, uint64_t connection);
   void change_partitions(session& worker, const worker_request& asked) const;
   void acknowledge(open_request& request, int64_t holder, const worker_request& asked);
   // Returns whether a partition is refused that was not in the session's last fetch.

@@ -2,6 +2,7 @@
 #include "protocol/queue/dispatcher.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/murmur2.hpp"
+#include "schema/limits.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -9,6 +10,8 @@
 namespace pessoa::protocol {
 
 namespace {
+
+constexpr size_t sessions_per_connection_max = 100; // a client has one
 
 // It is stored, so it must be the same in every release.
 int64_t holder_of(const std::string& worker) {
@@ -20,7 +23,7 @@ int64_t holder_of(const std::string& worker) {
 
 void dispatcher::handle(request_id id, const worker_request& asked, uint64_t connection) {
   active_at_ = context_.now;
-  if (const auto refusal = check_session(asked); refusal != queue_error::none) {
+  if (const auto refusal = check_session(asked, connection); refusal != queue_error::none) {
     context_.effects.answers.emplace_back(id, worker_answer{refusal});
     return;
   }
@@ -50,7 +53,7 @@ void dispatcher::handle(request_id id, const worker_request& asked, uint64_t con
 }
 
 // Opens the session, or counts the request.
-queue_error dispatcher::check_session(const worker_request& asked) {
+queue_error dispatcher::check_session(const worker_request& asked, uint64_t connection) {
   auto found = sessions_.find(asked.worker);
   const auto& memory = context_.memory;
   if (asked.epoch != worker_request::opens) {
@@ -59,12 +62,19 @@ queue_error dispatcher::check_session(const worker_request& asked) {
     auto& worker = found->second;
     if (asked.epoch != worker.next_epoch) return queue_error::wrong_session_epoch;
     const auto is_new = [&](const partition_key& key) { return !worker.partitions.contains(key); };
-    if (memory.session_partitions->is_full() && std::ranges::any_of(asked.added, is_new))
+    const auto added = static_cast<size_t>(std::ranges::count_if(asked.added, is_new));
+    if (added > 0
+        && (memory.session_partitions->is_full()
+            || worker.partitions.size() + added > partitions_per_node_max))
       return queue_error::too_many_sessions;
     worker.next_epoch = worker.next_epoch == INT32_MAX ? 1 : worker.next_epoch + 1;
     return queue_error::none;
   }
   if (!asked.fetch) return queue_error::wrong_session_epoch;
+  if (const auto others = workers_by_connection_.find(connection);
+      found == sessions_.end() && others != workers_by_connection_.end()
+      && others->second.size() >= sessions_per_connection_max)
+    return queue_error::too_many_sessions;
   if (memory.session_partitions->is_full() || (found == sessions_.end() && memory.sessions->is_full()))
     return queue_error::too_many_sessions;
   if (found == sessions_.end()) {

@@ -43,7 +43,9 @@ struct find_position {
 struct read_from_log {
   offset from{0};
   bool committed = false;
-  bool waits = false; // for new records
+  bool waits = false;                     // for new records
+  size_t bytes_max = 0;                   // the first batch may be larger
+  std::shared_ptr<memory_account> memory; // charged before the read, which fails while it is full
 };
 // Outcome: a producer_id.
 struct allocate_producer {};
@@ -77,6 +79,7 @@ struct queue_context {
   instant now = {};
   timestamp wall = no_timestamp;
   uint64_t last_task = 0;
+  size_t partitions = 0; // that the dispatcher has in memory
 
   uint64_t start_task(const std::optional<partition_key>& partition, decltype(queue_task::what) what) {
     effects.tasks.push_back({++last_task, partition, std::move(what)});

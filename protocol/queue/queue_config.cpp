@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
 
 namespace pessoa::protocol {
 
@@ -71,7 +72,9 @@ std::optional<duration> parse_iso_duration(std::string_view text) {
     double number = 0;
     const auto* end = text.data() + text.size();
     const auto parsed = std::from_chars(text.data(), end, number, std::chars_format::fixed);
-    if (parsed.ec != std::errc{} || parsed.ptr == end || *parsed.ptr != unit || !(number >= 0)) return;
+    if (parsed.ec != std::errc{} || parsed.ptr == end || *parsed.ptr != unit || !std::isfinite(number)
+        || number < 0)
+      return;
     seconds += number * unit_seconds;
     text = {parsed.ptr + 1, end};
   };

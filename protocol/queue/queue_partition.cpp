@@ -13,6 +13,8 @@ constexpr duration stage_retry_pause = std::chrono::milliseconds{25};
 constexpr duration refused_claim_pause = std::chrono::milliseconds{500};
 constexpr duration read_retry_pause = std::chrono::milliseconds{50};
 constexpr duration cache_idle_max = std::chrono::seconds{1};
+constexpr duration cache_turn = std::chrono::milliseconds{500}; // while others wait for memory
+constexpr size_t read_bytes_min = 16U << 10U, read_bytes_max = 1U << 20U;
 
 } // namespace
 
@@ -44,7 +46,7 @@ instant queue_partition::next_deadline() const {
   auto out = records_->next_deadline();
   for (const auto retry_at : {read_retry_at_, letter_retry_at_})
     if (retry_at != instant::min()) out = std::min(out, retry_at);
-  return cache_.empty() ? out : std::min(out, cache_used_at_ + cache_idle_max);
+  return cache_.empty() ? out : std::min(out, cache_expiry());
 }
 
 queue_progress queue_partition::progress() const {
@@ -160,15 +162,19 @@ void queue_partition::read(offset from) {
   const bool is_tail = from >= records_->end();
   auto& running = is_tail ? tail_read_ : back_read_;
   if (running.task != 0 || context_.now < read_retry_at_) return;
-  running = {context_.start_task(key_, read_from_log{from, context_.config.read_committed, is_tail}), from,
-             context_.now};
+  // With half of the memory, all partitions can have a read each.
+  const auto& memory = context_.memory.batches;
+  const auto bytes = std::clamp(memory->limit() / 2 / context_.partitions, read_bytes_min, read_bytes_max);
+  running = {
+      context_.start_task(key_, read_from_log{from, context_.config.read_committed, is_tail, bytes, memory}),
+      from, context_.now};
 }
 
 void queue_partition::finish_read(const running_read& done, const task_outcome& outcome) {
   if (!outcome) return fail_read(outcome.error());
   const auto& [batches, charge] = std::get<batches_read>(*outcome);
   read_trouble_.clear();
-  cache_used_at_ = context_.now;
+  cache_filled_at_ = cache_used_at_ = context_.now;
   if (batches.empty()) read_retry_at_ = done.began + read_retry_pause;
   if (auto added = cache_.add(done.from, batches, charge); !added) fail_read(added.error());
 }
@@ -186,20 +192,22 @@ void queue_partition::forget_batches() {
   tail_read_ = back_read_ = {};
 }
 
+instant queue_partition::cache_expiry() const {
+  const bool is_tight = context_.memory.batches->is_full() || context_.memory.indexes->is_full();
+  return is_tight ? cache_filled_at_ + cache_turn : cache_used_at_ + cache_idle_max;
+}
+
 // A record that comes back is read again, so a held one keeps no batch in memory.
 void queue_partition::trim_cache() {
   if (cache_.empty()) return;
-  if (context_.now >= cache_used_at_ + cache_idle_max) return cache_.clear();
-  // A read that has just ended is still to be used.
-  const bool is_tight = context_.memory.batches->is_full() && cache_used_at_ != context_.now;
-  if (is_tight) cache_.drop_indexes();
+  if (context_.now >= cache_expiry()) return cache_.clear();
   const auto needs_batch = [ordered = context_.config.orders_by_key](const open_record& record) {
     return record.status.state != delivery_state::held
            || (ordered && record.key == open_record::key_state::unread);
   };
   cache_.keep_only([&](const cached_range& range) {
     return range.end > records_->end()
-           || (!is_tight && std::ranges::any_of(records_->between(range.begin, range.end - 1), needs_batch));
+           || std::ranges::any_of(records_->between(range.begin, range.end - 1), needs_batch);
   });
 }
 

@@ -68,6 +68,7 @@ private:
   void finish_read(const running_read& done, const task_outcome& outcome);
   void fail_read(const error& why);
   void trim_cache();
+  [[nodiscard]] instant cache_expiry() const;
 
   void write_letters();
   // Returns whether there is a target to write to.
@@ -96,12 +97,13 @@ private:
 
   batch_cache cache_;
   running_read tail_read_, back_read_; // at the end; of open records
-  instant read_retry_at_ = instant::min(), cache_used_at_ = {};
+  instant read_retry_at_ = instant::min(), cache_filled_at_ = {}, cache_used_at_ = {};
   std::string read_trouble_;
 
   std::optional<dead_letters> letters_;
   uint64_t letter_task_ = 0;
   instant letter_retry_at_ = instant::min();
+  duration letter_pause_{0};       // doubles with each failure in a row
   std::vector<offset> unlettered_; // dying while the queue has no dead-letter topic, as of this version
   uint64_t unlettered_version_ = 0;
   std::string letter_trouble_;

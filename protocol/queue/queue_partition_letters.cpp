@@ -2,11 +2,15 @@
 #include "protocol/queue/queue_partition.hpp"
 #include "schema/base/joined.hpp"
 
+#include <algorithm>
+
 namespace pessoa::protocol {
 
 namespace {
 
 constexpr duration letter_retry_pause = std::chrono::milliseconds{200};
+constexpr duration letter_pause_max =
+    std::chrono::seconds{3}; // each attempt reads and copies the records again
 // After `pessoa recover`, the metadata may never reach the index at which a target was chosen.
 constexpr duration metadata_wait_max = std::chrono::minutes{1};
 
@@ -19,13 +23,17 @@ void queue_partition::write_letters() {
     letter_task_ = context_.start_task(key_, allocate_producer{});
     return;
   }
+  if (!letters_->has_batch() && context_.memory.letters->is_full()) {
+    letter_retry_at_ = context_.now + letter_retry_pause;
+    return;
+  }
   if (!letters_->has_batch()) {
     const auto& cluster = context_.cluster;
     const letter_origin origin{context_.group, cluster.name_of(key_.topic), key_.index,
                                cluster.log_start(key_), context_.wall};
     if (origin.topic.empty()) return; // deleted: its leader is about to end
     const auto unread = letters_->prepare(*records_, cache_, context_.config.copies_records, origin,
-                                          *context_.memory.batches);
+                                          *context_.memory.letters);
     if (!unread) return fail_letters(unread.error());
     if (*unread) return read(**unread);
   }
@@ -73,6 +81,7 @@ void queue_partition::bury_without_letters() {
 void queue_partition::finish_letter_task(const task_outcome& outcome) {
   if (outcome) {
     letter_trouble_.clear();
+    letter_pause_ = duration{0};
     const auto* producer = std::get_if<producer_id>(&*outcome);
     return producer != nullptr ? letters_->set_producer(*producer, *records_) : letters_->written(*records_);
   }
@@ -82,6 +91,9 @@ void queue_partition::finish_letter_task(const task_outcome& outcome) {
     letters_->set_producer(no_producer, *records_);
   if (code == ec::invalid_config) letters_->set_target({}, context_.cluster.index(), *records_);
   fail_letters(outcome.error());
+  letters_->drop_batch();
+  letter_pause_ = std::clamp(2 * letter_pause_, letter_retry_pause, letter_pause_max);
+  letter_retry_at_ = context_.now + letter_pause_;
 }
 
 void queue_partition::fail_letters(const error& why) {

@@ -48,8 +48,8 @@ private:
     for (auto& record : open_) {
       if (record.key == open_record::key_state::unread) {
         auto* range = find(record.at);
-        if (range == nullptr) return false;
-        PESSOA_TRY(const auto* stored, range->find(record.at, *memory_.batches));
+        if (range == nullptr || !may_index(*range)) return false;
+        PESSOA_TRY(const auto* stored, range->find(record.at, *memory_.indexes));
         note_key(record, stored);
       }
       if (record.status.state != delivery_state::held) continue;
@@ -74,7 +74,8 @@ private:
       for (; room > 0 && records_.end() < range->end; --room)
         records_.admit(records_.end());
     } else if (!range->is_empty()) {
-      PESSOA_TRY(const auto* index, range->index(*memory_.batches));
+      if (!may_index(*range)) return false;
+      PESSOA_TRY(const auto* index, range->index(*memory_.indexes));
       auto entry = index->lower_bound(records_.end());
       for (; room > 0 && entry != index->entries().end(); --room, ++entry)
         note_key(records_.admit(entry->at), &*entry);
@@ -98,7 +99,8 @@ private:
       if (fits(range->stored().size())) return take_whole(*range);
       if (!is_empty()) return stop_at_limit();
     }
-    PESSOA_TRY(const auto* stored, range->find(record.at, *memory_.batches));
+    if (!may_index(*range)) return false;
+    PESSOA_TRY(const auto* stored, range->find(record.at, *memory_.indexes));
     if (stored != nullptr) return take_one(*range, *stored);
     // Its key is free again.
     if (record.key == open_record::key_state::hashed) busy_keys_.erase(record.key_hash);
@@ -144,7 +146,7 @@ private:
   void finish_cut() {
     if (cut_from_ == nullptr) return;
     PESSOA_PROBE("queue_batch_cut");
-    const auto* index = std::exchange(cut_from_, nullptr)->index(*memory_.batches).value();
+    const auto* index = std::exchange(cut_from_, nullptr)->index(*memory_.indexes).value();
     index->cut(std::span{out_.offsets}.subspan(cut_begin_), out_.batches);
   }
 
@@ -165,6 +167,11 @@ private:
     if (!is_empty()) return false;
     if (!may_take_suspect_) may_take_suspect_ = asked_.may_take_suspect();
     return *may_take_suspect_;
+  }
+
+  bool may_index(const cached_range& range) {
+    out_.lacks_memory = !range.may_index(*memory_.indexes);
+    return !out_.lacks_memory;
   }
 
   cached_range* find(offset at) {

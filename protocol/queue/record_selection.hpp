@@ -18,7 +18,7 @@ struct record_selection {
   bool is_suspect = false;      // then it is one record, and nothing may be added to the answer
   bool has_more = false;        // another request may find records without a change before
   std::optional<offset> unread; // it could not go on without this offset
-  bool lacks_memory = false;    // for more open records
+  bool lacks_memory = false;    // to go on
 };
 
 // Expires the ready records that the cache shows to be gone. Errors: those of indexed_batch::open.

@@ -20,6 +20,16 @@ TEST_CASE("queue: a batch that is taken whole is sent as it is stored", "[queue]
   CHECK(same_bytes(w.last_fetched.batches, w.batches.front()));
 }
 
+TEST_CASE("queue: a compressed batch is cut only when there is memory to expand it", "[queue]") {
+  queue_world w;
+  w.produce("-----", compression::zstd);
+  auto others = w.memory.indexes->charge(w.memory.indexes->limit());
+  CHECK(w.fetch("a", 2).empty());
+  others = nullptr;
+  w.pass(1s);
+  CHECK(w.fetch("a", 2) == offsets{0, 1});
+}
+
 TEST_CASE("queue: by default it begins at the end of the log", "[queue]") {
   queue_world w{{{"share.auto.offset.reset", "latest"}}};
   w.produce("--");
@@ -129,7 +139,8 @@ TEST_CASE("queue: records that retention or compaction removes are counted as ex
   queue_world w;
   w.produce("ab");
   w.produce("cde");
-  w.fetch("a", 4);
+  REQUIRE(w.fetch("a") == offsets{0, 1});
+  REQUIRE(w.fetch("a") == offsets{2, 3, 4});
   w.close("a");
   w.pass(2s); // nothing is cached any more
   w.first_offset = offset{2};
@@ -149,8 +160,8 @@ TEST_CASE("queue: wrong settings are refused with their range", "[queue]") {
   CHECK_THAT(refusal("share.delivery.count.limit", "1"), Catch::Contains("from 2 to 1000"));
   CHECK_THAT(refusal("share.oder", "key"), Catch::Contains("share.order"));
   CHECK_THAT(refusal("errors.deadletterqueue.topic.name", "__consumer_offsets"), Catch::Contains("internal"));
-  for (const auto* wrong :
-       {"by_duration:", "by_duration:P", "by_duration:PT", "by_duration:PT-1H", "by_duration:P1H", "oldest"})
+  for (const auto* wrong : {"by_duration:", "by_duration:P", "by_duration:PT", "by_duration:PT-1H",
+                            "by_duration:P1H", "by_duration:PinfD", "oldest"})
     CHECK_THAT(refusal("share.auto.offset.reset", wrong), Catch::Contains("PT1H"));
   CHECK(p::queue_config::parse({{"share.auto.offset.reset", "by_duration:P1DT2H0.5S"}}).value().from_age
         == 26h + 500ms);

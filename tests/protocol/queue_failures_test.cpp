@@ -106,7 +106,7 @@ TEST_CASE("queue: letters that may be written already keep their topic when the 
   w.configure({{"errors.deadletterqueue.topic.name", "other"}});
   w.pass(2s);
   w.loses_letter_answers = false;
-  w.pass(1s);
+  w.pass(3s);
   CHECK(w.letters.size() == 1);
   CHECK(w.stored_progress().dead == 1);
 }
@@ -124,6 +124,18 @@ TEST_CASE("queue: records stay dying while their dead-letter topic is missing", 
   w.pass(1s);
   CHECK(w.letters.size() == 1);
   CHECK(w.dispatcher->trouble().empty());
+}
+
+TEST_CASE("queue: letters that cannot be written hold no memory between their attempts", "[queue]") {
+  queue_world w{with_dead_letters()};
+  w.memory.letters = std::make_shared<p::memory_account>(2);
+  w.restart();
+  w.produce("a");
+  w.fetch("a");
+  w.loses_letter_answers = true;
+  w.acknowledge("a", acknowledge_type::reject, 0);
+  CHECK(w.letters.size() == 1);
+  CHECK_FALSE(w.memory.letters->is_full());
 }
 
 TEST_CASE("queue: a dead-letter topic that was named a moment ago gets the letter", "[queue]") {

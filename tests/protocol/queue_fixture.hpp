@@ -23,6 +23,7 @@ public:
   std::map<int32_t, offset> epoch_ends;
   std::vector<decoded_record> letters;
   bool has_dead_topic = true;
+  p::queue_memory memory; // of the node
   // Tasks for which it says so wait for release_tasks().
   std::function<bool(const p::queue_task&)> holds = [](const p::queue_task& /*task*/) { return false; };
   bool loses_letter_answers = false;
@@ -48,8 +49,7 @@ public:
   void restart() {
     epoch_ends.try_emplace(epoch.value(), log_end());
     epoch = leader_epoch{epoch.value() + 1};
-    dispatcher.emplace("q", node_id{1}, static_cast<const p::queue_cluster&>(*this), p::queue_memory{},
-                       coordinator.now);
+    dispatcher.emplace("q", node_id{1}, static_cast<const p::queue_cluster&>(*this), memory, coordinator.now);
     waiting_.clear();
     epochs_.clear();
   }

@@ -105,6 +105,14 @@ TEST_CASE_METHOD(share_world,
   CHECK(progress().at(at(0)).start == offset{5});
 }
 
+TEST_CASE_METHOD(share_world, "share group: a partition that is added after a seek begins at its start",
+                 "[queue]") {
+  beat("m", p::share_heartbeat::leaves);
+  REQUIRE(seek(0) == group_error::none);
+  topics.set("t", 3);
+  CHECK(call<peer::partition_claimed>(peer::claim_partition{at(2), leader_epoch{0}, 3}).value().added_later);
+}
+
 TEST_CASE_METHOD(share_world, "share group: a name belongs to a queue or to a consumer group", "[queue]") {
   const auto commit = [this](const char* group) {
     return ask<p::offsets_committed>(p::commit_offsets{group, -1, {}, {{at(0), "t", offset{1}}}})
