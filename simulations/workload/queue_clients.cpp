@@ -145,6 +145,7 @@ void queue_clients::start_writer() {
 // Few large bursts, because a run's cost grows with the batches, not with their records.
 void queue_clients::write() {
   if (stopped_) return;
+  if (!producer_) return start_writer();
   auto& random = world_.random().workload;
   for (auto left = between(random, 1, 16); left > 0; --left)
     write_one();
@@ -170,6 +171,13 @@ void queue_clients::write_one() {
       producer_->append(job_topic, record, [this](const client::result<client::delivery>& done) {
         --unanswered_;
         if (done.ok()) ++acknowledged_;
+        // After the log has lost acknowledged records, it refuses all further ones of their producer.
+        if (!done.ok() && done.error().code == ec::out_of_order_sequence && options_.loses_tails)
+          writer_.after(0, [this, why = done.error()] {
+            if (!producer_) return;
+            producer_->end(why);
+            writer_.core()->remove(std::exchange(producer_, nullptr).get());
+          });
       });
   if (!taken.ok()) --unanswered_;
 }
