@@ -1,9 +1,9 @@
 // DescribeConfigs: the settings of topics and queues, and of this cluster's nodes what exists here under Kafka's names.
 // A setting without effect is listed only for a topic that was given it.
+#include "api/queue_settings.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/sliced_reply.hpp"
 #include "kafka/handlers/topic_settings.hpp"
-#include "protocol/queue/queue_config.hpp"
 #include "schema/feature_level.hpp"
 
 #include <charconv>
@@ -63,8 +63,8 @@ void describe(const describe_configs_request& asked, const resource_question& in
 
 void describe(const describe_configs_request& asked, const resource_question& in, share_settings chosen,
               resource_entry& out) {
-  using type = protocol::queue_setting::type;
-  for (const auto& setting : protocol::queue_setting_table()) {
+  using type = api::queue_setting::type;
+  for (const auto& setting : api::queue_setting_table()) {
     const auto given = chosen.extract(std::string{setting.name});
     if (!wants(in, setting.name)) continue;
     const auto source = given ? config_source::group : config_source::default_value;

@@ -7,9 +7,10 @@
 namespace pessoa::protocol {
 
 size_t share_members::member::bytes(const std::string& id) const {
+  constexpr size_t topic_overhead = 32;
   size_t out = id.size() + rack.value_or("").size() + client_id.size() + client_host.size();
   for (const auto& topic : topics)
-    out += topic.size() + sizeof(topic);
+    out += topic.size() + topic_overhead;
   return out;
 }
 

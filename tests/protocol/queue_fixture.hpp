@@ -128,7 +128,7 @@ public:
   void close(const std::string& worker) {
     p::worker_request asked;
     asked.epoch = p::worker_request::closes;
-    REQUIRE(answered(send(worker, std::move(asked))));
+    REQUIRE(answered(send(worker, asked)));
     epochs_.erase(worker);
   }
 
@@ -172,7 +172,7 @@ private:
       dispatcher->set_time(coordinator.now, coordinator.wall);
       auto effects = dispatcher->take_effects();
       for (auto& [id, answer] : effects.answers)
-        REQUIRE(answers_.emplace(id, std::move(answer)).second);
+        REQUIRE(answers_.emplace(id, answer).second);
       waiting_.insert(waiting_.end(), effects.tasks.begin(), effects.tasks.end());
       has_moved = run_next_task();
     }
