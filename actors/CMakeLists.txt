@@ -9,6 +9,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     log_loan.cpp
     log_status.cpp
     broker/broker.cpp
+    broker/broker_queues.cpp
     broker/broker_state.cpp
     broker/broker_storage.cpp
     broker/route_book.cpp
@@ -42,6 +43,10 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     peer/peer.cpp
     peer/peer_monitor.cpp
     peer/peer_spawner.cpp
+    queue/dispatcher.cpp
+    queue/node_queues.cpp
+    queue/queue_calls.cpp
+    queue/routed_cluster.cpp
     replica/following.cpp
     replica/log_verification.cpp
     replica/replica.cpp

@@ -30,6 +30,7 @@ struct produce_command {
   bool follows_unacknowledged = false; // likewise
   uint64_t connection = 0;             // likewise
   peer::write_origin origin = {};      // likewise
+  bool dead_letters = false;           // likewise
 };
 
 struct fetched {

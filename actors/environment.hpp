@@ -35,6 +35,7 @@ class set_aside_store;
 namespace pessoa::actors {
 
 class event_log;
+class node_queues;
 class peer_sender;
 struct controller_command;
 class routing_table;
@@ -80,8 +81,17 @@ struct actor_counters : counter_list {
   counter transactions_lost{
       *this, "pessoa_transactions_lost_total",
       "Open transactions that were aborted because their coordinator did not know them."};
+  counter queue_delivered{*this, queue_records, queue_records_about, {{"event", "delivered"}}};
+  counter queue_accepted{*this, queue_records, queue_records_about, {{"event", "accepted"}}};
+  counter queue_released{*this, queue_records, queue_records_about, {{"event", "released"}}};
+  counter queue_returned{*this, queue_records, queue_records_about, {{"event", "returned"}}};
+  counter queue_lost{*this, queue_records, queue_records_about, {{"event", "lost"}}};
+  counter queue_dead{*this, queue_records, queue_records_about, {{"event", "dead"}}};
+  counter queue_expired{*this, queue_records, queue_records_about, {{"event", "expired"}}};
 
 private:
+  static constexpr const char* queue_records = "pessoa_queue_records_total";
+  static constexpr const char* queue_records_about = "Records of queues, by what happened to them.";
   static constexpr const char* errors = "pessoa_request_errors_total";
   static constexpr const char* errors_about = "Requests that a partition answered with an error.";
 };
@@ -137,8 +147,10 @@ struct environment {
   protocol::group_settings groups;
   protocol::transaction_settings transactions;
   transaction_watch open_transactions;
-  std::atomic<uint64_t> kafka_connections{0}; // so far: each has its number
-  int64_t coordinator_log_records = 10'000;   // in a coordinator's partition, before it may be shortened
+  std::shared_ptr<node_queues> queues;         // actors/queue/node_queues.hpp; null in tests without queues
+  std::atomic<uint64_t> kafka_connections{0};  // so far: each has its number
+  int64_t coordinator_log_records = 10'000;    // in a coordinator's partition, before it may be shortened
+  uint64_t coordinator_log_bytes = 64U << 20U; // or this many bytes: the records of queues can be large
 
   // The data directory's partitions (persistence/data_directory.hpp); blocking, safe from several storage threads.
   std::function<result<std::string>(const partition_key&)> create_partition; // its path; ok when it is there

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "actors/messages.hpp"
+#include "protocol/queue/requests.hpp"
 
 #include <caf/atom.hpp>
 #include <caf/fwd.hpp>
@@ -43,7 +44,7 @@ struct peer_linked {
 };
 
 /// The MEMBER: stands for the connection of a member of a consumer group, and lives as long as that. The group's
-/// coordinator monitors it, and tells it of rebalances.
+/// coordinator monitors it, and tells it of rebalances. For a worker of a queue, the dispatcher monitors it.
 using member_actor = caf::typed_actor<caf::reacts_to<rebalance_atom>>;
 
 /// A request to the coordinator of a group.
@@ -55,6 +56,15 @@ struct group_command {
   bool native = false;         // the member's session lasts as long as its actor, which passes rebalances on
   protocol::request_id id = 0; // the coordinator's own
 };
+
+/// A request of a worker to the dispatcher of its queue.
+struct worker_command {
+  std::string queue;
+  protocol::worker_request what;
+  member_actor member; // of the connection that it came on
+  responder_ptr<protocol::worker_answer> reply;
+};
+struct task_finished; // INTERNAL, see actors/queue/dispatcher.hpp
 
 // One message a line:
 // clang-format off
@@ -144,6 +154,8 @@ using broker_actor = caf::typed_actor<
   caf::reacts_to<disk_atom>,
   // A link to another node stands. A lost node is the `down` of its peer actor.
   caf::reacts_to<ptr<peer_linked>>,
+  // Passed on to the queue's dispatcher, which is started if need be.
+  caf::reacts_to<ptr<worker_command>>,
   // Moves leadership of this node's partitions to other nodes.
   caf::reacts_to<ptr<broker_leave>>,
   // Stops all replicas, then ends. Ignores records committed from now on. Sent once.
@@ -217,6 +229,18 @@ using transaction_coordinator_actor = caf::typed_actor<
   // INTERNAL
   caf::reacts_to<ptr<coordinator_log_event>>,
   caf::reacts_to<ptr<producer_ids_arrived>>,
+  caf::reacts_to<tick_atom>>;
+
+/// The DISPATCHER: hands the records of one queue to its workers, for the partitions that this node leads.
+using dispatcher_actor = caf::typed_actor<
+  // Acknowledges and fetches; answered when the queue's coordinator has stored the outcome.
+  caf::reacts_to<ptr<worker_command>>,
+  // The coordinator has moved.
+  caf::reacts_to<routes_atom>,
+  // The node stops.
+  caf::reacts_to<retire_atom>,
+  // INTERNAL
+  caf::reacts_to<ptr<task_finished>>,
   caf::reacts_to<tick_atom>>;
 
 /// The GATEWAY: hands out producer ids.

@@ -19,6 +19,9 @@ struct coordinator_handle {
 struct transaction_coordinator_handle {
   transaction_coordinator_actor actor;
 };
+struct dispatcher_handle {
+  dispatcher_actor actor;
+};
 
 // Null for a null actor.
 template <class Handle>

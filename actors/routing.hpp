@@ -26,6 +26,7 @@ struct leader_handle;
 struct replica_handle;
 struct coordinator_handle;
 struct transaction_coordinator_handle;
+struct dispatcher_handle;
 
 struct partition_move {
   std::vector<node_id> target;
@@ -96,6 +97,7 @@ struct routing_snapshot {
   protocol::reachability links; // of this node
   snapshot_map<topic_id, std::shared_ptr<const topic_route>> topics;
   snapshot_map<std::string, topic_id> by_name;
+  snapshot_map<std::string, std::shared_ptr<const dispatcher_handle>> dispatchers; // on this node, by queue
 
   [[nodiscard]] const topic_route* find(const topic_id& id) const;
   [[nodiscard]] const topic_route* find(std::string_view name) const;

@@ -7,6 +7,7 @@ pessoa_library(pessoa_api
     front.cpp
     front_access.cpp
     front_backup.cpp
+    front_queues.cpp
     front_quota.cpp
     front_restore.cpp
     groups.cpp

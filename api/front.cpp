@@ -113,12 +113,17 @@ kj::Promise<void> front::after(duration span) {
   return loop().timer().afterDelay(span.count() * kj::NANOSECONDS);
 }
 
-template <class T>
-kj::Promise<result<T>> front::logged(const std::string& action, kj::Promise<result<T>> done) {
-  return done.then([&sink = log(), auditor = security(), who = who_, action](result<T> outcome) {
-    if (!succeeded(outcome)) return outcome;
+std::function<void()> front::change_logger(const std::string& action) const {
+  return [&sink = log(), auditor = security(), who = who_, action] {
     sink.info("admin", to_string(who) + " " + action);
     if (auditor != nullptr) auditor->audit(who, {"change", audit_event::verdict::allowed, action});
+  };
+}
+
+template <class T>
+kj::Promise<result<T>> front::logged(const std::string& action, kj::Promise<result<T>> done) {
+  return done.then([log_change = change_logger(action)](result<T> outcome) {
+    if (succeeded(outcome)) log_change();
     return outcome;
   });
 }
@@ -196,6 +201,19 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
   if (std::holds_alternative<protocol::delete_offsets>(request))
     return logged("deleted offsets of consumer group " + pessoa::quoted(group),
                   send_to_group(group, std::move(request)));
+  auto* share = std::get_if<protocol::share_request>(&request);
+  if (share != nullptr) {
+    if (auto level = check_upgraded(*routes(), feature_level_3); !level)
+      return result<protocol::group_answer>{level.error()};
+    if (const auto* seek = std::get_if<protocol::seek_queue>(&share->what);
+        seek != nullptr && !seek->positions.empty())
+      return logged("reset the offsets of queue " + pessoa::quoted(group),
+                    send_to_group(group, std::move(request)));
+    if (const auto* forget = std::get_if<protocol::forget_queue_topics>(&share->what);
+        forget != nullptr && !forget->topics.empty())
+      return logged("deleted offsets of queue " + pessoa::quoted(group),
+                    send_to_group(group, std::move(request)));
+  }
   if (auto* commit = std::get_if<protocol::commit_offsets>(&request);
       commit != nullptr && commit->transaction)
     commit->transaction->origin = origin(commit->transaction->origin);
@@ -206,6 +224,7 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
   };
   add_caller(std::get_if<protocol::join_group>(&request));
   add_caller(std::get_if<protocol::consumer_group_heartbeat>(&request));
+  if (share != nullptr) add_caller(std::get_if<protocol::share_heartbeat>(&share->what));
   return send_to_group(group, std::move(request));
 }
 

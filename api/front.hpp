@@ -20,6 +20,7 @@
 #include "api/security_services.hpp"
 #include "protocol/group/requests.hpp"
 #include "protocol/metadata/topic_rules.hpp"
+#include "protocol/queue/requests.hpp"
 #include "protocol/transaction/requests.hpp"
 #include "schema/batch/record_page.hpp"
 #include "schema/seams/io_loop.hpp"
@@ -235,6 +236,17 @@ public:
   // Creates the offsets topic or the transactions topic unless it exists. Error also: unsupported_version.
   kj::Promise<result<void>> ensure_internal_topic(std::string_view name);
 
+  // -- queues (front_queues.cpp). Their members and administrators use ask_group(). Errors of all: unsupported_version
+  //    (a node is not upgraded yet), and denials ---
+  // Asks the queue's dispatcher on this node. `may_read` and `reserve` are set here.
+  kj::Promise<result<protocol::worker_answer>> ask_dispatcher(const std::string& queue,
+                                                              protocol::worker_request request);
+  // These two go to the queue's coordinator, wherever it is. Errors also: timed_out; invalid_config, for a change.
+  kj::Promise<result<peer::queue_configured>> queue_settings(const std::string& queue);
+  kj::Promise<result<void>> configure_queue(const std::string& queue, peer::configure_queue change);
+  // From the partition's leader, wherever it is. Errors also: not_leader, timed_out.
+  kj::Promise<result<peer::partition_bounds>> partition_bounds(const partition_key& key);
+
   // -- transactions ---
   // Asks the coordinator of the request's transactional id, if it is here. Errors: not_leader, and those of
   // protocol::transaction_coordinator::handle. Requires: the request names an id.
@@ -293,6 +305,9 @@ private:
   // Records the denial, and returns it unless the cluster is permissive.
   result<void> deny(access_guard::verdict& verdict, access_operation operation, resource_kind kind,
                     const std::string& what) const;
+  // Repeats the call while the coordinator moves.
+  kj::Promise<result<peer::queue_configured>> call_queue_coordinator(const peer::queue_call& call,
+                                                                     instant deadline);
 
   // -- delivery of requests that have passed the rules ---
   virtual void send_batch(const actors::routing_snapshot& routes, const actors::topic_route& topic,
@@ -307,10 +322,15 @@ private:
   virtual kj::Promise<result<protocol::group_answer>> send_to_groups(partition_id partition,
                                                                      protocol::group_request request) = 0;
   virtual kj::Promise<result<actors::partition_status>> send_cut_query(const partition_key& key) = 0;
+  virtual kj::Promise<result<protocol::worker_answer>>
+  send_to_dispatcher(const std::string& queue, protocol::worker_request request) = 0;
+  virtual kj::Promise<result<peer::queue_answer>> send_queue_call(peer::queue_call call) = 0;
   virtual void send_abort(const partition_key& key, const producer_identity& producer) = 0;
   virtual kj::Promise<result<controller_outcome>> send_to_controller(controller_request request) = 0;
 
-  // Logs "CALLER ACTION" once `done` has succeeded.
+  // Writes "CALLER ACTION" to the log and the audit log, when it is called.
+  [[nodiscard]] std::function<void()> change_logger(const std::string& action) const;
+  // Logs it once `done` has succeeded.
   template <class T>
   kj::Promise<result<T>> logged(const std::string& action, kj::Promise<result<T>> done);
 

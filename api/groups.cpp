@@ -17,6 +17,13 @@ error has_members(const std::string& group, const char* change) {
           "consumer group " + pessoa::quoted(group) + " has members: stop them before " + change};
 }
 
+error is_queue(const std::string& group) {
+  return {
+      ec::invalid_argument,
+      pessoa::quoted(group)
+          + " is a queue (a share group), not a consumer group: reset it with Kafka's kafka-share-groups"};
+}
+
 result<void> check_deletion(const protocol::offsets_deleted& done, const std::string& group,
                             const std::string& topic) {
   if (done.error == protocol::group_error::group_id_not_found) return no_group(group);
@@ -80,6 +87,8 @@ kj::Promise<result<void>> delete_group(front& node, const std::string& group) {
     if (!done) return done.error();
     auto why = std::get<protocol::group_acknowledged>(*done).error;
     if (why == protocol::group_error::group_id_not_found) return no_group(group);
+    if (why == protocol::group_error::coordinator_load_in_progress)
+      return error{ec::overloaded, "the coordinator has not heard of this queue's workers yet"};
     if (why != protocol::group_error::none) return has_members(group, "it is deleted");
     return {};
   });
@@ -114,8 +123,10 @@ kj::Promise<result<void>> seek_group(front& node, const std::string& group,
   request.offsets = std::move(offsets);
   return node.ask_group(group, std::move(request)).then([group](outcome done) -> result<void> {
     if (!done) return done.error();
-    for (auto why : std::get<protocol::offsets_committed>(*done).offsets)
+    for (auto why : std::get<protocol::offsets_committed>(*done).offsets) {
+      if (why == protocol::group_error::group_id_not_found) return is_queue(group);
       if (why != protocol::group_error::none) return has_members(group, "its offsets are reset");
+    }
     return {};
   });
 }

@@ -238,6 +238,8 @@ health_verdict judge_health(const node_view& view) {
   add_marks(*routes, verdict.reasons);
   add_notes(*routes, verdict.notes);
   add_transactions(view, verdict.transaction_notes);
+  verdict.transaction_notes.insert(verdict.transaction_notes.end(), view.queue_troubles.begin(),
+                                   view.queue_troubles.end());
   verdict.notes.insert(verdict.notes.end(), verdict.transaction_notes.begin(),
                        verdict.transaction_notes.end());
   add_nodes(*routes, view.self, verdict);

@@ -18,6 +18,7 @@ struct node_view {
   std::vector<actors::open_transaction> open_transactions = {}; // the oldest of each partition that it leads
   std::optional<actors::open_transaction> lost_transaction = {};
   timestamp wall = no_timestamp;
+  std::vector<std::string> queue_troubles = {};
 };
 
 struct health_verdict {
@@ -30,8 +31,9 @@ struct health_verdict {
   uint32_t below_wanted = 0; // fewer replicas than wanted because there are fewer nodes: told, not a reason
   // Copies on this node whose log has failed, while another node leads. Part of `reasons`; other nodes do not know them.
   std::vector<std::string> failed_copies;
-  std::vector<std::string> notes;             // about drained and leaving nodes; no reasons
-  std::vector<std::string> transaction_notes; // of partitions that this node leads. Part of `notes`
+  std::vector<std::string> notes; // about drained and leaving nodes; no reasons
+  std::vector<std::string>
+      transaction_notes; // also on queues, of partitions that this node leads. Part of `notes`
 };
 
 // The cluster, as this node knows it.

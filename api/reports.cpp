@@ -88,7 +88,10 @@ void add_remote_statuses(topic_description& out, const remote_statuses& answers,
 kj::Promise<health_verdict> gather_health(front& node, other_nodes& others) {
   auto view = node.view();
   auto verdict = judge_health(view);
-  if (verdict.under_replicated == 0 && view.routes->find(transactions_topic) == nullptr) return verdict;
+  // Only the leaders of partitions know about their transactions and queues.
+  const bool may_have_notes =
+      view.routes->find(transactions_topic) != nullptr || view.routes->find(offsets_topic) != nullptr;
+  if (verdict.under_replicated == 0 && !may_have_notes) return verdict;
   using failures = result<local_health>;
   kj::Vector<kj::Promise<failures>> asked;
   for (auto& [id, other] : view.routes->nodes)

@@ -46,6 +46,12 @@ inline constexpr needs commit_offsets{.group = op::read, .topic = op::read};
 inline constexpr needs delete_offsets{.group = op::remove, .topic = op::read};
 inline constexpr needs delete_group{.group = op::remove};
 
+// -- queues; their other operations are those of groups ---
+inline constexpr needs work_in_queue{.group = op::read, .topic = op::read};
+// The settings of dead letters let records flow from the queue's topics to the target.
+inline constexpr needs dead_letter_source{.topic = op::read};
+inline constexpr needs dead_letter_target{.topic = op::write};
+
 // -- transactions ---
 inline constexpr needs see_transaction{.transactional_id = op::describe};
 inline constexpr needs run_transaction{.transactional_id = op::write}; // begin, commit or abort

@@ -92,6 +92,9 @@ pessoa_library(pessoa_kafka PLANTED
     handlers/read_ahead.cpp
     handlers/sasl.cpp
     handlers/scram_credentials.cpp
+    handlers/share_fetch.cpp
+    handlers/share_group_offsets.cpp
+    handlers/share_groups.cpp
     handlers/sliced_reply.cpp
     handlers/sync_group.cpp
     handlers/topic_settings.cpp

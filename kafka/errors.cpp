@@ -42,6 +42,11 @@ bool is_for_a_coordinator(api_key asked) {
   case api_key::offset_delete:
   case api_key::consumer_group_heartbeat:
   case api_key::consumer_group_describe:
+  case api_key::share_group_heartbeat:
+  case api_key::share_group_describe:
+  case api_key::describe_share_group_offsets:
+  case api_key::alter_share_group_offsets:
+  case api_key::delete_share_group_offsets:
   case api_key::add_partitions_to_txn:
   case api_key::add_offsets_to_txn:
   case api_key::end_txn:

@@ -108,6 +108,13 @@ constexpr std::array rows{
     row_of<alter_user_scram_credentials_handler>(guard::by_handler),
     cluster_row<describe_client_quotas_handler, describe_client_quotas_response, api::rights::see_quotas>(),
     row_of<alter_client_quotas_handler>(guard::by_handler),
+    row_of<share_group_heartbeat_handler>(guard::by_handler),
+    row_of<share_group_describe_handler>(guard::by_handler),
+    row_of<share_fetch_handler>(guard::by_handler),
+    row_of<share_acknowledge_handler>(guard::by_handler),
+    row_of<describe_share_group_offsets_handler>(guard::by_handler),
+    row_of<alter_share_group_offsets_handler>(guard::by_handler),
+    row_of<delete_share_group_offsets_handler>(guard::by_handler),
 };
 static_assert(rows.size() == api_promises.size(), "what is promised has a handler");
 

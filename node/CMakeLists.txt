@@ -97,6 +97,7 @@ find_package(nlohmann_json REQUIRED)
 pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
   SOURCES
     front.cpp
+    front_queues.cpp
     front_transactions.cpp
     log_stderr.cpp
     member_registry.cpp

@@ -93,6 +93,9 @@ private:
   kj::Promise<result<protocol::group_answer>> send_to_groups(partition_id partition,
                                                              protocol::group_request request) override;
   kj::Promise<result<actors::partition_status>> send_cut_query(const partition_key& key) override;
+  kj::Promise<result<protocol::worker_answer>> send_to_dispatcher(const std::string& queue,
+                                                                  protocol::worker_request request) override;
+  kj::Promise<result<peer::queue_answer>> send_queue_call(peer::queue_call call) override;
   void send_abort(const partition_key& key, const producer_identity& producer) override;
   kj::Promise<result<controller_outcome>> send_to_controller(controller_request request) override;
 

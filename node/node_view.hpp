@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/environment.hpp"
+#include "actors/queue/node_queues.hpp"
 #include "api/health.hpp"
 
 namespace pessoa::node {
@@ -13,7 +14,8 @@ inline api::node_view view_of(const actors::environment& env) {
           env.commits->refusing(),
           env.open_transactions.oldest(),
           env.open_transactions.last_lost(),
-          env.time->wall()};
+          env.time->wall(),
+          env.queues != nullptr ? env.queues->troubles() : std::vector<std::string>{}};
 }
 
 } // namespace pessoa::node

@@ -5,6 +5,7 @@
 #include "actors/controller/metadata_repair.hpp"
 #include "actors/events.hpp"
 #include "actors/gateway/gateway.hpp"
+#include "actors/queue/node_queues.hpp"
 #include "actors/supervisor/supervisor.hpp"
 #include "actors/type_ids.hpp"
 #include "node/front.hpp"
@@ -81,6 +82,7 @@ running_node::~running_node() {
   env_.ask_controller = nullptr;
   env_.disk_refused = [] {};
   joining_.reset();
+  env_.peers = nullptr; // the calls of queues that are dropped with their actors would answer through it
   peers_.reset();
   peer_loop_.reset();
   // Actors that were not stopped do not end by themselves: do not wait for them.
@@ -173,6 +175,7 @@ result<void> running_node::open_stores() {
   env_.routes = &routes_;
   env_.counters = &counters_;
   env_.events = std::make_shared<actors::event_log>();
+  env_.queues = std::make_shared<actors::node_queues>();
   env_.self = directory_->identity().node;
   env_.directory = directory_->identity().directory;
   env_.process = process_;

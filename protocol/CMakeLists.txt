@@ -17,6 +17,7 @@ pessoa_library(pessoa_protocol PLANTED
     group/consumer_group.cpp
     group/decision_queue.cpp
     group/group_coordinator.cpp
+    group/group_coordinator_queues.cpp
     group/group_coordinator_transactions.cpp
     group/pending_offsets.cpp
     group/group_member.cpp
@@ -24,6 +25,8 @@ pessoa_library(pessoa_protocol PLANTED
     group/partition_shares.cpp
     group/reconciled_classic.cpp
     group/reconciled_members.cpp
+    group/share_group.cpp
+    group/share_members.cpp
     group/stored_groups.cpp
     group/topic_pattern.cpp
     hosting/hosted_replicas.cpp
@@ -78,6 +81,16 @@ pessoa_library(pessoa_protocol PLANTED
     partition/replica_roles.cpp
     partition/unacknowledged_batches.cpp
     partition/waiting_produces.cpp
+    queue/batch_cache.cpp
+    queue/dead_letters.cpp
+    queue/dispatcher.cpp
+    queue/dispatcher_sessions.cpp
+    queue/dispatcher_stores.cpp
+    queue/open_records.cpp
+    queue/queue_config.cpp
+    queue/queue_partition.cpp
+    queue/queue_partition_letters.cpp
+    queue/record_selection.cpp
     raft/raft.cpp
     raft/raft_election.cpp
     raft/raft_follower.cpp

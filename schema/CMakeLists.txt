@@ -29,6 +29,7 @@ pessoa_library(pessoa_schema
     kafka_topic_config.cpp
     base/murmur2.cpp
     records/producer_table.cpp
+    records/queue_progress.cpp
     records/transaction_records.cpp
     records/transaction_table.cpp
     batch/record_batch_builder.cpp
@@ -69,6 +70,7 @@ pessoa_library(pessoa_wire
     wire/metadata_codec.cpp
     wire/metadata_snapshot.cpp
     wire/peer_codec.cpp
+    wire/peer_queue_codec.cpp
     wire/peer_signal_codec.cpp
     wire/peer_transaction_codec.cpp
   LINK pessoa_schema CapnProto::capnp-rpc CapnProto::capnp CapnProto::kj-async CapnProto::kj

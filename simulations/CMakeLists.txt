@@ -104,6 +104,11 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/log_copy.cpp
     workload/memory_connectors.cpp
     workload/native_transactions.cpp
+    workload/queue_clients.cpp
+    workload/queue_connection.cpp
+    workload/queue_history.cpp
+    workload/queue_owner.cpp
+    workload/queue_worker.cpp
     workload/reader.cpp
     workload/stream_application.cpp
     workload/stream_model.cpp

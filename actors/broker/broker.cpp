@@ -21,6 +21,7 @@ broker_actor::behavior_type broker(broker_actor::stateful_pointer<broker_state> 
       [self](poll_atom) { self->state.poll_disk(); },
       [self](scrub_atom) { self->state.scrub(); },
       [self](const ptr<peer_linked>& m) { self->state.on_peer_linked(m); },
+      [self](const ptr<worker_command>& m) { self->state.dispatch(m); },
       [self](const ptr<broker_leave>& m) { self->state.leave(m); },
       [self](const ptr<broker_stop>& m) { self->state.stop(m); },
       [self](const ptr<log_opened>& m) { self->state.opened(*m); },

@@ -288,10 +288,11 @@ void broker_state::gone(const replica_gone& message) {
   check_stopped();
 }
 
-// Replicas and coordinators end without an error, and only when they are asked to.
+// Replicas and coordinators end without an error, and only when they are asked to. Dispatchers also end when idle.
 void broker_state::on_down(const caf::down_msg& down) {
   if (!peers_.watches(down.source)) {
-    if (down.reason) report_lost_child(*env_, "a replica or coordinator", down);
+    if (down.reason) report_lost_child(*env_, "a replica, coordinator or dispatcher", down);
+    forget_dispatcher(down.source);
   } else if (auto lost = peers_.on_down(down)) {
     link_changed(*lost);
   }
@@ -371,6 +372,7 @@ void broker_state::publish() {
           local.leader != nullptr && hosted->leads != no_epoch && hosted->leads == hosted->to_lead)
         send_links(key);
   announce_routes();
+  announce_coordinators();
 
   std::vector<ptr<index_wait>> still;
   for (auto& wait : index_waits_) {
@@ -523,6 +525,7 @@ void broker_state::stop(const ptr<broker_stop>& command) {
   PESSOA_ASSERT(!stopping_);
   stopping_ = command;
   if (hosting_->opening()) PESSOA_PROBE("stopped_while_opening");
+  end_dispatchers();
   carry_out(hosting_->stop());
   check_stopped();
 }

@@ -44,6 +44,9 @@ struct broker_state {
   void on_peer_linked(const ptr<peer_linked>& message);
   void on_down(const caf::down_msg& down);
 
+  // -- queues (broker_queues.cpp) ---
+  void dispatch(const ptr<worker_command>& command);
+
   // -- the disk as a whole (broker_storage.cpp) ---
   void check_disk();
   void poll_disk();
@@ -72,6 +75,10 @@ private:
   // Tells transaction coordinators and their participants of the new routes.
   void announce_routes();
   void end_coordinator(const partition_key& key);
+  void forget_dispatcher(const caf::actor_addr& ended);
+  // Tells dispatchers that their coordinator has moved, or that the link to it has changed.
+  void announce_coordinators();
+  void end_dispatchers();
   void list_leftovers();
   void look_after_node();
   // Another replica may lead instead of the failed one.
@@ -94,6 +101,8 @@ private:
   route_book book_;
   bool publish_pending_ = false;
   std::vector<leader_epoch> transaction_epochs_; // of the transactions topic, as last announced
+  std::vector<leader_epoch> coordinator_epochs_; // likewise, of the offsets topic; no_epoch: not reachable
+  std::map<std::string, dispatcher_actor> dispatchers_;
   peer_monitor peers_;
   protocol::reachability_tracker links_;
   bool links_tick_pending_ = false;

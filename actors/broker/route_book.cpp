@@ -46,6 +46,13 @@ void route_book::changed(const protocol::metadata_changes& what) {
   partitions_.insert(what.partitions.begin(), what.partitions.end());
 }
 
+void route_book::set_dispatcher(const std::string& queue, const dispatcher_actor& actor) {
+  if (actor != nullptr)
+    newest_.dispatchers.insert_or_assign(queue, make_handle<dispatcher_handle>(actor));
+  else
+    newest_.dispatchers.erase(queue);
+}
+
 std::shared_ptr<const routing_snapshot> route_book::next(const protocol::metadata_image& image,
                                                          const protocol::hosted_replicas& hosting,
                                                          const local_replicas& local, node_id self,

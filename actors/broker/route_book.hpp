@@ -28,6 +28,8 @@ public:
     up ? static_cast<void>(linked_.insert(node)) : static_cast<void>(linked_.erase(node));
   }
   void set_links(const protocol::reachability& links) { newest_.links = links; }
+  // Null: it has ended.
+  void set_dispatcher(const std::string& queue, const dispatcher_actor& actor);
 
   // `controller`: the known leader of the metadata log; -1: none.
   std::shared_ptr<const routing_snapshot> next(const protocol::metadata_image& image,

@@ -35,6 +35,13 @@ std::vector<uint8_t> make_batch(const std::vector<keyed_record>& records, timest
   return builder.finish();
 }
 
+uint64_t bytes_of(const std::vector<keyed_record>& records) {
+  uint64_t out = 0;
+  for (const auto& record : records)
+    out += record.key.size() + (record.value ? record.value->size() : 0);
+  return out;
+}
+
 } // namespace
 
 coordinator_log::coordinator_log(coordinator_log_options options, owner& coordinator, event_sender send)
@@ -143,6 +150,8 @@ void coordinator_log::flush() {
   if (serves.writing) return;
   auto records = continue_shortening();
   auto decided = owner_.next_batch(batch_bytes);
+  serves.kept_bytes += bytes_of(records);
+  serves.new_bytes += bytes_of(decided);
   if (serves.shortening) serves.shortening->on_append(decided);
   std::move(decided.begin(), decided.end(), std::back_inserter(records));
   if (!records.empty()) append(records, !decided.empty());
@@ -176,14 +185,22 @@ void coordinator_log::append(const std::vector<keyed_record>& records, bool has_
 void coordinator_log::upkeep() {
   auto& serves = std::get<serving>(state_);
   auto length = serves.committed_end - serves.log_start;
+  if (!serves.shortening && serves.new_bytes > options_.env->coordinator_log_bytes
+      && protocol::log_shortening::is_due(static_cast<int64_t>(serves.new_bytes), serves.kept_bytes))
+    begin_shortening();
   if (serves.shortening || length <= options_.env->coordinator_log_records) return;
   if (std::exchange(serves.checked_end, serves.committed_end) == serves.committed_end) return;
   read([this, length](table_view& table) -> result<table_answer> {
     return table_answer{[this, is_due = protocol::log_shortening::is_due(length, table.size())] {
-      auto& now = std::get<serving>(state_);
-      if (is_due && !now.shortening) now.shortening.emplace(now.committed_end);
+      if (is_due && !std::get<serving>(state_).shortening) begin_shortening();
     }};
   });
+}
+
+void coordinator_log::begin_shortening() {
+  auto& serves = std::get<serving>(state_);
+  serves.shortening.emplace(serves.committed_end);
+  serves.new_bytes = serves.kept_bytes = 0;
 }
 
 // Returns the records to append again. Requires: no batch is in flight.

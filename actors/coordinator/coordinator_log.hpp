@@ -70,7 +70,9 @@ private:
   };
   struct serving {
     offset log_start{0}, committed_end{0};
-    offset checked_end{0}; // when upkeep last compared the log with the table
+    offset checked_end{0};   // when upkeep last compared the log with the table
+    uint64_t new_bytes = 0;  // appended since the last shortening began
+    uint64_t kept_bytes = 0; // that it has appended again
     bool writing = false;
     std::optional<protocol::log_shortening> shortening;
     std::optional<instant> delete_at; // the log before the shortening, which is complete
@@ -83,6 +85,7 @@ private:
   void await_commit();
   void send_query(offset end, table_read work);
   void append(const std::vector<keyed_record>& records, bool has_decisions);
+  void begin_shortening();
   std::vector<keyed_record> continue_shortening();
   void delete_old_records();
   // A responder whose value comes back to `handle` in the actor, unless the state was dropped meanwhile. An error drops it.

@@ -38,6 +38,14 @@ std::set<std::string> routed_topics::racks_of(const partition_key& partition) co
   auto* topic = routes_->find(partition.topic);
   return topic == nullptr ? std::set<std::string>{} : routes_->racks_of(*topic, partition.index);
 }
+leader_epoch routed_topics::epoch_of(const partition_key& partition) const {
+  const auto* route = routes_->find_partition(partition);
+  return route == nullptr ? no_epoch : route->epoch;
+}
+bool routed_topics::is_compacted(const std::string& name) const {
+  const auto* topic = routes_->find(name);
+  return topic != nullptr && topic->config.compacts();
+}
 
 void group_coordinator_state::start(group_coordinator_options options) {
   env_ = options.env;
@@ -138,6 +146,8 @@ void group_coordinator_state::carry_out() {
     members_.answered(*command);
     if (auto* committed = std::get_if<protocol::offsets_committed>(&answer); committed && committed->refusal)
       command->reply->answer(*committed->refusal);
+    else if (const auto* refused = std::get_if<protocol::group_refused>(&answer))
+      command->reply->answer(refused->why);
     else
       command->reply->answer(std::move(answer));
   }

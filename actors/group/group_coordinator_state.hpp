@@ -30,6 +30,8 @@ public:
   [[nodiscard]] std::string name_of(const topic_id& id) const override;
   [[nodiscard]] std::vector<std::string> names() const override;
   [[nodiscard]] std::set<std::string> racks_of(const partition_key& partition) const override;
+  [[nodiscard]] leader_epoch epoch_of(const partition_key& partition) const override;
+  [[nodiscard]] bool is_compacted(const std::string& name) const override;
   [[nodiscard]] int32_t feature_level() const override { return routes_->feature_level; }
 
 private:

@@ -98,6 +98,7 @@ void leader_state::produce(const ptr<produce_command>& first) {
     input.follows_unacknowledged = command->follows_unacknowledged;
     input.connection = command->connection;
     input.origin = std::move(command->origin);
+    input.dead_letters = command->dead_letters;
     open_.emplace(id, open_request{std::move(command)});
     perform(leader_->produce(input, env_->time->now(), env_->time->wall()));
     command = std::move(next);

@@ -79,6 +79,14 @@ inline constexpr std::array api_promises{
     api_promise{api_key::consumer_group_describe, {0, 1}},
     api_promise{api_key::list_config_resources, {0, 1}},
     api_promise{api_key::describe_topic_partitions, {0, 0}},
+    // From 1, as the next three: 0 was Kafka 4.0's preview.
+    api_promise{api_key::share_group_heartbeat, {1, 1}},
+    api_promise{api_key::share_group_describe, {1, 1}},
+    api_promise{api_key::share_fetch, {1, 2}},
+    api_promise{api_key::share_acknowledge, {1, 2}},
+    api_promise{api_key::describe_share_group_offsets, {0, 1}},
+    api_promise{api_key::alter_share_group_offsets, {0, 0}},
+    api_promise{api_key::delete_share_group_offsets, {0, 0}},
 };
 
 // Fetch names topics by id only from this version on, and a client learns the ids from Metadata.

@@ -1,4 +1,4 @@
-// ApiVersions: which APIs there are, and in which versions. The only feature is transaction.version.
+// ApiVersions: which APIs there are, and in which versions. The features are transaction.version and share.version.
 #include "kafka/handlers/handlers.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/topic_config.hpp"
@@ -26,7 +26,7 @@ api_versions_response::api entry_of(const advertised_api& from) {
 
 // Clients that see version 2 use KIP-890's requests at every node, so each node must serve all of them.
 void add_features(const exchange& x, api_versions_response& out) {
-  constexpr int16_t transaction_version = 2, first_with_minimum_0 = 4;
+  constexpr int16_t transaction_version = 2, share_version = 2, first_with_minimum_0 = 4;
   const auto& served = x.options->apis.all();
   const bool capped = served.size() != api_promises.size() || std::ranges::any_of(served, [](auto& api) {
                         return api.versions != promised(api.api->key);
@@ -37,6 +37,10 @@ void add_features(const exchange& x, api_versions_response& out) {
     out.supported_features.push_back({"transaction.version", 0, transaction_version});
   out.finalized_features_epoch = level;
   out.finalized_features.push_back({"transaction.version", transaction_version, transaction_version});
+  if (level < feature_level_3) return;
+  if (x.version >= first_with_minimum_0)
+    out.supported_features.push_back({"share.version", 0, share_version});
+  out.finalized_features.push_back({"share.version", share_version, share_version});
 }
 
 } // namespace

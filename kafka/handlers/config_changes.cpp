@@ -89,27 +89,45 @@ bool changes_only_throttles(const resource_change& in) {
   return in.type == broker_resource && !in.configs.empty() && std::ranges::all_of(in.configs, is_throttle);
 }
 
-result<alteration> read(const open_changes& r, const resource_change& in) {
+result<void> check_once(const open_changes& r, const resource_change& in) {
   if (r.twice.contains({in.type, in.name}))
     return error{ec::invalid_argument, quoted(in.name) + " is in the request twice"};
+  std::set<std::string_view> seen;
+  for (const auto& change : in.configs)
+    if (!seen.insert(change.name).second)
+      return error{ec::invalid_argument, quoted(change.name) + " is changed twice in one request"};
+  return {};
+}
+
+result<peer::configure_queue> read_queue_change(const open_changes& r, const resource_change& in) {
+  PESSOA_CHECK(check_once(r, in));
+  peer::configure_queue out{{}, r.asked->replace, r.asked->validate_only};
+  for (const auto& change : in.configs) {
+    const bool sets = change.operation == config_operation::set;
+    if (!sets && change.operation != config_operation::remove)
+      return error{ec::invalid_config, quoted(change.name) + " is not a list: it can only be set or deleted"};
+    if (sets && !change.value) return error{ec::invalid_argument, quoted(change.name) + " has no value"};
+    out.changes[change.name] = sets ? *change.value : "";
+  }
+  return out;
+}
+
+result<alteration> read(const open_changes& r, const resource_change& in) {
+  PESSOA_CHECK(check_once(r, in));
   if (in.type == broker_resource)
     return error{ec::invalid_argument,
                  "the settings of a broker are given when it starts, and cannot be changed here"};
   if (in.type != topic_resource)
-    return error{ec::invalid_argument,
-                 "resources of type " + std::to_string(in.type) + " have no settings here: topics (2) have"};
+    return error{ec::invalid_argument, "resources of type " + std::to_string(in.type)
+                                           + " have no settings here: topics (2) and share groups (32) have"};
   auto routes = r.x.to().routes();
   PESSOA_TRY(auto* topic, routes->topic_named(in.name));
   alteration out;
   out.name = in.name;
   out.replaces_config = r.asked->replace;
   out.validate_only = r.asked->validate_only;
-  std::set<std::string_view> seen;
-  for (auto& change : in.configs) {
-    if (!seen.insert(change.name).second)
-      return error{ec::invalid_argument, quoted(change.name) + " is changed twice in one request"};
+  for (const auto& change : in.configs)
     PESSOA_CHECK(add(change, *topic, routes->feature_level, out));
-  }
   return out;
 }
 
@@ -120,6 +138,15 @@ kj::Promise<void> change_next(const std::shared_ptr<open_changes>& r) {
         !allowed || changes_only_throttles(in)) {
       r->outcomes.push_back(std::move(allowed));
       continue;
+    }
+    if (in.type == group_resource) {
+      auto change = read_queue_change(*r, in);
+      auto done = change ? r->x.to().configure_queue(in.name, std::move(*change))
+                         : kj::Promise<result<void>>{result<void>{change.error()}};
+      return done.then([r](result<void> outcome) {
+        r->outcomes.push_back(std::move(outcome));
+        return change_next(r);
+      });
     }
     auto wanted = read(*r, in);
     if (wanted)

@@ -1,4 +1,4 @@
-// Shared by AlterConfigs and IncrementalAlterConfigs: both change the settings of topics, each topic by
+// Shared by AlterConfigs and IncrementalAlterConfigs: both change the settings of topics and queues, each by
 // itself, and answer in the same form. A node's settings are given when it starts, and are refused.
 #pragma once
 

@@ -6,22 +6,6 @@ namespace pessoa::kafka {
 
 namespace {
 
-// Topics that are gone have no name, and are left out.
-template <class Assignment>
-void write(const actors::routing_snapshot& routes, const std::set<partition_key>& partitions,
-           Assignment& out) {
-  for (auto& partition : partitions) {
-    auto& topics = out.topic_partitions;
-    auto* topic = routes.find(partition.topic);
-    if (topic == nullptr) continue;
-    if (topics.empty() || topics.back().topic_id != partition.topic) {
-      topics.emplace_back().topic_id = partition.topic;
-      topics.back().topic_name = topic->name;
-    }
-    topics.back().partitions.push_back(partition.index.value());
-  }
-}
-
 void describe(const exchange& x, const protocol::group_description& known,
               consumer_group_describe_response::group& out) {
   if (known.state == "Dead" || known.type != protocol::group_type::reconciled) {
@@ -54,8 +38,8 @@ void describe(const exchange& x, const protocol::group_description& known,
     told.client_host = member.client_host;
     told.subscribed_topic_names = member.topics;
     told.subscribed_topic_regex = member.pattern;
-    write(*routes, member.owned, told.assignment);
-    write(*routes, member.target, told.target_assignment);
+    write_named_partitions(*routes, member.owned, told.assignment);
+    write_named_partitions(*routes, member.target, told.target_assignment);
     told.member_type = member.is_classic ? 0 : 1;
   }
 }

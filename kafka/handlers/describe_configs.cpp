@@ -1,8 +1,10 @@
-// DescribeConfigs: the settings of topics, and of this cluster's nodes what exists here under Kafka's names.
+// DescribeConfigs: the settings of topics and queues, and of this cluster's nodes what exists here under Kafka's names.
 // A setting without effect is listed only for a topic that was given it.
+#include "api/queue_settings.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/sliced_reply.hpp"
 #include "kafka/handlers/topic_settings.hpp"
+#include "schema/feature_level.hpp"
 
 #include <charconv>
 
@@ -55,6 +57,30 @@ void describe(const describe_configs_request& asked, const resource_question& in
     }
     out.configs.push_back(std::move(entry));
   }
+}
+
+// -- queues ---
+
+void describe(const describe_configs_request& asked, const resource_question& in, share_settings chosen,
+              resource_entry& out) {
+  using type = api::queue_setting::type;
+  for (const auto& setting : api::queue_setting_table()) {
+    const auto given = chosen.extract(std::string{setting.name});
+    if (!wants(in, setting.name)) continue;
+    const auto source = given ? config_source::group : config_source::default_value;
+    auto entry =
+        entry_of(asked, setting.name, given ? given.mapped() : std::string{setting.default_value}, source,
+                 setting.is == type::number ? config_type::int32
+                 : setting.is == type::flag ? config_type::boolean
+                                            : config_type::string,
+                 setting.about);
+    if (asked.include_synonyms && given) add_synonym(entry, setting.name, given.mapped(), source);
+    out.configs.push_back(std::move(entry));
+  }
+  for (const auto& [name, value] : chosen)
+    if (wants(in, name))
+      out.configs.push_back(
+          entry_of(asked, name, value, config_source::group, config_type::string, "it has no effect"));
 }
 
 // -- nodes ---
@@ -134,11 +160,17 @@ result<void> describe_resource(const exchange& x, const describe_configs_request
     return describe_node(x, asked, in, routes, out);
   case logger_resource:
   case group_resource:
-    return {}; // they exist, and have no settings of their own
+    return {}; // they exist; only queues have settings, which their coordinator knows
   default:
     return {ec::invalid_argument, "resources of type " + std::to_string(in.resource_type)
                                       + " have no settings here: topics (2) and brokers (4) have"};
   }
+}
+
+resource_entry refused(const exchange& x, const error& why, resource_entry entry) {
+  entry.error_code = x.number_of(why.code);
+  entry.error_message = client_text(why);
+  return entry;
 }
 
 } // namespace
@@ -146,16 +178,23 @@ result<void> describe_resource(const exchange& x, const describe_configs_request
 template <>
 kj::Promise<answer> describe_configs_handler::handle(exchange x, describe_configs_request asked) {
   const size_t count = asked.resources.size();
-  auto describe_one = [x, routes = x.to().routes(), asked = std::move(asked)](size_t index) {
-    auto& in = asked.resources[index];
+  auto describe_one = [x, routes = x.to().routes(),
+                       asked = std::make_shared<const describe_configs_request>(std::move(asked))](
+                          size_t index) -> kj::Promise<resource_entry> {
+    const auto& in = asked->resources[index];
     resource_entry entry;
     entry.resource_type = in.resource_type;
     entry.resource_name = in.resource_name;
-    if (auto done = describe_resource(x, asked, in, *routes, entry); !done) {
-      entry.error_code = x.number_of(done.error().code);
-      entry.error_message = client_text(done.error());
-    }
-    return entry;
+    if (auto done = describe_resource(x, *asked, in, *routes, entry); !done)
+      return refused(x, done.error(), std::move(entry));
+    if (in.resource_type != group_resource || routes->feature_level < feature_level_3) return entry;
+    return x.to()
+        .queue_settings(in.resource_name)
+        .then([x, asked, &in, entry](const result<peer::queue_configured>& found) mutable {
+          if (!found) return refused(x, found.error(), std::move(entry));
+          if (!found->is_consumer_group) describe(*asked, in, found->settings, entry);
+          return std::move(entry);
+        });
   };
   return reply_in_slices<describe_configs_response, resource_entry>(x, count, std::move(describe_one));
 }

@@ -51,6 +51,22 @@ std::vector<int16_t> add_existing(const exchange& x, const api::needs& operation
   return refused;
 }
 
+// Topics that are gone have no name, and are left out.
+template <class Assignment>
+void write_named_partitions(const actors::routing_snapshot& routes, const std::set<partition_key>& partitions,
+                            Assignment& out) {
+  for (auto& partition : partitions) {
+    auto& topics = out.topic_partitions;
+    auto* topic = routes.find(partition.topic);
+    if (topic == nullptr) continue;
+    if (topics.empty() || topics.back().topic_id != partition.topic) {
+      topics.emplace_back().topic_id = partition.topic;
+      topics.back().topic_name = topic->name;
+    }
+    topics.back().partitions.push_back(partition.index.value());
+  }
+}
+
 // Groups with their members, in the response's `groups`. `describe` fills in an entry with what the group's coordinator has
 // told.
 template <class Response, class Describe>

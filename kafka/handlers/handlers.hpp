@@ -59,6 +59,13 @@ using describe_client_quotas_handler = handler<describe_client_quotas_request, 0
 using alter_client_quotas_handler = handler<alter_client_quotas_request, 0, 1>;
 using describe_user_scram_credentials_handler = handler<describe_user_scram_credentials_request, 0, 0>;
 using alter_user_scram_credentials_handler = handler<alter_user_scram_credentials_request, 0, 0>;
+using share_group_heartbeat_handler = handler<share_group_heartbeat_request, 1, 1>;
+using share_group_describe_handler = handler<share_group_describe_request, 1, 1>;
+using share_fetch_handler = handler<share_fetch_request, 1, 2>;
+using share_acknowledge_handler = handler<share_acknowledge_request, 1, 2>;
+using describe_share_group_offsets_handler = handler<describe_share_group_offsets_request, 0, 1>;
+using alter_share_group_offsets_handler = handler<alter_share_group_offsets_request, 0, 0>;
+using delete_share_group_offsets_handler = handler<delete_share_group_offsets_request, 0, 0>;
 
 // Produce has no promise, but an answer_listener. An exception is a bug: answers after it are dropped.
 void serve_produce(exchange x, produce_request asked, const std::shared_ptr<answer_listener>& to);
@@ -176,6 +183,23 @@ template <>
 kj::Promise<answer> describe_client_quotas_handler::handle(exchange x, describe_client_quotas_request asked);
 template <>
 kj::Promise<answer> alter_client_quotas_handler::handle(exchange x, alter_client_quotas_request asked);
+template <>
+kj::Promise<answer> share_group_heartbeat_handler::handle(exchange x, share_group_heartbeat_request asked);
+template <>
+kj::Promise<answer> share_group_describe_handler::handle(exchange x, share_group_describe_request asked);
+template <>
+kj::Promise<answer> share_fetch_handler::handle(exchange x, share_fetch_request asked);
+template <>
+kj::Promise<answer> share_acknowledge_handler::handle(exchange x, share_acknowledge_request asked);
+template <>
+kj::Promise<answer> describe_share_group_offsets_handler::handle(exchange x,
+                                                                 describe_share_group_offsets_request asked);
+template <>
+kj::Promise<answer> alter_share_group_offsets_handler::handle(exchange x,
+                                                              alter_share_group_offsets_request asked);
+template <>
+kj::Promise<answer> delete_share_group_offsets_handler::handle(exchange x,
+                                                               delete_share_group_offsets_request asked);
 
 // A message of a login after SaslHandshake 0: the frame has no header, nor has its answer.
 kj::Promise<answer> serve_raw_login(const exchange& x);

@@ -9,6 +9,7 @@ namespace pessoa::kafka {
 namespace {
 
 const char* word_of(protocol::group_type type) {
+  if (type == protocol::group_type::share) return "share";
   return type == protocol::group_type::classic ? "classic" : "consumer";
 }
 

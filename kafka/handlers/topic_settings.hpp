@@ -9,7 +9,7 @@
 namespace pessoa::kafka {
 
 // Kafka's numbers (ConfigSource, ConfigResource.Type).
-enum class config_source : int8_t { topic = 1, broker = 4, default_value = 5 };
+enum class config_source : int8_t { topic = 1, broker = 4, default_value = 5, group = 8 };
 inline constexpr int8_t topic_resource = 2, broker_resource = 4, logger_resource = 8, group_resource = 32;
 
 // The right on a resource of one of these types.

@@ -2,6 +2,7 @@
 
 #include "actors/events.hpp"
 #include "actors/peer/peer_spawner.hpp"
+#include "actors/queue/queue_calls.hpp"
 #include "actors/route_handles.hpp"
 #include "actors/transaction/delivery.hpp"
 #include "actors/type_ids.hpp"
@@ -30,6 +31,8 @@ public:
   void take(const word_ptr& word) const {
     if (auto* message = std::get_if<peer::transaction_message>(&word->what))
       return actors::deliver_transaction_message(*env_, std::move(*message));
+    if (auto* message = std::get_if<peer::queue_message>(&word->what))
+      return actors::deliver_queue_message(*env_, word->from.node, std::move(*message));
     auto* replication = std::get_if<peer::replica_message>(&word->what);
     if (replication == nullptr) return caf::anon_send(controller_, word);
     auto routes = env_->routes->load();

@@ -81,6 +81,9 @@ result<void> check_offsets_taken(const result<protocol::group_answer>& answer, c
   if (why == protocol::group_error::offset_metadata_too_large
       || why == protocol::group_error::invalid_group_id)
     return error{ec::invalid_argument, "the name of the group, or the metadata of an offset, is too long"};
+  if (why == protocol::group_error::group_id_not_found)
+    return error{ec::invalid_argument,
+                 pessoa::quoted(group) + " is a queue (a share group), not a consumer group"};
   if (why == protocol::group_error::group_max_size_reached)
     return error{ec::overloaded, "the coordinator has too many groups"};
   return error{ec::transaction_aborted,

@@ -25,7 +25,7 @@ result<table_page> read_page(table_view& table, const std::string& from, size_t 
 
 class log_shortening {
 public:
-  // Four old records for one that counts: then writing costs little beside what led here.
+  // Four old records for one that counts: then writing costs little beside what led here. Likewise for bytes.
   static bool is_due(int64_t log_records, uint64_t keys) {
     return log_records > 5 * static_cast<int64_t>(keys);
   }

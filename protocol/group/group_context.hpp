@@ -16,6 +16,8 @@ class member_ids {
 public:
   explicit member_ids(leader_epoch life) : life_(life) {}
   std::string next(std::string_view client_id);
+  // For the claims of queues. Never 0.
+  int64_t next_claim() { return (int64_t{life_.value()} << 32U) + static_cast<int64_t>(++count_); }
 
 private:
   leader_epoch life_;
@@ -38,6 +40,10 @@ public:
   [[nodiscard]] virtual std::vector<std::string> names() const = 0;
   // In which racks it has replicas.
   [[nodiscard]] virtual std::set<std::string> racks_of(const partition_key& partition) const = 0;
+  [[nodiscard]] virtual leader_epoch
+  epoch_of(const partition_key& partition) const = 0; // no_epoch: there is none
+  // Whether the topic exists, and compaction removes its records.
+  [[nodiscard]] virtual bool is_compacted(const std::string& name) const = 0;
   // The cluster's (schema/feature_level.hpp).
   [[nodiscard]] virtual int32_t feature_level() const = 0;
 };

@@ -33,6 +33,8 @@ const std::string* group_of(const group_request& asked) {
 void group_coordinator::begin(const std::vector<group_record>& records, instant now) {
   for (auto& record : records) {
     if (auto* r = std::get_if<generations_passed>(&record)) generations_passed_ = r->highest;
+    if (std::holds_alternative<queue_changed>(record) || std::holds_alternative<progress_changed>(record))
+      continue;
     std::visit(
         [&](auto& r) {
           if constexpr (requires { r.group; })
@@ -45,6 +47,7 @@ void group_coordinator::begin(const std::vector<group_record>& records, instant 
     look_again(which, now);
   }
   load_transactions(records, now);
+  load_queues(records, now);
 }
 
 void group_coordinator::schedule_eviction(entry which) {
@@ -96,7 +99,7 @@ void group_coordinator::on_read(const stored_groups& found, instant now, timesta
   for (size_t i = 0; i < found.records.size(); ++i)
     restore(found.query.names[i], found.records[i], now, wall);
   if (found.query.survey) idle_.on_survey(found, groups_, retention_cutoff(wall));
-  if (found.query.list) answer_lists(found.summaries);
+  if (found.query.list) answer_lists(found.summaries, now);
   // A successor may have later offsets.
   if (found.query.page) decisions_.answer_proven(found.query.page->first, found.page);
 }
@@ -122,15 +125,15 @@ void group_coordinator::restore(const std::string& name, const std::vector<group
   cleaned_with_ = decisions_.decided();
 }
 
-void group_coordinator::answer_lists(const std::map<std::string, group_summary>& stored) {
+void group_coordinator::answer_lists(const std::map<std::string, group_summary>& stored, instant now) {
   groups_listed out;
   for (auto& [name, group] : groups_)
     if (!group.is_blank()) out.groups.push_back(group.listed());
-  auto in_memory = static_cast<std::ptrdiff_t>(out.groups.size());
   for (auto& [name, group] : stored)
     if (!groups_.contains(name)) out.groups.push_back(group.listed);
-  std::inplace_merge(out.groups.begin(), out.groups.begin() + in_memory, out.groups.end(),
-                     [](auto& a, auto& b) { return a.id < b.id; });
+  for (auto& [name, queue] : queues_)
+    out.groups.push_back(queue.listed(now));
+  std::ranges::sort(out.groups, {}, &groups_listed::group::id);
   for (auto id : std::exchange(waiting_lists_, {}))
     decisions_.answer(id, out);
 }
@@ -200,7 +203,11 @@ void group_coordinator::clean_up(const std::function<bool(const topic_id&)>& is_
   deleted_topics_ = idle_.topics();
   for (auto& [name, group] : groups_)
     deleted_topics_.merge(group.offsets().topics());
+  for (const auto& [name, queue] : queues_)
+    deleted_topics_.merge(queue.topics());
   std::erase_if(deleted_topics_, [&](auto& topic) { return !is_deleted(topic); });
+  for (auto& [name, queue] : queues_)
+    queue.clean_up(deleted_topics_, context(now, wall));
   for (auto it = groups_.begin(); it != groups_.end();)
     clean_up(it++, now, wall);
   expire_markers(wall);
@@ -245,7 +252,7 @@ consumer_group* group_coordinator::find(const std::string& group, bool wanted) {
 void group_coordinator::handle(request_id id, const group_request& asked, uint64_t connection, instant now,
                                timestamp wall) {
   auto* group = group_of(asked);
-  if (group == nullptr || !can_have_offsets(*group) || groups_.contains(*group))
+  if (group == nullptr || !can_have_offsets(*group) || groups_.contains(*group) || queues_.contains(*group))
     return dispatch(id, asked, connection, now, wall);
   auto [waiting, is_first] = waiting_.try_emplace(*group);
   waiting->second.requests.push_back({id, asked, connection});
@@ -255,8 +262,9 @@ void group_coordinator::handle(request_id id, const group_request& asked, uint64
 void group_coordinator::dispatch(request_id id, const group_request& asked, uint64_t connection, instant now,
                                  timestamp wall) {
   auto at = context(now, wall, connection);
-  std::visit([&](auto& request) { perform(id, request, at); }, asked);
   auto* group = group_of(asked);
+  if (group != nullptr && dispatch_to_queue(id, *group, asked, at)) return;
+  std::visit([&](auto& request) { perform(id, request, at); }, asked);
   if (group == nullptr) return;
   auto changed = groups_.find(*group);
   if (changed == groups_.end()) return;

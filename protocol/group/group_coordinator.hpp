@@ -13,6 +13,7 @@
 
 #include "protocol/group/consumer_group.hpp"
 #include "protocol/group/idle_groups.hpp"
+#include "protocol/group/share_group.hpp"
 #include "protocol/group/stored_groups.hpp"
 
 #include <deque>
@@ -102,6 +103,13 @@ private:
   // Where the last decision stands in `transactions_`. Loaded markers stand at 0, and loaded offsets at 1.
   [[nodiscard]] offset position() const { return offset{static_cast<int64_t>(decisions_.decided()) + 1}; }
 
+  // -- queues (group_coordinator_queues.cpp) ---
+  void load_queues(const std::vector<group_record>& records, instant now);
+  void perform(request_id id, const share_request& asked, const consumer_group::context& at);
+  // For the requests of all groups, and those of consumer groups. Returns false if it is left to the rules for these.
+  bool dispatch_to_queue(request_id id, const std::string& name, const group_request& asked,
+                         const consumer_group::context& at);
+
   consumer_group::context context(instant now, timestamp wall, uint64_t connection = 0);
   // Null when there is none; made when `wanted` and there is room.
   consumer_group* find(const std::string& group, bool wanted = false);
@@ -119,7 +127,7 @@ private:
   void evict();
   void restore(const std::string& name, const std::vector<group_record>& records, instant now,
                timestamp wall);
-  void answer_lists(const std::map<std::string, group_summary>& stored);
+  void answer_lists(const std::map<std::string, group_summary>& stored, instant now);
 
   void perform(request_id id, const join_group& asked, const consumer_group::context& at);
   void perform(request_id id, const sync_group& asked, const consumer_group::context& at);
@@ -139,6 +147,7 @@ private:
   const group_topics& topics_;
   decision_queue decisions_;
   std::map<std::string, consumer_group> groups_;
+  std::map<std::string, share_group> queues_;
   int32_t generations_passed_ = 0; // of groups that are forgotten
   std::map<std::string, instant> due_by_group_;
   std::set<std::pair<instant, std::string>> due_; // the same, in order of time

@@ -267,6 +267,10 @@ bool group_member::react(group_error why, instant now) {
                                   + " use an assignor that this client does not support: let them use range,"
                                     " roundrobin or cooperative-sticky, and Kafka's classic protocol");
     return true;
+  case group_error::group_id_not_found:
+    end(ec::invalid_argument,
+        options_.group + " is a queue (a share group), not a consumer group: choose another name");
+    return true;
   case group_error::group_max_size_reached:
     end(ec::invalid_argument, "consumer group " + options_.group + " is full");
     return true;

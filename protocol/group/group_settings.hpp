@@ -25,6 +25,8 @@ struct group_settings {
   // -- groups in which the coordinator assigns: it also sets the members' timeouts ---
   duration consumer_session = std::chrono::seconds{45}; // Kafka's group.consumer.session.timeout.ms
   duration heartbeat_min = std::chrono::seconds{1}, heartbeat_max = std::chrono::seconds{5};
+  size_t queues_max = 10'000;      // of one coordinator, which keeps them in memory
+  size_t queue_topics_max = 1'000; // that one member subscribes to
   // Of transactional producers in one partition of the offsets topic, as for any partition.
   size_t producers_max = 10'000;
   duration producer_expiry = std::chrono::hours{24};

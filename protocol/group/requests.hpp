@@ -5,6 +5,7 @@
 #include "protocol/partition/requests.hpp"
 #include "protocol/transaction/participant.hpp"
 #include "schema/ids.hpp"
+#include "schema/records/queue_messages.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <optional>
@@ -196,6 +197,48 @@ struct offsets_deleted {
   std::vector<group_error> partitions; // as they were asked about
 };
 
+// -- queues (Kafka's share groups, KIP-932) ---
+
+// Answer: consumer_group_heard.
+struct share_heartbeat {
+  static constexpr int32_t joins = 0, leaves = -1; // in place of an epoch
+
+  std::string member;
+  int32_t epoch = joins;
+  std::optional<std::string> rack;
+  std::optional<std::vector<std::string>> topics; // nullopt: as before
+  std::string client_id = {}, client_host = {};
+};
+
+// Answer: queue_described.
+struct describe_queue {};
+struct queue_described {
+  struct partition {
+    offset start = no_offset, end = no_offset; // as in queue_progress
+    leader_epoch epoch = no_epoch;
+    int64_t open = 0;
+  };
+  group_error error = group_error::none;
+  std::map<partition_key, partition> partitions = {};
+};
+
+// Both need a queue without members and workers. Answer: group_acknowledged.
+struct seek_queue {
+  std::map<partition_key, offset> positions;
+};
+struct forget_queue_topics {
+  std::set<topic_id> topics;
+};
+
+// A peer::queue_request is one of those for the coordinator. Its answer is a peer::queue_answer, or a refusal.
+struct share_request {
+  std::string group;
+  std::variant<share_heartbeat, describe_queue, seek_queue, forget_queue_topics, peer::queue_request> what;
+};
+struct group_refused {
+  error why;
+};
+
 // -- groups ---
 
 struct describe_group {
@@ -204,13 +247,14 @@ struct describe_group {
 enum class group_type : uint8_t {
   classic,    // one of the members assigns
   reconciled, // the coordinator does; Kafka's word is "consumer"
+  share,      // a queue: every member has all partitions
 };
 struct group_description {
   struct member {
     std::string id;
     std::optional<std::string> instance;
     std::string client_id, client_host, metadata, assignment;
-    // Of a reconciled group only:
+    // Not of a classic group:
     int32_t epoch = 0;
     std::optional<std::string> rack = {}, pattern = {};
     std::vector<std::string> topics = {};
@@ -258,9 +302,10 @@ struct group_acknowledged { // the answer to heartbeats and deletions
 
 using group_request = std::variant<join_group, sync_group, group_heartbeat, leave_group,
                                    consumer_group_heartbeat, commit_offsets, fetch_offsets, delete_offsets,
-                                   describe_group, list_groups, delete_group, list_offsets>;
-using group_answer = std::variant<group_acknowledged, group_joined, group_synced, group_left,
-                                  consumer_group_heard, offsets_committed, offsets_fetched, offsets_deleted,
-                                  group_description, groups_listed, offsets_listed>;
+                                   describe_group, list_groups, delete_group, list_offsets, share_request>;
+using group_answer =
+    std::variant<group_acknowledged, group_joined, group_synced, group_left, consumer_group_heard,
+                 offsets_committed, offsets_fetched, offsets_deleted, group_description, groups_listed,
+                 offsets_listed, queue_described, peer::queue_answer, group_refused>;
 
 } // namespace pessoa::protocol

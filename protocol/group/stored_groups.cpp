@@ -110,8 +110,8 @@ result<offsets_listed> read_offsets_page(table_view& table, const std::string& f
 result<std::vector<group_record>> read_active_groups(table_view& table) {
   PESSOA_CHECK(refuse_unknown_kinds(table));
   std::vector<group_record> out;
-  for (auto each :
-       {kind::generations, kind::member, kind::reconciled_member, kind::pending_offset, kind::last_marker})
+  for (auto each : {kind::generations, kind::member, kind::reconciled_member, kind::pending_offset,
+                    kind::last_marker, kind::queue, kind::queue_progress})
     PESSOA_CHECK(collect(table, group_key_prefix(each), out));
   std::set<std::string> names;
   for (auto& record : out) {

@@ -17,7 +17,7 @@
 namespace pessoa::protocol {
 
 // The records that a new coordinator needs: all of the groups with members or pending offsets, the generation of
-// deleted ones, and the last markers.
+// deleted ones, the last markers, and all of the queues.
 result<std::vector<group_record>> read_active_groups(table_view& table);
 
 struct groups_query {

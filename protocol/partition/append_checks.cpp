@@ -61,6 +61,11 @@ result<void> check_append(const batch_facts& facts, const topic_config& config, 
   return check_time(facts.max_timestamp, config, wall);
 }
 
+result<void> check_dead_letter_target(const topic_config& config) {
+  if (!config.compacts()) return {};
+  return {ec::invalid_config, "it is compacted, which would remove dead letters"};
+}
+
 stamping stamping_for(const batch_facts& facts, const topic_config& config) {
   if (config.message_timestamp_type == timestamp_type::log_append_time) return {true, std::nullopt};
   bool wrong = facts.header.max_timestamp != facts.max_timestamp;

@@ -16,6 +16,9 @@ namespace pessoa::protocol {
 // validate_batch.
 result<void> check_append(const batch_facts& facts, const topic_config& config, timestamp wall);
 
+// In place of that, for the dead letters of a queue. Error: invalid_config.
+result<void> check_dead_letter_target(const topic_config& config);
+
 // The changes to the batch's header before it is appended.
 struct stamping {
   bool append_time = false;               // LogAppendTime: the node's time replaces the records'

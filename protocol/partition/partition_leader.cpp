@@ -126,7 +126,9 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
   // Before the topic's checks, unlike Kafka: a duplicate is recognised even if the settings have changed
   // since.
   if (auto* original = find_duplicate(producers_, header)) return repeat(input, *original);
-  if (auto checked = check_append(input.facts, settings_.config, wall); !checked.ok())
+  if (auto checked = input.dead_letters ? check_dead_letter_target(settings_.config)
+                                        : check_append(input.facts, settings_.config, wall);
+      !checked.ok())
     return refuse(checked.error());
   if (auto checked = check_connection(input); !checked.ok()) return refuse(checked.error());
   if (header.transactional())

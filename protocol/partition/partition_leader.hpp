@@ -85,6 +85,7 @@ struct produce_input {
   uint64_t connection =
       0; // rises with each connection of Kafka's protocol that the node accepts; 0: another protocol
   peer::write_origin origin = {}; // of a transactional batch
+  bool dead_letters = false;      // of a queue: the topic's limits on size and time do not apply
 };
 
 struct fetch_input {

@@ -112,6 +112,39 @@ std::optional<timestamp> delete_horizon(const batch_header& header) {
   return header.base_timestamp;
 }
 
+result<indexed_batch> indexed_batch::open(byte_view batch, size_t expanded_bytes_max) {
+  PESSOA_TRY(auto opened, open_records(batch, expanded_bytes_max));
+  indexed_batch out;
+  out.header_ = opened.header;
+  out.expanded_ = std::move(opened.expanded);
+  PESSOA_CHECK(walk(opened.records, out.header_, [&](const seen_record& seen, byte_view encoded) {
+    out.entries_.push_back({out.header_.base_offset + seen.offset_delta, seen.key_, encoded});
+  }));
+  return out;
+}
+
+std::vector<indexed_batch::entry>::const_iterator indexed_batch::lower_bound(offset at) const {
+  return std::ranges::lower_bound(entries_, at, {}, &entry::at);
+}
+
+void indexed_batch::cut(std::span<const offset> offsets, std::vector<uint8_t>& out) const {
+  const auto begin = out.size();
+  out.resize(begin + batch_header_size);
+  auto next = lower_bound(offsets.front());
+  for (const auto at : offsets) {
+    while (next != entries_.end() && next->at < at)
+      ++next;
+    PESSOA_ASSERT(next != entries_.end() && next->at == at, at);
+    out.insert(out.end(), next->encoded.begin(), next->encoded.end());
+  }
+  auto header = header_;
+  header.attributes = static_cast<int16_t>(header.attributes & ~codec_bits);
+  header.record_count = static_cast<int32_t>(offsets.size());
+  header.last_offset_delta = static_cast<int32_t>(offsets.back() - header.base_offset);
+  write_batch_header(out.data() + begin, header);
+  seal_batch(std::span{out}.subspan(begin));
+}
+
 std::vector<uint8_t> without_records(const batch_header& header) {
   std::vector<uint8_t> out(batch_header_size);
   auto empty = header;

@@ -44,6 +44,36 @@ struct filtered_batch {
 result<filtered_batch> filter_batch(byte_view batch, const std::function<bool(const stored_record&)>& keep,
                                     timestamp horizon, size_t expanded_bytes_max = 64u << 20);
 
+// The records of a stored batch, expanded once, from which any of them can be sent as a batch of their own.
+class indexed_batch {
+public:
+  struct entry {
+    offset at;
+    std::optional<byte_view> key;
+    byte_view encoded;
+  };
+
+  // `batch` holds exactly one whole batch, and outlives the result. Errors: those of filter_batch.
+  static result<indexed_batch> open(byte_view batch, size_t expanded_bytes_max = 64U << 20U);
+  indexed_batch(indexed_batch&&) = default;
+  indexed_batch& operator=(indexed_batch&&) = default;
+
+  [[nodiscard]] const std::vector<entry>& entries() const { return entries_; }
+  // The first one at or after this offset.
+  [[nodiscard]] std::vector<entry>::const_iterator lower_bound(offset at) const;
+  // Appends an uncompressed batch with these records. Requires: they are there, ascending, and at least one.
+  void cut(std::span<const offset> offsets, std::vector<uint8_t>& out) const;
+  // Beside the stored batch.
+  [[nodiscard]] size_t memory_bytes() const { return expanded_.size() + entries_.size() * sizeof(entry); }
+
+private:
+  indexed_batch() = default;
+
+  batch_header header_;
+  std::vector<uint8_t> expanded_;
+  std::vector<entry> entries_;
+};
+
 // The same place without a record.
 std::vector<uint8_t> without_records(const batch_header& header);
 

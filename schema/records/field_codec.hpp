@@ -60,6 +60,12 @@ public:
         put(index);
     }
   }
+  template <class Key, class Value>
+  void put(const std::map<Key, Value>& entries) {
+    put(entries.size());
+    for (const auto& [key, value] : entries)
+      put_all(key, value);
+  }
   template <class... Field>
   void put_all(const Field&... fields) {
     (put(fields), ...);
@@ -133,6 +139,14 @@ public:
         get(each.index);
         list.insert(each);
       }
+    }
+  }
+  template <class Key, class Value>
+  void get(std::map<Key, Value>& entries) {
+    for (auto left = count(); whole_ && left > 0; --left) {
+      Key key;
+      get(key);
+      get(entries[key]);
     }
   }
   template <class... Field>

@@ -40,6 +40,13 @@ constexpr auto fields_of(const last_marker_changed&) {
   using r = last_marker_changed;
   return std::tuple{&r::epoch, &r::number, &r::at};
 }
+constexpr auto fields_of(const queue_changed&) {
+  return std::tuple{&queue_changed::settings, &queue_changed::topics};
+}
+constexpr auto fields_of(const progress_changed&) {
+  using r = progress_changed;
+  return std::tuple{&r::claim, &r::claimed_in, &r::sequence, &r::progress};
+}
 
 template <class... Field>
 std::vector<uint8_t> key_of(kind k, const Field&... fields) {
@@ -92,6 +99,14 @@ encoded_group_record to_bytes(const last_marker_changed& r) {
 encoded_group_record to_bytes(const last_marker_removed& r) {
   return {key_of(kind::last_marker, r.producer), std::nullopt};
 }
+encoded_group_record to_bytes(const queue_changed& r) { return {key_of(kind::queue, r.group), value_of(r)}; }
+encoded_group_record to_bytes(const queue_removed& r) { return {key_of(kind::queue, r.group), std::nullopt}; }
+encoded_group_record to_bytes(const progress_changed& r) {
+  return {key_of(kind::queue_progress, r.group, r.partition), value_of(r)};
+}
+encoded_group_record to_bytes(const progress_removed& r) {
+  return {key_of(kind::queue_progress, r.group, r.partition), std::nullopt};
+}
 
 error damaged(const char* what) {
   return {ec::corrupt_data,
@@ -136,7 +151,7 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
   producer_id producer;
   if (what >= kind::group && what != kind::last_marker) k.get(group);
   if (what == kind::member || what == kind::reconciled_member) k.get(member);
-  if (what == kind::offset || what == kind::pending_offset) k.get(partition);
+  if (what == kind::offset || what == kind::pending_offset || what == kind::queue_progress) k.get(partition);
   if (what == kind::pending_offset || what == kind::last_marker) k.get(producer);
   if (!k.ended()) return damaged("key");
 
@@ -159,6 +174,10 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
       return group_record{pending_offset_removed{group, partition, producer}};
     case kind::last_marker:
       return group_record{last_marker_removed{producer}};
+    case kind::queue:
+      return group_record{queue_removed{group}};
+    case kind::queue_progress:
+      return group_record{progress_removed{group, partition}};
     }
   }
   field_reader v{*value};
@@ -184,6 +203,10 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
     return read_value(v, offset_pending{group, partition, producer});
   case kind::last_marker:
     return read_value(v, last_marker_changed{producer});
+  case kind::queue:
+    return read_value(v, queue_changed{group});
+  case kind::queue_progress:
+    return read_value(v, progress_changed{group, partition});
   }
   return damaged("value");
 }

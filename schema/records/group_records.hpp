@@ -8,6 +8,7 @@
 #include "schema/base/result.hpp"
 #include "schema/ids.hpp"
 #include "schema/internal_topics.hpp"
+#include "schema/records/queue_progress.hpp"
 #include "schema/records/table_view.hpp"
 
 #include <optional>
@@ -124,11 +125,39 @@ struct last_marker_removed {
   friend bool operator==(const last_marker_removed&, const last_marker_removed&) = default;
 };
 
+// A group that is a queue. No other group has its name.
+struct queue_changed {
+  std::string group;
+  share_settings settings;
+  std::map<topic_id, int32_t>
+      topics; // that it has read, each with its number of partitions at the first read
+  friend bool operator==(const queue_changed&, const queue_changed&) = default;
+};
+struct queue_removed {
+  std::string group;
+  friend bool operator==(const queue_removed&, const queue_removed&) = default;
+};
+
+struct progress_changed {
+  std::string group;
+  partition_key partition;
+  int64_t claim = 0;                  // only its owner may store; 0: none
+  leader_epoch claimed_in = no_epoch; // of the partition
+  int64_t sequence = 0;               // of the last store under that claim
+  std::string progress;               // an encoded queue_progress
+  friend bool operator==(const progress_changed&, const progress_changed&) = default;
+};
+struct progress_removed {
+  std::string group;
+  partition_key partition;
+  friend bool operator==(const progress_removed&, const progress_removed&) = default;
+};
+
 using group_record =
     std::variant<group_barrier, generations_passed, group_changed, group_removed, group_member_changed,
                  group_member_removed, offset_committed, offset_removed, reconciled_member_changed,
                  reconciled_member_removed, offset_pending, pending_offset_removed, last_marker_changed,
-                 last_marker_removed>;
+                 last_marker_removed, queue_changed, queue_removed, progress_changed, progress_removed>;
 
 using encoded_group_record = keyed_record;
 encoded_group_record encode(const group_record& record);
@@ -145,7 +174,9 @@ enum class group_record_kind : uint8_t {
   reconciled_member = 5,
   pending_offset = 6,
   last_marker = 7,
-  first_unknown = 8,
+  queue = 8,
+  queue_progress = 9,
+  first_unknown = 10,
 };
 // The bytes with which all keys of this kind begin; and those of one group, and of no other.
 std::string group_key_prefix(group_record_kind which);

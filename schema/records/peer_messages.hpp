@@ -12,6 +12,7 @@
 #include "schema/base/result.hpp"
 #include "schema/ids.hpp"
 #include "schema/records/controller_requests.hpp"
+#include "schema/records/queue_messages.hpp"
 #include "schema/records/transaction_messages.hpp"
 
 #include <optional>
@@ -20,7 +21,7 @@
 namespace pessoa::peer {
 
 // Versions of this protocol. Two nodes speak the highest that both know: 2 has snapshots of the metadata,
-// 3 the history of terms, and transactions; 4 the holds of backups.
+// 3 the history of terms, and transactions; 4 the holds of backups, and queues.
 inline constexpr uint16_t version_min = 1, version_max = 4, version_with_snapshots = 2,
                           version_with_history = 3;
 
@@ -196,13 +197,14 @@ using replica_message = std::variant<replica_fetch, replica_data, replica_diverg
                                      replica_progress, replica_confirm>;
 
 using message = std::variant<raft_message, ask_controller, controller_answered, replica_message,
-                             leader_history, transaction_message>;
+                             leader_history, transaction_message, queue_message>;
 
 // The two connections in each direction, so that bulk data never delays a sign of life.
 enum class lane : uint8_t { control, data };
 [[nodiscard]] inline lane lane_of(const message& what) {
-  const bool bulk =
-      std::holds_alternative<replica_message>(what) || std::holds_alternative<transaction_message>(what);
+  const bool bulk = std::holds_alternative<replica_message>(what)
+                    || std::holds_alternative<transaction_message>(what)
+                    || std::holds_alternative<queue_message>(what);
   return bulk ? lane::data : lane::control;
 }
 

@@ -76,6 +76,7 @@ struct PeerMessage {
     replicaConfirm @14 :ReplicaConfirm;
     leaderHistory @15 :LeaderHistory;
     transaction @16 :TransactionMessage;
+    queue @17 :QueueMessage;
   }
 }
 
@@ -276,3 +277,35 @@ struct GrantRequest {
 }
 struct GrantAnswer { token @0 :UInt64; refusal @1 :Client.Error; number @2 :Int64; owed @3 :List(Marker); }
 struct OpenInquiry { epoch @0 :Int16; first @1 :Int64; lastNumber @2 :Int64; }
+
+struct QueueMessage {
+  process @0 :UInt64;              # of the caller, as the id
+  id @1 :UInt64;
+  group @2 :Text;                  # of a call
+  union {
+    refused @3 :Client.Error;
+    claim @4 :ClaimPartition;
+    store @5 :StoreProgress;
+    report @6 :ReportWorkers;
+    configure @7 :ConfigureQueue;
+    appendLetters @8 :PartitionKey; # the batch stands behind the message
+    findBounds @9 :PartitionKey;
+    claimed @10 :PartitionClaimed;
+    checked @11 :ClaimsChecked;
+    configured @12 :QueueConfigured;
+    bounds @13 :PartitionBounds;
+  }
+}
+struct ClaimPartition { partition @0 :PartitionKey; epoch @1 :Int32; topicPartitions @2 :Int32; }
+struct ClaimedProgress {
+  partition @0 :PartitionKey;
+  claim @1 :Int64;
+  progress @2 :Data;               # as it lies in the offsets topic
+}
+struct StoreProgress { sequence @0 :Int64; partitions @1 :List(ClaimedProgress); }
+struct ReportWorkers { node @0 :Int32; workers @1 :Int32; partitions @2 :List(ClaimedProgress); }
+struct ConfigureQueue { changes @0 :List(Client.Setting); replace @1 :Bool; validateOnly @2 :Bool; }
+struct PartitionClaimed { claim @0 :Int64; settings @1 :List(Client.Setting); progress @2 :Data; addedLater @3 :Bool; }
+struct ClaimsChecked { ended @0 :List(Int64); settings @1 :List(Client.Setting); }
+struct QueueConfigured { settings @0 :List(Client.Setting); topics @1 :List(Text); isConsumerGroup @2 :Bool; }
+struct PartitionBounds { logStart @0 :Int64; highWatermark @1 :Int64; }

@@ -8,6 +8,7 @@
 #include "schema/wire/metadata_codec.hpp"
 #include "schema/wire/peer.capnp.h"
 #include "schema/wire/peer_flat.hpp"
+#include "schema/wire/peer_queue_codec.hpp"
 #include "schema/wire/peer_transaction_codec.hpp"
 
 namespace pessoa::wire {
@@ -205,6 +206,7 @@ struct message_writer {
   void operator()(const peer::raft_message& m) { std::visit(*this, m); }
   void operator()(const peer::replica_message& m) { std::visit(*this, m); }
   void operator()(const peer::transaction_message& m) { write_transaction_message(m, out.initTransaction()); }
+  void operator()(const peer::queue_message& m) { batches = write_queue_message(m, out.initQueue()); }
 
   void operator()(const peer::vote_request& m) {
     auto& [term, last_term, log_end, pre, transfer] = m;
@@ -688,6 +690,10 @@ result<peer::message> read_message(PeerMessage::Reader in, bytes batches) {
     return read_history(in.getLeaderHistory());
   case PeerMessage::TRANSACTION: {
     PESSOA_TRY(auto message, read_transaction_message(in.getTransaction()));
+    return peer::message{std::move(message)};
+  }
+  case PeerMessage::QUEUE: {
+    PESSOA_TRY(auto message, read_queue_message(in.getQueue(), std::move(batches)));
     return peer::message{std::move(message)};
   }
   case PeerMessage::SNAPSHOT_PART:

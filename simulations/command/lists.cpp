@@ -23,6 +23,7 @@
 #include "simulations/workload/compacted_topic.hpp"
 #include "simulations/workload/connect_application.hpp"
 #include "simulations/workload/group_churn.hpp"
+#include "simulations/workload/queue_history.hpp"
 #include "simulations/workload/stream_application.hpp"
 #include "simulations/workload/transaction_history.hpp"
 
@@ -68,6 +69,12 @@ const named_list& checkers() {
         {transaction_history::atomicity, transaction_history::atomicity_about},
         {transaction_history::isolation, transaction_history::isolation_about},
         {transaction_history::progress, transaction_history::progress_about},
+        {queue_history::final_acceptance, queue_history::final_acceptance_about},
+        {queue_history::complete, queue_history::complete_about},
+        {queue_history::answers, queue_history::answers_about},
+        {queue_history::order, queue_history::order_about},
+        {queue_history::letters, queue_history::letters_about},
+        {queue_history::drains, queue_history::drains_about},
         {backup_check::one_cut, backup_check::one_cut_about},
         {backup_check::readable, backup_check::readable_about},
         {backup_check::exclusive, backup_check::exclusive_about},

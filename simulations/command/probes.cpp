@@ -123,6 +123,17 @@ const named_list& probes() {
       {"deletion_waits_for_backup", "DeleteRecords came during a hold"},
       {"open_transaction_at_cut", "a backup read past a transaction that was open at its cut"},
       {"restore_compared", "a restored topic was read, and compared with its backup"},
+      // -- queues ---
+      {"dead_letters_repeated", "a new claim found dead letters that may have been written"},
+      {"dead_letters_written", "a batch of dead letters was acknowledged"},
+      {"queue_acknowledgement_unknown", "a dispatcher dropped a partition with unconfirmed acknowledgements"},
+      {"queue_batch_cut", "a worker got a part of a batch"},
+      {"queue_claim_ended", "a dispatcher learned that its claim had ended"},
+      {"queue_claim_fenced", "the claim of a former leader was refused"},
+      {"queue_claimed_with_open_records", "a new claim found unfinished records"},
+      {"queue_lock_expired", "a worker held a record beyond its lock"},
+      {"queue_store_timed_out", "a request waited in vain for the store of a queue's progress"},
+      {"queue_worker_lost", "a worker's last connection ended while it held records"},
       // -- the world ---
       {"kafka_incremental_fetch", "a Kafka client continued a fetch session"},
       {"idle_partition_woken", "an idle partition of a fetch session became active"},

@@ -47,6 +47,7 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
     streams_.emplace(world_, worker_settings, what_.stream_workers, what_.partitions);
     std::ranges::copy(stream_application::topics(), std::back_inserter(to_create_));
   }
+  if (what_.queue_workers > 0) to_create_.insert(to_create_.end(), {job_topic, letter_topic});
   if (!what_.has_transactions()) return;
   to_create_.insert(to_create_.end(), {kept_topic, compacted_transactions_topic, trimmed_topic});
   if (what_.backups > 0) to_create_.emplace_back(trimmed_log::topic);
@@ -97,7 +98,7 @@ void clients::create_topic(size_t index) {
   client::new_topic topic;
   topic.name = to_create_[index];
   const bool compacts = topic.name.starts_with('k') || topic.name == compacted_transactions_topic;
-  topic.partitions = what_.partitions;
+  topic.partitions = topic.name == letter_topic ? 1 : what_.partitions;
   topic.config = knobs_.of_topic(topic.name, false);
   if (compacts)
     for (auto [key, value] : compacted_soon)
@@ -110,6 +111,7 @@ void clients::create_topic(size_t index) {
     for (const auto* key : {"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"})
       topic.config[key] = std::to_string(INT64_MAX);
   if (topic.name == trimmed_log::topic) topic.config["retention.ms"] = "-1";
+  queue_clients::adjust_topic(topic.name, topic.config);
   if (auto own = streams_ ? stream_application::topic_settings(topic.name) : std::nullopt)
     topic.config = *own;
   if (connectors_ && topic.name == connect_application::topic())
@@ -221,6 +223,11 @@ void clients::work() {
   }
   if (streams_) streams_->start();
   if (connectors_) connectors_->start();
+  if (what_.queue_workers > 0)
+    queue_.emplace(world_, history_, add("queue writer"),
+                   queue_clients_options{what_.queue_workers, what_.partitions,
+                                         what_.topic.contains("flush.messages"), what_.writers == 0,
+                                         transactions_ ? &transactions_->transactions() : nullptr});
 }
 
 void clients::change_names() {
@@ -229,6 +236,7 @@ void clients::change_names() {
 
 void clients::calm() {
   calm_since_ = world_.now();
+  if (queue_) queue_->calm();
   // A slow reader that rewinds would never reach the new records.
   for (auto& one : readers_)
     if (what_.expect.recovery_within) one->stop_rewinding();
@@ -265,6 +273,7 @@ std::set<std::string> clients::features() const {
   if (group_ && group_->has_committed()) out.insert("groups");
   if (streams_ && streams_->committed_records() > 0) out.insert("streams");
   if (connectors_ && connectors_->committed_records() > 0) out.insert("connectors");
+  if (queue_ && queue_->has_accepted()) out.insert("queues");
   if (administrator_ && administrator_->has_removed()) out.insert("delete_records");
   return out;
 }
@@ -281,6 +290,7 @@ void clients::stop() {
   if (backups_) backups_->stop();
   if (streams_) streams_->stop();
   if (connectors_) connectors_->stop();
+  if (queue_) queue_->stop();
 }
 
 std::optional<std::string> clients::open() const {
@@ -288,6 +298,7 @@ std::optional<std::string> clients::open() const {
   if (backups_ && !backups_->finished()) return "no backup has completed since the faults";
   if (auto application = streams_ ? streams_->open() : std::nullopt) return application;
   if (auto moving = connectors_ ? connectors_->open() : std::nullopt) return moving;
+  if (auto undrained = queue_ ? queue_->open() : std::nullopt) return undrained;
   size_t records = foreign_->open();
   for (auto& writer : writers_)
     records += writer->open();
@@ -309,6 +320,8 @@ void clients::end() {
   for (auto& process : processes_)
     process->end();
   backups_.reset();
+  if (queue_) queued_records_ = queue_->acknowledged_records();
+  queue_.reset();
   if (transactions_) transactions_->end();
   readers_.clear();
   writers_.clear();

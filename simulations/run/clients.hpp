@@ -10,6 +10,7 @@
 #include "simulations/workload/connect_application.hpp"
 #include "simulations/workload/foreign_clients.hpp"
 #include "simulations/workload/group_churn.hpp"
+#include "simulations/workload/queue_clients.hpp"
 #include "simulations/workload/reader.hpp"
 #include "simulations/workload/stream_application.hpp"
 #include "simulations/workload/transaction_clients.hpp"
@@ -55,7 +56,7 @@ public:
   [[nodiscard]] uint64_t committed_records() const {
     return (transactions_ ? transactions_->committed_records() : 0)
            + (streams_ ? streams_->committed_records() : 0)
-           + (connectors_ ? connectors_->committed_records() : 0);
+           + (connectors_ ? connectors_->committed_records() : 0) + queued_records_;
   }
   // All clients have gone.
   void end();
@@ -94,6 +95,8 @@ private:
   std::optional<backup_client> backups_;
   std::optional<stream_application> streams_;
   std::optional<connect_application> connectors_;
+  std::optional<queue_clients> queue_;
+  uint64_t queued_records_ = 0; // acknowledged to the queue's writer, once it has gone
   std::vector<std::string> to_create_;
   std::string cluster_id_; // that clients insist on; empty: any
   world_time calm_since_ = 0;

@@ -24,7 +24,8 @@ const std::vector<std::string>& feature_names() {
                                  "internal_moves",
                                  "drains",
                                  "removed_nodes",
-                                 "backups"};
+                                 "backups",
+                                 "queues"};
     out.insert(out.end(), mixed_fault_kinds().begin(), mixed_fault_kinds().end());
     return out;
   }();

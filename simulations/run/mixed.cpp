@@ -52,6 +52,7 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
   into.compacted_topics = draws.count("compacted_topics", 30);
   into.stream_workers = draws.count("stream_workers", 15, 2);
   into.connect_workers = draws.count("connect_workers", 15, 2);
+  into.queue_workers = draws.count("queue_workers", 33, 2);
   if (draws.has("transactions", 60)) {
     into.transactors = draws.count("transactors", 60);
     into.kafka_old_transactors = draws.count("kafka_old_transactors", 60, 4);

@@ -72,6 +72,7 @@ private:
   void await_clients(const std::function<std::optional<std::string>()>& stalled);
   void await_elections();
   void await_repairs();
+  world_time busy_after_clients();
   void rest();
   void restart_what_failed();
   void crash_at_the_end();
@@ -303,16 +304,24 @@ void run::restart_what_failed() {
   });
 }
 
+// The time for which nodes still have work when all clients have gone.
+world_time run::busy_after_clients() {
+  // A queue's dispatcher wakes each second for five minutes. The allowance for frequent upkeep covers that.
+  constexpr world_time dispatcher_life = 330 * second;
+  const auto is_sleepy = [](const node_place& node) {
+    return node.settings().upkeep_interval > std::chrono::seconds{1};
+  };
+  if (what_.queue_workers > 0 && std::ranges::any_of(world_.nodes(), is_sleepy)) return dispatcher_life;
+  const bool has_transactions = what_.has_transactions() || what_.stream_workers + what_.connect_workers > 0;
+  return has_transactions ? transaction_clients::open_max : 0;
+}
+
 void run::rest() {
   clients_.end();
   await_repairs();
   if (operator_) operator_->check_settled();
   if (what_.nodes > 1 && !world_.failed()) become_whole("the_cluster_heals", "after the work was over");
-  if (!world_.failed())
-    resources::watch_rest(world_, resources_,
-                          what_.has_transactions() || what_.stream_workers + what_.connect_workers > 0
-                              ? transaction_clients::open_max
-                              : 0);
+  if (!world_.failed()) resources::watch_rest(world_, resources_, busy_after_clients());
   if (!world_.failed() && what_.backups > 0) backup_client::await_end_of_holds(world_);
   // Only what was acknowledged in the last moment may be on no disk (flush.ms).
   if (!world_.failed() && what_.topic.count("flush.messages") > 0) world_.run_until(world_.now() + second);

@@ -230,6 +230,7 @@ const std::vector<client_count>& client_counts() {
       {"group_static_members", &scenario::group_static_members, 100},
       {"group_stale_committers", &scenario::group_stale_committers, 100},
       {"group_newer_members", &scenario::group_newer_members, 100},
+      {"queue_workers", &scenario::queue_workers, 20},
       {"backups", &scenario::backups, 1},
       {"kafka_old_transactors", &scenario::kafka_old_transactors, 20},
       {"kafka_transactors", &scenario::kafka_transactors, 20},

@@ -176,6 +176,7 @@ void committed_reader::take() {
 }
 
 void committed_reader::poll() {
+  if (process_.core()->stopped()) return; // a paused process runs its overdue timers while it is ended
   if (!reader_) {
     reader_ = std::make_shared<client::consumer_engine>(process_.core(), process_.config());
     process_.core()->add(reader_);

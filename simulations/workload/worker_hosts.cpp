@@ -1,5 +1,7 @@
 #include "simulations/workload/worker_hosts.hpp"
 
+#include "schema/base/joined.hpp"
+
 #include <algorithm>
 
 namespace pessoa::sim {

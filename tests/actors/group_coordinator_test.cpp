@@ -59,6 +59,7 @@ struct coordinator_fixture : test::deterministic_system {
           [](const ptr<replica_released>&) {},
           [](disk_atom) {},
           [](const ptr<peer_linked>&) {},
+          [](const ptr<worker_command>&) {},
           [](const ptr<broker_leave>&) {},
           [](const ptr<broker_stop>&) {},
           [](const ptr<log_opened>&) {},

@@ -104,6 +104,7 @@ struct cluster_fixture : test::deterministic_system {
           [](const ptr<replica_released>&) { FAIL("unexpected"); },
           [](disk_atom) {},
           [](const ptr<peer_linked>&) { FAIL("unexpected"); },
+          [](const ptr<worker_command>&) { FAIL("unexpected"); },
           [](const ptr<broker_leave>&) { FAIL("unexpected"); },
           [](const ptr<broker_stop>&) { FAIL("unexpected"); },
           [](const ptr<log_opened>&) { FAIL("unexpected"); },

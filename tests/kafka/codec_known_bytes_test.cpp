@@ -15,6 +15,7 @@
 #include "kafka/messages/metadata.hpp"
 #include "kafka/messages/offset_for_leader_epoch.hpp"
 #include "kafka/messages/produce.hpp"
+#include "kafka/messages/share_fetch.hpp"
 #include "tests/kafka/codec_tools.hpp"
 
 using namespace pessoa;
@@ -303,6 +304,37 @@ TEST_CASE("kafka: partitions are added with an assignment or without", "[kafka][
   answer.results = {{"t", 37, "no"}};
   check_bytes(answer, 0, message("00000000 00000001 0001 't' 0025 0002 'no'"));
   check_bytes(answer, 2, message("00000000 02 02 't' 0025 03 'no' 00 00"));
+}
+
+TEST_CASE("kafka: a share fetch acknowledges and acquires ranges of offsets", "[kafka][codec]") {
+  const topic_id topic{{7}};
+  share_fetch_request request;
+  request.group_id = "g";
+  request.member_id = "m";
+  request.share_session_epoch = 1;
+  request.max_wait_ms = 2;
+  request.min_bytes = 3;
+  request.max_bytes = 4;
+  request.max_records = 5;
+  request.batch_size = 6;
+  request.topics = {{topic, {{1, {{8, 9, {1, 2}}}}}}};
+  const std::string head = "02 'g' 02 'm' 00000001 00000002 00000003 00000004 00000005 00000006";
+  const std::string topics = " 02 07000000000000000000000000000000 02 00000001"
+                             " 02 0000000000000008 0000000000000009 03 01 02 00 00 00 01 00";
+  check_bytes(request, 1, message(head + topics));
+  request.is_renew_ack = true;
+  check_bytes(request, 2, message(head + " 00 01" + topics));
+
+  share_fetch_response answer;
+  answer.acquisition_lock_timeout_ms = 16;
+  auto& partition =
+      answer.responses.emplace_back(share_fetch_response_topic{topic}).partitions.emplace_back();
+  partition.acknowledge_error_code = 121;
+  partition.acquired_records = {{8, 9, 2}};
+  check_bytes(
+      answer, 1,
+      message("00000000 0000 00 00000010 02 07000000000000000000000000000000 02 00000000 0000 00 0079 00"
+              " ffffffff ffffffff 00 01 02 0000000000000008 0000000000000009 0002 00 00 00 01 00"));
 }
 
 TEST_CASE("kafka: records are deleted by partition and offset", "[kafka][codec]") {

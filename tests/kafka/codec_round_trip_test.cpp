@@ -59,7 +59,7 @@ TEST_CASE("kafka: every message of every version comes back equal and encodes to
                                      require_same(good(encode(back, version)).joined() == data);
                                      bytes_in_all += data.size();
                                    });
-  CHECK(count == 60 * 504);
+  CHECK(count == 60 * 524);
   CHECK(bytes_in_all > 1'000'000);
 }
 

@@ -103,7 +103,7 @@ TEST_CASE("kafka: a head that is cut off or wrong is malformed", "[kafka][frame]
 TEST_CASE("kafka: the table has each API once, in order, and its versions are its messages'",
           "[kafka][frame]") {
   auto apis = all_apis();
-  REQUIRE(apis.size() == 53);
+  REQUIRE(apis.size() == 60);
   for (size_t i = 1; i < apis.size(); ++i)
     CHECK(apis[i - 1].key < apis[i].key);
   for (auto& api : apis)

@@ -9,6 +9,9 @@ pessoa_test(protocol
     epoch_rules_test.cpp
     feature_rules_test.cpp
     forming_test.cpp
+    queue_delivery_test.cpp
+    queue_failures_test.cpp
+    share_group_test.cpp
     recovery_rules_test.cpp
     hold_rules_test.cpp
     restore_rules_test.cpp

@@ -30,8 +30,12 @@ inline std::string assignment_of(const std::vector<int32_t>& partitions) {
 class named_topics final : public p::group_topics {
 public:
   int32_t level = newest_feature_level;
+  leader_epoch epoch{0}; // of every partition
+  std::set<std::string> compacted;
 
   [[nodiscard]] int32_t feature_level() const override { return level; }
+  [[nodiscard]] leader_epoch epoch_of(const partition_key& /*partition*/) const override { return epoch; }
+  [[nodiscard]] bool is_compacted(const std::string& name) const override { return compacted.contains(name); }
   void set(const std::string& name, int32_t partitions) {
     topics_.try_emplace(name, topic{topic_id{{static_cast<uint8_t>(topics_.size() + 1)}}, 0})
         .first->second.partitions = partitions;

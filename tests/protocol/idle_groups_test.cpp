@@ -150,6 +150,6 @@ TEST_CASE("idle groups: those in the table count towards the limit", "[group]") 
 
 TEST_CASE("idle groups: a table with records of a newer release is not served", "[group]") {
   memory_table table;
-  table.values["\x08key"] = "\x01";
+  table.values["\x7fkey"] = "\x01";
   CHECK(p::read_active_groups(table).error().code == ec::unsupported_version);
 }

@@ -10,6 +10,7 @@ pessoa_test(schema
     group_records_test.cpp
     host_port_test.cpp
     ids_test.cpp
+    queue_progress_test.cpp
     murmur2_test.cpp
     process_test.cpp
     producer_table_test.cpp

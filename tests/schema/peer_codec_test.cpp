@@ -94,6 +94,18 @@ std::vector<peer::message> one_of_each_message() {
                                 peer::write_markers{{{producer_id{3}, producer_epoch{2}, 7, false}}}},
       peer::transaction_message{key, producer_id{11},
                                 peer::unknown_transaction{{producer_epoch{2}, offset{30}, 6}}},
+      peer::queue_message{1, 2, peer::queue_call{"mail", peer::claim_partition{key, leader_epoch{4}, 6}}},
+      peer::queue_message{1, 3, peer::queue_call{"mail", peer::store_progress{9, {{key, 7, "progress"}}}}},
+      peer::queue_message{1, 4, peer::queue_call{"mail", peer::report_workers{node_id{2}, 5, {{key, 7}}}}},
+      peer::queue_message{1, 5, peer::queue_call{"mail", peer::configure_queue{{{"a", "1"}}, true, true}}},
+      peer::queue_message{1, 6, peer::queue_call{"mail", peer::append_letters{key, some_batches(100)}}},
+      peer::queue_message{1, 7, peer::queue_call{"", peer::find_bounds{key}}},
+      peer::queue_message{1, 2,
+                          peer::queue_answer{peer::partition_claimed{7, {{"a", "1"}}, "progress", true}}},
+      peer::queue_message{1, 3, peer::queue_answer{peer::claims_checked{{7, 8}, {{"a", "1"}}}}},
+      peer::queue_message{1, 5, peer::queue_answer{peer::queue_configured{{{"a", "1"}}, {"jobs"}, true}}},
+      peer::queue_message{1, 7, peer::queue_answer{peer::partition_bounds{offset{3}, offset{9}}}},
+      peer::queue_message{1, 8, error{ec::not_leader, "elsewhere"}},
       peer::snapshot_part{leader_epoch{5}, offset{90}, leader_epoch{4}, 5000, 1000, some_batches(1000), 13},
       peer::snapshot_answer{leader_epoch{5}, offset{90}, 2000, 13},
       peer::controller_answered{8, {ec::topic_exists, "'orders' exists"}, {}},
@@ -165,7 +177,7 @@ TEST_CASE("peer codec: every kind of message survives its bytes", "[schema][peer
       messages.size()
       == std::variant_size_v<
              peer::
-                 raft_message> + std::variant_size_v<peer::replica_message> + std::variant_size_v<controller_request> + std::variant_size_v<peer::transaction_message::content> + 4);
+                 raft_message> + std::variant_size_v<peer::replica_message> + std::variant_size_v<controller_request> + std::variant_size_v<peer::transaction_message::content> + std::variant_size_v<peer::queue_request> + std::variant_size_v<peer::queue_answer> + 5);
   for (auto& message : messages) {
     CAPTURE(message.index());
     auto parts = wire::encode_peer(message);
@@ -212,7 +224,7 @@ TEST_CASE("peer codec: a kind of a newer release is refused as such", "[schema][
   };
   auto message = wire::encode_peer(peer::take_over{leader_epoch{1}}).message;
   REQUIRE(wire::decode_peer(with_tag(message, 4), {}).ok());
-  CHECK(wire::decode_peer(with_tag(message, 17), {}).error().code == ec::unsupported_version);
+  CHECK(wire::decode_peer(with_tag(message, 18), {}).error().code == ec::unsupported_version);
   CHECK(wire::decode_peer(with_tag(message, 65535), some_batches(8)).error().code == ec::unsupported_version);
 }
 

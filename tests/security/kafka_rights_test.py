@@ -3,15 +3,20 @@ import struct
 import unittest
 
 from kafka_wire import VERSIONS, Connection
+from queue_client import ACCEPT, Worker
 from secured_world import SecuredWorld
 
 DENIALS = {29, 30, 31, 53}
-RESOURCES = {"T": ["--topic", "orders"], "G": ["--group", "billing"], "X": ["--transactional-id", "ledger"], "C": ["--cluster"]}
+RESOURCES = {"T": ["--topic", "orders"], "G": ["--group", "billing"], "X": ["--transactional-id", "ledger"], "C": ["--cluster"],
+             "Q": ["--group", "mail"], "D": ["--topic", "dead"]}
 VALUES = {"name": "orders", "topic": "orders", "topic_names": "orders", "resource_name": "orders", "subscribed_topic_names": "orders",
           "resource_type": 2, "acks": 1, "num_partitions": 1, "replication_factor": 1, "assignments": [], "configs": [],
           "configuration_keys": None, "timeout_ms": 100, "transactional_id": "ledger", "transactional_ids": "ledger",
           "validate_only": True,
           **dict.fromkeys(("group_id", "group_ids", "groups", "groups_names", "key", "coordinator_keys"), "billing")}
+QUEUE_VALUES = {"group_id": "mail", "group_ids": "mail", "topic_name": "orders", "member_id": "worker", "max_records": 1,
+                "acknowledge_types": ACCEPT, "forgotten_topics_data": []}
+QUEUE_SETTINGS = {"resource_type": 32, "resource_name": "mail", "configuration_keys": None}
 BEFORE_LOGIN = {"api_versions", "sasl_handshake", "sasl_authenticate"}
 # A header whose transactional bit is set. It is judged before the batch is validated.
 TRANSACTIONAL_BATCH = struct.pack(">qiibIh", 0, 49, 0, 2, 0, 0x10) + bytes(38)
@@ -23,6 +28,10 @@ ROWS = {
     "offset_delete": "delete G, read T", "init_producer_id": "write X", "end_txn": "write X", "add_partitions_to_txn": "write X, write T",
     "add_offsets_to_txn": "write X, read G", "txn_offset_commit": "write X, read G, read T", "describe_transactions": "describe X",
     "list_config_resources": "describe-configs C", "describe_client_quotas": "describe-configs C", "alter_client_quotas": "alter-configs C",
+    # These two come first: for a queue with members they say nothing about topics.
+    "delete_share_group_offsets": "delete Q, read T", "alter_share_group_offsets": "read Q, read T",
+    "share_group_heartbeat": "read Q, describe T", **dict.fromkeys(("share_fetch", "share_acknowledge"), "read Q, read T"),
+    **dict.fromkeys(("share_group_describe", "describe_share_group_offsets"), "describe Q, describe T"),
     **dict.fromkeys(("metadata", "list_offsets", "offset_for_leader_epoch", "describe_topic_partitions"), "describe T"),
     **dict.fromkeys(("alter_configs", "incremental_alter_configs"), "alter-configs T"),
     **dict.fromkeys(("join_group", "sync_group", "heartbeat", "leave_group"), "read G"),
@@ -50,38 +59,97 @@ class KafkaRights(SecuredWorld):
         self.assertEqual(connection.log_in(user)["error_code"], [0])
         return connection
 
+    def change(self, verb, *rights):
+        for operation, resource in map(str.split, rights):
+            self.ok("acl", verb, "app", operation, *RESOURCES[resource])
+
+    def assert_needed(self, rights, is_denied):
+        """The user "app" has no rights before and afterwards."""
+        self.assertEqual(is_denied(), {bool(rights)})
+        self.change("add", *rights)
+        self.assertEqual(is_denied(), {False})
+        for right in rights:
+            self.change("remove", right)
+            self.assertEqual(is_denied(), {True}, right)
+            self.change("add", right)
+        self.change("remove", *rights)
+
+    def queue_worker(self, user):
+        """Of a queue that begins at the first of three records."""
+        root = self.connect("root")
+        self.ok("produce", "orders", "-p", "0", stdin=b"a\nb\nc\n")
+        self.assertEqual(root.ask("incremental_alter_configs", **QUEUE_SETTINGS, name="share.auto.offset.reset",
+                                  value="earliest")["error_code"], [0])
+        return Worker(self.connect(user), "mail", root.ask("metadata", **VALUES)["topic_id"][0])
+
     def test_every_api_has_its_rights(self):
         self.assertEqual(set(ROWS) | BEFORE_LOGIN, set(VERSIONS))
         root = self.connect("root")
         root.ask("find_coordinator", **VALUES)
         topic_id = root.ask("metadata", **VALUES)["topic_id"][0]
-
-        def change(verb, right):
-            operation, resource = right.split()
-            self.ok("acl", verb, "app", operation, *RESOURCES[resource])
+        self.only.until(lambda: root.ask("alter_share_group_offsets", **QUEUE_VALUES)["error_code"] == [0, 0])
 
         for api in sorted(ROWS, key="delete_topics".__eq__):
             app = self.connect("app")
-            rights = [right for right in ROWS[api].split(", ") if right]
             values = {**VALUES, "records": TRANSACTIONAL_BATCH, **({"topic_id": topic_id} if api == "fetch" else {})}
+            if api.startswith("share_") or "_share_" in api:
+                values |= {**QUEUE_VALUES, "topic_id": topic_id}
 
-            def denied():
-                versions = (OLDEST.get(api, VERSIONS[api][0]), VERSIONS[api][1])
-                return [bool(DENIALS & set(app.ask(api, version, **values)["error_code"])) for version in versions]
+            def is_denied(version):
+                session = {}
+                if api == "share_acknowledge":
+                    app.ask("share_fetch", **values)
+                    session = {"share_session_epoch": 1}
+                if api == "share_group_describe":  # it names topics only as those of members
+                    root.ask("share_group_heartbeat", **values)
+                return bool(DENIALS & set(app.ask(api, version, **values, **session)["error_code"]))
 
             with self.subTest(api=api):
                 with Connection(self.only.kafka, self.context) as anonymous:
                     self.assertIsNone(anonymous.ask(api, **values))
-                self.assertEqual(denied(), [bool(rights)] * 2)
-                for right in rights:
-                    change("add", right)
-                self.assertEqual(denied(), [False] * 2)
-                for right in rights:
-                    change("remove", right)
-                    self.assertEqual(denied(), [True] * 2, right)
-                    change("add", right)
-                for right in rights:
-                    change("remove", right)
+                self.assert_needed([right for right in ROWS[api].split(", ") if right],
+                                   lambda: set(map(is_denied, (OLDEST.get(api, VERSIONS[api][0]), VERSIONS[api][1]))))
+
+    def test_a_worker_needs_its_rights_at_each_request(self):
+        worker = self.queue_worker("app")
+        self.change("add", "read Q", "read T")
+        worker.take(1)
+        for right, denial in ("read T", 29), ("read Q", 30):
+            self.change("remove", right)
+            for topics in [], [{}]:  # the session remembers the partition
+                answer = worker.ask("share_fetch", topics=topics, max_wait_ms=100)
+                self.assertEqual((max(answer["error_code"]), any(answer.get("records", []))), (denial, False), (right, topics))
+            self.assertEqual(worker.acknowledge(ACCEPT, 0), denial)
+            self.change("add", right)
+        self.assertEqual(self.connect("root").ask("describe_share_group_offsets", group_id="mail", topics=None)["start_offset"], [0])
+        self.assertEqual([job[:2] for job in worker.take(2)], [(1, 1), (2, 1)])
+        self.assertEqual(worker.acknowledge(ACCEPT, 0, 1, 2), 0)
+
+    def test_a_queue_hides_topics_that_may_not_be_described(self):
+        self.queue_worker("root").take(1)
+        app = self.connect("app")
+        self.change("add", "describe Q")
+        self.assertNotIn("topic_name", app.ask("describe_share_group_offsets", group_id="mail", topics=None))
+        self.change("add", "describe T")
+        self.assertEqual(app.ask("describe_share_group_offsets", group_id="mail", topics=None)["topic_name"], [b"orders"])
+
+    def test_settings_of_a_queue_and_its_dead_letters_have_their_rights(self):
+        self.queue_worker("root").take(1)
+        self.ok("topic", "create", "dead")
+        app = self.connect("app")
+        incremental, all_three = "incremental_alter_configs", "alter-configs Q, write D, read T"
+        for api, name, value, rights in (("describe_configs", "", "", "describe-configs Q"),
+                                         ("alter_configs", "share.order", "key", "alter-configs Q"),
+                                         (incremental, "share.order", "none", "alter-configs Q"),
+                                         ("alter_configs", "errors.deadletterqueue.topic.name", "dead", all_three),
+                                         (incremental, "errors.deadletterqueue.topic.name", "dead", all_three),
+                                         (incremental, "errors.deadletterqueue.copy.record.enable", "true", all_three)):
+            with self.subTest(api=api, name=name):
+                def is_denied():
+                    code, = app.ask(api, **QUEUE_SETTINGS, name=name, value=value)["error_code"]
+                    self.assertIn(code, DENIALS | {0})
+                    return {code != 0}
+                self.assert_needed(rights.split(", "), is_denied)
 
     def test_lists_leave_out_what_is_hidden(self):
         root, app = self.connect("root"), self.connect("app")

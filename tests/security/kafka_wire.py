@@ -24,13 +24,13 @@ def fields_of(shape, version):
 
 
 def encode(shape, version, flexible, values):
-    """`values` go by field name. An array has one entry, unless its value is a list or None."""
+    """`values` go by field name. An array has one entry, unless its value is a list or None. A dict has one entry's own values."""
     def length(size, wide):
         return varint(size + 1) if flexible else struct.pack(">i" if wide else ">h", size)
 
     def one(field, value):
         if field.struct:
-            return encode(field.struct, version, flexible, values)
+            return encode(field.struct, version, flexible, {**values, **value} if isinstance(value, dict) else values)
         if field.type in FORMATS:
             return struct.pack(">" + FORMATS[field.type], value if value != () else b"" if field.type == "uuid" else field.default or 0)
         if value is None or (value == () and field.null_default):

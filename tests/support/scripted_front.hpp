@@ -139,6 +139,13 @@ public:
   later<offset> send_deletion(const topic_id&, partition_id partition, offset before) override {
     return s->on_deletion ? s->on_deletion(partition, before) : result<offset>{before};
   }
+  later<protocol::worker_answer> send_to_dispatcher(const std::string& /*queue*/,
+                                                    protocol::worker_request /*request*/) override {
+    return result<protocol::worker_answer>{ec::not_leader, "there is no dispatcher"};
+  }
+  later<peer::queue_answer> send_queue_call(peer::queue_call /*call*/) override {
+    return result<peer::queue_answer>{ec::not_found, "there is no coordinator"};
+  }
   later<protocol::group_answer> send_to_group(const std::string&, protocol::group_request request) override {
     return s->on_group ? s->on_group(request)
                        : result<protocol::group_answer>{ec::not_leader, "there is no coordinator"};

@@ -43,6 +43,7 @@ public:
     std::ranges::transform(topics, std::back_inserter(names), &client::topic_info::name);
     PESSOA_CHECK(check_patterns(options_.patterns, names, "the cluster"));
     PESSOA_CHECK(save(topics));
+    PESSOA_CHECK(note_queues());
     for (const auto& [name, kept] : next_.topics)
       if (!saved_.contains(name) && is_selected(options_.patterns, name))
         report_.note("topic " + name + " was not read from the cluster: its earlier backup stays");
@@ -60,6 +61,16 @@ private:
 
   static std::string restoring_note(const std::string& topic) {
     return "topic " + topic + " is being restored, and is left out";
+  }
+
+  client::result<void> note_queues() {
+    PESSOA_TRY(const auto groups, admin_.list_groups());
+    for (const auto& group : groups)
+      if (group.protocol_type == "share")
+        report_.note("queue " + pessoa::quoted(group.id)
+                     + " is not in the backup: after a restore, set its settings and offsets "
+                       "again before its workers start");
+    return {};
   }
 
   static client::error hold_lost() {

@@ -71,7 +71,8 @@ int remove_offsets(console& term, const client::admin& admin, const group_option
 }
 
 int remove(console& term, const group_options& o) {
-  auto effect = o.topics.empty() ? "deleting " + o.id + " deletes its committed offsets"
+  auto effect = o.topics.empty() ? "deleting " + o.id
+                                       + " deletes its committed offsets, or a queue's progress and settings"
                                  : "this deletes the committed offsets of " + o.id + " in each --topic";
   if (!o.yes) return term.usage(effect + ": confirm with --yes", "pessoa group delete");
   auto cluster = connect(o.connection, term);

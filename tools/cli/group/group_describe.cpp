@@ -48,6 +48,8 @@ client::result<std::string> look(const client::cluster& cluster, const group_opt
                                  const warning_sink& warn) {
   auto group = client::admin{cluster}.describe_group(o.id);
   if (!group) return group.error();
+  if (group->group.protocol_type == "share")
+    warn(o.id + " is a queue (a share group): Kafka's kafka-share-groups shows its offsets and lag");
   PESSOA_TRY(const auto offsets, measure_progress(cluster, *group, warn));
   return o.as_json ? print(group_as_json(*group, offsets)) + "\n" : as_text(*group, offsets);
 }

@@ -33,6 +33,9 @@ int seek_group(console& term, const group_options& o) {
     if (why.code == ec::not_found) why.hint = "name its topics with --topic, to say where a new group begins";
     return fail(term, why);
   }
+  if (group->group.protocol_type == "share")
+    return term.refuse(exit_failed, o.id + " is a queue (a share group), not a consumer group",
+                       "reset it with Kafka's kafka-share-groups");
   if (!group->members.empty()) {
     std::string names;
     for (auto& member : group->members)

@@ -1,0 +1,154 @@
+// The front's rules for queues.
+#include "api/rights.hpp"
+#include "protocol/queue/queue_config.hpp"
+#include "schema/feature_level.hpp"
+#include "schema/internal_topics.hpp"
+
+#include <algorithm>
+
+namespace pessoa::api {
+
+namespace {
+
+constexpr duration queue_settings_timeout = std::chrono::seconds{15};
+constexpr duration queue_settings_pause = std::chrono::milliseconds{50};
+
+// Only the dispatcher knows the topics of a session, so it gets the rules as they are now.
+std::function<bool(const topic_id&)> readable_topics(const front& node) {
+  if (node.who().is_unrestricted() || node.is_permissive()) return {};
+  return [who = node.who(), routes = node.routes(), guard = access_guard{}](const topic_id& id) mutable {
+    const auto* topic = routes->find(id);
+    return topic != nullptr
+           && guard
+                  .decide(routes->access, who, *rights::work_in_queue.topic, resource_kind::topic,
+                          topic->name)
+                  .decision.allowed;
+  };
+}
+
+// The rules may have changed while the request waited. The records stay held until their locks end.
+void hide_denied_records(const front& node, protocol::worker_answer& answer) {
+  for (auto& [key, part] : answer.partitions) {
+    const bool was_denied = part.fetch_error == protocol::queue_error::topic_denied
+                            || part.acknowledge_error == protocol::queue_error::topic_denied;
+    if (part.acquired.empty() && !was_denied) continue;
+    const auto allowed = permit(node, rights::work_in_queue, key.topic); // also records a denial
+    if (!allowed && !part.acquired.empty())
+      part = {allowed.error().code == ec::unknown_topic_id ? protocol::queue_error::unknown_topic_id
+                                                           : protocol::queue_error::topic_denied,
+              part.acknowledge_error};
+  }
+}
+
+result<void> permit_dead_letters(const front& node, const peer::configure_queue& change,
+                                 const peer::queue_configured& before) {
+  const auto& changes = change.changes;
+  if (!changes.contains(protocol::dead_letter_topic_setting)
+      && !changes.contains(protocol::dead_letter_copy_setting))
+    return {};
+  const auto& deciding =
+      change.replace || changes.contains(protocol::dead_letter_topic_setting) ? changes : before.settings;
+  const auto target = deciding.find(protocol::dead_letter_topic_setting);
+  if (target == deciding.end() || target->second.empty()) return {};
+  PESSOA_CHECK(permit(node, rights::dead_letter_target, resource_kind::topic, target->second));
+  for (const auto& topic : before.topics)
+    PESSOA_CHECK(permit(node, rights::dead_letter_source, resource_kind::topic, topic));
+  return {};
+}
+
+} // namespace
+
+kj::Promise<result<protocol::worker_answer>> front::ask_dispatcher(const std::string& queue,
+                                                                   protocol::worker_request request) {
+  using outcome = result<protocol::worker_answer>;
+  auto allowed = api::permit(*this, rights::work_in_queue, resource_kind::group, queue);
+  if (allowed) allowed = check_upgraded(*routes(), feature_level_3);
+  if (!allowed) return outcome{allowed.error()};
+  request.may_read = readable_topics(*this);
+  return send_to_dispatcher(queue, std::move(request)).then([this, queue](outcome done) -> outcome {
+    PESSOA_CHECK(api::permit(*this, rights::work_in_queue, resource_kind::group, queue));
+    if (done) hide_denied_records(*this, *done);
+    return done;
+  });
+}
+
+kj::Promise<result<peer::queue_configured>> front::call_queue_coordinator(const peer::queue_call& call,
+                                                                          instant deadline) {
+  using outcome = result<peer::queue_configured>;
+  return send_queue_call(call).then([this, call,
+                                     deadline](result<peer::queue_answer> done) -> kj::Promise<outcome> {
+    if (done) return outcome{std::get<peer::queue_configured>(std::move(*done))};
+    if (!done.error().retriable() && done.error().category() != error_category::unknown)
+      return outcome{done.error()};
+    if (time().now() >= deadline)
+      return outcome{error{
+          ec::timed_out, "the group's coordinator has not answered, so a change may have been made or not"}};
+    return after(queue_settings_pause).then([this, call, deadline] {
+      return call_queue_coordinator(call, deadline);
+    });
+  });
+}
+
+kj::Promise<result<peer::queue_configured>> front::queue_settings(const std::string& queue) {
+  using outcome = result<peer::queue_configured>;
+  auto allowed = api::permit(*this, rights::see_settings, resource_kind::group, queue);
+  if (allowed) allowed = check_upgraded(*routes(), feature_level_3);
+  if (!allowed) return outcome{allowed.error()};
+  if (routes()->find(offsets_topic) == nullptr || queue.size() > protocol::group_id_bytes_max)
+    return outcome{peer::queue_configured{}};
+  return call_queue_coordinator({queue, peer::configure_queue{}}, time().now() + queue_settings_timeout);
+}
+
+kj::Promise<result<void>> front::configure_queue(const std::string& queue, peer::configure_queue change) {
+  using outcome = result<void>;
+  auto allowed = api::permit(*this, rights::change_settings, resource_kind::group, queue);
+  if (allowed) allowed = check_upgraded(*routes(), feature_level_3);
+  if (!allowed) return allowed;
+  if (queue.empty() || queue.size() > protocol::group_id_bytes_max)
+    return outcome{error{ec::invalid_argument,
+                         "a group id has 1 to " + std::to_string(protocol::group_id_bytes_max) + " bytes"}};
+  // Checked here too, so that only a few short settings travel to the coordinator.
+  share_settings given;
+  for (const auto& [name, value] : change.changes)
+    if (!value.empty() || !protocol::is_queue_setting(name)) given.emplace(name, value);
+  if (auto parsed = protocol::queue_config::parse(given); !parsed) return outcome{parsed.error()};
+
+  const auto deadline = time().now() + queue_settings_timeout;
+  auto apply = [this, queue, change = std::move(change),
+                deadline](const result<peer::queue_configured>& before) -> kj::Promise<outcome> {
+    if (!before) return outcome{before.error()};
+    if (before->is_consumer_group)
+      return outcome{
+          error{ec::invalid_config,
+                pessoa::quoted(queue) + " is a consumer group, and only share groups have settings"}};
+    if (auto permitted = permit_dead_letters(*this, change, *before); !permitted) return permitted;
+    auto log_change = change.validate_only
+                          ? std::function<void()>{[] {}}
+                          : change_logger("changed the settings of queue " + pessoa::quoted(queue));
+    return call_queue_coordinator({queue, change}, deadline)
+        .then([log_change](const result<peer::queue_configured>& done) -> outcome {
+          PESSOA_CHECK(done);
+          log_change();
+          return {};
+        });
+  };
+  return ensure_internal_topic(offsets_topic)
+      .then([this, queue, deadline, apply](outcome made) -> kj::Promise<outcome> {
+        if (!made) return made;
+        return call_queue_coordinator({queue, peer::configure_queue{}}, deadline)
+            .then(decltype(apply){apply});
+      });
+}
+
+kj::Promise<result<peer::partition_bounds>> front::partition_bounds(const partition_key& key) {
+  using outcome = result<peer::partition_bounds>;
+  auto allowed = api::permit(*this, rights::see_topic, key.topic);
+  if (allowed) allowed = check_upgraded(*routes(), feature_level_3);
+  if (!allowed) return outcome{allowed.error()};
+  return send_queue_call({{}, peer::find_bounds{key}}).then([](result<peer::queue_answer> done) -> outcome {
+    PESSOA_CHECK(done);
+    return std::get<peer::partition_bounds>(*done);
+  });
+}
+
+} // namespace pessoa::api

@@ -1,0 +1,303 @@
+#include "protocol/group/share_group.hpp"
+
+#include "protocol/queue/queue_config.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/probes.hpp"
+#include "schema/topic_config.hpp"
+
+#include <algorithm>
+
+namespace pessoa::protocol {
+
+namespace {
+
+// Dispatchers report each second.
+constexpr duration first_reports_wait = std::chrono::seconds{2};
+constexpr duration report_lifetime = std::chrono::seconds{3};
+constexpr size_t share_member_id_bytes_max = 255;
+constexpr const char* share_protocol_type = "share";
+
+// Every key has the queue's name, so the records of all partitions may not fit one batch.
+void decide_in_parts(std::vector<group_record> records, decision_queue& out) {
+  constexpr std::ptrdiff_t part_records = 1'000;
+  for (auto next = records.begin(); next != records.end();) {
+    const auto end = next + std::min(part_records, records.end() - next);
+    out.decide({std::make_move_iterator(std::exchange(next, end)), std::make_move_iterator(end)});
+  }
+}
+
+} // namespace
+
+// -- from the table ---
+
+void share_group::apply(const group_record& record) {
+  if (const auto* progress = std::get_if<progress_changed>(&record)) {
+    progress_[progress->partition] = *progress;
+  } else {
+    header_ = std::get<queue_changed>(record);
+    is_logged_ = true;
+  }
+}
+
+void share_group::begin(instant now) { workers_known_at_ = now + first_reports_wait; }
+
+void share_group::log_header(const group_context& at) {
+  is_logged_ = true;
+  at.out.decide({header_});
+}
+
+// -- members ---
+
+void share_group::handle(request_id id, const share_request& asked, const group_context& at) {
+  std::visit([&](const auto& request) { perform(id, request, at); }, asked.what);
+}
+
+void share_group::perform(request_id id, const share_heartbeat& asked, const group_context& at) {
+  const auto refuse = [&](std::string reason) {
+    at.out.answer(id, consumer_group_heard{group_error::invalid_request, std::move(reason), asked.member});
+  };
+  if (asked.member.empty() || asked.member.size() > share_member_id_bytes_max)
+    return refuse(joined("a member id has 1 to ", share_member_id_bytes_max, " bytes"));
+  if (asked.epoch < share_heartbeat::leaves) return refuse("a member epoch is -1 or higher");
+  if (asked.epoch == share_heartbeat::joins && !asked.topics)
+    return refuse("a member that joins names its topics");
+  if (asked.topics && asked.epoch != share_heartbeat::leaves) {
+    if (asked.topics->size() > at.settings.queue_topics_max)
+      return refuse(joined("a member subscribes to at most ", at.settings.queue_topics_max, " topics"));
+    for (const auto& name : *asked.topics)
+      if (is_dead_letter_topic(name) || is_internal_topic(name))
+        return refuse(joined("topic ", pessoa::quoted(name),
+                             is_internal_topic(name)
+                                 ? " is internal: read it with a consumer group"
+                                 : " has this group's dead letters: read it with another group"));
+  }
+  auto heard = members_.heartbeat(asked, at);
+  if (is_blank() && !members_.empty()) log_header(at);
+  at.out.answer(id, std::move(heard));
+}
+
+group_description share_group::describe(const group_context& at) {
+  const auto state = listed(at.now).state;
+  return {state,
+          share_protocol_type,
+          "simple",
+          members_.epoch(),
+          members_.describe(at.topics),
+          group_type::share};
+}
+
+groups_listed::group share_group::listed(instant now) {
+  members_.expire(now);
+  return {header_.group, share_protocol_type, members_.empty() ? "Empty" : "Stable", group_type::share};
+}
+
+// -- dispatchers ---
+
+void share_group::perform(request_id id, const peer::queue_request& asked, const group_context& at) {
+  if (const auto* storing = std::get_if<peer::store_progress>(&asked)) return store(id, *storing, at);
+  if (const auto* reporting = std::get_if<peer::report_workers>(&asked)) return report(id, *reporting, at);
+  if (const auto* claiming = std::get_if<peer::claim_partition>(&asked)) return claim(id, *claiming, at);
+  configure(id, std::get<peer::configure_queue>(asked), at);
+}
+
+void share_group::claim(request_id id, const peer::claim_partition& asked, const group_context& at) {
+  const auto& key = asked.partition;
+  if (is_blank()) return at.out.answer(id, group_refused{{ec::not_found, "there is no such queue"}});
+  if (is_dead_letter_topic(at.topics.name_of(key.topic)))
+    return at.out.answer(id,
+                         group_refused{{ec::invalid_argument, "the topic has this queue's dead letters"}});
+  auto [found, is_new] = progress_.try_emplace(key, progress_changed{header_.group, key});
+  auto& record = found->second;
+  if (is_new) record.progress = encode(queue_progress{});
+  if (asked.epoch < record.claimed_in) {
+    PESSOA_PROBE("queue_claim_fenced");
+    return at.out.answer(id,
+                         group_refused{{ec::invalid_argument, "a later leader has claimed the partition"}});
+  }
+  const auto [topic, is_first_read] = header_.topics.try_emplace(key.topic, asked.topic_partitions);
+  if (is_first_read) log_header(at);
+  record.claim = at.ids.next_claim();
+  record.claimed_in = asked.epoch;
+  record.sequence = 0;
+  at.out.decide({record});
+  at.out.answer(id,
+                peer::queue_answer{peer::partition_claimed{record.claim, header_.settings, record.progress,
+                                                           key.index.value() >= topic->second}});
+}
+
+progress_changed* share_group::find_claimed(const peer::claimed_progress& claimed) {
+  const auto found = progress_.find(claimed.partition);
+  return found != progress_.end() && found->second.claim == claimed.claim ? &found->second : nullptr;
+}
+
+void share_group::store(request_id id, const peer::store_progress& asked, const group_context& at) {
+  peer::claims_checked out{{}, header_.settings};
+  std::vector<group_record> records;
+  for (const auto& claimed : asked.partitions) {
+    auto* record = find_claimed(claimed);
+    if (record == nullptr) {
+      out.ended.push_back(claimed.claim);
+    } else if (asked.sequence > record->sequence) {
+      record->sequence = asked.sequence;
+      record->progress = claimed.progress;
+      records.emplace_back(*record);
+    }
+  }
+  if (!records.empty()) at.out.decide(std::move(records));
+  at.out.answer_proven(id, peer::queue_answer{std::move(out)});
+}
+
+void share_group::report(request_id id, const peer::report_workers& asked, const group_context& at) {
+  workers_[asked.node] = {asked.workers, at.now};
+  peer::claims_checked out{{}, header_.settings};
+  for (const auto& claimed : asked.partitions)
+    if (find_claimed(claimed) == nullptr) out.ended.push_back(claimed.claim);
+  at.out.answer(id, peer::queue_answer{std::move(out)});
+}
+
+// -- settings ---
+
+void share_group::configure(request_id id, const peer::configure_queue& asked, const group_context& at) {
+  members_.expire(at.now);
+  auto settings = changed_settings(asked, at.topics);
+  if (!settings) return at.out.answer(id, group_refused{settings.error()});
+  if (!asked.validate_only && *settings != header_.settings) {
+    header_.settings = *settings;
+    log_header(at);
+  }
+  const auto names = topic_names(at.topics);
+  at.out.answer_proven(
+      id, peer::queue_answer{peer::queue_configured{std::move(*settings), {names.begin(), names.end()}}});
+}
+
+result<share_settings> share_group::changed_settings(const peer::configure_queue& asked,
+                                                     const group_topics& topics) const {
+  auto out = asked.replace ? share_settings{} : header_.settings;
+  for (const auto& [name, value] : asked.changes)
+    if (value.empty())
+      out.erase(name);
+    else
+      out[name] = value;
+  PESSOA_TRY(const auto config, queue_config::parse(out));
+  const auto& target = config.dead_letter_topic;
+  if (target.empty() || is_dead_letter_topic(target)) return out;
+  const auto refusal = [&](const char* why) {
+    return error{ec::invalid_config,
+                 joined(dead_letter_topic_setting, " names topic ", pessoa::quoted(target), why)};
+  };
+  if (topics.is_compacted(target)) return refusal(", which is compacted and would lose dead letters");
+  if (topic_names(topics).contains(target)) return refusal(", which this group reads");
+  return out;
+}
+
+std::set<std::string> share_group::topic_names(const group_topics& topics) const {
+  auto out = members_.subscribed_topics();
+  for (const auto& topic : this->topics())
+    if (auto name = topics.name_of(topic); !name.empty()) out.insert(std::move(name));
+  return out;
+}
+
+bool share_group::is_dead_letter_topic(const std::string& name) const {
+  const auto found = header_.settings.find(dead_letter_topic_setting);
+  return found != header_.settings.end() && found->second == name;
+}
+
+// -- administrators ---
+
+void share_group::perform(request_id id, const describe_queue& /*asked*/, const group_context& at) {
+  queue_described out;
+  for (const auto& [key, record] : progress_) {
+    const auto progress = decode_queue_progress(record.progress);
+    if (!progress) return at.out.answer(id, group_refused{progress.error()});
+    out.partitions[key] = {progress->start(), progress->end, record.claimed_in, progress->open_count()};
+  }
+  at.out.answer_proven(id, std::move(out));
+}
+
+group_error share_group::check_unused(instant now) {
+  members_.expire(now);
+  std::erase_if(workers_, [now](const auto& entry) {
+    return entry.second.count == 0 || now >= entry.second.at + report_lifetime;
+  });
+  if (!members_.empty() || !workers_.empty()) return group_error::non_empty_group;
+  return now < workers_known_at_ ? group_error::coordinator_load_in_progress : group_error::none;
+}
+
+void share_group::perform(request_id id, const seek_queue& asked, const group_context& at) {
+  if (const auto why = check_unused(at.now); why != group_error::none)
+    return at.out.answer(id, group_acknowledged{why});
+  const auto topics_before = header_.topics.size();
+  for (const auto& [key, position] : asked.positions)
+    if (const auto topic = at.topics.find(at.topics.name_of(key.topic)))
+      header_.topics.try_emplace(key.topic, topic->partitions);
+  if (header_.topics.size() != topics_before || (is_blank() && !asked.positions.empty())) log_header(at);
+  std::vector<group_record> records;
+  for (const auto& [key, position] : asked.positions) {
+    auto& record = progress_.try_emplace(key, progress_changed{header_.group, key}).first->second;
+    queue_progress next{position};
+    if (const auto before = decode_queue_progress(record.progress)) {
+      next.dead = before->dead;
+      next.expired = before->expired;
+    }
+    record.claim = record.sequence = 0;
+    record.progress = encode(next);
+    records.emplace_back(record);
+  }
+  decide_in_parts(std::move(records), at.out);
+  at.out.answer_proven(id, group_acknowledged{});
+}
+
+void share_group::perform(request_id id, const forget_queue_topics& asked, const group_context& at) {
+  const auto why = is_blank() ? group_error::group_id_not_found : check_unused(at.now);
+  if (why == group_error::none) forget(asked.topics, at);
+  at.out.answer_proven(id, group_acknowledged{why});
+}
+
+void share_group::remove(request_id id, const group_context& at) {
+  if (const auto why = check_unused(at.now); why != group_error::none)
+    return at.out.answer(id, group_acknowledged{why});
+  std::vector<group_record> records;
+  for (const auto& [key, record] : std::exchange(progress_, {}))
+    records.emplace_back(progress_removed{header_.group, key});
+  records.emplace_back(queue_removed{header_.group});
+  is_logged_ = false;
+  decide_in_parts(std::move(records), at.out);
+  at.out.answer(id, group_acknowledged{});
+}
+
+void share_group::forget(const std::set<topic_id>& topics, const group_context& at) {
+  std::vector<group_record> records;
+  std::erase_if(progress_, [&](const auto& entry) {
+    if (topics.contains(entry.first.topic))
+      records.emplace_back(progress_removed{header_.group, entry.first});
+    return topics.contains(entry.first.topic);
+  });
+  if (std::erase_if(header_.topics, [&](const auto& entry) { return topics.contains(entry.first); }) > 0)
+    records.emplace_back(header_);
+  decide_in_parts(std::move(records), at.out);
+}
+
+std::set<topic_id> share_group::topics() const {
+  std::set<topic_id> out;
+  for (const auto& [key, record] : progress_)
+    out.insert(key.topic);
+  return out;
+}
+
+// After `pessoa recover` a partition's epoch may have gone back, and the last claim would fence every leader. A dispatcher
+// confirms its leadership after its claim, so a reset that was due only to outdated metadata does no harm.
+void share_group::clean_up(const std::set<topic_id>& deleted, const group_context& at) {
+  members_.expire(at.now);
+  forget(deleted, at);
+  const auto ahead_before = std::exchange(ahead_, {});
+  for (auto& [key, record] : progress_) {
+    const auto epoch = at.topics.epoch_of(key);
+    if (epoch == no_epoch || record.claimed_in <= epoch) continue;
+    ahead_.insert(key);
+    if (!ahead_before.contains(key)) continue;
+    record.claimed_in = epoch;
+    at.out.decide({record});
+  }
+}
+
+} // namespace pessoa::protocol

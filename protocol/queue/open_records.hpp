@@ -1,0 +1,113 @@
+// The records of one partition that a queue has admitted and not finished, and how their holds end
+// (docs/internals/protocols/queues.md). Pure.
+//
+// Invariants: the records ascend, and lie below end(). version() rises with every change that progress() shows.
+#pragma once
+
+#include "protocol/queue/queue_config.hpp"
+#include "protocol/queue/requests.hpp"
+
+#include <span>
+
+namespace pessoa::protocol {
+
+// Numbers of records, for metrics.
+struct queue_events {
+  uint64_t delivered = 0, accepted = 0, released = 0, returned = 0, lost = 0, dead = 0, expired = 0;
+};
+
+struct open_record {
+  enum class key_state : uint8_t { unread, none, hashed, lost }; // lost: the log no longer has the record
+
+  offset at{0};
+  delivery_status status = {};
+  instant due = instant::min(); // held: the end of its lock; ready: the end of its delay
+  uint64_t key_hash = 0;
+  key_state key = key_state::unread;
+  bool is_done = false; // until the next sweep
+
+  // Until then its worker has not been answered, so it has no lock and cannot be acknowledged.
+  [[nodiscard]] bool is_announced() const { return due != instant::max(); }
+  [[nodiscard]] bool is_held_by(int64_t holder) const {
+    return status.state == delivery_state::held && status.holder == holder;
+  }
+};
+
+class open_records {
+public:
+  // Time for a worker to renew its holds at the new leader.
+  static constexpr duration lock_after_claim = std::chrono::seconds{5};
+
+  // `config` and `events` outlive it. `epoch`: of this node's leadership.
+  open_records(const queue_progress& stored, leader_epoch epoch, const queue_config& config,
+               queue_events& events, instant now);
+
+  // -- the position ---
+  [[nodiscard]] offset end() const { return end_; }
+  // Forward, the offsets in between are done. Backward, the open records from there on are forgotten.
+  void move_end(offset to);
+  // Requires: at >= end().
+  open_record& admit(offset at);
+  // Ready records and unread offsets below it expire.
+  void expire_below(offset log_start);
+  void expire(open_record& record);
+
+  // -- holds ---
+  void hold(open_record& record, int64_t holder);
+  // The answer that names these records is sent.
+  void announce(std::span<const acquired_range> ranges, instant now);
+  // It will not be.
+  void withdraw(std::span<const acquired_range> ranges);
+  // Returns false if a part of it was refused. The other parts count.
+  bool acknowledge(int64_t holder, const acknowledgement& what, instant now);
+  void return_all(int64_t holder);
+  void lose_all(int64_t holder, instant now);
+
+  // -- dying records ---
+  // Their dead letters are committed, or none are wanted.
+  void bury(std::span<const offset> offsets);
+  [[nodiscard]] bool has_dying() const { return dying_ > 0; }
+
+  // -- time ---
+  // Ends locks and delays.
+  void tick(instant now);
+  // Perhaps too early; instant::max(): nothing waits.
+  [[nodiscard]] instant next_deadline() const { return next_due_; }
+
+  // -- facts ---
+  // Removes the records that have become done. Call it before all() after a change.
+  void sweep();
+  std::vector<open_record>& all() { return records_; }
+  [[nodiscard]] const std::vector<open_record>& all() const { return records_; }
+  // From the first one at or after `first` to the last one at or before `last`.
+  std::span<open_record> between(offset first, offset last);
+  [[nodiscard]] bool holds_suspect(int64_t holder) const;
+  // No record is held, delayed or dying.
+  [[nodiscard]] bool is_at_rest() const;
+  // Without the state of dead letters.
+  [[nodiscard]] queue_progress progress() const;
+  [[nodiscard]] uint64_t version() const { return version_; }
+  void note_change() { ++version_; }
+
+private:
+  void finish(open_record& record);
+  void make_ready(open_record& record, instant due);
+  void make_dying(open_record& record, delivery_state cause);
+  void release(open_record& record, instant now);
+  void give_back(open_record& record);
+  void lose(open_record& record, instant now);
+  void set_due(open_record& record, instant due);
+
+  const queue_config& config_;
+  queue_events& events_;
+  leader_epoch epoch_, end_epoch_;
+  offset end_;
+  int64_t dead_, expired_;
+  std::vector<open_record> records_;
+  size_t dying_ = 0;
+  bool has_done_ = false;
+  instant next_due_ = instant::max();
+  uint64_t version_ = 0;
+};
+
+} // namespace pessoa::protocol

@@ -1,0 +1,112 @@
+// One partition of a queue, on its leader's node, for one claim. Pure.
+//
+//   claiming -> confirming -+-> checking ---+-> serving     confirming: the followers say that this node still leads
+//                           '-> positioning -'              checking: whether the log has lost what the progress has passed
+//
+// Once it serves, it reads for workers and writes dead letters. Its dispatcher stores its progress.
+#pragma once
+
+#include "protocol/queue/dead_letters.hpp"
+#include "protocol/queue/effects.hpp"
+#include "protocol/queue/record_selection.hpp"
+
+namespace pessoa::protocol {
+
+class queue_partition {
+public:
+  // `context` outlives it.
+  queue_partition(const partition_key& key, const queue_cluster::leadership& led, queue_context& context)
+      : key_(key), led_(led), context_(context) {}
+
+  [[nodiscard]] int64_t claim() const { return claim_; } // 0: none yet
+  [[nodiscard]] bool serves() const { return stage_ == stage::serving; }
+  [[nodiscard]] const queue_cluster::leadership& leadership() const { return led_; }
+
+  // Ignores the outcomes of tasks that are not its own.
+  void on_outcome(uint64_t task, const task_outcome& outcome);
+  // Starts what is due. Call it after every change, and at next_deadline().
+  void advance();
+  [[nodiscard]] instant next_deadline() const;
+
+  // -- while it serves ---
+  open_records& records() { return *records_; }
+  // The records stay ready until hold(). Starts the reads that later requests need.
+  record_selection select(const selection_request& asked);
+  std::vector<acquired_range> hold(std::span<const offset> offsets, int64_t holder);
+  // After a change of the isolation level.
+  void forget_batches();
+
+  // -- stores ---
+  [[nodiscard]] uint64_t version() const { return serves() ? records_->version() : 0; }
+  [[nodiscard]] uint64_t stored_version() const { return stored_version_; }
+  [[nodiscard]] queue_progress progress() const;
+  void stored(uint64_t version) { stored_version_ = version; }
+
+  // It has nothing to do without a worker.
+  [[nodiscard]] bool is_at_rest() const {
+    return !serves() || (records_->is_at_rest() && stored_version_ == version());
+  }
+  // For operators: why it cannot go on. Empty: it can.
+  [[nodiscard]] const std::string& trouble() const {
+    return read_trouble_.empty() ? letter_trouble_ : read_trouble_;
+  }
+
+private:
+  enum class stage : uint8_t { claiming, confirming, checking, positioning, serving };
+  struct running_read {
+    uint64_t task = 0;
+    offset from{0};
+    instant began = {};
+  };
+
+  void start_stage();
+  void finish_stage(const task_outcome& outcome);
+  void take_claim(const peer::partition_claimed& claimed);
+  void begin_serving(offset end);
+
+  void read(offset from);
+  void finish_read(const running_read& done, const task_outcome& outcome);
+  void fail_read(const error& why);
+  void trim_cache();
+  [[nodiscard]] instant cache_expiry() const;
+
+  void write_letters();
+  // Returns whether there is a target to write to.
+  bool choose_target();
+  void bury_without_letters();
+  void finish_letter_task(const task_outcome& outcome);
+  void fail_letters(const error& why);
+
+  partition_key key_;
+  queue_cluster::leadership led_;
+  queue_context& context_;
+
+  stage stage_ = stage::claiming;
+  uint64_t stage_task_ = 0;
+  instant stage_retry_at_ = instant::min();
+  int64_t claim_ = 0;
+  bool added_later_ = false;
+  leader_epoch stored_end_epoch_ = no_epoch;
+  offset high_watermark_{0}; // when the leadership was confirmed
+  instant claimed_at_ = {};
+
+  std::optional<open_records> records_;
+  uint64_t stored_version_ = 0;
+  size_t charged_records_ = 0;
+  std::shared_ptr<void> records_charge_;
+
+  batch_cache cache_;
+  running_read tail_read_, back_read_; // at the end; of open records
+  instant read_retry_at_ = instant::min(), cache_filled_at_ = {}, cache_used_at_ = {};
+  std::string read_trouble_;
+
+  std::optional<dead_letters> letters_;
+  uint64_t letter_task_ = 0;
+  instant letter_retry_at_ = instant::min();
+  duration letter_pause_{0};       // doubles with each failure in a row
+  std::vector<offset> unlettered_; // dying while the queue has no dead-letter topic, as of this version
+  uint64_t unlettered_version_ = 0;
+  std::string letter_trouble_;
+};
+
+} // namespace pessoa::protocol

@@ -1,0 +1,104 @@
+// The steps by which a partition's dying records become done.
+#include "protocol/queue/queue_partition.hpp"
+#include "schema/base/joined.hpp"
+
+#include <algorithm>
+
+namespace pessoa::protocol {
+
+namespace {
+
+constexpr duration letter_retry_pause = std::chrono::milliseconds{200};
+constexpr duration letter_pause_max =
+    std::chrono::seconds{3}; // each attempt reads and copies the records again
+// After `pessoa recover`, the metadata may never reach the index at which a target was chosen.
+constexpr duration metadata_wait_max = std::chrono::minutes{1};
+
+} // namespace
+
+void queue_partition::write_letters() {
+  if (!records_->has_dying()) return letter_trouble_.clear();
+  if (letter_task_ != 0 || context_.now < letter_retry_at_ || !choose_target()) return;
+  if (!letters_->has_producer()) {
+    letter_task_ = context_.start_task(key_, allocate_producer{});
+    return;
+  }
+  if (!letters_->has_batch() && context_.memory.letters->is_full()) {
+    letter_retry_at_ = context_.now + letter_retry_pause;
+    return;
+  }
+  if (!letters_->has_batch()) {
+    const auto& cluster = context_.cluster;
+    const letter_origin origin{context_.group, cluster.name_of(key_.topic), key_.index,
+                               cluster.log_start(key_), context_.wall};
+    if (origin.topic.empty()) return; // deleted: its leader is about to end
+    const auto unread = letters_->prepare(*records_, cache_, context_.config.copies_records, origin,
+                                          *context_.memory.letters);
+    if (!unread) return fail_letters(unread.error());
+    if (*unread) return read(**unread);
+  }
+  if (stored_version_ < letters_->required_version()) return;
+  const partition_key target{letters_->state().target, partition_id{0}};
+  letter_task_ = context_.start_task(key_, call_node{peer::append_letters{target, letters_->batch()}});
+}
+
+// An intent is finished with its own target, because its letters may be there already.
+bool queue_partition::choose_target() {
+  const auto& cluster = context_.cluster;
+  const auto& chosen = letters_->state();
+  if (letters_->has_intent() && !cluster.name_of(chosen.target).empty()) return true;
+  if (cluster.index() < chosen.chosen_at && context_.now < claimed_at_ + metadata_wait_max) {
+    letter_retry_at_ = context_.now + letter_retry_pause;
+    return false;
+  }
+  if (letters_->has_intent()) letters_->set_target({}, cluster.index(), *records_);
+  if (context_.config.dead_letter_topic.empty()) {
+    bury_without_letters();
+    return false;
+  }
+  unlettered_.clear();
+  const auto target = cluster.dead_letter_target(context_.config.dead_letter_topic);
+  if (!target) {
+    fail_letters(target.error());
+    return false;
+  }
+  if (*target != chosen.target) letters_->set_target(*target, cluster.index(), *records_);
+  return true;
+}
+
+// Only after a store, whose answer has the settings: a dead-letter topic may have been named a moment ago.
+void queue_partition::bury_without_letters() {
+  letter_trouble_.clear();
+  if (!unlettered_.empty() && stored_version_ < unlettered_version_) return;
+  records_->bury(std::exchange(unlettered_, {}));
+  for (const auto& record : records_->all())
+    if (record.status.is_dying()) unlettered_.push_back(record.at);
+  if (unlettered_.empty()) return;
+  records_->note_change();
+  unlettered_version_ = records_->version();
+}
+
+void queue_partition::finish_letter_task(const task_outcome& outcome) {
+  if (outcome) {
+    letter_trouble_.clear();
+    letter_pause_ = duration{0};
+    const auto* producer = std::get_if<producer_id>(&*outcome);
+    return producer != nullptr ? letters_->set_producer(*producer, *records_) : letters_->written(*records_);
+  }
+  // The leader looks for a duplicate first, so these say that the letters are not there.
+  const auto code = outcome.error().code;
+  if (code == ec::out_of_order_sequence || code == ec::invalid_producer_epoch)
+    letters_->set_producer(no_producer, *records_);
+  if (code == ec::invalid_config) letters_->set_target({}, context_.cluster.index(), *records_);
+  fail_letters(outcome.error());
+  letters_->drop_batch();
+  letter_pause_ = std::clamp(2 * letter_pause_, letter_retry_pause, letter_pause_max);
+  letter_retry_at_ = context_.now + letter_pause_;
+}
+
+void queue_partition::fail_letters(const error& why) {
+  letter_retry_at_ = context_.now + letter_retry_pause;
+  letter_trouble_ = joined("its dead letters cannot be written: ", why.message);
+}
+
+} // namespace pessoa::protocol

@@ -1,0 +1,75 @@
+// The requests of workers to a queue's dispatcher, and the answers: plain values, without a client's protocol.
+#pragma once
+
+#include "schema/base/bytes.hpp"
+#include "schema/ids.hpp"
+#include "schema/seams/clock.hpp"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace pessoa::protocol {
+
+// Kafka's error numbers.
+enum class queue_error : int16_t {
+  none = 0,
+  unknown_partition = 3,
+  not_leader = 6, // of an acknowledgement, as the next: it may have taken effect
+  timed_out = 7,
+  topic_denied = 29,
+  invalid_request = 42,
+  unknown_topic_id = 100,
+  not_the_holder = 121,
+  session_not_found = 122,
+  wrong_session_epoch = 123,
+  too_many_sessions = 133,
+};
+
+enum class acknowledge_type : uint8_t { accept, release, reject, renew };
+
+struct acknowledgement {
+  offset first{0}, last{0};
+  acknowledge_type says = acknowledge_type::accept;
+};
+
+struct fetch_limits {
+  size_t records = 0, bytes = 0; // the first record may exceed `bytes`
+};
+
+struct worker_request {
+  static constexpr int32_t opens = 0, closes = -1; // in place of an epoch
+
+  std::string worker;
+  int32_t epoch = opens; // of its session, which counts the requests
+  std::map<partition_key, std::vector<acknowledgement>> acknowledgements;
+  std::vector<partition_key> added, forgotten;                // the session's partitions
+  std::optional<fetch_limits> fetch;                          // nullopt: it only acknowledges
+  instant wait_until{};                                       // for records
+  std::function<bool(const topic_id&)> may_read;              // empty: all topics
+  std::function<std::shared_ptr<void>(size_t bytes)> reserve; // as in actors::fetch_command
+};
+
+struct acquired_range {
+  offset first{0}, last{0};
+  int16_t deliveries = 0;
+  friend bool operator==(const acquired_range&, const acquired_range&) = default;
+};
+
+struct partition_answer {
+  queue_error fetch_error = queue_error::none, acknowledge_error = queue_error::none;
+  bytes batches;
+  std::vector<acquired_range> acquired; // exactly the records in `batches`
+  std::shared_ptr<void> charge;         // from `reserve`
+};
+
+struct worker_answer {
+  queue_error error = queue_error::none; // of the session: nothing was done
+  std::map<partition_key, partition_answer> partitions = {};
+  duration lock{0};
+};
+
+} // namespace pessoa::protocol

@@ -1,0 +1,99 @@
+// Calls between nodes on behalf of a queue (docs/internals/protocols/queues.md). A call or its answer may be lost, so the
+// caller repeats it.
+#pragma once
+
+#include "schema/records/queue_progress.hpp"
+
+#include <variant>
+#include <vector>
+
+namespace pessoa::peer {
+
+// -- to the queue's coordinator ---
+
+struct claim_partition {
+  partition_key partition;
+  leader_epoch epoch = no_epoch; // in which the caller's node leads it
+  int32_t topic_partitions = 0;
+  friend bool operator==(const claim_partition&, const claim_partition&) = default;
+};
+struct partition_claimed {
+  int64_t claim = 0;
+  share_settings settings;
+  std::string progress;     // encoded
+  bool added_later = false; // after the queue first read the topic
+  friend bool operator==(const partition_claimed&, const partition_claimed&) = default;
+};
+
+struct claimed_progress {
+  partition_key partition;
+  int64_t claim = 0;
+  std::string progress = {}; // encoded; empty in a report
+  friend bool operator==(const claimed_progress&, const claimed_progress&) = default;
+};
+struct store_progress {
+  int64_t sequence = 0;
+  std::vector<claimed_progress> partitions;
+  friend bool operator==(const store_progress&, const store_progress&) = default;
+};
+struct report_workers {
+  node_id node;
+  int32_t workers = 0;
+  std::vector<claimed_progress> partitions;
+  friend bool operator==(const report_workers&, const report_workers&) = default;
+};
+// The answer to a store or a report.
+struct claims_checked {
+  std::vector<int64_t> ended;
+  share_settings settings = {};
+  friend bool operator==(const claims_checked&, const claims_checked&) = default;
+};
+
+// Without changes and `replace`, it only asks, and creates no queue.
+struct configure_queue {
+  share_settings changes; // an empty value restores the default
+  bool replace = false;   // so does leaving a setting out
+  bool validate_only = false;
+  friend bool operator==(const configure_queue&, const configure_queue&) = default;
+};
+struct queue_configured {
+  share_settings settings;
+  std::vector<std::string> topics; // that it has read, or that its members subscribe to
+  bool is_consumer_group = false;  // the name belongs to one
+  friend bool operator==(const queue_configured&, const queue_configured&) = default;
+};
+
+// -- to the leader of a partition ---
+
+struct append_letters {
+  partition_key partition;
+  bytes batch;
+  friend bool operator==(const append_letters&, const append_letters&) = default;
+};
+struct find_bounds {
+  partition_key partition;
+  friend bool operator==(const find_bounds&, const find_bounds&) = default;
+};
+// The answer to either. After an append it has no content.
+struct partition_bounds {
+  offset log_start = no_offset, high_watermark = no_offset;
+  friend bool operator==(const partition_bounds&, const partition_bounds&) = default;
+};
+
+using queue_request = std::variant<claim_partition, store_progress, report_workers, configure_queue,
+                                   append_letters, find_bounds>;
+using queue_answer = std::variant<partition_claimed, claims_checked, queue_configured, partition_bounds>;
+
+struct queue_call {
+  std::string group;
+  queue_request what;
+  friend bool operator==(const queue_call&, const queue_call&) = default;
+};
+
+struct queue_message {
+  uint64_t process = 0, id = 0; // the caller's; an answer repeats them
+  std::variant<queue_call, queue_answer, error> what;
+  friend bool operator==(const queue_message&, const queue_message&) = default;
+};
+
+} // namespace pessoa::peer

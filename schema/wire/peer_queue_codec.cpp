@@ -1,0 +1,240 @@
+#include "schema/wire/peer_queue_codec.hpp"
+
+#include "schema/limits.hpp"
+#include "schema/wire/convert.hpp"
+#include "schema/wire/peer_flat.hpp"
+
+namespace pessoa::wire {
+
+namespace {
+
+constexpr uint32_t queue_settings_max = 1'000;
+
+template <class Container>
+unsigned list_size(const Container& list) {
+  return static_cast<unsigned>(list.size());
+}
+
+void write_queue_partition(const partition_key& key, PartitionKey::Builder out) {
+  write(key.topic, out.initTopic());
+  out.setIndex(key.index.value());
+}
+
+partition_key read_queue_partition(PartitionKey::Reader in) {
+  return {read<topic_id>(in.getTopic()), partition_id{in.getIndex()}};
+}
+
+capnp::Data::Reader progress_to_wire(const std::string& progress) {
+  return {as_bytes(progress).data(), progress.size()};
+}
+
+std::string progress_from_wire(capnp::Data::Reader in) {
+  return std::string{as_text({in.begin(), in.size()})};
+}
+
+void write_queue_settings(const share_settings& settings, capnp::List<Setting>::Builder out) {
+  unsigned i = 0;
+  for (const auto& [name, value] : settings) {
+    out[i].setKey(to_wire(name));
+    out[i++].setValue(to_wire(value));
+  }
+}
+
+result<share_settings> read_queue_settings(capnp::List<Setting>::Reader in) {
+  if (in.size() > queue_settings_max) return out_of_range("the settings of a queue");
+  share_settings out;
+  for (const auto setting : in)
+    out[from_wire(setting.getKey())] = from_wire(setting.getValue());
+  return out;
+}
+
+void write_claims(const std::vector<peer::claimed_progress>& claims,
+                  capnp::List<ClaimedProgress>::Builder out) {
+  for (unsigned i = 0; i < out.size(); ++i) {
+    const auto& [partition, claim, progress] = claims[i];
+    write_queue_partition(partition, out[i].initPartition());
+    out[i].setClaim(claim);
+    if (!progress.empty()) out[i].setProgress(progress_to_wire(progress));
+  }
+}
+
+result<std::vector<peer::claimed_progress>> read_claims(capnp::List<ClaimedProgress>::Reader in) {
+  if (in.size() > partitions_per_node_max) return out_of_range("the partitions of a queue");
+  std::vector<peer::claimed_progress> out;
+  for (const auto each : in)
+    out.push_back(
+        {read_queue_partition(each.getPartition()), each.getClaim(), progress_from_wire(each.getProgress())});
+  return out;
+}
+
+struct queue_writer {
+  QueueMessage::Builder out;
+  bytes letters = {};
+
+  void operator()(const peer::queue_call& call) {
+    out.setGroup(to_wire(call.group));
+    std::visit(*this, call.what);
+  }
+  void operator()(const peer::queue_answer& answer) { std::visit(*this, answer); }
+  void operator()(const error& why) { write_error(why, out.initRefused()); }
+
+  void operator()(const peer::claim_partition& message) {
+    const auto& [partition, epoch, topic_partitions] = message;
+    auto claim = out.initClaim();
+    write_queue_partition(partition, claim.initPartition());
+    claim.setEpoch(epoch.value());
+    claim.setTopicPartitions(topic_partitions);
+  }
+  void operator()(const peer::store_progress& message) {
+    const auto& [sequence, partitions] = message;
+    auto store = out.initStore();
+    store.setSequence(sequence);
+    write_claims(partitions, store.initPartitions(list_size(partitions)));
+  }
+  void operator()(const peer::report_workers& message) {
+    const auto& [node, workers, partitions] = message;
+    auto report = out.initReport();
+    report.setNode(node.value());
+    report.setWorkers(workers);
+    write_claims(partitions, report.initPartitions(list_size(partitions)));
+  }
+  void operator()(const peer::configure_queue& message) {
+    const auto& [changes, replace, validate_only] = message;
+    auto configure = out.initConfigure();
+    write_queue_settings(changes, configure.initChanges(list_size(changes)));
+    configure.setReplace(replace);
+    configure.setValidateOnly(validate_only);
+  }
+  void operator()(const peer::append_letters& message) {
+    write_queue_partition(message.partition, out.initAppendLetters());
+    letters = message.batch;
+  }
+  void operator()(const peer::find_bounds& message) {
+    write_queue_partition(message.partition, out.initFindBounds());
+  }
+
+  void operator()(const peer::partition_claimed& message) {
+    const auto& [claim, settings, progress, added_later] = message;
+    auto claimed = out.initClaimed();
+    claimed.setClaim(claim);
+    write_queue_settings(settings, claimed.initSettings(list_size(settings)));
+    claimed.setProgress(progress_to_wire(progress));
+    claimed.setAddedLater(added_later);
+  }
+  void operator()(const peer::claims_checked& message) {
+    const auto& [ended, settings] = message;
+    auto checked = out.initChecked();
+    checked.setEnded(kj::arrayPtr(ended.data(), ended.size()));
+    write_queue_settings(settings, checked.initSettings(list_size(settings)));
+  }
+  void operator()(const peer::queue_configured& message) {
+    const auto& [settings, topics, is_consumer_group] = message;
+    auto configured = out.initConfigured();
+    write_queue_settings(settings, configured.initSettings(list_size(settings)));
+    auto names = configured.initTopics(list_size(topics));
+    for (unsigned i = 0; i < names.size(); ++i)
+      names.set(i, to_wire(topics[i]));
+    configured.setIsConsumerGroup(is_consumer_group);
+  }
+  void operator()(const peer::partition_bounds& message) {
+    const auto& [log_start, high_watermark] = message;
+    auto bounds = out.initBounds();
+    bounds.setLogStart(log_start.value());
+    bounds.setHighWatermark(high_watermark.value());
+  }
+};
+
+result<peer::queue_request> read_queue_request(QueueMessage::Reader in, bytes batch) {
+  using request = peer::queue_request;
+  switch (in.which()) {
+  case QueueMessage::CLAIM:
+    return request{peer::claim_partition{read_queue_partition(in.getClaim().getPartition()),
+                                         leader_epoch{in.getClaim().getEpoch()},
+                                         in.getClaim().getTopicPartitions()}};
+  case QueueMessage::STORE: {
+    PESSOA_TRY(auto partitions, read_claims(in.getStore().getPartitions()));
+    return request{peer::store_progress{in.getStore().getSequence(), std::move(partitions)}};
+  }
+  case QueueMessage::REPORT: {
+    const auto report = in.getReport();
+    PESSOA_TRY(auto partitions, read_claims(report.getPartitions()));
+    return request{
+        peer::report_workers{node_id{report.getNode()}, report.getWorkers(), std::move(partitions)}};
+  }
+  case QueueMessage::CONFIGURE: {
+    const auto configure = in.getConfigure();
+    PESSOA_TRY(auto changes, read_queue_settings(configure.getChanges()));
+    return request{
+        peer::configure_queue{std::move(changes), configure.getReplace(), configure.getValidateOnly()}};
+  }
+  case QueueMessage::APPEND_LETTERS:
+    return request{peer::append_letters{read_queue_partition(in.getAppendLetters()), std::move(batch)}};
+  default:
+    return request{peer::find_bounds{read_queue_partition(in.getFindBounds())}};
+  }
+}
+
+result<peer::queue_answer> read_queue_answer(QueueMessage::Reader in) {
+  using answer = peer::queue_answer;
+  switch (in.which()) {
+  case QueueMessage::CLAIMED: {
+    const auto claimed = in.getClaimed();
+    PESSOA_TRY(auto settings, read_queue_settings(claimed.getSettings()));
+    return answer{peer::partition_claimed{claimed.getClaim(), std::move(settings),
+                                          progress_from_wire(claimed.getProgress()),
+                                          claimed.getAddedLater()}};
+  }
+  case QueueMessage::CHECKED: {
+    const auto ended = in.getChecked().getEnded();
+    if (ended.size() > partitions_per_node_max) return out_of_range("the ended claims");
+    peer::claims_checked out;
+    PESSOA_TRY(out.settings, read_queue_settings(in.getChecked().getSettings()));
+    for (const auto claim : ended)
+      out.ended.push_back(claim);
+    return answer{std::move(out)};
+  }
+  case QueueMessage::CONFIGURED: {
+    const auto configured = in.getConfigured();
+    peer::queue_configured out;
+    PESSOA_TRY(out.settings, read_queue_settings(configured.getSettings()));
+    for (const auto name : configured.getTopics())
+      out.topics.push_back(from_wire(name));
+    out.is_consumer_group = configured.getIsConsumerGroup();
+    return answer{std::move(out)};
+  }
+  case QueueMessage::BOUNDS:
+    return answer{peer::partition_bounds{offset{in.getBounds().getLogStart()},
+                                         offset{in.getBounds().getHighWatermark()}}};
+  default:
+    return error{ec::unsupported_version,
+                 "a message about queues of kind " + std::to_string(static_cast<int>(in.which()))};
+  }
+}
+
+} // namespace
+
+bytes write_queue_message(const peer::queue_message& message, QueueMessage::Builder out) {
+  const auto& [process, id, what] = message;
+  out.setProcess(process);
+  out.setId(id);
+  queue_writer writer{out};
+  std::visit(writer, what);
+  return writer.letters;
+}
+
+result<peer::queue_message> read_queue_message(QueueMessage::Reader in, bytes batch) {
+  if (!batch.empty() && !in.isAppendLetters()) return out_of_range("the batches of a message about queues");
+  peer::queue_message out{in.getProcess(), in.getId(), {}};
+  if (in.isRefused()) {
+    out.what = read_error(in.getRefused());
+    if (std::get<error>(out.what).code == ec::none) return out_of_range("the error of a queue's call");
+  } else if (in.which() <= QueueMessage::FIND_BOUNDS) {
+    PESSOA_TRY(auto request, read_queue_request(in, std::move(batch)));
+    out.what = peer::queue_call{from_wire(in.getGroup()), std::move(request)};
+  } else {
+    PESSOA_TRY(out.what, read_queue_answer(in));
+  }
+  return out;
+}
+
+} // namespace pessoa::wire

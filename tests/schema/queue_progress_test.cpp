@@ -1,0 +1,62 @@
+#include "schema/records/group_records.hpp"
+
+#include <catch2/catch.hpp>
+
+using namespace pessoa;
+
+namespace {
+
+queue_progress progress_with_every_field() {
+  queue_progress out{offset{1'000}, leader_epoch{3}};
+  out.open = {{offset{10}, 5, {delivery_state::held, 1, false, -77}},
+              {offset{15}, 1, {delivery_state::ready, 2, true}},
+              {offset{900}, 2, {delivery_state::rejected, 1}},
+              {offset{999}, 1, {delivery_state::exhausted, 5}}};
+  out.letters = {topic_id{{9}}, metadata_index{40}, producer_id{12}, 6, {offset{901}, offset{999}}, true};
+  out.dead = 6;
+  out.expired = 8;
+  return out;
+}
+
+} // namespace
+
+TEST_CASE("queue progress: it reads back as it was written", "[queue]") {
+  const auto progress = GENERATE(queue_progress{}, progress_with_every_field());
+  CHECK(decode_queue_progress(encode(progress)).value() == progress);
+}
+
+TEST_CASE("queue progress: the stored bytes stay the same", "[queue]") {
+  const queue_progress progress{
+      offset{20}, leader_epoch{1}, {{offset{10}, 5, {delivery_state::held, 1, false, 3}}}};
+  const auto expected = std::string{"\1\x28\2\0\0\2\x14\x0a\2\2\0\6", 12} + std::string(16, '\0')
+                        + std::string{"\1\1\0\0\0", 5};
+  CHECK(encode(progress) == expected);
+}
+
+TEST_CASE("queue progress: a truncated or contradictory one is refused", "[queue]") {
+  auto progress = progress_with_every_field();
+  const auto whole = encode(progress);
+  for (size_t size = 0; size < whole.size(); ++size)
+    CHECK_FALSE(decode_queue_progress(whole.substr(0, size)).ok());
+  CHECK(decode_queue_progress("\2" + whole.substr(1)).error().code == ec::unsupported_version);
+
+  SECTION("an open record beyond the end") { progress.end = offset{999}; }
+  SECTION("overlapping runs") { progress.open[1].first = offset{14}; }
+  SECTION("an intent for a record that is not dying") { progress.letters.intent = {offset{10}}; }
+  CHECK(decode_queue_progress(encode(progress)).error().code == ec::corrupt_data);
+}
+
+TEST_CASE("queue progress: the records of a queue read back from the offsets topic", "[queue]") {
+  const partition_key key{topic_id{{1}}, partition_id{2}};
+  const std::vector<group_record> records{
+      queue_changed{"mail", {{"share.order", "key"}}, {{key.topic, 3}}}, queue_removed{"mail"},
+      progress_changed{"mail", key, 7, leader_epoch{4}, 9, encode(queue_progress{})},
+      progress_removed{"mail", key}};
+  for (const auto& record : records) {
+    const auto stored = encode(record);
+    CHECK(
+        decode_group_record(stored.key, stored.value ? std::optional<byte_view>{*stored.value} : std::nullopt)
+            .value()
+        == record);
+  }
+}
