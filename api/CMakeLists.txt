@@ -16,6 +16,7 @@ pessoa_library(pessoa_api
     moves.cpp
     operator_requests.cpp
     produce_request.cpp
+    queues.cpp
     quota_meter.cpp
     replica_statuses.cpp
     reports.cpp

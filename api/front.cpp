@@ -33,6 +33,7 @@ bool succeeded(const result<protocol::group_answer>& done) {
   if (!done) return false;
   if (auto* deleted = std::get_if<protocol::offsets_deleted>(&*done))
     return std::ranges::count(deleted->partitions, protocol::group_error::none) > 0;
+  if (const auto* opened = std::get_if<protocol::queue_opened>(&*done)) return !opened->existed;
   return std::get<protocol::group_acknowledged>(*done).error == protocol::group_error::none;
 }
 
@@ -206,9 +207,12 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
     if (auto level = check_upgraded(*routes(), feature_level_3); !level)
       return result<protocol::group_answer>{level.error()};
     if (const auto* seek = std::get_if<protocol::seek_queue>(&share->what);
-        seek != nullptr && !seek->positions.empty())
+        seek != nullptr && !(seek->positions.empty() && seek->restored_topics.empty()))
       return logged("reset the offsets of queue " + pessoa::quoted(group),
                     send_to_group(group, std::move(request)));
+    if (const auto* open = std::get_if<protocol::open_queue>(&share->what);
+        open != nullptr && open->create_with && !open->validate_only)
+      return logged("created queue " + pessoa::quoted(group), send_to_group(group, std::move(request)));
     if (const auto* forget = std::get_if<protocol::forget_queue_topics>(&share->what);
         forget != nullptr && !forget->topics.empty())
       return logged("deleted offsets of queue " + pessoa::quoted(group),

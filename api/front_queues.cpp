@@ -33,22 +33,20 @@ void hide_denied_records(const front& node, protocol::worker_answer& answer) {
                             || part.acknowledge_error == protocol::queue_error::topic_denied;
     if (part.acquired.empty() && !was_denied) continue;
     const auto allowed = permit(node, rights::work_in_queue, key.topic); // also records a denial
-    if (!allowed && !part.acquired.empty())
-      part = {allowed.error().code == ec::unknown_topic_id ? protocol::queue_error::unknown_topic_id
-                                                           : protocol::queue_error::topic_denied,
-              part.acknowledge_error};
+    if (allowed || part.acquired.empty()) continue;
+    part.drop_records();
+    part.fetch_error = allowed.error().code == ec::unknown_topic_id ? protocol::queue_error::unknown_topic_id
+                                                                    : protocol::queue_error::topic_denied;
   }
 }
 
 result<void> permit_dead_letters(const front& node, const peer::configure_queue& change,
                                  const peer::queue_configured& before) {
   const auto& changes = change.changes;
-  if (!changes.contains(protocol::dead_letter_topic_setting)
-      && !changes.contains(protocol::dead_letter_copy_setting))
-    return {};
+  if (!changes.contains(dead_letter_topic_setting) && !changes.contains(dead_letter_copy_setting)) return {};
   const auto& deciding =
-      change.replace || changes.contains(protocol::dead_letter_topic_setting) ? changes : before.settings;
-  const auto target = deciding.find(protocol::dead_letter_topic_setting);
+      change.replace || changes.contains(dead_letter_topic_setting) ? changes : before.settings;
+  const auto target = deciding.find(dead_letter_topic_setting);
   if (target == deciding.end() || target->second.empty()) return {};
   PESSOA_CHECK(permit(node, rights::dead_letter_target, resource_kind::topic, target->second));
   for (const auto& topic : before.topics)
@@ -108,10 +106,7 @@ kj::Promise<result<void>> front::configure_queue(const std::string& queue, peer:
     return outcome{error{ec::invalid_argument,
                          "a group id has 1 to " + std::to_string(protocol::group_id_bytes_max) + " bytes"}};
   // Checked here too, so that only a few short settings travel to the coordinator.
-  share_settings given;
-  for (const auto& [name, value] : change.changes)
-    if (!value.empty() || !protocol::is_queue_setting(name)) given.emplace(name, value);
-  if (auto parsed = protocol::queue_config::parse(given); !parsed) return outcome{parsed.error()};
+  if (auto valid = protocol::check_queue_changes(change.changes); !valid) return valid;
 
   const auto deadline = time().now() + queue_settings_timeout;
   auto apply = [this, queue, change = std::move(change),

@@ -18,10 +18,9 @@ error has_members(const std::string& group, const char* change) {
 }
 
 error is_queue(const std::string& group) {
-  return {
-      ec::invalid_argument,
-      pessoa::quoted(group)
-          + " is a queue (a share group), not a consumer group: reset it with Kafka's kafka-share-groups"};
+  return {ec::invalid_argument,
+          pessoa::quoted(group)
+              + " is a queue (a share group), not a consumer group: reset it with pessoa queue seek"};
 }
 
 result<void> check_deletion(const protocol::offsets_deleted& done, const std::string& group,

@@ -15,6 +15,8 @@ result<void> permit_all(const front& to, const needs& operation, resource_kind k
 const needs& needs_of(const protocol::group_request& request) {
   if (const auto* share = std::get_if<protocol::share_request>(&request)) {
     if (std::holds_alternative<protocol::share_heartbeat>(share->what)) return rights::join_group;
+    if (const auto* open = std::get_if<protocol::open_queue>(&share->what))
+      return open->create_with ? rights::change_settings : rights::work_in_queue;
     if (std::holds_alternative<protocol::describe_queue>(share->what)) return rights::fetch_offsets;
     if (std::holds_alternative<protocol::seek_queue>(share->what)) return rights::commit_offsets;
     return std::holds_alternative<protocol::forget_queue_topics>(share->what) ? rights::delete_offsets

@@ -20,9 +20,13 @@ pessoa_library(pessoa_client PLANTED
     core/fetch_plan_invariants.cpp
     core/metadata_cache.cpp
     core/partition_queue.cpp
+    core/work_plan.cpp
     error.cpp
     hand_out.cpp
     producer.cpp
+    queue.cpp
+    queue_admin.cpp
+    queue_retry.cpp
     record.cpp
     rpc/admin_calls.cpp
     rpc/consumer_engine.cpp
@@ -37,9 +41,12 @@ pessoa_library(pessoa_client PLANTED
     rpc/producer_engine.cpp
     rpc/producer_engine_requests.cpp
     rpc/producer_engine_transactions.cpp
+    rpc/queue_calls.cpp
+    rpc/queue_engine.cpp
     rpc/transaction_calls.cpp
     rpc/transaction_engine.cpp
     rpc/wire_words.cpp
+    rpc/work_call.cpp
     rule_text.cpp
     runtime_posix.cpp
     threads.cpp

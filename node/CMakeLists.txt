@@ -58,6 +58,8 @@ pessoa_library(pessoa_node_rpc
     rpc/operations.cpp
     rpc/produce_queue.cpp
     rpc/producer.cpp
+    rpc/queue_admin.cpp
+    rpc/queue_work.cpp
     rpc/relayed_membership.cpp
     rpc/remote_nodes.cpp
     rpc/restore.cpp

@@ -84,6 +84,7 @@ pessoa_library(pessoa_protocol PLANTED
     queue/batch_cache.cpp
     queue/dead_letters.cpp
     queue/dispatcher.cpp
+    queue/dispatcher_retries.cpp
     queue/dispatcher_sessions.cpp
     queue/dispatcher_stores.cpp
     queue/open_records.cpp

@@ -49,9 +49,11 @@ void append_letters(const environment& env, const leader_actor& leader, const by
   std::ranges::copy(batch.view(), command->batch.get());
   command->deadline = env.time->now() + letters_timeout;
   command->dead_letters = true;
-  command->reply = reply_through<protocol::produced>(reply, [](const protocol::produced& /*written*/) {
-    return peer::queue_answer{peer::partition_bounds{}};
-  });
+  command->reply = reply_through<protocol::produced>(
+      reply, [count = parse_batch_header(batch)->record_count](const protocol::produced& written) {
+        return peer::queue_answer{
+            peer::partition_bounds{no_offset, written.base != no_offset ? written.base + count : no_offset}};
+      });
   caf::anon_send(leader, std::move(command));
 }
 

@@ -9,6 +9,7 @@
 #include "node/rpc/events.hpp"
 #include "node/rpc/groups.hpp"
 #include "node/rpc/operations.hpp"
+#include "node/rpc/queue_admin.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/restore.hpp"
 #include "node/rpc/transactions.hpp"
@@ -52,6 +53,22 @@ public:
   }
   kj::Promise<void> cutPartition(CutPartitionContext context) override {
     return cut_partition(*caller_, context);
+  }
+
+  kj::Promise<void> createQueue(CreateQueueContext context) override {
+    return create_queue(*caller_, context);
+  }
+  kj::Promise<void> openQueue(OpenQueueContext context) override { return open_queue(*caller_, context); }
+  kj::Promise<void> describeQueue(DescribeQueueContext context) override {
+    return describe_queue(*caller_, context);
+  }
+  kj::Promise<void> alterQueue(AlterQueueContext context) override { return alter_queue(*caller_, context); }
+  kj::Promise<void> seekQueue(SeekQueueContext context) override { return seek_queue(*caller_, context); }
+  kj::Promise<void> deleteQueue(DeleteQueueContext context) override {
+    return delete_queue(*caller_, context);
+  }
+  kj::Promise<void> restoreQueue(RestoreQueueContext context) override {
+    return restore_queue(*caller_, context);
   }
 
   kj::Promise<void> deleteTopic(DeleteTopicContext context) override {

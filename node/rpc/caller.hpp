@@ -36,7 +36,8 @@ public:
   api::front& to;
   remote_nodes others;
   produce_queue held_batches;
-  bool follows_leaders = false; // as its login said
+  bool follows_leaders = false;          // as its login said
+  instant next_work_at = instant::min(); // until then its quota lets its workers take no records
   // Settles when the newest restoreBatches has passed its batches on, or has ended.
   kj::Promise<void> last_restore = kj::READY_NOW;
 

@@ -2,6 +2,7 @@
 
 #include "node/rpc/call_rights.hpp"
 #include "node/rpc/pending_outcomes.hpp"
+#include "node/rpc/queue_work.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 
@@ -198,6 +199,11 @@ public:
           out.setEpoch(outcome->epoch.value());
           out.setLogEnd(outcome->log_end.value());
         });
+  }
+
+  kj::Promise<void> work(WorkContext context) override { return node::work(caller_, context); }
+  kj::Promise<void> retryLetters(RetryLettersContext context) override {
+    return retry_letters(*caller_, context);
   }
 
 private:

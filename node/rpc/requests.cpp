@@ -112,6 +112,8 @@ result<fetch_request> read_fetch_range(Request in) {
   return out;
 }
 
+} // namespace
+
 result<std::map<std::string, std::string>> read_settings(capnp::List<wire::Setting>::Reader in) {
   if (in.size() > settings_max)
     return error{ec::invalid_config, std::to_string(in.size()) + " settings were sent, more than "
@@ -121,8 +123,6 @@ result<std::map<std::string, std::string>> read_settings(capnp::List<wire::Setti
     settings[text_of(setting.getKey())] = text_of(setting.getValue());
   return settings;
 }
-
-} // namespace
 
 capnp::ReaderOptions rpc_reader_options() {
   capnp::ReaderOptions out;

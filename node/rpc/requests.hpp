@@ -132,6 +132,8 @@ inline constexpr std::string_view native_mark = "pessoa";
 result<std::vector<protocol::offset_to_commit>>
 read_group_positions(capnp::List<wire::GroupPosition>::Reader in);
 
+// Error: invalid_config (too many).
+result<std::map<std::string, std::string>> read_settings(capnp::List<wire::Setting>::Reader in);
 // The controller checks names and numbers. Errors: invalid_config (too many settings).
 result<protocol::create_topic_request> read_create_topic_request(wire::CreateTopicRequest::Reader in);
 result<protocol::alter_topic_request> read_alter_topic_request(wire::AlterTopicRequest::Reader in);

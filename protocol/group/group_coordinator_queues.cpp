@@ -36,6 +36,7 @@ group_answer refuse_share_request(const share_request& asked, group_error why, c
   if (const auto* beat = std::get_if<share_heartbeat>(&asked.what))
     return consumer_group_heard{why, reason, beat->member};
   if (std::holds_alternative<describe_queue>(asked.what)) return queue_described{why};
+  if (std::holds_alternative<open_queue>(asked.what)) return group_refused{{ec::invalid_argument, reason}};
   const auto* call = std::get_if<peer::queue_request>(&asked.what);
   if (call == nullptr) return group_acknowledged{why};
   const auto* configure = std::get_if<peer::configure_queue>(call);
@@ -48,7 +49,8 @@ bool may_create_queue(const share_request& asked) {
   const auto* call = std::get_if<peer::queue_request>(&asked.what);
   return call != nullptr ? std::holds_alternative<peer::configure_queue>(*call)
                          : std::holds_alternative<share_heartbeat>(asked.what)
-                               || std::holds_alternative<seek_queue>(asked.what);
+                               || std::holds_alternative<seek_queue>(asked.what)
+                               || std::holds_alternative<open_queue>(asked.what);
 }
 
 } // namespace
@@ -76,7 +78,7 @@ void group_coordinator::perform(request_id id, const share_request& asked,
   if ((may_create || std::holds_alternative<describe_queue>(asked.what)) && find(name) != nullptr)
     return refuse(group_error::group_id_not_found,
                   "group " + pessoa::quoted(name)
-                      + " is a consumer group: choose another group.id, or delete that group");
+                      + " is a consumer group: choose another name, or delete that group");
   if (may_create && (name.empty() || name.size() > group_id_bytes_max))
     return refuse(group_error::invalid_group_id,
                   "a group id has 1 to " + std::to_string(group_id_bytes_max) + " bytes");

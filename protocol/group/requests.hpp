@@ -217,14 +217,35 @@ struct queue_described {
     offset start = no_offset, end = no_offset; // as in queue_progress
     leader_epoch epoch = no_epoch;
     int64_t open = 0;
+    queue_progress progress = {};
   };
-  group_error error = group_error::none;
-  std::map<partition_key, partition> partitions = {};
+  group_error error = group_error::none;              // group_id_not_found: the name is a consumer group's
+  std::map<partition_key, partition> partitions = {}; // those that were claimed or reset
+  bool exists = false;
+  share_settings settings = {};
+  std::map<topic_id, int32_t> topics = {}; // as in queue_changed
+  int32_t workers = 0;
+};
+
+// Adds the topics to a queue that exists. With settings, it creates the queue instead, and changes none that exists.
+// Answer: queue_opened, or a refusal.
+struct open_queue {
+  std::set<topic_id> topics;
+  std::optional<share_settings> create_with = {};
+  bool validate_only = false;
+};
+struct queue_opened {
+  bool existed = false;
+  std::set<topic_id> topics = {}; // all of the queue's
 };
 
 // Both need a queue without members and workers. Answer: group_acknowledged.
 struct seek_queue {
   std::map<partition_key, offset> positions;
+  bool must_exist = false;
+  // From a backup: whole progress in place of positions, and the topics as in queue_changed.
+  std::map<partition_key, queue_progress> restored = {};
+  std::map<topic_id, int32_t> restored_topics = {};
 };
 struct forget_queue_topics {
   std::set<topic_id> topics;
@@ -233,7 +254,9 @@ struct forget_queue_topics {
 // A peer::queue_request is one of those for the coordinator. Its answer is a peer::queue_answer, or a refusal.
 struct share_request {
   std::string group;
-  std::variant<share_heartbeat, describe_queue, seek_queue, forget_queue_topics, peer::queue_request> what;
+  std::variant<share_heartbeat, describe_queue, seek_queue, forget_queue_topics, peer::queue_request,
+               open_queue>
+      what;
 };
 struct group_refused {
   error why;
@@ -306,6 +329,6 @@ using group_request = std::variant<join_group, sync_group, group_heartbeat, leav
 using group_answer =
     std::variant<group_acknowledged, group_joined, group_synced, group_left, consumer_group_heard,
                  offsets_committed, offsets_fetched, offsets_deleted, group_description, groups_listed,
-                 offsets_listed, queue_described, peer::queue_answer, group_refused>;
+                 offsets_listed, queue_described, peer::queue_answer, group_refused, queue_opened>;
 
 } // namespace pessoa::protocol

@@ -209,40 +209,99 @@ void share_group::perform(request_id id, const describe_queue& /*asked*/, const 
   for (const auto& [key, record] : progress_) {
     const auto progress = decode_queue_progress(record.progress);
     if (!progress) return at.out.answer(id, group_refused{progress.error()});
-    out.partitions[key] = {progress->start(), progress->end, record.claimed_in, progress->open_count()};
+    out.partitions[key] = {progress->start(), progress->end, record.claimed_in, progress->open_count(),
+                           *progress};
   }
+  out.exists = !is_blank();
+  out.settings = header_.settings;
+  out.topics = header_.topics;
+  out.workers = count_workers(at.now);
   at.out.answer_proven(id, std::move(out));
 }
 
-group_error share_group::check_unused(instant now) {
+void share_group::perform(request_id id, const open_queue& asked, const group_context& at) {
+  const auto refuse = [&](ec code, std::string why) {
+    at.out.answer_proven(id, group_refused{{code, std::move(why)}});
+  };
+  const bool existed = !is_blank();
+  if (existed && asked.create_with) return at.out.answer_proven(id, queue_opened{true, topics()});
+  if (!existed && !asked.create_with)
+    return refuse(ec::not_found, "there is no queue " + pessoa::quoted(header_.group));
+  auto next = header_;
+  if (asked.create_with) {
+    auto settings = changed_settings({*asked.create_with}, at.topics);
+    if (!settings) return refuse(settings.error().code, settings.error().message);
+    next.settings = std::move(*settings);
+  }
+  const auto target = next.settings.find(dead_letter_topic_setting);
+  for (const auto& topic : asked.topics) {
+    const auto name = at.topics.name_of(topic);
+    const auto known = at.topics.find(name);
+    if (!known) return refuse(ec::overloaded, "the coordinator has not heard of a topic yet");
+    if (target != next.settings.end() && target->second == name)
+      return refuse(ec::invalid_argument,
+                    joined("topic ", pessoa::quoted(name),
+                           " has this queue's dead letters: read it with another queue"));
+    next.topics.try_emplace(topic, known->partitions);
+  }
+  if (next.topics.size() > std::max(at.settings.queue_topics_max, header_.topics.size()))
+    return refuse(ec::invalid_argument,
+                  joined("a queue has at most ", at.settings.queue_topics_max, " topics"));
+  if (!asked.validate_only && (!existed || next != header_)) {
+    header_ = std::move(next);
+    log_header(at);
+  }
+  at.out.answer_proven(id, queue_opened{existed, topics()});
+}
+
+int32_t share_group::count_workers(instant now) {
   members_.expire(now);
   std::erase_if(workers_, [now](const auto& entry) {
     return entry.second.count == 0 || now >= entry.second.at + report_lifetime;
   });
-  if (!members_.empty() || !workers_.empty()) return group_error::non_empty_group;
+  auto out = static_cast<int32_t>(members_.size());
+  for (const auto& [node, reported] : workers_)
+    out = std::max(out, reported.count);
+  return out;
+}
+
+group_error share_group::check_unused(instant now) {
+  if (count_workers(now) > 0) return group_error::non_empty_group;
   return now < workers_known_at_ ? group_error::coordinator_load_in_progress : group_error::none;
 }
 
 void share_group::perform(request_id id, const seek_queue& asked, const group_context& at) {
+  if (asked.must_exist && is_blank())
+    return at.out.answer_proven(id, group_acknowledged{group_error::group_id_not_found});
   if (const auto why = check_unused(at.now); why != group_error::none)
     return at.out.answer(id, group_acknowledged{why});
-  const auto topics_before = header_.topics.size();
+  const auto topics_before = header_.topics;
   for (const auto& [key, position] : asked.positions)
     if (const auto topic = at.topics.find(at.topics.name_of(key.topic)))
       header_.topics.try_emplace(key.topic, topic->partitions);
-  if (header_.topics.size() != topics_before || (is_blank() && !asked.positions.empty())) log_header(at);
+  for (const auto& [topic, partitions] : asked.restored_topics)
+    header_.topics[topic] = partitions;
+  if (header_.topics != topics_before || (is_blank() && !asked.positions.empty())) log_header(at);
   std::vector<group_record> records;
-  for (const auto& [key, position] : asked.positions) {
-    auto& record = progress_.try_emplace(key, progress_changed{header_.group, key}).first->second;
-    queue_progress next{position};
-    if (const auto before = decode_queue_progress(record.progress)) {
-      next.dead = before->dead;
-      next.expired = before->expired;
-    }
+  const auto record_of = [this](const partition_key& key) -> progress_changed& {
+    return progress_.try_emplace(key, progress_changed{header_.group, key}).first->second;
+  };
+  const auto replace = [&records](progress_changed& record, const queue_progress& next) {
     record.claim = record.sequence = 0;
     record.progress = encode(next);
     records.emplace_back(record);
+  };
+  for (const auto& [key, position] : asked.positions) {
+    queue_progress next{position};
+    if (const auto before = decode_queue_progress(record_of(key).progress)) {
+      next.dead = before->dead;
+      next.expired = before->expired;
+      next.retries = before->retries;
+    }
+    replace(record_of(key), next);
   }
+  for (const auto& [key, saved] : asked.restored)
+    replace(record_of(key), saved.for_restore());
   decide_in_parts(std::move(records), at.out);
   at.out.answer_proven(id, group_acknowledged{});
 }
@@ -281,6 +340,8 @@ std::set<topic_id> share_group::topics() const {
   std::set<topic_id> out;
   for (const auto& [key, record] : progress_)
     out.insert(key.topic);
+  for (const auto& [topic, partitions] : header_.topics)
+    out.insert(topic);
   return out;
 }
 

@@ -39,6 +39,7 @@ private:
 
   void perform(request_id id, const share_heartbeat& asked, const group_context& at);
   void perform(request_id id, const describe_queue& asked, const group_context& at);
+  void perform(request_id id, const open_queue& asked, const group_context& at);
   void perform(request_id id, const seek_queue& asked, const group_context& at);
   void perform(request_id id, const forget_queue_topics& asked, const group_context& at);
   void perform(request_id id, const peer::queue_request& asked, const group_context& at);
@@ -53,6 +54,8 @@ private:
   [[nodiscard]] bool is_dead_letter_topic(const std::string& name) const;
   // Null: that claim has ended.
   progress_changed* find_claimed(const peer::claimed_progress& claimed);
+  // The most that a node has reported, or the members.
+  int32_t count_workers(instant now);
   group_error check_unused(instant now);
   void log_header(const group_context& at);
   void forget(const std::set<topic_id>& topics, const group_context& at);

@@ -15,6 +15,7 @@ public:
   void expire(instant now);
 
   [[nodiscard]] bool empty() const { return members_.empty(); }
+  [[nodiscard]] size_t size() const { return members_.size(); }
   [[nodiscard]] int32_t epoch() const { return epoch_; }
   [[nodiscard]] std::set<std::string> subscribed_topics() const;
   [[nodiscard]] std::vector<group_description::member> describe(const group_topics& topics) const;

@@ -14,12 +14,14 @@ namespace {
 constexpr size_t intent_bytes = 1U << 20U; // exceeded by the last letter only
 // A larger record does not fit into a batch beside the others of its intent.
 constexpr size_t copied_bytes_max = message_bytes_max - 2 * intent_bytes;
-constexpr std::string_view letter_header_prefix = "__dlq.errors.";
 
 // Kafka's texts: programs tell the two causes apart by them.
-std::string cause_of_death(const open_record& record) {
-  return record.status.state == delivery_state::rejected ? "Offset rejected by client."
-                                                         : "Offset delivery count exceeded the threshold.";
+std::string cause_of_death(const open_record& record, std::string_view reason) {
+  std::string out = record.status.state == delivery_state::rejected
+                        ? "Offset rejected by client."
+                        : "Offset delivery count exceeded the threshold.";
+  if (!reason.empty()) out.append(" ").append(reason);
+  return out;
 }
 
 } // namespace
@@ -60,9 +62,9 @@ result<std::optional<offset>> dead_letters::prepare(open_records& records, batch
     }
     const auto before = added_.size();
     if (range == nullptr || range->is_empty())
-      add_letter(*rest.front(), {}, origin);
+      add_letter(*rest.front(), {}, records, origin);
     else
-      PESSOA_CHECK(add_letters(*range, rest, origin));
+      PESSOA_CHECK(add_letters(*range, rest, records, origin));
     rest = rest.subspan(added_.size() - before);
   }
   if (has_intent()) {
@@ -80,7 +82,7 @@ result<std::optional<offset>> dead_letters::prepare(open_records& records, batch
 
 // For those of `dying` that lie in the range: at least the first.
 result<void> dead_letters::add_letters(cached_range& range, std::span<const open_record* const> dying,
-                                       const letter_origin& origin) {
+                                       const open_records& records, const letter_origin& origin) {
   PESSOA_TRY(auto reader, batch_reader::open(range.stored()));
   PESSOA_TRY(auto entry, reader.next());
   for (const auto* record : dying) {
@@ -88,23 +90,25 @@ result<void> dead_letters::add_letters(cached_range& range, std::span<const open
     while (entry && entry->at < record->at) {
       PESSOA_TRY(entry, reader.next());
     }
-    add_letter(*record, entry && entry->at == record->at ? entry->record : record_view{}, origin);
+    add_letter(*record, entry && entry->at == record->at ? entry->record : record_view{}, records, origin);
   }
   return {};
 }
 
-void dead_letters::add_letter(const open_record& record, record_view letter, const letter_origin& origin) {
-  const std::array<std::pair<std::string_view, std::string>, 6> facts{{
-      {"__dlq.errors.topic", origin.topic},
-      {"__dlq.errors.partition", std::to_string(origin.partition.value())},
-      {"__dlq.errors.offset", std::to_string(record.at.value())},
-      {"__dlq.errors.group", origin.group},
-      {"__dlq.errors.delivery.count", std::to_string(record.status.deliveries)},
-      {"__dlq.errors.message", cause_of_death(record)},
+void dead_letters::add_letter(const open_record& record, record_view letter, const open_records& records,
+                              const letter_origin& origin) {
+  const std::array<std::pair<std::string_view, std::string>, 7> facts{{
+      {letter_header::topic, origin.topic},
+      {letter_header::partition, std::to_string(origin.partition.value())},
+      {letter_header::offset, std::to_string(record.at.value())},
+      {letter_header::group, origin.group},
+      {letter_header::deliveries, std::to_string(record.status.deliveries)},
+      {letter_header::message, cause_of_death(record, records.reason_of(record.at))},
+      {letter_header::series, std::to_string(origin.series)},
   }};
   // The record may be a letter of another queue.
   std::erase_if(letter.headers,
-                [](const header_view& header) { return header.key.starts_with(letter_header_prefix); });
+                [](const header_view& header) { return header.key.starts_with(letter_header::prefix); });
   if (batch_builder::upper_bound(letter) > copied_bytes_max
       || letter.headers.size() + facts.size() > headers_per_record_max)
     letter = {};

@@ -14,6 +14,7 @@ struct letter_origin {
   partition_id partition{0};
   offset log_start{0};
   timestamp now = no_timestamp;
+  int64_t series = 0;
 };
 
 class dead_letters {
@@ -46,8 +47,9 @@ public:
 
 private:
   result<void> add_letters(cached_range& range, std::span<const open_record* const> dying,
-                           const letter_origin& origin);
-  void add_letter(const open_record& record, record_view letter, const letter_origin& origin);
+                           const open_records& records, const letter_origin& origin);
+  void add_letter(const open_record& record, record_view letter, const open_records& records,
+                  const letter_origin& origin);
   [[nodiscard]] bool is_full() const;
   void changed(open_records& records);
 

@@ -113,6 +113,10 @@ void dispatcher::drop(const partition_key& key) {
 
 // -- requests ---
 
+duration dispatcher::lock_of(const open_request& request) const {
+  return request.own_lock > duration{0} ? request.own_lock : context_.config.lock;
+}
+
 void dispatcher::serve() {
   for (auto next = waiting_.begin(); reports_from_ == 0 && next != waiting_.end() && !available_.empty();) {
     const auto id = *next++;
@@ -177,7 +181,7 @@ void dispatcher::withdraw(open_request& request, const partition_key& key) {
     partition->records().withdraw(part.acquired);
     changed(key);
   }
-  part = {part.fetch_error, part.acknowledge_error};
+  part.drop_records();
 }
 
 void dispatcher::cancel_fetch(request_id id) {
@@ -220,10 +224,10 @@ void dispatcher::answer(request_id id) {
     worker->second.requests.erase(id);
   for (const auto& [key, part] : request.answer.partitions) {
     if (part.acquired.empty()) continue;
-    partitions_.at(key).records().announce(part.acquired, context_.now);
+    partitions_.at(key).records().announce(part.acquired, context_.now + lock_of(request));
     changed(key, false);
   }
-  request.answer.lock = context_.config.lock;
+  request.answer.lock = lock_of(request);
   context_.effects.answers.emplace_back(id, std::move(request.answer));
 }
 

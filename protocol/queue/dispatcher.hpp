@@ -54,6 +54,7 @@ private:
   struct open_request {
     std::string worker;
     uint64_t connection = 0;
+    duration own_lock{0}; // 0: the queue's
     fetch_limits limits = {};
     std::function<std::shared_ptr<void>(size_t)> reserve = {};
     worker_answer answer = {};
@@ -80,7 +81,11 @@ private:
   void end_session(session_entry which);
   [[nodiscard]] bool is_wanted(const partition_key& key) const;
 
+  // -- dispatcher_retries.cpp ---
+  void retry(request_id id, const worker_request& asked);
+
   // -- requests (dispatcher.cpp) ---
+  [[nodiscard]] duration lock_of(const open_request& request) const;
   void serve();
   // Returns whether it has got records.
   bool deliver(open_request& request, const session& worker);

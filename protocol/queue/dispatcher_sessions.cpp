@@ -23,6 +23,7 @@ int64_t holder_of(const std::string& worker) {
 
 void dispatcher::handle(request_id id, const worker_request& asked, uint64_t connection) {
   active_at_ = context_.now;
+  if (asked.retry) return retry(id, asked);
   if (const auto refusal = check_session(asked, connection); refusal != queue_error::none) {
     context_.effects.answers.emplace_back(id, worker_answer{refusal});
     return;
@@ -31,20 +32,22 @@ void dispatcher::handle(request_id id, const worker_request& asked, uint64_t con
   auto& worker = which->second;
   worker.connections.insert(connection);
   workers_by_connection_[connection].insert(asked.worker);
-  auto& request = requests_.emplace(id, open_request{asked.worker, connection}).first->second;
+  auto& request = requests_.emplace(id, open_request{asked.worker, connection, asked.lock}).first->second;
   acknowledge(request, worker.holder, asked);
   if (asked.epoch == worker_request::closes) {
     close_session(which, request);
     return stop_waiting(id);
   }
   change_partitions(worker, asked);
-  if (asked.fetch)
+  const bool takes_records = asked.fetch && asked.fetch->records > 0;
+  if (asked.is_native() ? takes_records : asked.fetch.has_value())
     for (const auto earlier : std::set{worker.requests})
       if (waiting_.contains(earlier)) stop_waiting(earlier);
   worker.requests.insert(id);
-  if (!asked.fetch || asked.fetch->records == 0) return stop_waiting(id);
-  // A client is told at once that it has to look for another leader. Later it may as well wait for the others.
-  const bool has_news = claim_partitions(request, worker, asked);
+  // A client is told at once that it has to look for another leader. Later it may as well wait for the others. A native one
+  // comes to a new leader with its holds, so it claims although it takes nothing.
+  const bool has_news = (takes_records || asked.is_native()) && claim_partitions(request, worker, asked);
+  if (!takes_records) return stop_waiting(id);
   request.limits = *asked.fetch;
   request.reserve = asked.reserve;
   waiting_.insert(id);
@@ -75,9 +78,12 @@ queue_error dispatcher::check_session(const worker_request& asked, uint64_t conn
       found == sessions_.end() && others != workers_by_connection_.end()
       && others->second.size() >= sessions_per_connection_max)
     return queue_error::too_many_sessions;
-  if (memory.session_partitions->is_full() || (found == sessions_.end() && memory.sessions->is_full()))
+  const bool is_new = found == sessions_.end();
+  if ((is_new && memory.sessions->is_full())
+      || (memory.session_partitions->is_full()
+          && (is_new || asked.added.size() > found->second.partitions.size())))
     return queue_error::too_many_sessions;
-  if (found == sessions_.end()) {
+  if (is_new) {
     // The settings and the claims may have changed while no worker was here.
     if (sessions_.empty() && !partitions_.empty()) reports_from_ = context_.last_task + 1;
     found = sessions_.try_emplace(asked.worker).first;
@@ -111,13 +117,16 @@ queue_cluster::leadership dispatcher::look_up(const partition_key& key, const wo
 
 void dispatcher::acknowledge(open_request& request, int64_t holder, const worker_request& asked) {
   for (const auto& [key, acknowledgements] : asked.acknowledgements) {
-    auto& result = request.answer.partitions[key].acknowledge_error;
+    auto& part = request.answer.partitions[key];
+    auto& result = part.acknowledge_error;
     auto* partition = serving(key);
     result = look_up(key, asked).error;
     if (result == queue_error::none && partition == nullptr) result = queue_error::not_leader;
     if (result != queue_error::none) continue;
     for (const auto& one : acknowledgements)
-      if (!partition->records().acknowledge(holder, one, context_.now)) result = queue_error::not_the_holder;
+      if (!partition->records().acknowledge(holder, one, context_.now, lock_of(request)))
+        part.refused.push_back(one.first);
+    if (!part.refused.empty()) result = queue_error::not_the_holder;
     partition->records().sweep();
     const bool only_renews = std::ranges::all_of(
         acknowledgements, [](const acknowledgement& one) { return one.says == acknowledge_type::renew; });
@@ -133,12 +142,16 @@ bool dispatcher::claim_partitions(open_request& request, session& worker, const 
   const auto refused_before = std::exchange(worker.refused, {});
   bool has_news = false;
   for (const auto& key : worker.partitions) {
-    const auto led = look_up(key, asked);
+    auto led = look_up(key, asked);
+    const auto known = partitions_.find(key);
+    if (asked.is_native() && led.error == queue_error::none && known != partitions_.end()
+        && known->second.lacks_queue())
+      led.error = queue_error::unknown_queue;
     if (led.error != queue_error::none) {
       request.answer.partitions[key].fetch_error = led.error;
       worker.refused.insert(key);
       has_news = has_news || !refused_before.contains(key);
-    } else if (!partitions_.contains(key)) {
+    } else if (known == partitions_.end()) {
       context_.effects.watch.push_back(key);
       add_partition(key, led);
     }

@@ -26,8 +26,10 @@ open_records::open_records(const queue_progress& stored, leader_epoch epoch, con
 
 void open_records::move_end(offset to) {
   if (to == end_) return;
-  for (; !records_.empty() && records_.back().at >= to; records_.pop_back())
+  for (; !records_.empty() && records_.back().at >= to; records_.pop_back()) {
     if (records_.back().status.is_dying()) --dying_;
+    forget_reason(records_.back().at);
+  }
   end_ = to;
   end_epoch_ = epoch_;
   ++version_;
@@ -69,10 +71,10 @@ void open_records::hold(open_record& record, int64_t holder) {
   ++version_;
 }
 
-void open_records::announce(std::span<const acquired_range> ranges, instant now) {
+void open_records::announce(std::span<const acquired_range> ranges, instant locked_until) {
   for (const auto& range : ranges)
     for (auto& record : between(range.first, range.last)) {
-      set_due(record, now + config_.lock);
+      set_due(record, locked_until);
       ++events_.delivered;
     }
 }
@@ -83,12 +85,13 @@ void open_records::withdraw(std::span<const acquired_range> ranges) {
       give_back(record);
 }
 
-bool open_records::acknowledge(int64_t holder, const acknowledgement& what, instant now) {
+bool open_records::acknowledge(int64_t holder, const acknowledgement& what, instant now, duration lock) {
   int64_t open = 0, held = 0;
   for (auto& record : between(what.first, what.last)) {
     if (record.is_done) continue;
     ++open;
     if (!record.is_held_by(holder) || !record.is_announced()) continue;
+    if (what.deliveries != 0 && what.deliveries != record.status.deliveries) continue;
     ++held;
     switch (what.says) {
     case acknowledge_type::accept:
@@ -102,9 +105,14 @@ bool open_records::acknowledge(int64_t holder, const acknowledgement& what, inst
       make_dying(record, delivery_state::rejected);
       break;
     case acknowledge_type::renew:
-      set_due(record, now + config_.lock);
+      set_due(record, now + lock);
+      break;
+    case acknowledge_type::give_back:
+      ++events_.returned;
+      give_back(record);
       break;
     }
+    if (record.status.is_dying()) keep_reason(record.at, what.reason);
   }
   // A done record may be accepted again, so that an unconfirmed acceptance can be repeated.
   if (what.says == acknowledge_type::accept) return held == open && what.last < end_;
@@ -177,9 +185,34 @@ void open_records::bury(std::span<const offset> offsets) {
       --dying_;
       ++dead_;
       ++events_.dead;
+      forget_reason(at);
       finish(record);
     }
   sweep();
+}
+
+void open_records::reopen(offset at) {
+  const auto place = std::ranges::lower_bound(records_, at, {}, &open_record::at);
+  PESSOA_ASSERT(at < end_ && (place == records_.end() || place->at != at), at, end_);
+  records_.insert(place, open_record{at});
+  dead_ = std::max<int64_t>(dead_ - 1, 0);
+  ++version_;
+}
+
+void open_records::keep_reason(offset at, const std::string& reason) {
+  constexpr size_t reasons_bytes_max = 1U << 20U;
+  if (reason.empty() || reason_bytes_ + reason.size() > reasons_bytes_max) return;
+  reason_bytes_ += reason.size();
+  reasons_.emplace(at, reason);
+}
+
+void open_records::forget_reason(offset at) {
+  if (const auto reason = reasons_.extract(at)) reason_bytes_ -= reason.mapped().size();
+}
+
+std::string_view open_records::reason_of(offset dying) const {
+  const auto found = reasons_.find(dying);
+  return found != reasons_.end() ? std::string_view{found->second} : std::string_view{};
 }
 
 void open_records::sweep() {

@@ -55,11 +55,11 @@ public:
   // -- holds ---
   void hold(open_record& record, int64_t holder);
   // The answer that names these records is sent.
-  void announce(std::span<const acquired_range> ranges, instant now);
+  void announce(std::span<const acquired_range> ranges, instant locked_until);
   // It will not be.
   void withdraw(std::span<const acquired_range> ranges);
   // Returns false if a part of it was refused. The other parts count.
-  bool acknowledge(int64_t holder, const acknowledgement& what, instant now);
+  bool acknowledge(int64_t holder, const acknowledgement& what, instant now, duration lock);
   void return_all(int64_t holder);
   void lose_all(int64_t holder, instant now);
 
@@ -67,6 +67,10 @@ public:
   // Their dead letters are committed, or none are wanted.
   void bury(std::span<const offset> offsets);
   [[nodiscard]] bool has_dying() const { return dying_ > 0; }
+  // As its last worker gave it. It is not stored, so it may be empty.
+  [[nodiscard]] std::string_view reason_of(offset dying) const;
+  // A dead record is ready again, with no deliveries. Requires: it is below end(), and not open.
+  void reopen(offset at);
 
   // -- time ---
   // Ends locks and delays.
@@ -86,6 +90,7 @@ public:
   [[nodiscard]] bool is_at_rest() const;
   // Without the state of dead letters.
   [[nodiscard]] queue_progress progress() const;
+  [[nodiscard]] size_t bytes() const { return records_.capacity() * sizeof(open_record) + reason_bytes_; }
   [[nodiscard]] uint64_t version() const { return version_; }
   void note_change() { ++version_; }
 
@@ -97,6 +102,8 @@ private:
   void give_back(open_record& record);
   void lose(open_record& record, instant now);
   void set_due(open_record& record, instant due);
+  void keep_reason(offset at, const std::string& reason);
+  void forget_reason(offset at);
 
   const queue_config& config_;
   queue_events& events_;
@@ -105,6 +112,8 @@ private:
   int64_t dead_, expired_;
   std::vector<open_record> records_;
   size_t dying_ = 0;
+  std::map<offset, std::string> reasons_; // of dying records
+  size_t reason_bytes_ = 0;
   bool has_done_ = false;
   instant next_due_ = instant::max();
   uint64_t version_ = 0;

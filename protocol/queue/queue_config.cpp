@@ -165,4 +165,11 @@ bool is_queue_setting(std::string_view name) {
          || std::ranges::count(ignored_queue_settings, name) > 0;
 }
 
+result<void> check_queue_changes(const share_settings& changes) {
+  queue_config unused;
+  for (const auto& [name, value] : changes)
+    if (!value.empty() || !is_queue_setting(name)) PESSOA_CHECK(set_queue_setting(unused, name, value));
+  return {};
+}
+
 } // namespace pessoa::protocol

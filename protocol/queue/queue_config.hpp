@@ -9,9 +9,6 @@
 
 namespace pessoa::protocol {
 
-inline constexpr const char* dead_letter_topic_setting = "errors.deadletterqueue.topic.name";
-inline constexpr const char* dead_letter_copy_setting = "errors.deadletterqueue.copy.record.enable";
-
 struct queue_config {
   bool from_earliest = false;
   std::optional<duration>
@@ -41,5 +38,7 @@ struct queue_setting {
 std::span<const queue_setting> queue_setting_table();
 // Also for Kafka's that have none.
 bool is_queue_setting(std::string_view name);
+// An empty value stands for the default. Error: invalid_config.
+result<void> check_queue_changes(const share_settings& changes);
 
 } // namespace pessoa::protocol

@@ -37,8 +37,8 @@ void queue_partition::advance() {
   records_->tick(context_.now);
   write_letters();
   trim_cache();
-  if (const auto count = records_->all().capacity(); std::exchange(charged_records_, count) != count)
-    records_charge_ = context_.memory.records->charge(count * sizeof(open_record));
+  if (const auto bytes = records_->bytes(); std::exchange(charged_bytes_, bytes) != bytes)
+    records_charge_ = context_.memory.records->charge(bytes);
 }
 
 instant queue_partition::next_deadline() const {
@@ -52,6 +52,7 @@ instant queue_partition::next_deadline() const {
 queue_progress queue_partition::progress() const {
   auto out = records_->progress();
   out.letters = letters_->state();
+  out.retries = retries_;
   return out;
 }
 
@@ -77,6 +78,7 @@ void queue_partition::start_stage() {
 }
 
 void queue_partition::finish_stage(const task_outcome& outcome) {
+  lacks_queue_ = stage_ == stage::claiming && !outcome && outcome.error().code == ec::not_found;
   if (const auto* claimed = answer_in<peer::partition_claimed>(outcome)) return take_claim(*claimed);
   const auto* found = outcome ? std::get_if<offset>(&*outcome) : nullptr;
   if (found == nullptr) {
@@ -111,6 +113,7 @@ void queue_partition::take_claim(const peer::partition_claimed& claimed) {
   stored_end_epoch_ = stored->end_epoch;
   records_.emplace(*stored, led_.epoch, context_.config, context_.events, context_.now);
   letters_.emplace(std::move(stored->letters));
+  retries_ = std::move(stored->retries);
   stage_ = stage::confirming;
 }
 

@@ -20,6 +20,8 @@ public:
 
   [[nodiscard]] int64_t claim() const { return claim_; } // 0: none yet
   [[nodiscard]] bool serves() const { return stage_ == stage::serving; }
+  // The coordinator has answered its last claim with: there is no such queue.
+  [[nodiscard]] bool lacks_queue() const { return lacks_queue_; }
   [[nodiscard]] const queue_cluster::leadership& leadership() const { return led_; }
 
   // Ignores the outcomes of tasks that are not its own.
@@ -35,6 +37,8 @@ public:
   std::vector<acquired_range> hold(std::span<const offset> offsets, int64_t holder);
   // After a change of the isolation level.
   void forget_batches();
+  // Stops at the first letter that has to wait: for room, or until its record is no longer dying.
+  std::vector<retry_outcome> retry(const retry_request& asked);
 
   // -- stores ---
   [[nodiscard]] uint64_t version() const { return serves() ? records_->version() : 0; }
@@ -76,6 +80,9 @@ private:
   void bury_without_letters();
   void finish_letter_task(const task_outcome& outcome);
   void fail_letters(const error& why);
+  void lower_mark(offset batch_end);
+  // nullopt: it has to wait.
+  std::optional<retry_outcome> retry_one(const retry_request::letter& letter, const topic_id& letter_topic);
 
   partition_key key_;
   queue_cluster::leadership led_;
@@ -85,14 +92,14 @@ private:
   uint64_t stage_task_ = 0;
   instant stage_retry_at_ = instant::min();
   int64_t claim_ = 0;
-  bool added_later_ = false;
+  bool added_later_ = false, lacks_queue_ = false;
   leader_epoch stored_end_epoch_ = no_epoch;
   offset high_watermark_{0}; // when the leadership was confirmed
   instant claimed_at_ = {};
 
   std::optional<open_records> records_;
   uint64_t stored_version_ = 0;
-  size_t charged_records_ = 0;
+  size_t charged_bytes_ = 0;
   std::shared_ptr<void> records_charge_;
 
   batch_cache cache_;
@@ -101,6 +108,7 @@ private:
   std::string read_trouble_;
 
   std::optional<dead_letters> letters_;
+  retry_state retries_;
   uint64_t letter_task_ = 0;
   instant letter_retry_at_ = instant::min();
   duration letter_pause_{0};       // doubles with each failure in a row

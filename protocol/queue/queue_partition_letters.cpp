@@ -1,6 +1,7 @@
-// The steps by which a partition's dying records become done.
+// The steps by which a partition's dying records become done, and dead ones open again.
 #include "protocol/queue/queue_partition.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/probes.hpp"
 
 #include <algorithm>
 
@@ -29,8 +30,11 @@ void queue_partition::write_letters() {
   }
   if (!letters_->has_batch()) {
     const auto& cluster = context_.cluster;
-    const letter_origin origin{context_.group, cluster.name_of(key_.topic), key_.index,
-                               cluster.log_start(key_), context_.wall};
+    // It is stored with the first intent.
+    if (retries_.series == 0) retries_.series = std::max<int64_t>(context_.wall.value(), 1);
+    const letter_origin origin{context_.group, cluster.name_of(key_.topic),
+                               key_.index,     cluster.log_start(key_),
+                               context_.wall,  retries_.series};
     if (origin.topic.empty()) return; // deleted: its leader is about to end
     const auto unread = letters_->prepare(*records_, cache_, context_.config.copies_records, origin,
                                           *context_.memory.letters);
@@ -82,6 +86,7 @@ void queue_partition::finish_letter_task(const task_outcome& outcome) {
   if (outcome) {
     letter_trouble_.clear();
     letter_pause_ = duration{0};
+    if (const auto* written = answer_in<peer::partition_bounds>(outcome)) lower_mark(written->high_watermark);
     const auto* producer = std::get_if<producer_id>(&*outcome);
     return producer != nullptr ? letters_->set_producer(*producer, *records_) : letters_->written(*records_);
   }
@@ -99,6 +104,52 @@ void queue_partition::finish_letter_task(const task_outcome& outcome) {
 void queue_partition::fail_letters(const error& why) {
   letter_retry_at_ = context_.now + letter_retry_pause;
   letter_trouble_ = joined("its dead letters cannot be written: ", why.message);
+}
+
+// -- retries ---
+
+// A dead-letter topic that has lost its tail gives offsets below the mark to new letters.
+void queue_partition::lower_mark(offset batch_end) {
+  const auto& written = letters_->state();
+  const auto first = batch_end - std::ssize(written.intent);
+  if (batch_end != no_offset && first < retries_.mark_in(written.target))
+    retries_.set_mark(written.target, first);
+}
+
+std::vector<retry_outcome> queue_partition::retry(const retry_request& asked) {
+  if (retries_.series == 0 || asked.series != retries_.series)
+    return std::vector(asked.letters.size(), retry_outcome::foreign);
+  std::vector<retry_outcome> out;
+  for (const auto& letter : asked.letters) {
+    const auto outcome = retry_one(letter, asked.letter_topic);
+    if (!outcome) break;
+    out.push_back(*outcome);
+  }
+  return out;
+}
+
+std::optional<retry_outcome> queue_partition::retry_one(const retry_request::letter& letter,
+                                                        const topic_id& letter_topic) {
+  // Also below the mark, so that the repetition of a call without an answer still tells of it.
+  const bool is_gone = letter.record < context_.cluster.log_start(key_);
+  const auto outcome = is_gone ? retry_outcome::expired : retry_outcome::retried;
+  if (letter.at < retries_.mark_in(letter_topic)) {
+    PESSOA_PROBE("queue_retry_repeated");
+    return outcome;
+  }
+  const auto open = records_->between(letter.record, letter.record);
+  if (!open.empty() && open.front().status.is_dying()) return std::nullopt;
+  if (open.empty() && !is_gone && letter.record < records_->end()) {
+    const auto count = records_->all().size();
+    if (count >= static_cast<size_t>(context_.config.open_max)
+        || (context_.memory.records->is_full() && count >= open_records_guaranteed))
+      return std::nullopt;
+    PESSOA_PROBE("queue_letter_retried");
+    records_->reopen(letter.record);
+  }
+  retries_.set_mark(letter_topic, letter.at + 1);
+  records_->note_change();
+  return outcome;
 }
 
 } // namespace pessoa::protocol

@@ -9,9 +9,6 @@ namespace pessoa::protocol {
 
 namespace {
 
-// With so few, a partition admits records although the node's memory for them is used up.
-constexpr size_t open_records_guaranteed = 100;
-
 void note_key(open_record& record, const indexed_batch::entry* stored) {
   using key_state = open_record::key_state;
   record.key = stored == nullptr ? key_state::lost : stored->key ? key_state::hashed : key_state::none;

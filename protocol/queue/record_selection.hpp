@@ -6,6 +6,9 @@
 
 namespace pessoa::protocol {
 
+// With so few, a partition admits records although the node's memory for them is used up.
+inline constexpr size_t open_records_guaranteed = 100;
+
 struct selection_request {
   fetch_limits limits;
   bool is_first = true; // the answer has no record yet

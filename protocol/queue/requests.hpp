@@ -22,6 +22,7 @@ enum class queue_error : int16_t {
   timed_out = 7,
   topic_denied = 29,
   invalid_request = 42,
+  unknown_queue = 69, // only for Pessoa's own clients
   unknown_topic_id = 100,
   not_the_holder = 121,
   session_not_found = 122,
@@ -29,12 +30,26 @@ enum class queue_error : int16_t {
   too_many_sessions = 133,
 };
 
-enum class acknowledge_type : uint8_t { accept, release, reject, renew };
+enum class acknowledge_type : uint8_t { accept, release, reject, renew, give_back };
 
 struct acknowledgement {
   offset first{0}, last{0};
   acknowledge_type says = acknowledge_type::accept;
+  int16_t deliveries = 0;  // of the delivery that it is about; 0: any
+  std::string reason = {}; // for a dead letter
 };
+
+// Dead letters of one partition, whose records are to be delivered again.
+struct retry_request {
+  struct letter {
+    offset at{0}, record{0};
+  };
+  partition_key partition;
+  topic_id letter_topic;
+  int64_t series = 0;
+  std::vector<letter> letters = {}; // ascending
+};
+enum class retry_outcome : uint8_t { retried, expired, foreign };
 
 struct fetch_limits {
   size_t records = 0, bytes = 0; // the first record may exceed `bytes`
@@ -51,6 +66,11 @@ struct worker_request {
   instant wait_until{};                                       // for records
   std::function<bool(const topic_id&)> may_read;              // empty: all topics
   std::function<std::shared_ptr<void>(size_t bytes)> reserve; // as in actors::fetch_command
+  // Pessoa's own clients choose their lock, and open their session with every request. 0: the queue's setting.
+  duration lock{0};
+  std::optional<retry_request> retry = {}; // it has no session, and nothing else but `may_read`
+
+  [[nodiscard]] bool is_native() const { return lock > duration{0}; }
 };
 
 struct acquired_range {
@@ -62,8 +82,16 @@ struct acquired_range {
 struct partition_answer {
   queue_error fetch_error = queue_error::none, acknowledge_error = queue_error::none;
   bytes batches;
-  std::vector<acquired_range> acquired; // exactly the records in `batches`
-  std::shared_ptr<void> charge;         // from `reserve`
+  std::vector<acquired_range> acquired;    // exactly the records in `batches`
+  std::shared_ptr<void> charge;            // from `reserve`
+  std::vector<offset> refused = {};        // the first offset of each acknowledgement that got not_the_holder
+  std::vector<retry_outcome> retried = {}; // fewer than the letters if the next one has to wait
+
+  void drop_records() {
+    batches = {};
+    acquired.clear();
+    charge = nullptr;
+  }
 };
 
 struct worker_answer {

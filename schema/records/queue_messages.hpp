@@ -74,7 +74,7 @@ struct find_bounds {
   partition_key partition;
   friend bool operator==(const find_bounds&, const find_bounds&) = default;
 };
-// The answer to either. After an append it has no content.
+// The answer to either. After an append it only has the end of that batch as the high watermark, if that is known.
 struct partition_bounds {
   offset log_start = no_offset, high_watermark = no_offset;
   friend bool operator==(const partition_bounds&, const partition_bounds&) = default;

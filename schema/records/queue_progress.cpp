@@ -2,6 +2,8 @@
 
 #include "schema/records/field_codec.hpp"
 
+#include <algorithm>
+
 namespace pessoa {
 
 namespace {
@@ -48,7 +50,52 @@ bool read_intent(field_reader& in, queue_progress& out) {
   return true;
 }
 
+bool read_retries(field_reader& in, retry_state& out) {
+  in.get(out.series);
+  for (auto left = in.count(); left > 0; --left) {
+    auto& mark = out.marks.emplace_back();
+    in.get_all(mark.topic, mark.next);
+    if (!in.good() || out.marks.size() > retry_state::marks_max) return false;
+  }
+  return true;
+}
+
 } // namespace
+
+offset retry_state::mark_in(const topic_id& topic) const {
+  const auto found = std::ranges::find(marks, topic, &retry_mark::topic);
+  return found != marks.end() ? found->next : offset{0};
+}
+
+void retry_state::set_mark(const topic_id& topic, offset next) {
+  std::erase_if(marks, [&](const retry_mark& mark) { return mark.topic == topic; });
+  if (marks.size() == marks_max) marks.erase(marks.begin());
+  marks.push_back({topic, next});
+}
+
+open_counts queue_progress::count_by_state() const {
+  open_counts out;
+  for (const auto& [first, count, status] : open) {
+    if (status.is_dying())
+      out.dying += count;
+    else if (status.state == delivery_state::held)
+      out.held += count;
+    else
+      (status.deliveries > 0 ? out.delayed : out.ready) += count;
+  }
+  return out;
+}
+
+queue_progress queue_progress::for_restore() const {
+  auto out = *this;
+  out.end_epoch = no_epoch;
+  out.letters = {};
+  for (auto& run : out.open) {
+    if (run.status.state == delivery_state::held) run.status.state = delivery_state::ready;
+    run.status.holder = 0;
+  }
+  return out;
+}
 
 int64_t queue_progress::open_count() const {
   int64_t out = 0;
@@ -74,6 +121,9 @@ std::string encode(const queue_progress& progress) {
     out.put(at - last);
     last = at;
   }
+  out.put_all(progress.retries.series, progress.retries.marks.size());
+  for (const auto& [topic, next_letter] : progress.retries.marks)
+    out.put_all(topic, next_letter);
   return std::string{as_text(out.finish())};
 }
 
@@ -87,7 +137,8 @@ result<queue_progress> decode_queue_progress(std::string_view data) {
   if (out.end < no_offset || out.end > progress_end_max || !read_runs(in, out)) return unreadable;
   auto& letters = out.letters;
   in.get_all(letters.target, letters.chosen_at, letters.producer, letters.sequence, letters.copies);
-  if (letters.sequence < 0 || !read_intent(in, out) || !in.ended()) return unreadable;
+  if (letters.sequence < 0 || !read_intent(in, out) || !read_retries(in, out.retries) || !in.ended())
+    return unreadable;
   return out;
 }
 

@@ -16,6 +16,17 @@ namespace pessoa {
 using share_settings = std::map<std::string, std::string>;
 
 inline constexpr int32_t open_records_max = 10'000;
+inline constexpr size_t death_reason_bytes_max = 1'000;
+
+// Names in a queue's settings, and in the headers of its dead letters.
+inline constexpr const char* dead_letter_topic_setting = "errors.deadletterqueue.topic.name";
+inline constexpr const char* dead_letter_copy_setting = "errors.deadletterqueue.copy.record.enable";
+namespace letter_header {
+inline constexpr std::string_view prefix = "__dlq.errors.", topic = "__dlq.errors.topic",
+                                  partition = "__dlq.errors.partition", offset = "__dlq.errors.offset",
+                                  group = "__dlq.errors.group", deliveries = "__dlq.errors.delivery.count",
+                                  message = "__dlq.errors.message", series = "__dlq.errors.series";
+} // namespace letter_header
 
 enum class delivery_state : uint8_t {
   ready,
@@ -53,16 +64,43 @@ struct dead_letter_state {
   friend bool operator==(const dead_letter_state&, const dead_letter_state&) = default;
 };
 
+// The dead letters in this topic below `next` have been put back.
+struct retry_mark {
+  topic_id topic;
+  offset next{0};
+  friend bool operator==(const retry_mark&, const retry_mark&) = default;
+};
+
+struct retry_state {
+  static constexpr size_t marks_max = 16;
+
+  // Its letters carry this number, so that those of an earlier queue or topic with the same name are told apart. 0: it has none.
+  int64_t series = 0;
+  std::vector<retry_mark> marks = {}; // the one that moved last is the last
+
+  [[nodiscard]] offset mark_in(const topic_id& topic) const;
+  void set_mark(const topic_id& topic, offset next);
+  friend bool operator==(const retry_state&, const retry_state&) = default;
+};
+
+struct open_counts {
+  int32_t ready = 0, delayed = 0, held = 0, dying = 0; // delayed: ready, and delivered before
+};
+
 struct queue_progress {
   offset end = no_offset;            // all below it is done, except `open`; no_offset: it has no position yet
   leader_epoch end_epoch = no_epoch; // in which `end` last moved
   std::vector<open_run> open;        // ascending
   dead_letter_state letters;
-  int64_t dead = 0, expired = 0; // so far
+  int64_t dead = 0, expired = 0; // so far; a record that is put back is no longer dead
+  retry_state retries = {};
 
   // The first offset that is not done.
   [[nodiscard]] offset start() const { return open.empty() ? end : open.front().first; }
   [[nodiscard]] int64_t open_count() const;
+  [[nodiscard]] open_counts count_by_state() const;
+  // For another cluster: held records are ready, and nothing refers to a leader epoch or a producer.
+  [[nodiscard]] queue_progress for_restore() const;
   friend bool operator==(const queue_progress&, const queue_progress&) = default;
 };
 

@@ -122,12 +122,13 @@ struct event_page {
 
 // An actor of a node's supervision tree.
 struct actor_info {
-  std::string role; // supervisor, gateway, controller, peer, broker, replica, leader, coordinator, member
-  int depth = 0;    // the supervisor has 0; an actor's parent is the last one before it with a lower depth
+  std::string
+      role; // supervisor, gateway, controller, peer, broker, replica, leader, coordinator, member, dispatcher
+  int depth = 0; // the supervisor has 0; an actor's parent is the last one before it with a lower depth
   std::optional<topic_partition> partition;
   std::optional<int32_t> epoch;      // the partition's leader epoch
   std::optional<int32_t> other_node; // that a peer stands for, or that a replica or controller follows
-  std::string group;                 // of members
+  std::string group;                 // of members; the queue of a dispatcher
   uint32_t count = 1;                // the members of a group have one entry
 };
 

@@ -5,3 +5,5 @@
 #include "pessoa/cluster.hpp"
 #include "pessoa/consumer.hpp"
 #include "pessoa/producer.hpp"
+#include "pessoa/queue.hpp"
+#include "pessoa/queue_admin.hpp"

@@ -1,0 +1,14 @@
+// The calls of the Consumer capability that go to a queue's dispatcher on this node.
+#pragma once
+
+#include "node/rpc/caller.hpp"
+
+namespace pessoa::node {
+
+kj::Promise<void> work(const std::shared_ptr<rpc_caller>& caller,
+                       capnp::CallContext<wire::Consumer::WorkParams, wire::Consumer::WorkResults> context);
+kj::Promise<void> retry_letters(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Consumer::RetryLettersParams, wire::Consumer::RetryLettersResults> context);
+
+} // namespace pessoa::node
