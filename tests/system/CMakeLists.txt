@@ -2,7 +2,8 @@
 find_program(PESSOA_PYTHON python3 REQUIRED)
 add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
-set(files cluster cold_reads compaction consume dev events expressions files formats group_lag hints http kafka kill listeners machine manual
+set(files backup_queues
+  cluster cold_reads compaction consume dev events expressions files formats group_lag hints http kafka kill listeners machine manual
   monitoring offsets queue reach records recover settings_doc start streams tables topic tutorial)
 foreach(file ${files})
   add_test(NAME system.${file} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
@@ -32,4 +33,4 @@ set_tests_properties(system.monitoring system.reach PROPERTIES SKIP_RETURN_CODE 
 # These run clusters of `pessoa dev` on the default ports, which a node that is started again must get back.
 set_tests_properties(system.dev system.kafka system.tutorial PROPERTIES RESOURCE_LOCK default-ports)
 # For kafka_wire.py, which reads the definitions of Kafka's messages.
-set_property(TEST system.queue APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
+set_property(TEST system.backup_queues system.queue APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")

@@ -524,8 +524,8 @@ class Administration(QueueWorld):
         self.fails(1, "is a queue", "group", "seek", "mail", "--topic", "jobs", "--to", "start")
         self.fails(4, "no consumer group", "group", "delete", "mail", "--topic", "jobs", "--yes")
         self.fails(2, "is a queue", "consume", "jobs", "--group", "mail", "-e")
-        notes = self.ok("backup", self.path("backup"), "--output", "json").json()["notes"]
-        self.assertRegex("\n".join(notes), "queue 'mail'")
+        report = self.ok("backup", self.path("backup"), "--output", "json").json()
+        self.assertEqual((report["groups"], report["queues"]), (0, 1))
         self.assertEqual(self.positions(), [(1, 2)])
         self.eventually(lambda: self.run_command("group", "delete", "mail", "--yes").status, 0)
         self.assertEqual(self.listed(), [])

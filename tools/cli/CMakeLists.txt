@@ -78,6 +78,9 @@ pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
     backup/open_transactions.cpp
     backup/partition_backup.cpp
     backup/partition_restore.cpp
+    backup/queue_backup.cpp
+    backup/queue_entries.cpp
+    backup/queue_restore.cpp
     backup/report.cpp
     backup/restore.cpp
     backup/tombstone_samples.cpp

@@ -3,6 +3,7 @@
 #include "tools/cli/backup/applications.hpp"
 #include "tools/cli/backup/open_transactions.hpp"
 #include "tools/cli/backup/partition_backup.hpp"
+#include "tools/cli/backup/queue_backup.hpp"
 #include "tools/cli/backup/report.hpp"
 #include "tools/common/program/values.hpp"
 
@@ -35,7 +36,8 @@ public:
   backup_run(const client::cluster& cluster, const backup_directory& directory, const save_options& options,
              console& term, transfer_report& report)
       : cluster_(cluster), admin_(cluster), access_(cluster), directory_(directory), options_(options),
-        term_(term), report_(report), next_(directory.finished().value_or(manifest{cluster.id(), {}})) {}
+        term_(term), report_(report), queues_(report),
+        next_(directory.finished().value_or(manifest{cluster.id(), {}})) {}
 
   client::result<void> run() {
     PESSOA_TRY(const auto topics, list_selected(admin_, options_.patterns));
@@ -43,12 +45,15 @@ public:
     std::ranges::transform(topics, std::back_inserter(names), &client::topic_info::name);
     PESSOA_CHECK(check_patterns(options_.patterns, names, "the cluster"));
     PESSOA_CHECK(save(topics));
-    PESSOA_CHECK(note_queues());
     for (const auto& [name, kept] : next_.topics)
       if (!saved_.contains(name) && is_selected(options_.patterns, name))
         report_.note("topic " + name + " was not read from the cluster: its earlier backup stays");
-    for (auto& [name, entry] : saved_)
+    std::set<std::string> saved_names;
+    for (auto& [name, entry] : saved_) {
+      saved_names.insert(name);
       next_.topics.insert_or_assign(name, std::move(entry));
+    }
+    queues_.add_settings(next_, saved_names, options_.patterns.empty());
     PESSOA_CHECK(directory_.commit(next_));
     if (options_.patterns.empty()) return back_up_access(cluster_, directory_, report_);
     report_.note("users, access rules and quotas are left out because of --topic");
@@ -61,16 +66,6 @@ private:
 
   static std::string restoring_note(const std::string& topic) {
     return "topic " + topic + " is being restored, and is left out";
-  }
-
-  client::result<void> note_queues() {
-    PESSOA_TRY(const auto groups, admin_.list_groups());
-    for (const auto& group : groups)
-      if (group.protocol_type == "share")
-        report_.note("queue " + pessoa::quoted(group.id)
-                     + " is not in the backup: after a restore, set its settings and offsets "
-                       "again before its workers start");
-    return {};
   }
 
   static client::error hold_lost() {
@@ -97,7 +92,22 @@ private:
     return {};
   }
 
+  // Like the cut, this waits for the coordinators as long as --timeout says, and that takes a connection of its own.
+  client::result<void> read_queues_for_cut() {
+    const auto patience = std::clamp<std::chrono::milliseconds>(options_.timeout, std::chrono::seconds{5},
+                                                                std::chrono::hours{24});
+    auto settings = cluster_.settings();
+    PESSOA_CHECK(settings.set("default.api.timeout.ms", std::to_string(patience.count())));
+    PESSOA_CHECK(settings.set("cluster.id", cluster_.id()));
+    PESSOA_TRY(const auto patient, client::cluster::connect(settings));
+    auto done = queues_.read(patient);
+    if (done || done.error().code != ec::timed_out) return done;
+    return with_hint(done.error(), "run the command again when 'pessoa cluster health' finds a leader for "
+                                   "every partition; an earlier backup in the directory is unchanged");
+  }
+
   client::result<void> save_cut(const client::held_cluster& held) {
+    PESSOA_CHECK(read_queues_for_cut());
     auto cut = held.take_cut(
         [patterns = options_.patterns](const std::string& name) { return is_selected(patterns, name); },
         options_.timeout);
@@ -119,9 +129,10 @@ private:
     return held.is_lost() ? hold_lost() : lasted;
   }
 
-  // The positions of groups and connectors are saved before the ends of the records are read. So after a restore, groups and
-  // connectors repeat records and skip none.
+  // The positions of groups, queues and connectors are saved before the ends of the records are read. So after a restore, they
+  // repeat records and skip none.
   client::result<void> save_without_cut(const std::vector<client::topic_info>& topics) {
+    PESSOA_CHECK(queues_.read(cluster_));
     PESSOA_TRY(auto groups, admin_.list_groups());
     if (std::ranges::count(groups, std::string{}, &client::group_info::id) > 0)
       report_.note(unnamed_group_note);
@@ -213,6 +224,7 @@ private:
 
   void finish_topic(saved_topic entry) {
     report_.note(limit_group_offsets(entry));
+    queues_.add_progress(entry);
     report_.finished(entry);
     const auto name = entry.name;
     saved_.emplace(name, std::move(entry));
@@ -225,6 +237,7 @@ private:
   const save_options& options_;
   console& term_;
   transfer_report& report_;
+  queue_backup queues_;
   manifest next_;
   std::map<std::string, saved_groups> group_offsets_; // by topic id
   std::map<std::string, saved_topic> saved_;          // in this run, by name
@@ -254,7 +267,8 @@ client::result<void> back_up(console& term, const save_options& o, transfer_repo
 
 void add_backup(command root, invocation& inv) {
   auto app = root.add_subcommand(
-      "backup", "Copy topics, group offsets, users and quotas into a directory, while the cluster serves");
+      "backup",
+      "Copy topics, group offsets, queues, users and quotas into a directory, while the cluster serves");
   app.footer(
       "Run it again with the same directory to add what is new, or to continue after an interruption.");
   auto o = std::make_shared<save_options>();

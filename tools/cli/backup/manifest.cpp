@@ -7,6 +7,7 @@
 #include "schema/records/metadata_records.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/backup/checked_json.hpp"
+#include "tools/cli/backup/queue_entries.hpp"
 
 #include <fmt/format.h>
 
@@ -55,6 +56,7 @@ json topic_to_json(const saved_topic& topic) {
   if (!topic.cut.empty()) out["cut"] = topic.cut;
   for (const auto& [id, cut, ends, stable_ends] : topic.origins)
     out["origins"].push_back({{"id", id}, {"cut", cut}, {"ends", ends}, {"stableEnds", stable_ends}});
+  if (!topic.queues.empty()) out["queues"] = queue_progress_to_json(topic);
   return out;
 }
 
@@ -104,10 +106,16 @@ bool is_plausible(const saved_topic& topic) {
 
 result<manifest> manifest_from_json(const json& body) {
   manifest out{body.at("cluster").get<std::string>(), {}};
+  PESSOA_TRY(out.queues, queue_settings_from_json(body.value("queues", json::array())));
   for (const auto& entry : body.at("topics")) {
     auto topic = topic_from_json(entry);
     if (!is_plausible(topic) || !out.topics.emplace(topic.name, topic).second)
       return error{ec::corrupt_data, "the entry of topic " + pessoa::quoted(topic.name) + " is invalid"};
+    for (const auto& [group, offsets] : topic.groups)
+      if (out.queues.contains(group))
+        return error{ec::corrupt_data, pessoa::quoted(group) + " is both a queue and a consumer group"};
+    if (entry.contains("queues"))
+      PESSOA_CHECK(add_queue_progress_from_json(entry.at("queues"), out.queues, out.topics.at(topic.name)));
   }
   return out;
 }
@@ -152,6 +160,11 @@ std::vector<std::string> limit_group_offsets(saved_topic& topic) {
   return out;
 }
 
+std::string dead_letter_topic_in(const share_settings& settings) {
+  const auto found = settings.find(dead_letter_topic_setting);
+  return found != settings.end() ? found->second : "";
+}
+
 std::string encode_manifest(const manifest& backup) {
   json body{{"cluster", backup.cluster}, {"topics", json::array()}};
   auto format = backup_format::without_tails;
@@ -159,6 +172,10 @@ std::string encode_manifest(const manifest& backup) {
     body["topics"].push_back(topic_to_json(topic));
     if (std::ranges::any_of(topic.partitions, [](const saved_partition& p) { return p.tail.has_value(); }))
       format = backup_format::with_tails;
+  }
+  if (!backup.queues.empty()) {
+    body["queues"] = queue_settings_to_json(backup.queues);
+    format = backup_format::with_queues;
   }
   return encode_checked_json(body, format);
 }

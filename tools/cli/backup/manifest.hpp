@@ -1,8 +1,10 @@
-// The file manifest.json of a backup: the topics, and which part of which file belongs to them. docs/internals/formats/backup.md.
+// The file manifest.json of a backup: the topics, which part of which file belongs to them, and the queues.
+// docs/internals/formats/backup.md.
 #pragma once
 
 #include "pessoa/cluster.hpp"
 #include "schema/base/result.hpp"
+#include "schema/records/queue_progress.hpp"
 
 #include <cstdint>
 #include <map>
@@ -40,6 +42,14 @@ struct saved_offset {
 };
 using saved_groups = std::map<std::string, std::vector<saved_offset>>; // by group id
 
+// How far one queue has come in a topic.
+struct saved_queue_topic {
+  int32_t first_partitions = 0;                    // as in client::stored_queue_topic
+  std::map<int32_t, queue_progress> progress = {}; // by partition, as for_restore() leaves it
+  std::map<topic_id, std::string> letter_topics =
+      {}; // the names for the retry marks, as far as the cluster has told them
+};
+
 struct saved_topic {
   std::string name, id;
   int64_t saved_at_ms = 0; // before its first record was read
@@ -47,8 +57,9 @@ struct saved_topic {
   std::map<std::string, std::string> config;
   std::vector<saved_partition> partitions;
   saved_groups groups;
-  std::string cut = {};                           // empty: the backup was not one moment
-  std::vector<client::topic_origin> origins = {}; // that the topic had itself
+  std::string cut = {};                                 // empty: the backup was not one moment
+  std::vector<client::topic_origin> origins = {};       // that the topic had itself
+  std::map<std::string, saved_queue_topic> queues = {}; // by name
 
   [[nodiscard]] std::string file_name(size_t partition, uint32_t generation, file_kind kind) const;
   // For a topic that is restored from it.
@@ -62,8 +73,12 @@ std::vector<std::string> limit_group_offsets(saved_topic& topic);
 
 struct manifest {
   std::string cluster;
-  std::map<std::string, saved_topic> topics; // by name
+  std::map<std::string, saved_topic> topics;         // by name
+  std::map<std::string, share_settings> queues = {}; // likewise; all that have progress in a topic are here
 };
+
+// Empty: the queue has none.
+std::string dead_letter_topic_in(const share_settings& settings);
 
 std::string encode_manifest(const manifest& backup);
 // Errors: corrupt_data, unsupported_version.

@@ -58,13 +58,15 @@ int transfer_report::end(const client::result<void>& outcome, const std::string&
     term_.line(print({{"topics", topics_},
                       {"partitions", partitions_},
                       {"groups", groups_.size()},
+                      {"queues", queues_},
                       {"bytes", bytes_},
                       {"bytesCopied", copied_},
                       {"cut", cut_.empty() ? json{} : json(cut_)},
                       {"notes", notes_}}));
   else
     term_.line(joined(verb, " ", counted(topics_, "topic"), " with ", counted(partitions_, "partition"),
-                      " and the offsets of ", counted(groups_.size(), "group"), ": ",
+                      " and the offsets of ", counted(groups_.size(), "group"),
+                      queues_ > 0 ? ", and " + counted(queues_, "queue") : "", ": ",
                       format_bytes(static_cast<double>(bytes_)), ", ",
                       format_bytes(static_cast<double>(copied_)), " copied now"));
   return exit_ok;

@@ -27,6 +27,7 @@ public:
   void show_progress(const std::string& activity, uint64_t done, uint64_t all, uint64_t copied);
   void end_progress() { term_.end_progress(); }
   void finished(const saved_topic& topic);
+  void finished_queue() { ++queues_; }
   void note(const std::string& text);
   void note(const std::vector<std::string>& texts);
   // Prints the totals after `verb`, or the error. Returns the exit status.
@@ -34,7 +35,7 @@ public:
 
 private:
   console& term_;
-  uint64_t topics_ = 0, partitions_ = 0, bytes_ = 0, copied_ = 0;
+  uint64_t topics_ = 0, partitions_ = 0, queues_ = 0, bytes_ = 0, copied_ = 0;
   std::string cut_; // that all topics have; else empty
   std::set<std::string> groups_;
   std::vector<std::string> notes_;

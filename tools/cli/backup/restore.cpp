@@ -4,6 +4,7 @@
 #include "tools/cli/backup/applications.hpp"
 #include "tools/cli/backup/changed_topics.hpp"
 #include "tools/cli/backup/partition_restore.hpp"
+#include "tools/cli/backup/queue_restore.hpp"
 #include "tools/cli/backup/report.hpp"
 
 namespace pessoa::cli {
@@ -23,13 +24,16 @@ int64_t batch_bytes_max_of(const saved_topic& saved) {
 class restore_run {
 public:
   restore_run(const client::cluster& cluster, const backup_directory& directory, transfer_report& report)
-      : admin_(cluster), access_(cluster), directory_(directory), report_(report) {}
+      : admin_(cluster), access_(cluster), directory_(directory), report_(report),
+        queues_(cluster, *directory.finished(), report) {}
 
-  // Nothing is created unless every topic can be.
-  client::result<void> run(const std::vector<const saved_topic*>& topics) {
+  // Nothing is created unless every topic and queue can be.
+  client::result<void> run(const std::vector<const saved_topic*>& topics, bool of_all_topics) {
     PESSOA_CHECK(check_names_are_free(topics));
+    PESSOA_CHECK(queues_.plan(topics, of_all_topics));
     PESSOA_CHECK(verify_files(topics));
     PESSOA_TRY(changed_, find_changed_topics(admin_, *directory_.finished()));
+    PESSOA_CHECK(queues_.create());
     // All are marked first, so that no client creates one of the later names meanwhile.
     std::vector<client::topic_info> created;
     for (const auto* saved : topics) {
@@ -44,6 +48,7 @@ public:
     // A group that reads several topics gets all its offsets before it can read any of them.
     for (size_t i = 0; i < topics.size(); ++i)
       if (created[i].restoring) PESSOA_CHECK(restore_groups(*topics[i]));
+    PESSOA_CHECK(queues_.set_progress());
     for (size_t i = 0; i < topics.size(); ++i) {
       if (!created[i].restoring)
         report_.note("topic " + created[i].name
@@ -177,6 +182,7 @@ private:
   const client::backup_access access_;
   const backup_directory& directory_;
   transfer_report& report_;
+  queue_restore queues_;
   std::vector<client::topic_info> changed_;
 };
 
@@ -197,7 +203,7 @@ client::result<void> restore_backup(console& term, const restore_options& o, tra
     PESSOA_TRY(missing, find_missing_access(cluster, directory, report));
   }
   restore_run run{cluster, directory, report};
-  PESSOA_CHECK(run.run(topics));
+  PESSOA_CHECK(run.run(topics, o.patterns.empty()));
   // After the topics, so that no restored rule or quota gets in their way.
   if (o.with_access) return restore_access(cluster, std::move(missing), report);
   if (directory.has_access_file())
@@ -209,7 +215,7 @@ client::result<void> restore_backup(console& term, const restore_options& o, tra
 
 void add_restore(command root, invocation& inv) {
   auto app = root.add_subcommand(
-      "restore", "Create the topics of a backup, with the same offsets, on a cluster of any size");
+      "restore", "Create the topics and queues of a backup, with the same offsets, on a cluster of any size");
   app.footer("No topic is overwritten. Run it again to continue after an interruption; until it has "
              "finished, its topics\n"
              "refuse other clients.");
