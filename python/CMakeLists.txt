@@ -30,6 +30,7 @@ nanobind_add_module(pessoa_python NOMINSIZE PROTECT_STACK NB_SUPPRESS_WARNINGS
   native/module.cpp
   native/process_binding.cpp
   native/producer_binding.cpp
+  native/queue_binding.cpp
   native/worker.cpp)
 target_compile_features(pessoa_python PRIVATE cxx_std_20)
 target_link_libraries(pessoa_python PRIVATE pessoa_client)

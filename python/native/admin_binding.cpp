@@ -5,6 +5,7 @@ namespace pessoa::python {
 namespace {
 
 using client::admin;
+using client::queue_admin;
 using node_ids = std::vector<int32_t>;
 
 template <class Method, class... Arguments>
@@ -67,6 +68,39 @@ void bind_groups_and_transactions(nb::class_<connection>& type) {
       .def("abort_transaction", admin_method<std::string>(&admin::abort_transaction));
 }
 
+template <class Method, class... Arguments>
+future call_queue_admin(const connection& connected, Method method, Arguments... arguments) {
+  return connected.submit([=, of = queue_admin{connected.cluster}] { return (of.*method)(arguments...); });
+}
+
+void bind_queues(nb::class_<connection>& type) {
+  using names = std::vector<std::string>;
+  type.def("create_queue",
+           [](const connection& c, std::string name, names topics, setting_map config) {
+             return call_queue_admin(c, &queue_admin::create, client::new_queue{name, topics, config});
+           })
+      .def("list_queues", [](const connection& c) { return call_queue_admin(c, &queue_admin::list); })
+      .def("describe_queue",
+           [](const connection& c, std::string name) {
+             return call_queue_admin(c, &queue_admin::describe, name);
+           })
+      .def("alter_queue",
+           [](const connection& c, std::string name, setting_map config) {
+             return call_queue_admin(c, &queue_admin::alter, name, config);
+           })
+      .def("seek_queue",
+           [](const connection& c, std::string name, const offset_map& offsets) {
+             return call_queue_admin(c, &queue_admin::seek, name, to_offsets(offsets));
+           })
+      .def("delete_queue",
+           [](const connection& c, std::string name, names topics) {
+             return call_queue_admin(c, &queue_admin::remove, name, topics);
+           })
+      .def("retry_queue", [](const connection& c, std::string name, double timeout) {
+        return call_queue_admin(c, &queue_admin::retry, name, client::retry_options{to_timeout(timeout)});
+      });
+}
+
 void bind_cluster_state(nb::class_<connection>& type) {
   type.def("info", admin_method(&admin::info))
       .def("health", admin_method(&admin::health))
@@ -114,6 +148,7 @@ void bind_nodes(nb::class_<connection>& type) {
 void bind_admin(nb::class_<connection>& type) {
   bind_topics(type);
   bind_groups_and_transactions(type);
+  bind_queues(type);
   bind_cluster_state(type);
   bind_nodes(type);
 }

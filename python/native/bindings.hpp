@@ -22,5 +22,6 @@ void bind_access(nb::class_<connection>& type);
 void bind_admin(nb::class_<connection>& type);
 void bind_producer(nb::module_& module);
 void bind_consumer(nb::module_& module);
+void bind_queue_worker(nb::module_& module);
 
 } // namespace pessoa::python

@@ -93,11 +93,6 @@ consumer::backlog::offsets release_partitions(consumer_state& own,
   return out;
 }
 
-nb::object optional_bytes(std::optional<std::string_view> data) {
-  if (!data) return nb::none();
-  return steal_or_raise(PyBytes_FromStringAndSize(data->data(), static_cast<Py_ssize_t>(data->size())));
-}
-
 } // namespace
 
 consumer_binding::consumer_binding(const connection& connected, const setting_map& settings,

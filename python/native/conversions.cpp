@@ -92,6 +92,14 @@ nb::object to_python(const client::topic_partition& at) {
   return construct("TopicPartition", at.topic, at.partition);
 }
 
+nb::object to_python(const client::received& record) {
+  nb::list headers;
+  for (const auto& header : record.headers)
+    headers.append(nb::make_tuple(to_python(header.key), optional_bytes(header.value)));
+  return python_type("Record")(to_python(record.topic), record.partition, record.offset, record.timestamp_ms,
+                               optional_bytes(record.key), optional_bytes(record.value), nb::tuple{headers});
+}
+
 nb::object to_python(const client::delivery& stored) {
   return construct("Delivery", stored.partition, stored.offset, stored.timestamp_ms);
 }
@@ -159,6 +167,34 @@ nb::object to_python(const client::group_description& group) {
   }
   return python_type("GroupDescription")(to_python(group.group), group.epoch, to_python(group.protocol),
                                          to_python(group.members), offsets, metadata);
+}
+
+nb::object to_python(const client::job_counts& counts) {
+  return construct("JobCounts", counts.accepted, counts.released, counts.rejected, counts.lost);
+}
+
+nb::object to_python(const client::queue_counts& counts) {
+  return construct("QueueCounts", counts.ready, counts.delayed, counts.held, counts.dying, counts.dead,
+                   counts.expired);
+}
+
+nb::object to_python(const client::queue_partition_description& partition) {
+  return construct("QueuePartition", partition.at, partition.start, partition.end, partition.counts,
+                   partition.log_start, partition.high_watermark, partition.next, partition.lag());
+}
+
+nb::object to_python(const client::queue_description& queue) {
+  return construct("QueueDescription", queue.name, queue.config, queue.chosen_config, queue.workers,
+                   queue.partitions, queue.hidden_topics, queue.topics(), queue.counts(), queue.lag());
+}
+
+nb::object to_python(const client::expired_letter& letter) {
+  return construct("ExpiredLetter", letter.letter, letter.at, letter.offset);
+}
+
+nb::object to_python(const client::retry_report& report) {
+  return construct("RetryReport", report.letter_topic, report.retried, report.expired, report.foreign,
+                   report.left);
 }
 
 nb::object to_python(const client::transaction_info& transaction) {

@@ -43,6 +43,10 @@ inline nb::object steal_or_raise(PyObject* made) {
   if (made == nullptr) nb::raise_python_error();
   return nb::steal(made);
 }
+inline nb::object optional_bytes(std::optional<std::string_view> data) {
+  if (!data) return nb::none();
+  return steal_or_raise(PyBytes_FromStringAndSize(data->data(), static_cast<Py_ssize_t>(data->size())));
+}
 // A class of the module pessoa.types.
 nb::object python_type(const char* name);
 
@@ -50,6 +54,7 @@ nb::object python_type(const char* name);
 nb::object to_python(std::string_view text);
 nb::object to_python(const client::error& why);
 nb::object to_python(const client::topic_partition& at);
+nb::object to_python(const client::received& record);
 nb::object to_python(const client::delivery& stored);
 nb::object to_python(const client::offset_range& range);
 nb::object to_python(const client::producer::statistics& counts);
@@ -64,6 +69,12 @@ nb::object to_python(const client::topic_description& topic);
 nb::object to_python(const client::group_info& group);
 nb::object to_python(const client::group_member& member);
 nb::object to_python(const client::group_description& group);
+nb::object to_python(const client::job_counts& counts);
+nb::object to_python(const client::queue_counts& counts);
+nb::object to_python(const client::queue_partition_description& partition);
+nb::object to_python(const client::queue_description& queue);
+nb::object to_python(const client::expired_letter& letter);
+nb::object to_python(const client::retry_report& report);
 nb::object to_python(const client::transaction_info& transaction);
 nb::object to_python(const client::decision& decision);
 nb::object to_python(const client::move_info& move);

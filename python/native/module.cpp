@@ -35,5 +35,6 @@ NB_MODULE(_native, module) {
   bind_admin(type);
   bind_consumer(module);
   bind_producer(module);
+  bind_queue_worker(module);
   module.def("connect", &start_connecting);
 }

@@ -5,16 +5,18 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import astuple
 
 from . import types as t
-from ._settings import as_text
+from ._settings import as_text, as_topics
 from ._session import Session
 
 
 class Admin:
-    """Topics, groups, transactions, nodes, users, access rules and quotas. Each call waits up to default.api.timeout.ms."""
+    """Topics, groups, queues, transactions, nodes, users, access rules and quotas. Each call waits up to default.api.timeout.ms."""
 
     def __init__(self, session: Session) -> None:
         self._native = session.native
         self._result = session.waiter.result
+        # A worker whose loop was just left would still count as one, and its last jobs as held.
+        self._await_abandoned = session.await_abandoned
 
     async def create_topic(self, name: str, partitions: int | None = None, *, replicas: int | None = None,
                            config: t.Settings | None = None, exist_ok: bool = False) -> t.Topic:
@@ -61,6 +63,45 @@ class Admin:
     async def seek_group(self, group: str, offsets: Mapping[tuple[str, int], int] | Mapping[t.TopicPartition, int]) -> None:
         """Sets the offsets of a group without members."""
         await self._result(self._native.seek_group(group, dict(offsets.items())))
+
+    async def create_queue(self, name: str, topics: str | Iterable[str] = (), *, config: t.Settings | None = None,
+                           exist_ok: bool = False) -> bool:
+        """Also creates its dead-letter topic. With `exist_ok`, an existing queue stays as it is, and the result is False."""
+        created = await self._result(self._native.create_queue(name, as_topics(topics), as_text(config)))
+        if not created and not exist_ok:
+            raise t.Error("invalid_argument", f"queue {name!r} exists already", "change it with alter_queue(), or pass exist_ok=True")
+        return created
+
+    async def list_queues(self) -> list[str]:
+        return await self._result(self._native.list_queues())
+
+    async def describe_queue(self, name: str) -> t.QueueDescription:
+        await self._await_abandoned()
+        return await self._result(self._native.describe_queue(name))
+
+    async def alter_queue(self, name: str, *, config: t.Settings) -> None:
+        """An empty value restores Kafka's default. A dead-letter topic that is missing is created."""
+        await self._result(self._native.alter_queue(name, as_text(config)))
+
+    async def seek_queue(self, name: str, offsets: Mapping[tuple[str, int], int] | Mapping[t.TopicPartition, int]) -> None:
+        """Sets where a queue without workers goes on. It forgets the unfinished records of those partitions."""
+        await self._await_abandoned()
+        await self._result(self._native.seek_queue(name, dict(offsets.items())))
+
+    async def delete_queue(self, name: str) -> None:
+        """Deletes a queue without workers. Its dead-letter topic stays."""
+        await self._await_abandoned()
+        await self._result(self._native.delete_queue(name, []))
+
+    async def delete_queue_offsets(self, name: str, topic: str) -> None:
+        """A queue without workers forgets its progress in the topic."""
+        await self._await_abandoned()
+        await self._result(self._native.delete_queue(name, [topic]))
+
+    async def retry_queue(self, name: str, *, timeout: float = 30) -> t.RetryReport:
+        """Puts the records of the present dead letters back, each once. Gives up after `timeout` seconds without room: see `left`."""
+        await self._await_abandoned()
+        return await self._result(self._native.retry_queue(name, timeout))
 
     async def list_transactions(self) -> list[t.Transaction]:
         return await self._result(self._native.list_transactions())

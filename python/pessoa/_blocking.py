@@ -2,13 +2,15 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import TypeVar
 
 from . import aio
 from . import types as t
+from ._job import Job
 from ._native import BlockingSender, Future
+from ._queue import JobLoop
 from ._session import Closable
 from ._settings import FilePath, for_connection
 from ._waiting import BlockingWaiter, blocking, run
@@ -37,6 +39,14 @@ class Admin:
     delete_group = blocking(aio.Admin.delete_group)
     delete_group_offsets = blocking(aio.Admin.delete_group_offsets)
     seek_group = blocking(aio.Admin.seek_group)
+    create_queue = blocking(aio.Admin.create_queue)
+    list_queues = blocking(aio.Admin.list_queues)
+    describe_queue = blocking(aio.Admin.describe_queue)
+    alter_queue = blocking(aio.Admin.alter_queue)
+    seek_queue = blocking(aio.Admin.seek_queue)
+    delete_queue = blocking(aio.Admin.delete_queue)
+    delete_queue_offsets = blocking(aio.Admin.delete_queue_offsets)
+    retry_queue = blocking(aio.Admin.retry_queue)
     list_transactions = blocking(aio.Admin.list_transactions)
     describe_transaction = blocking(aio.Admin.describe_transaction)
     abort_transaction = blocking(aio.Admin.abort_transaction)
@@ -126,6 +136,35 @@ class Consumer:
             yield self._core._native
 
 
+class QueueWorker:
+    __doc__ = aio.QueueWorker.__doc__
+
+    def __init__(self, core: aio.QueueWorker) -> None:
+        self._core = core
+
+    close = blocking(Closable.close)
+    __enter__ = _enter
+    __exit__ = blocking(Closable.__aexit__)
+
+    def __iter__(self) -> Iterator[Job]:
+        """Takes jobs until stop(), and then flushes."""
+        loop = JobLoop(self._core)
+        return iter(lambda: run(loop.next_job()), None)
+
+    def stop(self) -> None:
+        """Ends the loop or poll() that is running, or else the next one. Any thread and signal handler may call it."""
+        self._core.stop()
+
+    def counts(self) -> t.JobCounts:
+        """This worker's jobs so far, as the cluster has confirmed them."""
+        return self._core.counts()
+
+    poll = blocking(aio.QueueWorker.poll)
+    flush = blocking(aio.QueueWorker.flush)
+    topics = blocking(aio.QueueWorker.topics)
+    troubles = blocking(aio.QueueWorker.troubles)
+
+
 class Producer(BlockingSender):
     __doc__ = aio.Producer.__doc__
 
@@ -199,8 +238,18 @@ class Cluster:
         _await_creation(core)
         return Consumer(core)
 
+    def queue(self, name: str, topics: str | Iterable[str] = (), *, credit: int | None = None,
+              settings: t.Settings | None = None) -> QueueWorker:
+        """A new worker of the queue, which is created if it is missing. Without topics, it takes those that the queue has.
 
-def _await_creation(core: aio.Producer | aio.Consumer) -> None:
+        Without a credit, each job must be finished before the next is asked for. With one, so many may be unfinished.
+        """
+        core = self._core.queue(name, topics, credit=credit, settings=settings)
+        _await_creation(core)
+        return QueueWorker(core)
+
+
+def _await_creation(core: aio.Producer | aio.Consumer | aio.QueueWorker) -> None:
     try:
         run(core.ready())
     except t.Error:

@@ -1,4 +1,4 @@
-"""A connection with its open producers and consumers, and the order in which they are closed."""
+"""A connection with its open producers, consumers and workers, and the order in which they are closed."""
 from __future__ import annotations
 
 import atexit
@@ -46,8 +46,39 @@ class Session(Closable):
         self.native = native
         self.waiter = waiter
         self.producers: list[Closable] = []
-        self.consumers: list[Closable] = []
+        self.consumers: list[Closable] = []  # and the workers of queues
+        self._abandoned: dict[Closable, _native.Future[None]] = {}
         _open_sessions.add(self)
+
+    def await_later(self, worker: Closable, closing: _native.Future[None]) -> None:
+        """For a worker that the program has dropped, and that is closing in the background."""
+        self._abandoned[worker] = closing
+        _kept_sessions.add(self)
+
+    def forget(self, worker: Closable) -> bool:
+        """False: another thread or task has done so."""
+        self._abandoned.pop(worker, None)
+        if not self._abandoned:
+            _kept_sessions.discard(self)
+        try:
+            self.consumers.remove(worker)
+        except ValueError:
+            return False
+        return True
+
+    def forget_closed(self) -> None:
+        """Reports how the closing of dropped workers has ended, and never waits."""
+        for worker, closing in self._abandoned.copy().items():
+            if closing.done():
+                try:
+                    run(worker._close(0, failed=False))
+                except Error as error:
+                    _report(error)
+
+    async def await_abandoned(self) -> None:
+        for closing in self._abandoned.copy().values():
+            await self.waiter.wait(closing)
+        self.forget_closed()
 
     async def _close(self, timeout: float, failed: bool) -> None:
         if self.native.inherited:
@@ -73,6 +104,8 @@ def _report(error: Error) -> None:
 
 
 _open_sessions: weakref.WeakSet[Session] = weakref.WeakSet()
+# The exit must wait for their dropped workers, even if the program has dropped the session too.
+_kept_sessions: set[Session] = set()
 
 
 @atexit.register

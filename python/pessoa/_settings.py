@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from .types import Error, Settings
@@ -23,6 +23,13 @@ def as_text(settings: Settings | None, named: dict[str, str | None] | None = Non
             raise TypeError(f"setting {key!r}: a name is a str, and a value is a str, an int or a bool, not {type(value).__name__}")
         out[key] = str(value).lower() if isinstance(value, bool) else str(value)
     return out | {key: value for key, value in (named or {}).items() if value is not None}
+
+
+def as_topics(topics: str | Iterable[str]) -> list[str]:
+    names = [topics] if isinstance(topics, str) else list(topics)
+    if not all(isinstance(name, str) for name in names):
+        raise TypeError("topics are a list of str, such as ['jobs']")
+    return names
 
 
 def read_file(path: FilePath) -> dict[str, str]:

@@ -7,7 +7,7 @@
 """
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Iterable, Sequence
 from types import TracebackType
 from typing import Any
 
@@ -15,16 +15,17 @@ from . import _native
 from ._admin import Admin
 from ._consumer import Consumer
 from ._producer import PendingDelivery, Producer
+from ._queue import QueueWorker
 from ._session import Closable, Session
-from ._settings import FilePath, as_text, for_connection
+from ._settings import FilePath, as_text, as_topics, for_connection
 from ._waiting import AsyncioWaiter, Waiter
 from .types import Error, Settings
 
-__all__ = ["Admin", "Cluster", "Connecting", "Consumer", "PendingDelivery", "Producer", "connect"]
+__all__ = ["Admin", "Cluster", "Connecting", "Consumer", "PendingDelivery", "Producer", "QueueWorker", "connect"]
 
 
 class Cluster(Closable):
-    """A connection, which its producers, consumers and admins share. It reconnects by itself; closing it closes them."""
+    """A connection, which its producers, consumers, workers and admins share. It reconnects by itself; closing it closes them."""
 
     def __init__(self, session: Session, settings: dict[str, str]) -> None:
         self._session = session
@@ -50,6 +51,14 @@ class Cluster(Closable):
             raise Error("invalid_argument", "both topics and a pattern are given", "give one of them")
         chosen = as_text(settings, {"group.id": group, "enable.auto.commit": None if auto_commit is None else str(auto_commit).lower()})
         return Consumer(self._session, chosen, topics, pattern, in_group=bool(chosen.get("group.id", self._group)))
+
+    def queue(self, name: str, topics: str | Iterable[str] = (), *, credit: int | None = None,
+              settings: Settings | None = None) -> QueueWorker:
+        """A new worker of the queue, which is created if it is missing. Without topics, it takes those that the queue has.
+
+        Without a credit, each job must be finished before the next is asked for. With one, so many may be unfinished.
+        """
+        return QueueWorker(self._session, name, as_topics(topics), credit, as_text(settings))
 
     async def _close(self, timeout: float, failed: bool) -> None:
         await self._session._close(timeout, failed)

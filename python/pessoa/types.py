@@ -191,6 +191,67 @@ class GroupDescription:
 
 
 @dataclass(frozen=True)
+class JobCounts:
+    accepted: int
+    released: int
+    rejected: int
+    lost: int  # their locks ended first, or their topic was deleted
+
+
+@dataclass(frozen=True)
+class QueueCounts:
+    ready: int  # admitted, and not delivered yet
+    delayed: int  # they wait for another delivery
+    held: int
+    dying: int  # their dead letters are not written yet
+    dead: int  # and not put back
+    expired: int  # retention or compaction removed them before they were finished
+
+
+@dataclass(frozen=True)
+class QueuePartition:
+    """An offset that is not known, or does not exist yet, is -1."""
+
+    partition: TopicPartition
+    start: int  # all records below it are finished
+    end: int  # none from it on has been admitted
+    counts: QueueCounts
+    log_start: int
+    high_watermark: int
+    next: int  # where the queue reads next
+    lag: int | None  # the unfinished and the unread records; at most, because markers and aborted records have offsets too
+
+
+@dataclass(frozen=True)
+class QueueDescription:
+    name: str
+    config: dict[str, str]  # every setting with its value in force
+    chosen_config: dict[str, str]  # those that were set, also when the queue was created
+    workers: int  # the most that one node serves, or Kafka's members
+    partitions: list[QueuePartition]
+    hidden_topics: int  # that the user may not describe, and that are left out
+    topics: list[str]
+    counts: QueueCounts
+    lag: int | None  # None: that of a partition is not known
+
+
+@dataclass(frozen=True)
+class ExpiredLetter:
+    letter: int  # its offset in partition 0 of the dead-letter topic
+    partition: TopicPartition  # of its record
+    offset: int
+
+
+@dataclass(frozen=True)
+class RetryReport:
+    letter_topic: str
+    retried: int
+    expired: list[ExpiredLetter]  # their records are gone; a later retry does not list them again
+    foreign: int  # letters of a deleted topic, or of an earlier queue with this name; they are skipped
+    left: int  # the queue had no room for them in time: call retry_queue() again
+
+
+@dataclass(frozen=True)
 class Transaction:
     id: str
     state: str  # "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"

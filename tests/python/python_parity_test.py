@@ -1,4 +1,4 @@
-"""Python has every public call of the C++ admin, producer and consumer, and every field of what they return."""
+"""Python has every public call of the C++ admins, producer, consumer and worker, and every field of what they return."""
 import dataclasses
 import re
 from pathlib import Path
@@ -8,10 +8,14 @@ import pytest
 import pessoa
 
 HEADERS = Path(__file__).resolve().parents[2] / "client/include/pessoa"
-CLASSES = {"admin": "Admin", "access_admin": "Admin", "producer": "Producer", "consumer": "Consumer"}
+CLASSES = {"admin": "Admin", "access_admin": "Admin", "producer": "Producer", "consumer": "Consumer", "queue_admin": "Admin",
+           "queue_worker": "QueueWorker", "job": "Job"}
 # Calls whose counterpart has another name.
 RENAMED = {"producer::create": "Cluster.producer", "consumer::create": "Cluster.consumer", "consumer::follow": "Consumer.__iter__",
-           "consumer::drain": "Consumer.close"}
+           "consumer::drain": "Consumer.close", "queue_worker::create": "Cluster.queue", "queue_worker::process": "QueueWorker.__iter__",
+           "job::is_lost": "Job.lost", "queue_admin::create": "Admin.create_queue", "queue_admin::list": "Admin.list_queues",
+           "queue_admin::describe": "Admin.describe_queue", "queue_admin::alter": "Admin.alter_queue",
+           "queue_admin::seek": "Admin.seek_queue", "queue_admin::remove": "Admin.delete_queue", "queue_admin::retry": "Admin.retry_queue"}
 NOT_NEEDED = {"consumer::error": "a loop raises its error", "consumer::internals": "the library's own state"}
 RESULTS = {"topic_info": "Topic", "topic_origin": "TopicOrigin", "partition_info": "Partition", "topic_description": "TopicDescription",
            "partition_description": "PartitionDescription", "transaction_info": "Transaction", "group_info": "Group",
@@ -19,8 +23,10 @@ RESULTS = {"topic_info": "Topic", "topic_origin": "TopicOrigin", "partition_info
            "node_event": "Event", "event_page": "EventPage", "actor_info": "Actor", "decision": "Decision", "move_info": "Move",
            "removal_info": "Removal", "move_report": "MoveReport", "node_info": "Node", "cluster_info": "ClusterInfo",
            "cluster_health": "Health", "statistics": "ProducerStats", "user_info": "User", "acl_rule": "Rule", "access_verdict": "Verdict",
-           "quota_info": "Quota"}
-RENAMED_FIELDS = {"move_info::at": "partition", "cluster_info::cluster_id": "id", "quota_info::entity": "user"}
+           "quota_info": "Quota", "job_counts": "JobCounts", "queue_counts": "QueueCounts", "queue_description": "QueueDescription",
+           "queue_partition_description": "QueuePartition", "expired_letter": "ExpiredLetter", "retry_report": "RetryReport"}
+RENAMED_FIELDS = {"move_info::at": "partition", "cluster_info::cluster_id": "id", "quota_info::entity": "user",
+                  "queue_partition_description::at": "partition", "expired_letter::at": "partition"}
 
 
 def public_members(source, name):
@@ -72,7 +78,7 @@ def test_every_call_has_a_counterpart(headers):
     "void planted(std::function<result<int>(int)> f) { other(); }", "template <class T>\n  static T planted(T&& t);"])
 def test_a_new_call_is_noticed(headers, declaration):
     for name, beside in (("admin", "  result<move_report> moves()"), ("consumer", "  void stop();")):
-        assert missing_calls(headers.replace(beside, f"  {declaration}\n{beside}")) == [f"{name}::planted"]
+        assert missing_calls(headers.replace(beside, f"  {declaration}\n{beside}", 1)) == [f"{name}::planted"]
 
 
 def test_each_exception_names_a_call_that_exists(headers):
