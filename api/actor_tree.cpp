@@ -17,6 +17,23 @@ std::vector<actor_entry> node_level_actors(const actors::routing_snapshot& route
   return out;
 }
 
+// The member actors of a queue are those of its workers, which the dispatcher monitors. Returns the members of other groups.
+std::map<std::string, size_t> without_workers(std::map<std::string, size_t> members,
+                                              const actors::routing_snapshot& routes) {
+  for (const auto& [queue, handle] : routes.dispatchers)
+    members.erase(queue);
+  return members;
+}
+
+void add_dispatchers(std::vector<actor_entry>& out, const actors::routing_snapshot& routes,
+                     const std::map<std::string, size_t>& members) {
+  for (const auto& [queue, handle] : routes.dispatchers) {
+    out.push_back({.role = "dispatcher", .depth = 2, .group = queue});
+    if (const auto workers = members.find(queue); workers != members.end())
+      out.push_back({.role = "member", .depth = 3, .group = queue, .count = workers->second});
+  }
+}
+
 void add_partition_actors(std::vector<actor_entry>& out, const actors::topic_route& topic, size_t index,
                           node_id self, const std::map<std::string, size_t>& members) {
   const auto& route = topic.partitions[index];
@@ -36,7 +53,11 @@ actor_page list_actors(const actors::routing_snapshot& routes, node_id self,
                        const std::map<std::string, size_t>& members, const actor_cursor& from,
                        size_t entries_max) {
   actor_page page;
-  if (from.topic.empty()) page.actors = node_level_actors(routes, self);
+  if (from.topic.empty()) {
+    page.actors = node_level_actors(routes, self);
+    add_dispatchers(page.actors, routes, members);
+  }
+  const auto group_members = without_workers(members, routes);
   for (const auto& [name, id] : routes.by_name) {
     if (name < from.topic) continue;
     const auto& topic = *routes.find(id);
@@ -46,7 +67,7 @@ actor_page list_actors(const actors::routing_snapshot& routes, node_id self,
         page.next = actor_cursor{name, i};
         return page;
       }
-      add_partition_actors(page.actors, topic, i, self, members);
+      add_partition_actors(page.actors, topic, i, self, group_members);
     }
   }
   return page;

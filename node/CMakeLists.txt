@@ -104,6 +104,8 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     log_stderr.cpp
     member_registry.cpp
     metrics/group_lag.cpp
+    metrics/lag_reader.cpp
+    metrics/queue_metrics.cpp
     metrics/storage_metrics.cpp
     node.cpp
     outbox.cpp

@@ -12,6 +12,7 @@
 #include "node/http/http_server.hpp"
 #include "node/member_registry.hpp"
 #include "node/metrics/group_lag.hpp"
+#include "node/metrics/queue_metrics.hpp"
 #include "node/node_view.hpp"
 #include "node/outbox.hpp"
 #include "node/peer/dispatch.hpp"
@@ -601,10 +602,13 @@ void running_node::serve_http() {
     return reasons;
   };
   handlers.why_not_in_sync = [this] { return api::why_not_in_sync(view_of(env_)); };
-  auto internal = std::make_unique<front>(services_, *http_loop_, api::caller{}, nullptr);
+  auto internal = std::make_shared<front>(services_, *http_loop_, api::caller{}, nullptr);
   auto others = std::make_shared<remote_nodes>(*internal, services_.elsewhere, services_.cluster);
-  auto lag = std::make_shared<group_lag>(std::move(internal), std::move(others), metrics_);
-  handlers.before_metrics = [lag = std::move(lag)] { return lag->look(); };
+  auto groups = std::make_shared<group_lag>(lag_reader{internal, others}, metrics_);
+  auto queues = std::make_shared<queue_metrics>(lag_reader{std::move(internal), std::move(others)}, metrics_);
+  handlers.before_metrics = [groups = std::move(groups), queues = std::move(queues)] {
+    return kj::joinPromises(kj::arr(groups->look(), queues->look()));
+  };
   handlers.metrics = [this] { return metrics_.exposition(); };
   if (seams_.security) secure_http(handlers);
   http_server_options options;

@@ -98,3 +98,45 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} is more than 10 minutes behind in {{ $labels.topic }}"
           description: "Its consumers have stopped, or are slower than the producers. See 'pessoa group describe {{ $labels.group }}'."
+
+      - alert: PessoaQueueLagging
+        expr: max without (instance) (pessoa_queue_lag_seconds) > 600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} is more than 10 minutes behind in {{ $labels.topic }}"
+          description: "Its workers have stopped or are too slow, or a record is stuck. 'pessoa queue describe' shows which."
+
+      # Records that die all the time are dying at every scrape, but then the number of dead ones rises.
+      - alert: PessoaQueueLettersStuck
+        expr: >-
+          max without (instance, state) (pessoa_queue_unfinished_records{state="dying"}) > 0
+          unless max without (instance) (pessoa_queue_dead_records)
+            > min without (instance) (min_over_time(pessoa_queue_dead_records[5m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} cannot write the dead letters of {{ $labels.topic }}"
+          description: "Their records stay unfinished. 'pessoa cluster health' gives the reason. After a failover, letters wait for a worker."
+
+      # These gauges move with the coordinator, and a retry lowers the first, so increase() would be wrong. The second part is for
+      # a new queue, whose first sample may be above 0 already.
+      - alert: PessoaQueueRecordsDied
+        expr: >-
+          max without (instance) (pessoa_queue_dead_records) > min without (instance) (min_over_time(pessoa_queue_dead_records[1h]))
+          or (max without (instance) (pessoa_queue_dead_records) > 0
+            unless max without (instance) (last_over_time(pessoa_queue_dead_records[1h] offset 1h)))
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.topic }} have died in queue {{ $labels.queue }}"
+          description: "Their dead letters say why. Once the cause is fixed, 'pessoa queue retry' delivers them again."
+
+      - alert: PessoaQueueRecordsExpired
+        expr: >-
+          max without (instance) (pessoa_queue_expired_records) > min without (instance) (min_over_time(pessoa_queue_expired_records[1h]))
+          or (max without (instance) (pessoa_queue_expired_records) > 0
+            unless max without (instance) (last_over_time(pessoa_queue_expired_records[1h] offset 1h)))
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.topic }} were removed before queue {{ $labels.queue }} finished them"
+          description: "Retention and compaction do not wait for queues. Add workers, or keep the topic's records for longer."

@@ -13,6 +13,7 @@ class Dashboard(ConsoleWorld):
         node = self.start(None, "--peer-listen", "127.0.0.1:0")
         self.ok("produce", "orders", "--create", stdin=b"a\n")
         self.ok("group", "seek", "billing", "--topic", "orders", "--to", "start")
+        self.ok("queue", "create", "mail", "--from", "orders")
         with urllib.request.urlopen(f"http://{node.at['http']}/metrics", timeout=PATIENCE) as page:
             served = {name: set(re.findall(r'(\w+)="', labels)) | {"instance"}
                       for name, labels in re.findall(r"^(pessoa_\w+)(\S*) ", page.read().decode(), re.M)}

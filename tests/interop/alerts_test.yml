@@ -125,3 +125,87 @@ tests:
             exp_annotations:
               summary: "Group billing is more than 10 minutes behind in orders"
               description: "Its consumers have stopped, or are slower than the producers. See 'pessoa group describe billing'."
+
+  - name: a queue stays behind while its coordinator moves
+    interval: 30s
+    input_series:
+      - {series: 'pessoa_queue_lag_seconds{instance="a", queue="mail", topic="jobs"}', values: 700+30x9 stale}
+      - {series: 'pessoa_queue_lag_seconds{instance="b", queue="mail", topic="jobs"}', values: _x10 1000+30x20}
+      - {series: 'pessoa_queue_lag_seconds{instance="a", queue="busy", topic="jobs"}', values: 599+0x30}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PessoaQueueLagging"}', value: 1}
+
+  - name: old dead and expired records fire nothing when the coordinator moves, and new ones fire for an hour
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_queue_dead_records{instance="a", queue="mail", topic="jobs"}', values: 5+0x69 stale}
+      - {series: 'pessoa_queue_dead_records{instance="b", queue="mail", topic="jobs"}', values: _x70 5+0x19 6+0x80}
+      - {series: 'pessoa_queue_expired_records{instance="a", queue="mail", topic="jobs"}', values: 9+0x69 stale}
+      - {series: 'pessoa_queue_expired_records{instance="b", queue="mail", topic="jobs"}', values: _x70 9+0x29 20+0x70}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 65m, exp_samples: []}
+      - {expr: *firing, eval_time: 75m, exp_samples: []}
+      - expr: *firing
+        eval_time: 91m
+        exp_samples:
+          - {labels: '{alertname="PessoaQueueRecordsDied"}', value: 1}
+      - expr: *firing
+        eval_time: 101m
+        exp_samples:
+          - {labels: '{alertname="PessoaQueueRecordsDied"}', value: 1}
+          - {labels: '{alertname="PessoaQueueRecordsExpired"}', value: 1}
+      - expr: *firing
+        eval_time: 152m
+        exp_samples:
+          - {labels: '{alertname="PessoaQueueRecordsExpired"}', value: 1}
+      - {expr: *firing, eval_time: 162m, exp_samples: []}
+
+  - name: a retry ends the alert, until a record dies again
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_queue_dead_records{instance="a", queue="mail", topic="jobs"}', values: 0+0x69 5+0x9 0+0x9 1+0x9}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 69m, exp_samples: []}
+      - expr: *firing
+        eval_time: 71m
+        exp_samples:
+          - {labels: '{alertname="PessoaQueueRecordsDied"}', value: 1}
+      - {expr: *firing, eval_time: 81m, exp_samples: []}
+      - expr: *firing
+        eval_time: 91m
+        exp_samples:
+          - {labels: '{alertname="PessoaQueueRecordsDied"}', value: 1}
+
+  - name: a new queue has lost records before its first scrape
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_queue_dead_records{instance="a", queue="mail", topic="jobs"}', values: _x70 2+0x70}
+      - {series: 'pessoa_queue_expired_records{instance="a", queue="mail", topic="jobs"}', values: _x70 3+0x70}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 71m
+        exp_samples:
+          - {labels: '{alertname="PessoaQueueRecordsDied"}', value: 1}
+          - {labels: '{alertname="PessoaQueueRecordsExpired"}', value: 1}
+      - {expr: *firing, eval_time: 131m, exp_samples: []}
+
+  - name: dead letters are written for 20 minutes, and then no more
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_queue_unfinished_records{instance="a", queue="mail", topic="jobs", state="dying"}', values: 3+0x40}
+      - {series: 'pessoa_queue_unfinished_records{instance="a", queue="busy", topic="jobs", state="held"}', values: 3+0x40}
+      - {series: 'pessoa_queue_dead_records{instance="a", queue="mail", topic="jobs"}', values: 0+10x20 200+0x19}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 28m
+        exp_samples:
+          - {labels: '{alertname="PessoaQueueRecordsDied"}', value: 1}
+      - expr: *firing
+        eval_time: 32m
+        exp_samples:
+          - {labels: '{alertname="PessoaQueueRecordsDied"}', value: 1}
+          - {labels: '{alertname="PessoaQueueLettersStuck"}', value: 1}

@@ -4,7 +4,7 @@ add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
 set(files backup_queues
   cluster cold_reads compaction consume dev events expressions files formats group_lag hints http kafka kill listeners machine manual
-  monitoring offsets queue reach records recover settings_doc start streams tables topic tutorial)
+  monitoring offsets queue queue_command queue_metrics reach records recover settings_doc start streams tables topic tutorial)
 foreach(file ${files})
   add_test(NAME system.${file} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(system.${file} PROPERTIES
@@ -33,4 +33,4 @@ set_tests_properties(system.monitoring system.reach PROPERTIES SKIP_RETURN_CODE 
 # These run clusters of `pessoa dev` on the default ports, which a node that is started again must get back.
 set_tests_properties(system.dev system.kafka system.tutorial PROPERTIES RESOURCE_LOCK default-ports)
 # For kafka_wire.py, which reads the definitions of Kafka's messages.
-set_property(TEST system.backup_queues system.queue APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
+set_property(TEST system.backup_queues system.queue system.queue_command system.queue_metrics APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")

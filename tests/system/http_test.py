@@ -38,6 +38,7 @@ class Http(World):
         node = self.start()
         self.ok("topic", "create", "orders")
         self.ok("group", "seek", "billing", "--topic", "orders", "--to", "start")  # a group's lag is shown once it has offsets
+        self.ok("queue", "create", "mail", "--from", "orders")
         made = table(self.page(node, "metrics"))
         with open(MANUAL, encoding="utf-8") as stream:
             text = stream.read()

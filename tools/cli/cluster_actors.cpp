@@ -21,6 +21,7 @@ struct actors_options {
 
 std::string actor_detail(const client::actor_info& actor) {
   if (actor.role == "member") return joined(actor.count, " in group ", pessoa::quoted(actor.group));
+  if (actor.role == "dispatcher") return joined("of queue ", pessoa::quoted(actor.group));
   if (!actor.other_node) return {};
   return joined(actor.role == "peer" ? "stands for node " : "follows node ", *actor.other_node);
 }

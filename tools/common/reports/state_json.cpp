@@ -46,10 +46,8 @@ json actor_as_json(int32_t node, const client::actor_info& actor) {
   }
   if (actor.epoch) out["epoch"] = *actor.epoch;
   if (actor.other_node) out["otherNode"] = *actor.other_node;
-  if (actor.role == "member") {
-    out["group"] = actor.group;
-    out["count"] = actor.count;
-  }
+  if (actor.role == "member" || actor.role == "dispatcher") out["group"] = actor.group;
+  if (actor.role == "member") out["count"] = actor.count;
   return out;
 }
 
