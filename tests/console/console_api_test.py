@@ -35,7 +35,7 @@ class Api(ConsoleWorld):
         for route, words in {"cluster": "cluster info", "health": "cluster health", "moves": "cluster moves"}.items():
             self.assertEqual(self.api.get(route), self.ok(*words.split(), "--output", "json").json())
         self.assertEqual(self.api.get("groups/billing"),
-                         {**self.ok("group", "describe", "billing", "--output", "json").json(), "warnings": []})
+                         {**self.ok("group", "describe", "billing", "--output", "json").json(), "protocolType": "consumer", "warnings": []})
         self.assertEqual(self.api.get("actors")["actors"], self.ok("cluster", "actors", "--output", "json").json()["actors"])
         self.assertEqual(self.api.get("throughput")["endOffsets"], {"orders": 4})
 

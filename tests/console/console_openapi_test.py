@@ -16,6 +16,7 @@ class OpenApi(ConsoleWorld, SecuredWorld):
         api = self.start_console()
         self.ok("produce", "orders", "--create", stdin=b"a\nb\n")
         self.ok("group", "seek", "billing", "--topic", "orders", "--to", "start")
+        self.ok("queue", "create", "mail", "--from", "orders")
         # A follower never ends, and thousands of partitions only measure the disk. Most requests for records get a real topic.
         self.save("hooks.py", """import schemathesis
 

@@ -12,7 +12,8 @@ from browser import Browser
 from console_world import MARKUP, ConsoleWorld
 
 PAGES = ["overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/consumers", "topics/orders/settings",
-         "groups", "groups/billing", "query", "transactions", "streams", "connectors", "failover", "actors", "moves", "access"]
+         "groups", "groups/billing", "queues", "queues/mail", "query", "transactions", "streams", "connectors", "failover", "actors",
+         "moves", "access"]
 
 
 class EmptyPage(http.server.BaseHTTPRequestHandler):
@@ -167,6 +168,7 @@ class Pages(ConsoleWorld):
     def test_every_page_works_narrow_in_both_themes_and_by_keyboard(self):
         self.ok("produce", "orders", "--create", "--atomic", stdin=b"a" * 500 + b"\n")
         self.ok("group", "seek", "billing", "--topic", "orders", "--to", "start")
+        self.ok("queue", "create", "mail", "--from", "orders")
         self.ok("cluster", "health", "-e")
         self.browser.resize(380, 700)
         for route in PAGES:

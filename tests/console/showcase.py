@@ -27,6 +27,7 @@ class Showcase(ConsoleWorld):
         self.ok("produce", "customers", "-f", r"%k\t%v\n", stdin=orders(41).encode())
         self.ok("consume", "orders", "-g", "billing", "-n", "20")
         self.spawn("consume", "payments", "-g", "fraud-check")
+        self.spawn("queue", "work", "mail", "--from", "shipments", "--", "true")
         self.spawn("streams", "run", "tally", "--from", "orders", "--count", "n", "--to", "customers")
         Path(self.path("connect.toml")).write_text(
             f'[sink.archive]\ntype = "file"\ntopics = ["shipments"]\ndirectory = "{self.path("out")}"\n')
@@ -54,8 +55,8 @@ class Showcase(ConsoleWorld):
         shoot("failover")
         self.ok("dev", "add")
         for route in ("moves", "overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/consumers",
-                      "topics/orders/settings", "query", "groups", "groups/billing", "transactions", "streams", "connectors", "actors",
-                      "access", "topics/missing"):
+                      "topics/orders/settings", "query", "groups", "groups/billing", "queues", "queues/mail", "transactions", "streams",
+                      "connectors", "actors", "access", "topics/missing"):
             browser.visit(route)
             time.sleep(12 if browser.find_all("canvas") else 0.5)
             shoot(route.replace("/", "-"))

@@ -30,6 +30,7 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/json_escapes.cpp
     api/produce_route.cpp
     api/query_route.cpp
+    api/queue_routes.cpp
     api/read_route.cpp
     api/record_filter.cpp
     api/record_output.cpp

@@ -23,6 +23,7 @@ reply describe_group(const call& c) {
                warnings.push_back(text);
              }));
   auto out = group_as_json(group, offsets);
+  out["protocolType"] = group.group.protocol_type;
   out["warnings"] = warnings;
   return json_response(out);
 }

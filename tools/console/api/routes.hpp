@@ -45,6 +45,7 @@ void add_dev_routes(route_table& routes, const std::shared_ptr<dev_commands>& co
 void add_group_routes(route_table& routes);
 void add_produce_route(route_table& routes);
 void add_query_route(route_table& routes);
+void add_queue_routes(route_table& routes);
 void add_read_route(route_table& routes);
 // `dev` is null unless the console has the routes of a development cluster.
 void add_session_routes(route_table& routes, session_store& sessions, const console_settings& settings,

@@ -1,4 +1,5 @@
 // disk and topics/T/groups: answers that are gathered from every topic, or from every group.
+#include "pessoa/queue_admin.hpp"
 #include "tools/common/reports/group_progress.hpp"
 #include "tools/console/api/routes.hpp"
 
@@ -58,11 +59,20 @@ void narrow_to_topic(client::group_description& group, const std::string& topic)
   std::erase_if(group.members, [](const auto& member) { return member.assignment.empty(); });
 }
 
+// Adds the queue to `list` if it reads the call's topic. Returns false if that is not known.
+bool add_if_queue_of_topic(json& list, const call& c, const std::string& name) {
+  const auto queue = client::queue_admin{c.caller->cluster}.describe(name);
+  if (!queue) return queue.error().code == ec::not_found || queue.error().code == ec::invalid_argument;
+  if (std::ranges::any_of(queue->partitions, [&c](const auto& each) { return each.at.topic == c.name(); }))
+    list.push_back({{"name", name}});
+  return true;
+}
+
 reply list_groups_of_topic(const call& c) {
   PESSOA_CHECK(c.caller->cluster.topic(c.name()));
   PESSOA_TRY(const auto all, c.admin().list_groups());
   const gathering_deadline deadline{c.http};
-  auto list = json::array();
+  auto list = json::array(), queues = json::array();
   size_t unchecked = 0;
   for (const auto& listed : all) {
     auto group = deadline.has_passed() ? client::result<client::group_description>{ec::timed_out, "not asked"}
@@ -71,6 +81,7 @@ reply list_groups_of_topic(const call& c) {
       unchecked += group.error().code == ec::not_found ? 0 : 1;
       continue;
     }
+    if (listed.protocol_type == "share" && !add_if_queue_of_topic(queues, c, listed.id)) ++unchecked;
     narrow_to_topic(*group, c.name());
     if (group->offsets.empty() && group->members.empty()) continue;
     std::vector<std::string> warnings;
@@ -78,9 +89,11 @@ reply list_groups_of_topic(const call& c) {
                  warnings.push_back(text);
                }));
     list.push_back(group_as_json(*group, offsets));
+    list.back()["protocolType"] = listed.protocol_type;
     list.back()["warnings"] = warnings;
   }
-  return json_response({{"groups", std::move(list)}, {"uncheckedGroups", unchecked}});
+  return json_response(
+      {{"groups", std::move(list)}, {"queues", std::move(queues)}, {"uncheckedGroups", unchecked}});
 }
 
 } // namespace

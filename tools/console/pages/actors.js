@@ -18,6 +18,7 @@ function toTree(actors) {
 
 function label({role, topic, partition, epoch, otherNode, group, count}) {
   if (role === 'member') return `${count} in ${group}`;
+  if (role === 'dispatcher') return `queue ${group}`;
   if (role === 'peer') return `node ${otherNode}`;
   if (role === 'leader') return `epoch ${epoch}`;
   if (role === 'controller') return otherNode ? `follows ${otherNode}` : null;
@@ -28,7 +29,7 @@ const holdsMembers = actor => actor.role === 'member' || actor.children.some(hol
 
 // The cluster's own topics have many partitions, so only those that serve a group are shown unless asked for.
 function branch(actors, {search = '', internal}) {
-  const shown = actors.filter(actor => !actor.topic || actor.role === 'member'
+  const shown = actors.filter(actor => actor.role === 'dispatcher' ? actor.group.includes(search) : !actor.topic
     || (actor.topic.includes(search) && (internal || !actor.topic.startsWith('__') || holdsMembers(actor))));
   return shown.length > 0 && h('ul', shown.map(actor =>
     h('li', h('div.actor', {'data-role': actor.role}, h('b', actor.role), h('span', label(actor))),
@@ -50,7 +51,7 @@ export function actorsPage(page) {
     }));
   }, 1000);
   return [heading('Supervision tree', 'Every role is an actor. When a node dies, its peer actors end, and that starts the failover.'),
-    h('div.toolbar', input('search', {type: 'search', placeholder: 'Filter by topic', 'aria-label': 'Filter by topic', value: page.query.search,
+    h('div.toolbar', input('search', {type: 'search', placeholder: 'Filter by topic or queue', 'aria-label': 'Filter by topic or queue', value: page.query.search,
       oninput: ({target}) => change({search: target.value})}),
     checkbox('internal', "The cluster's own topics", {checked: Boolean(page.query.internal), onchange: ({target}) => change({internal: target.checked})})),
     trees, commandLine('pessoa cluster actors')];

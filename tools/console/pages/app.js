@@ -10,6 +10,7 @@ import {groupPage, groupsPage} from './groups.js';
 import {movesPage} from './moves.js';
 import {overviewPage} from './overview.js';
 import {queryPage} from './query.js';
+import {queuePage, queuesPage} from './queues.js';
 import {topicPage} from './topic.js';
 import {topicsPage} from './topics.js';
 
@@ -18,6 +19,7 @@ const SECTIONS = {
   topics: {title: 'Topics', page: topicsPage, detail: topicPage, group: 'Data'},
   query: {title: 'Query', page: queryPage},
   groups: {title: 'Consumer groups', page: groupsPage, detail: groupPage},
+  queues: {title: 'Queues', page: queuesPage, detail: queuePage},
   transactions: {title: 'Transactions', page: transactionsPage},
   streams: {title: 'Streams', page: streamsPage},
   connectors: {title: 'Connectors', page: connectorsPage},

@@ -1,12 +1,13 @@
 // Consumer groups: their lag, their members, and a reset of their offsets.
 import {get, path, send} from './api.js';
+import {detailedList} from './detailed_list.js';
 import {h, update} from './dom.js';
 import {BY_OFFSETS, count, hostName, pessoa, placeOf, plural, recordCount, seconds, sum} from './format.js';
 import {lineChart} from './line_chart.js';
-import {pager, skipOf} from './topics.js';
-import {badge, button, card, confirmDeletion, empty, field, formDialog, heading, input, isSorted, link, live, notice, stat, stats, table, toast} from './widgets.js';
+import {badge, button, card, confirmDeletion, empty, field, formDialog, heading, input, link, live, notice, stat, stats, table, toast} from './widgets.js';
 
-const PAGE_SIZE = 25;
+// A queue is a group without offsets. Its own page has its lag.
+const isQueue = group => group.protocolType === 'share';
 
 // Both are null while a partition does not answer.
 const totalLag = ({offsets}) => offsets.some(each => each.lag === null) ? null : sum(offsets.map(each => each.lag));
@@ -26,50 +27,35 @@ function progressColumns(detailsOf) {
   };
 }
 
-const NAME_COLUMNS = {'Group': group => link(path`groups/${group.id}`, group.id), 'State': group => badge(group.state)};
+const NAME_COLUMNS = {
+  'Group': group => link(isQueue(group) ? path`queues/${group.id}` : path`groups/${group.id}`, group.id),
+  'State': group => isQueue(group) ? badge('queue', 'info') : badge(group.state),
+};
 
 export const consumersTab = (topic, signal) => live(signal, async () => {
-  const {groups, uncheckedGroups} = await get(path`topics/${topic}/groups`, {}, signal);
+  const {groups, queues, uncheckedGroups} = await get(path`topics/${topic}/groups`, {}, signal);
   const warnings = [...new Set(groups.flatMap(group => group.warnings))];
+  const named = new Set(groups.map(group => group.id));
+  const rows = [...groups, ...queues.filter(({name}) => !named.has(name)).map(({name}) => ({id: name, protocolType: 'share'}))];
   return [
-    card(null, null, groups.length ? table({...NAME_COLUMNS, ...progressColumns(group => group)}, groups)
+    card(null, null, rows.length ? table({...NAME_COLUMNS, ...progressColumns(group => !isQueue(group) && group)}, rows)
       : empty('groups', 'No group was found for this topic', 'Consumers without a group are not listed.', pessoa('consume', topic, '-g', 'billing'))),
     uncheckedGroups > 0 && notice('warn', 'The list may be incomplete', `${plural(uncheckedGroups, 'group')} could not be checked.`),
     warnings.length > 0 && notice('warn', 'The lag is incomplete', warnings)];
 }, 5000);
 
-export function groupsPage(page) {
-  const details = new Map();
-  const change = values => {
-    page.setQuery({...page.query, skip: 0, ...values});
-    list.refresh();
-  };
-  const columns = {
-    ...NAME_COLUMNS,
-    'Topics': ({id}) => details.has(id) ? h('div.clip.key', topicsOf(details.get(id)).join(', ')) : '–',
-    ...progressColumns(({id}) => details.get(id)),
-  };
-  const list = live(page.signal, async show => {
-    const {search = ''} = page.query, skip = skipOf(page), {groups} = await get('groups', {}, page.signal);
-    const matching = groups.filter(group => group.id.toLowerCase().includes(search.toLowerCase())), slice = [skip, skip + PAGE_SIZE];
-    if (matching.length === 0) {
-      return card(null, null, search ? empty('groups', 'No group matches', 'Try a shorter part of its id.')
-        : empty('groups', 'No consumer groups yet', 'A group appears when its first consumer subscribes.', 'pessoa consume orders -g billing'));
-    }
-    const render = () => card(null, null, table(columns, matching, {slice, onsort: () => change({})}),
-      pager(skip, PAGE_SIZE, matching.length, next => change({skip: next})));
-    // Any group may come first in another order.
-    for (const {id} of isSorted(columns) ? matching : matching.slice(...slice)) {
-      if (!show(render())) break;
-      // A group that was deleted meanwhile must not hide the others.
-      await get(path`groups/${id}`, {}, page.signal).then(group => details.set(id, group), () => details.delete(id));
-    }
-    return render();
-  }, 3000);
-  return [heading('Consumer groups', 'Consumers that share the partitions of their topics'),
-    h('div.toolbar', input('search', {type: 'search', placeholder: 'Filter by id', 'aria-label': 'Filter by id', value: page.query.search,
-      oninput: ({target}) => change({search: target.value})})), list];
-}
+export const groupsPage = page => [
+  heading('Consumer groups', 'Consumers that share the partitions of their topics'),
+  detailedList(page, {
+    route: 'groups', key: 'id', hasDetails: group => !isQueue(group),
+    columns: detailsOf => ({
+      ...NAME_COLUMNS,
+      'Topics': group => detailsOf(group) ? h('div.clip.key', topicsOf(detailsOf(group)).join(', ')) : '–',
+      ...progressColumns(detailsOf),
+    }),
+    noMatch: () => empty('groups', 'No group matches', 'Try a shorter part of its id.'),
+    none: () => empty('groups', 'No consumer groups yet', 'A group appears when its first consumer subscribes.', 'pessoa consume orders -g billing'),
+  })];
 
 // The first submit only previews, and so does the first one after each edit.
 function resetOffsets(id, done) {
@@ -138,6 +124,7 @@ export function groupPage({names: [id], session, signal}) {
   const chart = lineChart('group ' + id, 'Lag in records', signal), tables = h('div.stack');
   const summary = live(signal, async () => {
     const group = await get(path`groups/${id}`, {}, signal);
+    if (isQueue(group)) return location.replace(path`#/queues/${id}`);
     chart.add(totalLag(group));
     update(tables, groupTables(group));
     return [stats(

@@ -1,0 +1,63 @@
+// queues, queues/Q and queues/Q/retry.
+#include "tools/common/reports/queue_report.hpp"
+#include "tools/console/api/routes.hpp"
+
+namespace pessoa::cli::web {
+
+namespace {
+
+constexpr int32_t retry_seconds_default = 10, retry_seconds_max = 30;
+// Expired letters are listed only once, so a retry ends when it has this many, instead of cutting their list.
+constexpr size_t expired_letters_wanted = 1'000;
+
+client::queue_admin queue_admin_of(const call& c) { return client::queue_admin{c.caller->cluster}; }
+
+reply list_queue_names(const call& c) {
+  PESSOA_TRY(const auto names, queue_admin_of(c).list());
+  auto list = json::array();
+  for (const auto& name : names)
+    list.push_back({{"name", name}});
+  return json_response({{"queues", std::move(list)}});
+}
+
+reply describe_queue(const call& c) {
+  PESSOA_TRY(const auto report, measure_queue(c.caller->cluster, c.name()));
+  return json_response(queue_as_json(report));
+}
+
+reply delete_queue(const call& c) {
+  // Only after this does invalid_argument mean that workers are in the way.
+  PESSOA_CHECK(queue_admin_of(c).describe(c.name()));
+  const auto removed = queue_admin_of(c).remove(c.name());
+  if (removed) return json_response({{"deleted", c.name()}});
+  if (removed.error().code != ec::invalid_argument) return removed.error();
+  return error_response(409, ec::invalid_argument, removed.error().message,
+                        "stop the workers of the queue first");
+}
+
+reply retry_dead_letters(const call& c) {
+  std::optional<int32_t> seconds;
+  if (!c.http.body.empty()) {
+    PESSOA_TRY(const auto body, json_body::parse(c.http, {"timeoutSeconds"}));
+    PESSOA_TRY(seconds, body.integer("timeoutSeconds", 1, retry_seconds_max));
+  }
+  client::retry_options options{std::chrono::seconds{seconds.value_or(retry_seconds_default)}};
+  const auto deadline = std::chrono::steady_clock::now() + options.timeout;
+  options.on_progress = [&c, deadline](const client::retry_report& so_far) {
+    return !*c.http.cancelled && std::chrono::steady_clock::now() < deadline
+           && so_far.expired.size() < expired_letters_wanted;
+  };
+  PESSOA_TRY(const auto report, queue_admin_of(c).retry(c.name(), options));
+  return json_response(retry_as_json(report));
+}
+
+} // namespace
+
+void add_queue_routes(route_table& routes) {
+  routes.push_back({"GET", "queues", list_queue_names});
+  routes.push_back({"GET", "queues/{queue}", describe_queue});
+  routes.push_back({"DELETE", "queues/{queue}", delete_queue});
+  routes.push_back({"POST", "queues/{queue}/retry", retry_dead_letters});
+}
+
+} // namespace pessoa::cli::web
