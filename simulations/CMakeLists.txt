@@ -103,11 +103,13 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/kafka_writer.cpp
     workload/log_copy.cpp
     workload/memory_connectors.cpp
+    workload/native_queue_worker.cpp
     workload/native_transactions.cpp
     workload/queue_clients.cpp
     workload/queue_connection.cpp
     workload/queue_history.cpp
     workload/queue_owner.cpp
+    workload/queue_retrier.cpp
     workload/queue_worker.cpp
     workload/reader.cpp
     workload/stream_application.cpp

@@ -74,6 +74,7 @@ const named_list& checkers() {
         {queue_history::answers, queue_history::answers_about},
         {queue_history::order, queue_history::order_about},
         {queue_history::letters, queue_history::letters_about},
+        {queue_history::retries, queue_history::retries_about},
         {queue_history::drains, queue_history::drains_about},
         {backup_check::one_cut, backup_check::one_cut_about},
         {backup_check::readable, backup_check::readable_about},

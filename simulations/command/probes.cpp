@@ -126,13 +126,18 @@ const named_list& probes() {
       // -- queues ---
       {"dead_letters_repeated", "a new claim found dead letters that may have been written"},
       {"dead_letters_written", "a batch of dead letters was acknowledged"},
+      {"queue_acknowledgement_repeated",
+       "our worker sent an acknowledgement again whose outcome was unknown"},
       {"queue_acknowledgement_unknown", "a dispatcher dropped a partition with unconfirmed acknowledgements"},
       {"queue_batch_cut", "a worker got a part of a batch"},
       {"queue_claim_ended", "a dispatcher learned that its claim had ended"},
       {"queue_claim_fenced", "the claim of a former leader was refused"},
       {"queue_claimed_with_open_records", "a new claim found unfinished records"},
+      {"queue_letter_retried", "the record of a dead letter was put back"},
       {"queue_lock_expired", "a worker held a record beyond its lock"},
+      {"queue_retry_repeated", "a retry named a letter below its partition's mark"},
       {"queue_store_timed_out", "a request waited in vain for the store of a queue's progress"},
+      {"queue_surplus_returned", "our worker gave back jobs that its program did not want"},
       {"queue_worker_lost", "a worker's last connection ended while it held records"},
       // -- the world ---
       {"kafka_incremental_fetch", "a Kafka client continued a fetch session"},

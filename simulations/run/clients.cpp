@@ -227,7 +227,8 @@ void clients::work() {
     queue_.emplace(world_, history_, add("queue writer"),
                    queue_clients_options{what_.queue_workers, what_.partitions,
                                          what_.topic.contains("flush.messages"), what_.writers == 0,
-                                         transactions_ ? &transactions_->transactions() : nullptr});
+                                         transactions_ ? &transactions_->transactions() : nullptr,
+                                         [this](const std::string& name) { return settings_of(name); }});
 }
 
 void clients::change_names() {

@@ -1,7 +1,9 @@
 #include "simulations/workload/queue_clients.hpp"
 
 #include "schema/base/joined.hpp"
+#include "simulations/workload/native_queue_worker.hpp"
 #include "simulations/workload/queue_owner.hpp"
+#include "simulations/workload/queue_retrier.hpp"
 #include "simulations/workload/queue_worker.hpp"
 
 namespace pessoa::sim {
@@ -32,7 +34,17 @@ queue_plan draw_queue_plan(random_source& random, const queue_clients_options& o
   out.locks_max = one_of(random, {5, 30, 2000, 2000});
   out.lock = one_of(random, {1000, 1000, 2000, 5000}) * millisecond;
   out.backoff = one_of(random, {0, 0, 20, 200}) * millisecond;
+  // A letter does not say which of the records at its offset has died.
+  if (out.has_letters && !out.loses_tails) out.retry_pause = one_of(random, {4, 8, 30}) * out.pause;
   return out;
+}
+
+// Kafka's workers know best when they have asked for a record, so one of them stays where there are two.
+int32_t draw_native_workers(random_source& random, const queue_clients_options& options) {
+  // Our jobs do not have the epoch of their batch, which tells the records at one offset apart.
+  if (options.loses_tails) return 0;
+  return static_cast<int32_t>(options.workers == 1 ? between(random, 0, 1)
+                                                   : between(random, 1, options.workers - 1));
 }
 
 std::string describe_plan(const queue_plan& plan) {
@@ -52,8 +64,11 @@ queue_clients::queue_clients(world& of, const history& past, client_process& wri
                              const queue_clients_options& options)
     : world_(of), past_(past), options_(options),
       history_(of, past, options.transactions, draw_queue_plan(of.random().knobs, options)), writer_(writer) {
-  for (int32_t i = 1; i <= options_.workers; ++i)
-    add_program(joined("queue worker ", i));
+  const auto natives = draw_native_workers(of.random().knobs, options);
+  for (int32_t i = 1; i <= natives; ++i)
+    natives_.push_back({joined("queue worker ", i), &add_machine(), nullptr});
+  for (int32_t i = 1; i <= options_.workers - natives; ++i)
+    add_program(joined("kafka queue worker ", i));
   auto& in = add_program("queue owner");
   in.loop().enter([&] {
     // A heartbeat would create the queue with settings that skip the records before it.
@@ -76,9 +91,10 @@ void queue_clients::adjust_topic(const std::string& name, std::map<std::string, 
   if (name == letter_topic) settings.erase("flush.messages");
 }
 
+machine& queue_clients::add_machine() { return world_.add_machine(joined("10.0.9.", ++machines_)); }
+
 program& queue_clients::add_program(const std::string& name) {
-  auto& on = world_.add_machine(joined("10.0.9.", programs_.size() + 1));
-  return *programs_.emplace_back(std::make_unique<program>(world_, on, name));
+  return *programs_.emplace_back(std::make_unique<program>(world_, add_machine(), name));
 }
 
 // Outside of all loops.
@@ -88,15 +104,31 @@ void queue_clients::later(world_time span, std::function<void()> work) {
   });
 }
 
+void queue_clients::calm() {
+  calm_ = true;
+  if (retrier_) retrier_->calm();
+}
+
 void queue_clients::stop() {
-  calm_ = stopped_ = true;
+  calm();
+  stopped_ = true;
   for (const auto& worker : workers_)
     worker->hurry();
+  for (const auto& each : natives_)
+    if (each.worker) each.worker->hurry();
+  watch_after_retries();
+}
+
+void queue_clients::watch_after_retries() {
+  if (retrier_ && retrier_->open()) return later(100 * millisecond, [this] { watch_after_retries(); });
   programs_.back()->loop().enter([this] { owner_->watch(); });
 }
 
 std::optional<std::string> queue_clients::open() const {
   if (unanswered_ > 0) return "records for the queue still wait for their answer";
+  if (auto retrying = retrier_ ? retrier_->open() : std::nullopt) return retrying;
+  for (const auto& each : natives_)
+    if (auto working = each.worker ? each.worker->open() : std::nullopt) return working;
   return owner_->open();
 }
 
@@ -104,26 +136,60 @@ std::optional<std::string> queue_clients::open() const {
 
 void queue_clients::start_workers() {
   world_.say(describe_plan(history_.plan()));
-  while (std::ssize(workers_) < options_.workers) {
+  while (workers_.size() + 1 < programs_.size()) {
     auto& in = *programs_[workers_.size()];
     in.loop().enter([&] { workers_.push_back(std::make_unique<queue_worker>(in, past_, history_)); });
     if (stopped_) workers_.back()->hurry();
   }
+  for (auto& each : natives_)
+    start_native(each);
+  if (history_.plan().retry_pause > 0) start_retrier(add_machine());
   disturb();
+}
+
+// In place of the one that runs there.
+void queue_clients::start_native(native_host& at) {
+  at.worker.reset();
+  at.worker =
+      std::make_unique<native_queue_worker>(world_, *at.on, at.name, options_.settings(at.name), history_);
+  if (stopped_) at.worker->hurry();
+}
+
+// Likewise.
+void queue_clients::start_retrier(machine& on) {
+  const std::string name = "queue retrier";
+  if (retrier_) world_.say(name + " crashes");
+  retrier_.reset();
+  retrier_ = std::make_unique<queue_retrier>(world_, on, name, options_.settings(name), history_,
+                                             [this, &on] { later(0, [this, &on] { start_retrier(on); }); });
+  if (calm_) retrier_->calm();
 }
 
 void queue_clients::disturb() {
   later(between(world_.random().workload, 1000, 6000) * millisecond, [this] {
     if (calm_) return;
     auto& random = world_.random().workload;
-    const auto index = random.below(workers_.size());
-    auto& in = *programs_[index];
+    const auto index = random.below(workers_.size() + natives_.size());
     const bool crashes = chance(random, 60);
-    world_.say(in.name() + (crashes ? " crashes" : " closes"));
-    if (crashes) world_.net().reset_all_of(in.loop());
-    in.loop().enter([&] { crashes ? workers_[index]->restart() : workers_[index]->close(); });
+    if (index < workers_.size())
+      disturb_kafka(index, crashes);
+    else
+      disturb_native(natives_[index - workers_.size()], crashes);
     disturb();
   });
+}
+
+void queue_clients::disturb_kafka(size_t index, bool crashes) {
+  auto& in = *programs_[index];
+  world_.say(in.name() + (crashes ? " crashes" : " closes"));
+  if (crashes) world_.net().reset_all_of(in.loop());
+  in.loop().enter([&] { crashes ? workers_[index]->restart() : workers_[index]->close(); });
+}
+
+void queue_clients::disturb_native(native_host& at, bool crashes) {
+  world_.say(at.name + (crashes ? " crashes" : " closes"));
+  if (crashes) return start_native(at);
+  at.worker->close([this, &at] { later(0, [this, &at] { start_native(at); }); });
 }
 
 // -- the writer ---

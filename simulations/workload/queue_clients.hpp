@@ -1,10 +1,12 @@
-// All clients of a run's queue: its owner, the writer of its topic, and workers that crash and close.
+// All clients of a run's queue: its owner, the writer of its topic, Kafka's workers and ours, which crash and close, and a client that
+// retries the dead letters.
 //
 // Each seed draws the queue's settings. Beside transactional producers, the queue reads their topics too.
 #pragma once
 
 #include "client/rpc/producer_engine.hpp"
 #include "simulations/workload/queue_history.hpp"
+#include "simulations/workload/worker_hosts.hpp"
 #include "simulations/world/client_process.hpp"
 
 #include <map>
@@ -15,7 +17,9 @@
 
 namespace pessoa::sim {
 
+class native_queue_worker;
 class queue_owner;
+class queue_retrier;
 class queue_worker;
 
 struct queue_clients_options {
@@ -23,6 +27,7 @@ struct queue_clients_options {
   bool loses_tails = false;                    // as in queue_plan
   bool is_brisk = false;                       // slow clients keep the cost of a run with other workloads low
   transaction_history* transactions = nullptr; // null: the run has none
+  client_settings_source settings;
 };
 
 class queue_clients {
@@ -36,8 +41,8 @@ public:
   // Changes the drawn settings of a topic, if it is one of the queue's own.
   static void adjust_topic(const std::string& name, std::map<std::string, std::string>& settings);
 
-  // No worker crashes or closes any more.
-  void calm() { calm_ = true; }
+  // No client crashes or closes any more, and no further letters are retried.
+  void calm();
   // The writer stops, and the workers drain the queue.
   void stop();
   // The reason why it has not drained since stop().
@@ -46,9 +51,21 @@ public:
   [[nodiscard]] uint64_t acknowledged_records() const { return acknowledged_; }
 
 private:
+  struct native_host {
+    std::string name;
+    machine* on = nullptr;
+    std::unique_ptr<native_queue_worker> worker;
+  };
+
+  machine& add_machine();
   program& add_program(const std::string& name);
   void start_workers();
+  void start_native(native_host& at);
+  void start_retrier(machine& on);
   void disturb();
+  void disturb_kafka(size_t index, bool crashes);
+  void disturb_native(native_host& at, bool crashes);
+  void watch_after_retries();
   void later(world_time span, std::function<void()> work);
   void start_writer();
   void write();
@@ -60,9 +77,12 @@ private:
   queue_history history_;
   client_process& writer_;
   std::shared_ptr<client::producer_engine> producer_;
-  std::vector<std::unique_ptr<program>> programs_; // the workers', then the owner's
+  std::vector<std::unique_ptr<program>> programs_; // those of Kafka's workers, then the owner's
   std::unique_ptr<queue_owner> owner_;
   std::vector<std::unique_ptr<queue_worker>> workers_;
+  std::vector<native_host> natives_;
+  std::unique_ptr<queue_retrier> retrier_;
+  size_t machines_ = 0;
   uint64_t written_ = 0, unanswered_ = 0, acknowledged_ = 0;
   bool calm_ = false, stopped_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -133,7 +133,7 @@ bool queue_owner::take_log(const place& at, const kafka::fetch_response::topic::
     if (one.offset < next) continue;
     next = one.offset + 1;
     if (at.topic == letter_topic)
-      history_.found_letter(one.record);
+      history_.found_letter(one.offset, one.record);
     else
       history_.found_in_log(history_.id_of(at, one.offset, one.epoch), one.record.content);
   }
@@ -146,6 +146,10 @@ void queue_owner::judge() {
   history_.add_transactional_records();
   const auto* check = queue_history::complete;
   auto why = history_.unfinished();
+  if (!why) {
+    check = queue_history::retries;
+    why = history_.unfinished_retry();
+  }
   for (const auto& [at, end] : history_.ends())
     if (starts_[at] < end) {
       check = queue_history::drains;

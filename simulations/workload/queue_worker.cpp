@@ -42,8 +42,8 @@ auto& share_partition_in(Topics& topics, const topic_id& id, int32_t index) {
 
 // Adjacent offsets share a batch, which has one type for all of them or one for each.
 template <class Batch>
-void append_verdicts(const std::vector<std::pair<job_id, job_verdict>>& verdicts, std::vector<Batch>& to) {
-  for (const auto& [id, says] : verdicts) {
+void append_verdicts(const std::vector<acknowledged_job>& verdicts, std::vector<Batch>& to) {
+  for (const auto& [id, says, asked] : verdicts) {
     if (to.empty() || to.back().last_offset + 1 != id.offset) to.emplace_back().first_offset = id.offset;
     to.back().last_offset = id.offset;
     to.back().acknowledge_types.push_back(static_cast<int8_t>(says));
@@ -53,10 +53,10 @@ void append_verdicts(const std::vector<std::pair<job_id, job_verdict>>& verdicts
       types.resize(1);
 }
 
-bool has_renewal(const std::map<place, std::vector<std::pair<job_id, job_verdict>>>& verdicts) {
+bool has_renewal(const std::map<place, std::vector<acknowledged_job>>& verdicts) {
   return std::ranges::any_of(verdicts, [](const auto& partition) {
     return std::ranges::any_of(partition.second,
-                               [](const auto& one) { return one.second == job_verdict::renew; });
+                               [](const auto& one) { return one.says == job_verdict::renew; });
   });
 }
 
@@ -182,12 +182,12 @@ queue_worker::verdicts queue_worker::take_due(kafka_session& node) {
     auto& [from, job] = each->second;
     const bool is_here = (keeps_jobs_ ? cluster_.leader_of(id.at) : from) == &node;
     if (is_here && job.due <= now) {
-      out[id.at].emplace_back(id, job.says);
+      out[id.at].push_back({id, job.says, job.asked});
       each = held_.erase(each);
       continue;
     }
     if (is_here && renews && !closing_ && job.renewal && *job.renewal <= now) {
-      out[id.at].emplace_back(id, job_verdict::renew);
+      out[id.at].push_back({id, job_verdict::renew, job.asked});
       job.renewal = now + history_.plan().lock / 3;
     }
     ++each;
@@ -219,7 +219,7 @@ Request queue_worker::begin_request(const exchange& sent, int32_t epoch) {
   for (const auto& [at, each] : sent.acknowledged) {
     append_verdicts(
         each, share_partition_in(out.topics, topic_ids_.at(at.topic), at.partition).acknowledgement_batches);
-    for (const auto& [id, says] : each)
+    for (const auto& [id, says, asked] : each)
       history_.sent(id, says);
   }
   return out;
@@ -292,7 +292,7 @@ bool queue_worker::take_session_result(const exchange& sent, const result<Respon
   if (!is_session_error(got->error_code))
     sent.with->wrong(joined(Response::message_name, " has the error ", got->error_code));
   for (const auto& [at, each] : sent.acknowledged)
-    for (const auto& [id, says] : each)
+    for (const auto& [id, says, asked] : each)
       history_.refused(id, says);
   return false;
 }
@@ -305,8 +305,8 @@ void queue_worker::take_verdict_result(const exchange& sent, const place& at, in
     cluster_.refresh();
   else if (code != 0 && code != timed_out && code != not_the_holder)
     sent.with->wrong(joined("an acknowledgement is answered with error ", code));
-  for (const auto& [id, says] : found->second) {
-    if (code == 0) history_.confirmed(id, says);
+  for (const auto& [id, says, asked] : found->second) {
+    if (code == 0) history_.confirmed(id, says, asked);
     // Of several acknowledgements, the valid ones count.
     if (code == not_the_holder && found->second.size() == 1) history_.refused(id, says);
   }
@@ -354,6 +354,7 @@ size_t queue_worker::take_records(const exchange& sent, queue_moment answered, c
       const auto id = history_.id_of(at, offset, next->epoch);
       history_.delivered(id, next->record.content, range.delivery_count, sent.asked, answered);
       held_[id] = {sent.with, draw_job(id)};
+      held_[id].second.asked = sent.asked;
     }
   if (next != records->end())
     return fail(joined("offset ", next->offset, " is in the answer, and not acquired"));
@@ -361,15 +362,10 @@ size_t queue_worker::take_records(const exchange& sent, queue_moment answered, c
 }
 
 queue_worker::held_job queue_worker::draw_job(const job_id& id) {
-  constexpr int64_t poison_every = 41; // such a record fails at each delivery
   const auto& plan = history_.plan();
   const auto now = program_.of().now();
   if (hurries_) return {job_verdict::accept, now};
-  if (plan.may_exhaust() && id.offset % poison_every == 7) return {job_verdict::release, now};
-  held_job out{job_verdict::accept, now};
-  // Letters must be frequent for a fault to meet one in flight.
-  if (chance(random(), plan.has_letters ? 20 : 5)) out.says = job_verdict::reject;
-  if (chance(random(), 8)) out.says = job_verdict::release;
+  held_job out{draw_verdict(random(), plan, id), now};
   if (!chance(random(), 3)) return out;
   out.due += between(random(), plan.lock / 2, 2 * plan.lock);
   if (chance(random(), 50)) out.renewal = now + plan.lock / 3;

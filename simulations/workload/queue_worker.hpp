@@ -13,6 +13,12 @@
 
 namespace pessoa::sim {
 
+struct acknowledged_job {
+  job_id id;
+  job_verdict says = job_verdict::accept;
+  queue_moment asked; // for its delivery
+};
+
 class queue_worker {
 public:
   // Inside the loop of `in`, which outlives it.
@@ -30,12 +36,13 @@ private:
     job_verdict says = job_verdict::accept;
     world_time due = 0;
     std::optional<world_time> renewal = {}; // the next one
+    queue_moment asked = {};
   };
   struct share_session {
     int32_t epoch = 0;
     std::set<place> partitions;
   };
-  using verdicts = std::map<place, std::vector<std::pair<job_id, job_verdict>>>;
+  using verdicts = std::map<place, std::vector<acknowledged_job>>;
   // A request in flight.
   struct exchange {
     kafka_session* with = nullptr;

@@ -8,6 +8,7 @@ pessoa_test(simulations
     kafka_style_test.cpp
     loss_check_test.cpp
     mixed_test.cpp
+    queue_history_test.cpp
     scenario_test.cpp
     seams_test.cpp
     survival_test.cpp
