@@ -29,6 +29,16 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     group/group_describe.cpp
     group/group_seek.cpp
     profile_command.cpp
+    queue/empty_watch.cpp
+    queue/job_input.cpp
+    queue/job_processes.cpp
+    queue/job_runner.cpp
+    queue/queue.cpp
+    queue/queue_describe.cpp
+    queue/queue_retry.cpp
+    queue/queue_seek.cpp
+    queue/queue_work.cpp
+    queue/work_signals.cpp
     records/assignment_wait.cpp
     records/atomic_write.cpp
     records/consume.cpp

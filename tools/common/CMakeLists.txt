@@ -56,6 +56,7 @@ pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
     reports/open_transactions.cpp
     reports/partition_choice.cpp
     reports/place_offsets.cpp
+    reports/queue_report.cpp
     reports/range_reader.cpp
     reports/readable_logs.cpp
     reports/record_counts.cpp

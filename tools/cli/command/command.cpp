@@ -1,5 +1,7 @@
 #include "tools/common/program/command.hpp"
 
+#include "tools/cli/queue/queue.hpp"
+
 namespace pessoa::cli {
 
 void add_commands(command root, invocation& inv) {
@@ -11,6 +13,7 @@ void add_commands(command root, invocation& inv) {
   add_produce(root, inv);
   add_consume(root, inv);
   add_group(root, inv);
+  add_queue(root, inv);
   add_txn(root, inv);
   add_user(root, inv);
   add_acl(root, inv);

@@ -62,6 +62,9 @@ int members(console& term, const group_options& o) {
 // -- delete ---
 
 int remove_offsets(console& term, const client::admin& admin, const group_options& o) {
+  if (const auto group = admin.describe_group(o.id); group && group->group.protocol_type == "share")
+    return term.refuse(exit_failed, o.id + " is a queue (a share group), not a consumer group",
+                       "delete its progress in a topic with pessoa queue delete --topic");
   for (auto& topic : std::set<std::string>{o.topics.begin(), o.topics.end()}) {
     if (auto deleted = admin.delete_group_offsets(o.id, topic); !deleted)
       return refuse_change(term, o, deleted.error());

@@ -1,4 +1,4 @@
-// Helpers that the commands below `pessoa group` share.
+// Helpers that the commands below `pessoa group` share, some of them with `pessoa queue`.
 #pragma once
 
 #include "pessoa/admin.hpp"
@@ -24,6 +24,15 @@ struct group_options {
 
 // Why a group was not changed. Members are in the way of that, which is no wrong use of the command.
 int refuse_change(console& term, const group_options& o, const client::error& why);
+
+// Prints the text of `look`. With `watch`, it goes on to print every change until it is interrupted; a warning that lasts is
+// given once.
+client::result<void>
+show_changes(console& term, bool watch, bool as_json,
+             const std::function<client::result<std::string>(const warning_sink&)>& look);
+
+void show_seek_plan(console& term, const seek_plan& all, bool as_json);
+std::map<client::topic_partition, int64_t> new_offsets(const seek_plan& plan);
 
 int describe_group(console& term, const group_options& o);
 int seek_group(console& term, const group_options& o);

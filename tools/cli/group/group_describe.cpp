@@ -49,34 +49,42 @@ client::result<std::string> look(const client::cluster& cluster, const group_opt
   auto group = client::admin{cluster}.describe_group(o.id);
   if (!group) return group.error();
   if (group->group.protocol_type == "share")
-    warn(o.id + " is a queue (a share group): Kafka's kafka-share-groups shows its offsets and lag");
+    warn(o.id + " is a queue (a share group): 'pessoa queue describe " + o.id + "' shows its lag");
   PESSOA_TRY(const auto offsets, measure_progress(cluster, *group, warn));
   return o.as_json ? print(group_as_json(*group, offsets)) + "\n" : as_text(*group, offsets);
 }
 
 } // namespace
 
-int describe_group(console& term, const group_options& o) {
+client::result<void>
+show_changes(console& term, bool watch, bool as_json,
+             const std::function<client::result<std::string>(const warning_sink&)>& look) {
   constexpr std::chrono::milliseconds between_looks{500};
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
   std::optional<interrupts> signals;
-  if (o.watch) signals.emplace();
+  if (watch) signals.emplace();
   std::set<std::string> warned; // by the look before
   for (std::string shown;;) {
-    auto now = look(*cluster, o, [&, before = std::exchange(warned, {})](const std::string& text) {
+    auto now = look([&, before = std::exchange(warned, {})](const std::string& text) {
       if (!before.contains(text)) term.warn(text);
       warned.insert(text);
     });
-    if (!now) return fail(term, now.error());
+    if (!now) return now.error();
     if (*now != shown) {
-      if (!shown.empty() && !o.as_json) term.line("");
+      if (!shown.empty() && !as_json) term.line("");
       term.write(*now);
       shown = *now;
-      if (!term.flush()) return exit_ok;
+      if (!term.flush()) return {};
     }
-    if (!o.watch || !signals->wait_for(between_looks) || term.reader_gone()) return exit_ok;
+    if (!watch || !signals->wait_for(between_looks) || term.reader_gone()) return {};
   }
+}
+
+int describe_group(console& term, const group_options& o) {
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  const auto shown = show_changes(term, o.watch, o.as_json,
+                                  [&](const warning_sink& warn) { return look(*cluster, o, warn); });
+  return shown ? exit_ok : fail(term, shown.error());
 }
 
 } // namespace pessoa::cli

@@ -6,9 +6,7 @@
 
 namespace pessoa::cli {
 
-namespace {
-
-void show(console& term, const seek_plan& all, bool as_json) {
+void show_seek_plan(console& term, const seek_plan& all, bool as_json) {
   table text{{"topic", ">partition", ">old", ">new", ">difference"}};
   for (auto& [at, moved] : all) {
     text.row({at.topic, std::to_string(at.partition), moved.before ? std::to_string(*moved.before) : "-",
@@ -18,7 +16,12 @@ void show(console& term, const seek_plan& all, bool as_json) {
           : static_cast<void>(term.write(text.text()));
 }
 
-} // namespace
+std::map<client::topic_partition, int64_t> new_offsets(const seek_plan& plan) {
+  std::map<client::topic_partition, int64_t> offsets;
+  for (const auto& [at, moved] : plan)
+    offsets[at] = moved.after;
+  return offsets;
+}
 
 int seek_group(console& term, const group_options& o) {
   auto cluster = connect(o.connection, term);
@@ -35,7 +38,7 @@ int seek_group(console& term, const group_options& o) {
   }
   if (group->group.protocol_type == "share")
     return term.refuse(exit_failed, o.id + " is a queue (a share group), not a consumer group",
-                       "reset it with Kafka's kafka-share-groups");
+                       "reset it with pessoa queue seek");
   if (!group->members.empty()) {
     std::string names;
     for (auto& member : group->members)
@@ -52,12 +55,10 @@ int seek_group(console& term, const group_options& o) {
                        "name one with --topic");
   if (!o.dry_run) {
     announce(term, *cluster);
-    std::map<client::topic_partition, int64_t> offsets;
-    for (auto& [at, moved] : *planned)
-      offsets[at] = moved.after;
-    if (auto done = admin.seek_group(o.id, offsets); !done) return refuse_change(term, o, done.error());
+    if (auto done = admin.seek_group(o.id, new_offsets(*planned)); !done)
+      return refuse_change(term, o, done.error());
   }
-  show(term, *planned, o.as_json);
+  show_seek_plan(term, *planned, o.as_json);
   return exit_ok;
 }
 

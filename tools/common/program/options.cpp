@@ -11,6 +11,30 @@ namespace pessoa::cli {
 
 namespace {
 
+// CLI11 takes a word such as "[a,b]" for a list, and splits it. A zero byte, which no argument can have, hides the last
+// bracket until the word has found its option.
+std::string without_word_guard(std::string word) {
+  if (word.ends_with('\0')) word.pop_back();
+  return word;
+}
+
+void remove_word_guards(CLI::App& app) {
+  for (auto* option : app.get_options())
+    option->transform(without_word_guard);
+  for (auto* below : app.get_subcommands([](CLI::App*) { return true; }))
+    remove_word_guards(*below);
+}
+
+void guard_bracketed_words(std::vector<std::string>& words, CLI::App& root) {
+  bool has_guards = false;
+  for (auto& word : words) {
+    if (!word.starts_with('[') || !word.ends_with(']')) continue;
+    word.push_back('\0');
+    has_guards = true;
+  }
+  if (has_guards) remove_word_guards(root);
+}
+
 // The deepest subcommand that was reached, and how it is called: "pessoa topic create".
 std::pair<const CLI::App*, std::string> deepest(const CLI::App& root) {
   const CLI::App* at = &root;
@@ -66,7 +90,7 @@ std::string what_is_wrong(const CLI::ParseError& e, const CLI::App& root) {
   // A required option may be missing because its name was mistyped.
   bool unknown_flag = !left.empty() && left.front().starts_with("--");
   if (!left.empty() && (extra || (incomplete && (unknown_flag || !command_names(app).empty()))))
-    return unknown_word(left.front(), app, found.second);
+    return unknown_word(without_word_guard(left.front()), app, found.second);
   if (incomplete && !command_names(app).empty()) {
     std::string names;
     for (auto& name : command_names(app))
@@ -149,7 +173,11 @@ void command::version_flag(std::string name, std::string text) const {
 }
 
 bool command::given(const std::string& name) const { return at_->count(name) > 0; }
-std::vector<std::string> command::remaining() const { return at_->remaining(); }
+std::vector<std::string> command::remaining() const {
+  auto words = at_->remaining();
+  std::ranges::transform(words, words.begin(), without_word_guard);
+  return words;
+}
 const std::string& command::name() const { return at_->get_name(); }
 
 std::vector<command> command::subcommands() const {
@@ -173,6 +201,7 @@ parsed_line command_tree::parse(const std::vector<std::string>& arguments) {
   using enum parsed_line::outcome;
   // CLI11 takes the arguments from the back.
   std::vector<std::string> reversed{arguments.rbegin(), arguments.rend()};
+  guard_bracketed_words(reversed, *root_);
   parsed_line out;
   try {
     root_->parse(reversed);

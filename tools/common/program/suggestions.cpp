@@ -36,6 +36,8 @@ constexpr std::pair<std::string_view, std::string_view> synonyms[] = {
     {"write", "produce"},
     {"send", "produce"},
     {"consumer-groups", "group"},
+    {"share-groups", "queue"},
+    {"redrive", "retry"},
     {"--to-earliest", "--to earliest"},
     {"--to-latest", "--to latest"},
     {"--to-offset", "--to N"},

@@ -1,6 +1,7 @@
 #include "tools/common/reports/range_reader.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
 
 namespace pessoa::cli {
 
@@ -19,11 +20,12 @@ client::result<client::consumer> create_lone_consumer(const client::cluster& clu
   return client::consumer::create(cluster, own);
 }
 
-client::result<range_reader> range_reader::create(const client::cluster& cluster, cancel_check is_cancelled) {
-  const std::map<std::string, std::string> settings{{"auto.offset.reset", "earliest"},
-                                                    {"fetch.min.bytes", "1"},
-                                                    {"fetch.max.wait.ms", "50"},
-                                                    {"max.poll.records", "10000"}};
+client::result<range_reader> range_reader::create(const client::cluster& cluster, cancel_check is_cancelled,
+                                                  std::map<std::string, std::string> settings) {
+  settings.insert({{"auto.offset.reset", "earliest"},
+                   {"fetch.min.bytes", "1"},
+                   {"fetch.max.wait.ms", "50"},
+                   {"max.poll.records", "10000"}});
   PESSOA_TRY(auto reader, create_lone_consumer(cluster, settings));
   PESSOA_TRY(const auto timeout, cluster.settings().get("default.api.timeout.ms"));
   return range_reader{std::move(reader), std::move(is_cancelled),

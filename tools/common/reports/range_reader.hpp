@@ -18,8 +18,9 @@ public:
   // Returns false to skip the rest of this partition's range.
   using visitor = std::function<bool(const client::topic_partition&, const client::received&)>;
 
-  // It has the isolation level of the cluster's settings, and joins no group.
-  static client::result<range_reader> create(const client::cluster& cluster, cancel_check is_cancelled);
+  // It has the isolation level of `settings`, or else of the cluster's, and joins no group.
+  static client::result<range_reader> create(const client::cluster& cluster, cancel_check is_cancelled,
+                                             std::map<std::string, std::string> settings = {});
 
   // Reads the partitions in parallel, and removes each from `ranges` when it is done. Records that retention removes
   // meanwhile are skipped. Errors: those of poll(); shutting_down (cancelled); timed_out (no progress for

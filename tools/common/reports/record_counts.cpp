@@ -1,11 +1,10 @@
 #include "tools/common/reports/record_counts.hpp"
 
-#include "tools/common/reports/readable_logs.hpp"
-
 namespace pessoa::cli {
 
 record_counts count_readable_records(const client::cluster& cluster, const partition_ranges& ranges,
-                                     std::chrono::milliseconds patience) {
+                                     std::chrono::milliseconds patience,
+                                     const std::map<std::string, std::string>& settings) {
   constexpr size_t all_bytes_max = 16U << 20U, record_overhead_bytes = 16;
   struct progress {
     int64_t position = 0;
@@ -22,8 +21,8 @@ record_counts count_readable_records(const client::cluster& cluster, const parti
   }
   if (unread.empty()) return counts;
   const auto deadline = std::chrono::steady_clock::now() + patience;
-  auto reader =
-      range_reader::create(cluster, [deadline] { return std::chrono::steady_clock::now() > deadline; });
+  auto reader = range_reader::create(
+      cluster, [deadline] { return std::chrono::steady_clock::now() > deadline; }, settings);
   if (!reader) return counts;
   const auto bytes_max = std::min(counted_partition_bytes_max, all_bytes_max / unread.size());
   // After a failure, the partitions that are left in `unread` keep their upper bounds.
@@ -44,7 +43,8 @@ record_counts count_readable_records(const client::cluster& cluster, const parti
   return counts;
 }
 
-record_counts count_records(const client::cluster& cluster, const partition_ranges& ranges) {
+record_counts count_records(const client::cluster& cluster, const partition_ranges& ranges,
+                            const std::map<std::string, std::string>& settings) {
   constexpr std::chrono::seconds patience{2};
   std::vector<client::topic_partition> filled;
   auto readable = ranges;
@@ -52,13 +52,14 @@ record_counts count_records(const client::cluster& cluster, const partition_rang
     if (range.start < range.end) filled.push_back(at);
     range.end = range.start; // until it is known how far it can be read
   }
-  if (!filled.empty())
-    if (const auto logs = find_readable_logs(cluster, filled))
+  if (filled.empty()) return count_readable_records(cluster, readable, patience);
+  if (const auto reader = create_lone_consumer(cluster, settings))
+    if (const auto logs = reader->offsets_of(filled))
       for (size_t i = 0; i < filled.size(); ++i) {
         const auto& whole = ranges.at(filled[i]);
-        readable.at(filled[i]).end = std::clamp(logs->ranges[i].end, whole.start, whole.end);
+        readable.at(filled[i]).end = std::clamp((*logs)[i].end, whole.start, whole.end);
       }
-  auto counts = count_readable_records(cluster, readable, patience);
+  auto counts = count_readable_records(cluster, readable, patience, settings);
   for (const auto& at : filled)
     if (const auto held_back = ranges.at(at).end - readable.at(at).end; held_back > 0) {
       counts.at(at).records += held_back;

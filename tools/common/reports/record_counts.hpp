@@ -16,12 +16,14 @@ struct record_count {
 using record_counts = std::map<client::topic_partition, record_count>;
 
 // Has an entry for each range. A part that cannot be read in time, or at all, is counted by offsets.
-// Requires: no range reaches beyond a last stable offset.
+// `settings` are those of the reader. Requires: no range reaches beyond a last stable offset.
 record_counts count_readable_records(const client::cluster& cluster, const partition_ranges& ranges,
-                                     std::chrono::milliseconds patience);
+                                     std::chrono::milliseconds patience,
+                                     const std::map<std::string, std::string>& settings = {});
 
 // The same for ranges that end at high watermarks. The part behind an open transaction is counted by offsets.
-record_counts count_records(const client::cluster& cluster, const partition_ranges& ranges);
+record_counts count_records(const client::cluster& cluster, const partition_ranges& ranges,
+                            const std::map<std::string, std::string>& settings = {});
 
 // "12", or "<=12" for an upper bound.
 std::string count_as_text(int64_t records, bool is_exact);

@@ -1,0 +1,35 @@
+// For `queue work --until-empty`: whether a worker's topics have work left, and why an idle worker still waits.
+#pragma once
+
+#include "tools/common/program/console.hpp"
+#include "tools/common/reports/queue_report.hpp"
+
+namespace pessoa::cli {
+
+class empty_watch {
+public:
+  empty_watch(console& term, client::cluster cluster, std::string queue, std::vector<std::string> topics)
+      : term_(term), cluster_(std::move(cluster)), queue_(std::move(queue)), topics_(std::move(topics)) {}
+
+  // True if no record is unfinished or unread. Errors: those of queue_admin::describe() that do not pass; timed_out (only
+  // dying records are left, and no dead letter was written for "default.api.timeout.ms").
+  client::result<bool> is_empty();
+
+private:
+  enum class obstacle : uint8_t { none, no_leader, dying, held, delayed, unread };
+  using clock = std::chrono::steady_clock;
+
+  client::result<client::queue_description> describe_own_topics() const;
+  [[nodiscard]] bool has_only_gaps_left() const;
+  [[nodiscard]] std::string explain(const client::queue_description& queue) const;
+
+  console& term_;
+  client::cluster cluster_;
+  std::string queue_;
+  std::vector<std::string> topics_;
+  obstacle obstacle_ = obstacle::none, told_ = obstacle::none;
+  int64_t dead_ = 0;
+  clock::time_point changed_at_ = clock::now(); // of `obstacle_` or `dead_`
+};
+
+} // namespace pessoa::cli

@@ -1,0 +1,32 @@
+// How a program is told of its job: variables, and files in memory. docs/reference/command.md lists the variables.
+#pragma once
+
+#include "pessoa/queue.hpp"
+#include "tools/common/program/console.hpp"
+#include "tools/dev/descriptor.hpp"
+
+namespace pessoa::cli {
+
+struct job_input {
+  // A file and not a pipe: nobody has to feed it, and it is complete even if the worker dies.
+  owned_descriptor value;
+  owned_descriptor details; // PESSOA_JOB_FILE names it by this number
+  environment variables;
+  bool omits_variables = false;
+};
+
+class job_inputs {
+public:
+  // The arguments share the room that exec has for variables.
+  job_inputs(std::string queue, environment inherited, const std::vector<std::string>& arguments);
+
+  // Error: internal (no memory or descriptor is left).
+  [[nodiscard]] result<job_input> make(const client::queue_worker::job& job) const;
+
+private:
+  std::string queue_;
+  environment inherited_;
+  size_t variable_bytes_max_ = 0;
+};
+
+} // namespace pessoa::cli

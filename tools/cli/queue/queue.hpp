@@ -1,0 +1,27 @@
+// Shared by the commands of `pessoa queue`.
+#pragma once
+
+#include "pessoa/queue_admin.hpp"
+#include "tools/common/program/connection.hpp"
+
+namespace pessoa::cli {
+
+void add_queue(command root, invocation& inv);
+void add_queue_describe(command queue, invocation& inv);
+void add_queue_retry(command queue, invocation& inv);
+void add_queue_seek(command queue, invocation& inv);
+void add_queue_work(command queue, invocation& inv);
+
+// The positional NAME, which is required.
+void add_queue_name(command app, std::string& target);
+// --from TOPIC[,TOPIC]..., which may be repeated. The names are checked, and none is kept twice.
+void add_queue_topics(command app, std::vector<std::string>& target, std::string about);
+
+// As fail(). Workers or a consumer group that are in the way are no wrong use of the command, but a wrong setting is.
+int fail_for_queue(console& term, const client::error& why);
+// "1 job", "2 jobs"
+std::string number_of(int64_t count, std::string_view thing);
+// For the names and settings that others have chosen: quoted and escaped, if a terminal would obey a part of the text.
+std::string without_control_characters(const std::string& text);
+
+} // namespace pessoa::cli

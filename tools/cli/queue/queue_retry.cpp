@@ -1,0 +1,93 @@
+// pessoa queue retry NAME: delivers the records of its dead letters again.
+#include "schema/base/joined.hpp"
+#include "tools/cli/queue/queue.hpp"
+#include "tools/common/program/interrupt.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/program/values.hpp"
+#include "tools/common/reports/queue_report.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+struct queue_retry_options {
+  connection_options connection;
+  std::string name;
+  std::chrono::milliseconds timeout = client::retry_options{}.timeout;
+  bool as_json = false;
+};
+
+void show_retry(console& term, const client::retry_report& report, bool as_json) {
+  if (as_json) {
+    term.line(print(retry_as_json(report)));
+  } else if (!report.expired.empty()) {
+    table text{{">letter", "topic", ">partition", ">offset"}};
+    for (const auto& each : report.expired)
+      text.row({std::to_string(each.letter), each.at.topic, std::to_string(each.at.partition),
+                std::to_string(each.offset)});
+    term.write(text.text());
+  }
+  term.flush();
+  term.say("put back " + number_of(report.retried, "dead letter") + " of " + report.letter_topic);
+  if (report.foreign > 0)
+    term.say("skipped " + number_of(report.foreign, "letter")
+             + " of a deleted topic, or of an earlier queue with this name");
+}
+
+int refuse_expired_letters(console& term, const client::retry_report& report) {
+  const auto& first = report.expired.front();
+  return term.refuse(
+      exit_failed,
+      "cannot put back " + number_of(std::ssize(report.expired), "letter")
+          + ": retention or compaction has removed the records. A later retry does not list them again",
+      joined("write a letter's copy of its record to the topic again, where all its readers see it: ",
+             "pessoa consume ", report.letter_topic, " -p 0 -o ", first.letter, ":", first.letter + 1,
+             " -f json | pessoa produce ", first.at.topic, " -p ", first.at.partition, " -f json"));
+}
+
+int retry_queue(console& term, const queue_retry_options& o) {
+  using clock = std::chrono::steady_clock;
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  announce(term, *cluster);
+  const interrupts signals;
+  std::optional<client::retry_report> report;
+  auto advanced_at = clock::now();
+  bool told_of_wait = false;
+  const auto on_progress = [&](const client::retry_report& so_far) {
+    if (!report || report->left != so_far.left) advanced_at = clock::now();
+    report = so_far;
+    if (clock::now() - advanced_at >= std::chrono::seconds{1} && !std::exchange(told_of_wait, true))
+      term.say("waiting for room: workers must finish records before the queue takes more");
+    return !signals.raised();
+  };
+  const auto outcome = client::queue_admin{*cluster}.retry(o.name, {o.timeout, on_progress});
+  if (outcome) report = *outcome;
+  int status = exit_ok;
+  // Also after an error, because expired letters are listed only once.
+  if (report) show_retry(term, *report, o.as_json);
+  if (report && !report->expired.empty()) status = refuse_expired_letters(term, *report);
+  if (!outcome) return fail_for_queue(term, outcome.error());
+  if (outcome->left == 0) return status;
+  const auto left = number_of(outcome->left, "letter") + " left";
+  if (signals.raised()) return term.refuse(exit_failed, "interrupted with " + left, "run the command again");
+  return term.refuse(exit_unhealthy, "the queue has no room for the " + left,
+                     "start workers or raise share.partition.max.record.locks, and run the command again");
+}
+
+} // namespace
+
+void add_queue_retry(command queue, invocation& inv) {
+  auto app = queue.add_subcommand("retry", "Deliver the records of a queue's dead letters again");
+  auto o = std::make_shared<queue_retry_options>();
+  app.footer(
+      "Each letter is put back once, however often the command runs. Other readers of the topic see no "
+      "copy.");
+  add_queue_name(app, o->name);
+  app.add_parsed("--timeout", o->timeout, parse_duration, "How long to wait for room in the queue (30s)");
+  add_output(app, o->as_json);
+  add_connection(app, o->connection);
+  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return retry_queue(term, *o); }; });
+}
+
+} // namespace pessoa::cli

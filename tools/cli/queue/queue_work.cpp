@@ -1,0 +1,115 @@
+// pessoa queue work NAME -- PROGRAM: runs a program once for each job.
+#include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
+#include "tools/cli/queue/empty_watch.hpp"
+#include "tools/cli/queue/job_runner.hpp"
+#include "tools/cli/queue/queue.hpp"
+#include "tools/cli/records/periodic_request.hpp"
+#include "tools/common/program/values.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+struct queue_work_options {
+  connection_options connection;
+  std::string name;
+  std::vector<std::string> topics, program;
+  job_limits limits;
+  bool until_empty = false;
+};
+
+constexpr const char* queue_work_help =
+    "The program runs without a shell, and reads the record's value from stdin. Status 0 accepts the job, "
+    "and 65\n"
+    "rejects it, so that it is dead at once. After any other status it is delivered again, up to the queue's "
+    "limit.\n"
+    "Variables: PESSOA_JOB_QUEUE, _TOPIC, _PARTITION, _OFFSET, _TIMESTAMP, _DELIVERIES, _KEY and _HEADERS. "
+    "The file\n"
+    "$PESSOA_JOB_FILE has them as JSON, also a key or headers that do not fit into a variable.\n"
+    "Ctrl-C lets the running jobs finish, and a second one kills them.\n"
+    "Example: pessoa queue work mail --from jobs -j 8 -- ./send";
+
+result<std::chrono::milliseconds> parse_job_timeout(const std::string& text) {
+  PESSOA_TRY(const auto timeout, parse_duration(text));
+  if (timeout.count() > 0) return timeout;
+  return error{ec::invalid_argument, pessoa::quoted(text) + " leaves a job no time"};
+}
+
+int run_jobs(console& term, const queue_work_options& o, const client::cluster& cluster,
+             client::queue_worker& worker, job_processes& processes) {
+  using enum job_runner::stop_cause::kind;
+  constexpr std::chrono::milliseconds empty_check_interval{100};
+  job_runner runner{term, worker, processes, {o.name, term.env(), o.program}, o.program.front(), o.limits};
+  term.say(joined("working on queue ", o.name, ": ", join(worker.topics(), ", ")));
+  empty_watch watch{term, cluster, o.name, worker.topics()};
+  std::optional<periodic_request> checks;
+  if (o.until_empty)
+    checks.emplace(cluster, empty_check_interval, [&](const client::cluster&) {
+      if (!runner.is_idle()) return;
+      if (const auto is_empty = watch.is_empty(); !is_empty)
+        runner.stop({failed, is_empty.error()});
+      else if (*is_empty)
+        runner.stop({empty});
+    });
+  const auto cause = runner.run();
+  // After a timeout the cluster has had its time already.
+  const auto closed =
+      cause.failure.code == ec::timed_out ? worker.close(std::chrono::seconds{1}) : worker.close();
+  const auto counts = worker.counts();
+  term.say(joined(counts.accepted, " accepted, ", counts.released, " released, ", counts.rejected,
+                  " rejected", counts.lost > 0 ? joined(", ", counts.lost, " lost") : ""));
+  if (cause.is == failed) return fail_for_queue(term, cause.failure);
+  if (!closed) return fail(term, closed.error());
+  if (cause.is == interrupted && o.until_empty)
+    return term.refuse(exit_failed, "stopped before queue " + o.name + " was empty", "run the command again");
+  // Others have long since taken the jobs that a worker without an end lost earlier.
+  if (const auto lost = counts.lost - (cause.is == counted ? 0 : runner.lost_before_stop()); lost > 0)
+    return term.refuse(exit_failed,
+                       "the cluster has not confirmed " + number_of(static_cast<int64_t>(lost), "lost job"),
+                       "run a worker again, which gets the jobs that are not finished");
+  return exit_ok;
+}
+
+int work_on_queue(console& term, const queue_work_options& o) {
+  const auto path = find_job_program(o.program.front(), term.env());
+  if (!path)
+    return term.refuse(status_of(path.error().code), path.error().message,
+                       "name an executable file after --; for a line of shell code: -- sh -c 'CODE'");
+  // Before the connection, which has a thread.
+  const auto processes = job_processes::create(*path, o.program, static_cast<size_t>(o.limits.parallel));
+  if (!processes) return term.fail(processes.error());
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  auto worker = client::queue_worker::create(*cluster, o.name, o.topics);
+  if (worker) return run_jobs(term, o, *cluster, *worker, **processes);
+  auto why = worker.error();
+  if (why.code == ec::not_found && o.topics.empty()) why.hint = "name the topics of its jobs with --from";
+  return fail_for_queue(term, why);
+}
+
+} // namespace
+
+void add_queue_work(command queue, invocation& inv) {
+  auto app = queue.add_subcommand("work", "Run a program once for each job; creates a missing queue");
+  auto o = std::make_shared<queue_work_options>();
+  app.footer(queue_work_help);
+  add_queue_name(app, o->name);
+  app.add_words("PROGRAM", o->program, "The program and its arguments, after --").required();
+  add_queue_topics(app, o->topics, "TOPIC[,TOPIC]... of the jobs (those that the queue has)");
+  app.add_parsed(
+      "-j,--jobs", o->limits.parallel,
+      [](const std::string& text) { return parse_integer(text, 1, 10'000, "a number of jobs"); },
+      "Run up to this many jobs at a time (1)");
+  app.add_parsed("--timeout", o->limits.timeout, parse_job_timeout,
+                 "End and release a job that runs longer (no limit)");
+  app.add_flag("-e,--until-empty", o->until_empty, "Stop once no record is unfinished or unread");
+  app.add_parsed(
+      "-n,--count", o->limits.count,
+      [](const std::string& text) { return parse_integer(text, 1, INT64_MAX, "a number of jobs"); },
+      "Stop after the program has run this often");
+  add_connection(app, o->connection);
+  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return work_on_queue(term, *o); }; });
+}
+
+} // namespace pessoa::cli
