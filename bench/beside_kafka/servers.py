@@ -35,6 +35,7 @@ class Cluster:
         self.home = home
         self.processes: list[subprocess.Popen[str]] = []
         self.addresses: list[str] = []
+        self.rpc = ""  # of a Pessoa node
         self.is_kafka = False
         self.topics_made = 0
 
@@ -56,9 +57,10 @@ class Cluster:
             if not ready:
                 raise RuntimeError(f"{' '.join(command)} did not start: {log.read_text()}")
             self.addresses.append(ready["kafka"])
+            self.rpc = ready["rpc"]
             entry = ["--join", ready["peer"]]
 
-    def start_kafka(self, jars: str, nodes: int) -> None:
+    def start_kafka(self, jars: str, nodes: int, more_settings: dict[str, int] | None = None) -> None:
         self.is_kafka = True
         ports = free_ports(2 * nodes)
         voters = ",".join(f"{node}@{HOST}:{ports[nodes + node]}" for node in range(nodes))
@@ -74,6 +76,7 @@ class Cluster:
                 "log.dirs": self.home / str(node),
                 "log.segment.delete.delay.ms": 1000 * KAFKA_DELETE_DELAY_SECONDS,
                 "log.initial.task.delay.ms": 1000,
+                **(more_settings or {}),
             }
             file = self.home / f"{node}.properties"
             file.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
