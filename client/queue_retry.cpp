@@ -13,6 +13,7 @@ namespace pessoa::client {
 namespace {
 
 constexpr size_t letters_per_call = 1'000;
+constexpr int64_t letters_per_step = 100'000; // that are read before they are submitted
 constexpr duration room_pause = std::chrono::milliseconds{100};
 constexpr std::chrono::milliseconds letter_poll_wait{200};
 
@@ -47,8 +48,7 @@ public:
     PESSOA_TRY(const auto topic,
                home_.wait<known_topic>([name = target->second](engine& core) { return core.topic(name); }));
     letter_topic_ = topic.id;
-    PESSOA_CHECK(read_letters());
-    PESSOA_CHECK(submit_all());
+    PESSOA_CHECK(retry_in_steps());
     return report_;
   }
 
@@ -87,7 +87,7 @@ private:
   }
 
   // The progress is read after the end of the letters, so it has the series of each of them.
-  result<void> read_letters() {
+  result<void> retry_in_steps() {
     const topic_partition at{report_.letter_topic, 0};
     PESSOA_TRY(auto reader, make_reader());
     PESSOA_TRY(const auto range, reader.offsets(at));
@@ -97,10 +97,16 @@ private:
       for (const auto& [index, progress] : topic.progress)
         if (const auto mark = progress.retries.mark_in(letter_topic_).value(); progress.retries.series != 0)
           lowest_mark = std::min(lowest_mark.value_or(mark), mark);
-    const auto from =
+    auto from =
         stored_.described.hidden_topics > 0 ? range.start : std::max(range.start, lowest_mark.value_or(0));
-    if (from >= range.end) return {};
-    return read_range(reader, at, from, range.end, [this](const received& letter) { return add(letter); });
+    for (bool goes_on = true; goes_on && from < range.end;) {
+      const auto end = std::min(from + letters_per_step, range.end);
+      PESSOA_CHECK(read_range(reader, at, from, end, [this](const received& letter) { return add(letter); }));
+      from = end;
+      PESSOA_TRY(goes_on, submit_all());
+    }
+    report_.left += std::max<int64_t>(range.end - from, 0);
+    return {};
   }
 
   result<void> add(const received& letter) {
@@ -137,13 +143,17 @@ private:
     return none;
   }
 
-  result<void> submit_all() {
+  [[nodiscard]] bool is_wanted() const { return !options_.on_progress || options_.on_progress(report_); }
+
+  // Returns false if it was stopped, or has timed out.
+  result<bool> submit_all() {
+    if (pending_.empty()) return is_wanted();
     auto deadline = home_.time->now() + std::min<std::chrono::milliseconds>(options_.timeout, longest_wait);
     while (!pending_.empty()) {
       const auto left_before = report_.left;
       for (auto& [at, pending] : pending_) {
         PESSOA_CHECK(submit(at, pending));
-        if (options_.on_progress && !options_.on_progress(report_)) return {};
+        if (!is_wanted()) return false;
       }
       std::erase_if(pending_, [](const auto& entry) { return entry.second.letters.empty(); });
       if (report_.left < left_before)
@@ -151,9 +161,9 @@ private:
       else if (home_.time->now() < deadline)
         home_.host->sleep_for(room_pause);
       else
-        break;
+        return false;
     }
-    return {};
+    return true;
   }
 
   result<void> submit(const topic_partition& at, pending_letters& pending) {

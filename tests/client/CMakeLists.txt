@@ -14,6 +14,7 @@ pessoa_test(client
     send_pacer_test.cpp
     throughput_bench.cpp
     wakeup_test.cpp
+    work_plan_test.cpp
   LINK pessoa_fake_node)
 pessoa_compile_alone(leader_test.cpp)
 target_compile_definitions(test_client PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

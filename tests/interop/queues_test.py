@@ -209,6 +209,7 @@ class Workers(Queue):
         for value, offset, count in (rejected, 1, 1), (failing, 2, 2):
             headers = {name.removeprefix("__dlq.errors."): text.decode() for name, text in letters[value].headers()}
             self.assertTrue(headers.pop("message"))
+            headers.pop("series", None)  # only Pessoa writes it
             self.assertEqual(headers, {"topic": topic, "partition": "0", "offset": str(offset), "group": self.group,
                                        "delivery.count": str(count)})
             self.assertEqual(letters[value].key().decode(), value)

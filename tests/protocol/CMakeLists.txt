@@ -11,6 +11,7 @@ pessoa_test(protocol
     forming_test.cpp
     queue_delivery_test.cpp
     queue_failures_test.cpp
+    queue_native_test.cpp
     share_group_test.cpp
     recovery_rules_test.cpp
     hold_rules_test.cpp

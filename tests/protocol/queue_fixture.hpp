@@ -73,7 +73,7 @@ public:
   // -- workers. Each has one connection, numbered by its name's first character ---
   p::request_id send(const std::string& worker, p::worker_request asked) {
     asked.worker = worker;
-    if (asked.epoch != p::worker_request::closes) asked.epoch = epochs_[worker]++;
+    if (asked.epoch != p::worker_request::closes && !asked.is_native()) asked.epoch = epochs_[worker]++;
     dispatcher->set_time(coordinator.now, coordinator.wall);
     dispatcher->handle(++last_request_, asked, static_cast<uint64_t>(worker.front()));
     run();
@@ -223,7 +223,7 @@ private:
       letters.insert(letters.end(), page.records.begin(), page.records.end());
     }
     if (loses_letter_answers) return error{ec::unknown_result, "the answer was lost"};
-    return task_value{peer::queue_answer{peer::partition_bounds{}}};
+    return task_value{peer::queue_answer{peer::partition_bounds{no_offset, offset{std::ssize(letters)}}}};
   }
 
   std::vector<p::queue_task> waiting_;

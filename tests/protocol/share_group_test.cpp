@@ -152,3 +152,24 @@ TEST_CASE_METHOD(share_world, "share group: a dead-letter topic is neither compa
   CHECK(name("t").ok());
   CHECK(join("m").error == group_error::invalid_request);
 }
+
+TEST_CASE_METHOD(share_world,
+                 "share group: only a creation makes a queue for a native client, and changes none",
+                 "[queue]") {
+  const auto open = [this](std::optional<share_settings> settings) -> result<bool> {
+    const auto answer =
+        answers.extract(send(p::share_request{"new", p::open_queue{{topic_t}, std::move(settings)}}))
+            .mapped();
+    if (const auto* refused = std::get_if<p::group_refused>(&answer)) return refused->why;
+    return std::get<p::queue_opened>(answer).existed;
+  };
+  const share_settings ordered{{"share.order", "key"}};
+  CHECK(open(std::nullopt).error().code == ec::not_found);
+  CHECK(open(share_settings{{dead_letter_topic_setting, "t"}}).error().code == ec::invalid_argument);
+  CHECK_FALSE(open(ordered).value());
+  CHECK(open(share_settings{}).value());
+  fail_over();
+  const auto described = ask<p::queue_described>(p::share_request{"new", p::describe_queue{}});
+  CHECK(described.settings == ordered);
+  CHECK(described.topics == std::map<topic_id, int32_t>{{topic_t, 2}});
+}

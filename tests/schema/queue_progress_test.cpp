@@ -15,6 +15,7 @@ queue_progress progress_with_every_field() {
   out.letters = {topic_id{{9}}, metadata_index{40}, producer_id{12}, 6, {offset{901}, offset{999}}, true};
   out.dead = 6;
   out.expired = 8;
+  out.retries = {1'700'000'000'000, {{topic_id{{9}}, offset{4}}}};
   return out;
 }
 
@@ -29,7 +30,7 @@ TEST_CASE("queue progress: the stored bytes stay the same", "[queue]") {
   const queue_progress progress{
       offset{20}, leader_epoch{1}, {{offset{10}, 5, {delivery_state::held, 1, false, 3}}}};
   const auto expected = std::string{"\1\x28\2\0\0\2\x14\x0a\2\2\0\6", 12} + std::string(16, '\0')
-                        + std::string{"\1\1\0\0\0", 5};
+                        + std::string{"\1\1\0\0\0\0\0", 7};
   CHECK(encode(progress) == expected);
 }
 
@@ -44,6 +45,18 @@ TEST_CASE("queue progress: a truncated or contradictory one is refused", "[queue
   SECTION("overlapping runs") { progress.open[1].first = offset{14}; }
   SECTION("an intent for a record that is not dying") { progress.letters.intent = {offset{10}}; }
   CHECK(decode_queue_progress(encode(progress)).error().code == ec::corrupt_data);
+}
+
+TEST_CASE("queue progress: the marks that moved last are kept", "[queue]") {
+  retry_state retries;
+  for (uint8_t topic = 1; topic <= retry_state::marks_max + 1; ++topic) {
+    retries.set_mark(topic_id{{1}}, offset{topic});
+    retries.set_mark(topic_id{{topic}}, offset{topic});
+  }
+  CHECK(retries.marks.size() == retry_state::marks_max);
+  CHECK(retries.mark_in(topic_id{{1}}) == offset{17});
+  CHECK(retries.mark_in(topic_id{{2}}) == offset{0});
+  CHECK(retries.mark_in(topic_id{{3}}) == offset{3});
 }
 
 TEST_CASE("queue progress: the records of a queue read back from the offsets topic", "[queue]") {

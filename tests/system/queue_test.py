@@ -2,6 +2,7 @@
 import signal
 import time
 import unittest
+from unittest import mock
 from concurrent.futures import ThreadPoolExecutor
 
 from kafka_batch import GZIP, HEADER, batch_of
@@ -171,6 +172,7 @@ class Delivery(QueueWorld):
             served.update(index for index, records in zip(answer.get("partition_index", []), answer.get("records", [])) if records)
             if len(served) == 64 and (jobs := other.fetch(max_wait_ms=10)):
                 break
+            time.sleep(0.005)  # the partitions' turns are counted in time
         self.assertEqual((len(served), deliveries(jobs)), (64, [(0, 1)]))
 
     def test_records_of_one_key_go_one_after_the_other(self):
@@ -260,7 +262,7 @@ class DeadLetters(QueueWorld):
         self.assertEqual((crashes, sorted(finished)), ([500, 500, 1], [*range(250), *range(251, 500)]))
         self.eventually(self.positions, [(500, 0)])
         facts = {"topic": b"jobs", "partition": b"0", "offset": b"250", "group": b"mail", "delivery.count": b"3",
-                 "message": b"Offset delivery count exceeded the threshold."}
+                 "message": b"Offset delivery count exceeded the threshold.", "series": mock.ANY}
         self.assertEqual(self.letters(),
                          [(0, b"key", b"poison", {"trace": b"7", **{"__dlq.errors." + name: value for name, value in facts.items()}})])
 
@@ -519,10 +521,10 @@ class Administration(QueueWorld):
         worker.take(1)
         worker.close(accepted=[0])
         self.assertRegex(self.ok("group", "list").out.decode(), "mail +Empty +share")
-        self.assertIn(b"is a queue", self.ok("group", "describe", "mail").err)
-        self.fails(1, "is a queue", "group", "seek", "mail", "--to", "start")
+        self.assertIn(b"pessoa queue describe mail", self.ok("group", "describe", "mail").err)
+        self.fails(1, "pessoa queue seek", "group", "seek", "mail", "--to", "start")
         self.fails(1, "is a queue", "group", "seek", "mail", "--topic", "jobs", "--to", "start")
-        self.fails(4, "no consumer group", "group", "delete", "mail", "--topic", "jobs", "--yes")
+        self.fails(1, "pessoa queue delete", "group", "delete", "mail", "--topic", "jobs", "--yes")
         self.fails(2, "is a queue", "consume", "jobs", "--group", "mail", "-e")
         report = self.ok("backup", self.path("backup"), "--output", "json").json()
         self.assertEqual((report["groups"], report["queues"]), (0, 1))

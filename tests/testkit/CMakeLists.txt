@@ -6,6 +6,7 @@ pessoa_test(testkit
     bad_input_test.cpp
     faults_test.cpp
     programs_test.cpp
+    queues_test.cpp
     reported_cases.cpp
     ${listener}
   LINK pessoa_testkit_shared)

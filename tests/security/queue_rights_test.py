@@ -1,0 +1,67 @@
+"""The rights that `pessoa queue` needs: each command passes with only its rights, and is denied without any one of them."""
+import unittest
+
+from secured_world import SecuredWorld
+
+DENIED = 5
+RESOURCES = {"queue": ("--group", "mail"), "jobs": ("--topic", "jobs"), "letters": ("--topic", "mail.dead")}
+COMMANDS = {
+    "describe mail": "describe queue",
+    "work mail --from jobs -e -- true": "read queue, read jobs",
+    "alter mail -c share.order=none": "alter-configs queue",
+    "alter mail -c errors.deadletterqueue.topic.name=mail.dead": "alter-configs queue, read jobs, write letters",
+    "retry mail": "read queue, read jobs, read letters",
+    "seek mail --to end --topic jobs": "read queue, read jobs",
+    "delete mail --topic jobs --yes": "delete queue, read jobs",
+    "delete mail --yes": "delete queue",
+    "create mail --from jobs": "alter-configs queue, read jobs, write letters",
+}
+
+
+class QueueRights(SecuredWorld):
+    def setUp(self):
+        super().setUp()
+        self.node()
+        self.users = {}
+        self.ok("topic", "create", "jobs", "-p", "1")
+
+    def settings_with(self, rights):
+        if tuple(rights) not in self.users:
+            name = f"user-{len(self.users)}"
+            self.users[tuple(rights)] = self.user(name)
+            for operation, resource in map(str.split, rights):
+                self.ok("acl", "add", name, operation, *RESOURCES[resource])
+        return self.users[tuple(rights)]
+
+    def prepare(self, command):
+        """The queue has a dead letter, unless it is to be created."""
+        self.ok("produce", "jobs", stdin=b"job\n")
+        self.ok("queue", "work", "mail", "--from", "jobs", "-e", "--", "sh", "-c", "exit 65")
+        if command.startswith("create"):
+            self.ok("queue", "delete", "mail", "--yes")
+
+    def status(self, command, rights):
+        verb, *rest = command.split()
+        return self.run_command("queue", verb, "--client-settings", self.settings_with(rights), *rest)
+
+    def test_each_command_needs_its_rights_and_no_others(self):
+        for command, needed in COMMANDS.items():
+            rights = needed.split(", ")
+            self.prepare(command)
+            for missing in rights:
+                with self.subTest(command=command, missing=missing):
+                    ended = self.status(command, [right for right in rights if right != missing])
+                    self.assertEqual(ended.status, DENIED, ended)
+            with self.subTest(command=command):
+                ended = self.status(command, rights)
+                self.assertEqual(ended.status, 0, ended)
+
+    def test_a_worker_cannot_create_its_queue_with_the_right_to_read_it(self):
+        ended = self.status("work mail --from jobs -e -- true", ["read queue", "read jobs"])
+        self.assertEqual(ended.status, DENIED, ended)
+        self.assertIn("cannot be created", ended.err)
+        self.assertEqual(self.ok("queue", "list", "--output", "json").json(), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
