@@ -94,7 +94,7 @@ class QueueMetrics(QueueWorld):
         self.start()
         self.ok("topic", "create", "jobs")
         name, label = 'a"b\\c', r'a\"b\\c'
-        self.ok("queue", "create", name, "--from", "jobs")
+        self.ok("queue", "create", name, "--from", "jobs", "-c", "errors.deadletterqueue.topic.name=dead")
         self.ok("queue", "create", "mail", "--from", "jobs", "-c", "share.auto.offset.reset=by_duration:PT1H")
         self.submit(2)
         self.expect(queue=label, lag_records=2)
