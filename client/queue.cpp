@@ -179,6 +179,9 @@ result<queue_worker> queue_worker::create(const cluster& cluster, std::string_vi
   PESSOA_TRY(topics, open_or_create(cluster, name, topics));
   if (topics.empty())
     return {ec::invalid_argument, "queue " + pessoa::quoted(name) + " has no topics: name some"};
+  // An earlier topic of that name may still be in the metadata.
+  for (const auto& topic : topics)
+    PESSOA_CHECK(cluster.topic(topic));
   using made = std::shared_ptr<queue_engine>;
   const auto& home = cluster.internals();
   PESSOA_TRY(auto core, home->wait<made>([config, name, topics](engine& of) -> kj::Promise<result<made>> {
@@ -236,7 +239,9 @@ result<void> queue_worker::process(size_t credit, const std::function<void(job)>
     }
     core.wait_for_change(seen, job_wait_step);
   }
-  return flush(std::chrono::duration_cast<milliseconds>(state_->home->config.api_timeout));
+  PESSOA_CHECK(flush(std::chrono::duration_cast<milliseconds>(state_->home->config.api_timeout)));
+  PESSOA_CHECK(core.collect(0, state_->home->time->now())); // an error since the stop
+  return {};
 }
 
 void queue_worker::stop() {

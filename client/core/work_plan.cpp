@@ -104,6 +104,7 @@ void work_plan::lose_jobs(partition_state& partition) {
 void work_plan::repeat(partition_state& partition, held_job& held) {
   if (held.is != held_job::stage::sent) return;
   PESSOA_PROBE("queue_acknowledgement_repeated");
+  held.is_repeated = true;
   held.is = held_job::stage::finished;
   partition.unsent.insert(held.job->record.offset);
 }
@@ -113,6 +114,16 @@ work_plan::held_job& work_plan::take_job(partition_state& partition, const job_p
   if (const auto earlier = partition.jobs.find(job->record.offset); earlier != partition.jobs.end())
     forget(earlier->second.job, earlier->second.says == job_end::release);
   return partition.jobs.emplace(job->record.offset, held_job{held_job::stage::ready, job}).first->second;
+}
+
+// After a return or a retry the delivery count comes again, so a repeated acknowledgement may end this delivery too.
+void work_plan::take_readable(partition_state& partition, const job_ptr& job) {
+  const auto earlier = partition.jobs.find(job->record.offset);
+  const bool is_in_doubt = earlier != partition.jobs.end() && earlier->second.is_repeated
+                           && earlier->second.job->deliveries == job->deliveries;
+  auto& held = take_job(partition, job);
+  if (is_in_doubt) return end(held, job_end::give_back, {});
+  ready_.push_back(job);
 }
 
 void work_plan::give_surplus_back(instant now) {
@@ -291,7 +302,7 @@ void work_plan::on_outcome(const request& sent, result<answer> outcome, instant 
       if (known == partitions_.end() || (part.jobs.empty() && part.unreadable.empty())) continue;
       auto& partition = known->second;
       for (const auto& job : part.jobs)
-        ready_.push_back(take_job(partition, job).job);
+        take_readable(partition, job);
       for (const auto& job : part.unreadable)
         end(take_job(partition, job), job_end::release, "the worker cannot read the record");
       taken += part.jobs.size();

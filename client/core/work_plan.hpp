@@ -96,6 +96,7 @@ private:
     job_ptr job;
     job_end says = job_end::renew;
     std::string reason = {};
+    bool is_repeated = false;
   };
   struct retry_pause {
     instant until = instant::min();
@@ -134,6 +135,7 @@ private:
   void settle(const request& sent, const std::vector<acknowledgement>& acknowledgements,
               partition_state& partition, const std::set<int64_t>* refused);
   static void repeat(partition_state& partition, held_job& held);
+  void take_readable(partition_state& partition, const job_ptr& job);
   held_job& take_job(partition_state& partition, const job_ptr& job);
 
   duration renewal_interval_, fetch_wait_;

@@ -139,6 +139,12 @@ void queue_engine::read_leaders() {
   for (const auto& topic : topics_) {
     if (const auto* known = metadata.topic(topic)) {
       missing_.erase(topic);
+      const auto is_former = [&](const auto& entry) {
+        return entry.second == topic && entry.first != known->id;
+      };
+      if (std::ranges::any_of(names_, is_former))
+        failure_ =
+            error{ec::unknown_topic, "topic " + topic + " was deleted with its jobs, and created again"};
       names.emplace(known->id, topic);
       for (const auto& partition : known->info.partitions) {
         leaders.emplace(partition_key{known->id, partition_id{partition.index}}, partition.leader);

@@ -125,8 +125,19 @@ void dispatcher::serve() {
   }
 }
 
-bool dispatcher::deliver(open_request& request, const session& worker) {
+bool dispatcher::holds_last_chance(session& worker) {
+  if (!worker.last_chance) return false;
+  const auto [key, at] = *worker.last_chance;
+  auto* partition = serving(key);
+  const auto open = partition != nullptr ? partition->records().between(at, at) : std::span<open_record>{};
+  if (open.empty() || !open.front().is_held_by(worker.holder)) worker.last_chance.reset();
+  return worker.last_chance.has_value();
+}
+
+bool dispatcher::deliver(open_request& request, session& worker) {
   constexpr duration reply_memory_pause = std::chrono::milliseconds{100};
+  // Another record could crash the worker, and the suspect would die for it.
+  if (holds_last_chance(worker)) return false;
   selection_request asked{request.limits, true, [&] {
                             return std::ranges::none_of(partitions_, [&](auto& entry) {
                               return entry.second.serves()
@@ -159,6 +170,8 @@ bool dispatcher::deliver(open_request& request, const session& worker) {
       part.batches = bytes::take(std::move(chosen.batches));
       part.charge = std::move(charge);
       request.awaited[key] = partition.version();
+      if (chosen.is_suspect && part.acquired.front().deliveries >= context_.config.delivery_limit)
+        worker.last_chance = {key, chosen.offsets.front()};
     }
     changed(key, false);
     if (!asked.is_first && asked.limits.bytes == 0) break;

@@ -48,6 +48,8 @@ private:
     std::set<uint64_t> connections;
     std::set<request_id> requests;
     std::shared_ptr<void> charge, partitions_charge;
+    std::optional<std::pair<partition_key, offset>>
+        last_chance; // a suspect that it has got at the delivery limit
   };
   using session_entry = std::map<std::string, session>::iterator;
 
@@ -88,7 +90,8 @@ private:
   [[nodiscard]] duration lock_of(const open_request& request) const;
   void serve();
   // Returns whether it has got records.
-  bool deliver(open_request& request, const session& worker);
+  bool deliver(open_request& request, session& worker);
+  bool holds_last_chance(session& worker);
   void stop_waiting(request_id id);
   void withdraw(open_request& request, const partition_key& key);
   // Takes its deliveries back, and ends its wait for records.

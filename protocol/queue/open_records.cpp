@@ -195,7 +195,13 @@ void open_records::reopen(offset at) {
   const auto place = std::ranges::lower_bound(records_, at, {}, &open_record::at);
   PESSOA_ASSERT(at < end_ && (place == records_.end() || place->at != at), at, end_);
   records_.insert(place, open_record{at});
+  ++version_;
+}
+
+void open_records::count_retry(bool is_gone) {
   dead_ = std::max<int64_t>(dead_ - 1, 0);
+  expired_ += is_gone ? 1 : 0;
+  events_.expired += is_gone ? 1 : 0;
   ++version_;
 }
 

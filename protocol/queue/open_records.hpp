@@ -71,6 +71,8 @@ public:
   [[nodiscard]] std::string_view reason_of(offset dying) const;
   // A dead record is ready again, with no deliveries. Requires: it is below end(), and not open.
   void reopen(offset at);
+  // A retry has passed a dead letter, so it no longer counts. `is_gone`: the log lacks its record.
+  void count_retry(bool is_gone);
 
   // -- time ---
   // Ends locks and delays.

@@ -148,7 +148,7 @@ std::optional<retry_outcome> queue_partition::retry_one(const retry_request::let
     records_->reopen(letter.record);
   }
   retries_.set_mark(letter_topic, letter.at + 1);
-  records_->note_change();
+  records_->count_retry(is_gone);
   return outcome;
 }
 

@@ -130,6 +130,18 @@ TEST_CASE_METHOD(worker,
   CHECK(plan.unfinished() == 1); // it takes its credit until the program has stopped
 }
 
+TEST_CASE_METHOD(worker, "work plan: a delivery that a repeated return may have ended is not run") {
+  collect(1);
+  deliver(1, {0});
+  step(2s);
+  finish_request(1, lane::acknowledge, error{ec::disconnected, ""});
+  step(10ms);
+  REQUIRE(told(1, lane::acknowledge) == std::vector{job_end::give_back});
+  collect(1);
+  deliver(1, {0});
+  CHECK(collect(1).empty());
+}
+
 TEST_CASE_METHOD(worker, "work plan: a slow acknowledgement delays no renewal") {
   collect(2);
   deliver(1, {0, 1});

@@ -161,6 +161,39 @@ TEST_CASE("queue: a retry tells of expired records and foreign letters, and reop
   for (int repetition = 0; repetition < 2; ++repetition)
     CHECK(w.retry() == retry_outcomes{retry_outcome::expired, retry_outcome::retried});
   CHECK(w.fetch("a") == offsets{1});
+  CHECK(std::pair{w.stored_progress().dead, w.stored_progress().expired}
+        == std::pair<int64_t, int64_t>{0, 1});
+}
+
+TEST_CASE("queue: a record that has died again after a seek is not dead after a retry", "[queue]") {
+  native_world w;
+  w.kill_records("a");
+  w.close("a");
+  w.pass(3s);
+  REQUIRE(w.coordinator.ask<p::group_acknowledged>(p::share_request{"q", p::seek_queue{{{at(0), offset{0}}}}})
+              .error
+          == group_error::none);
+  w.restart();
+  w.allow_stores();
+  CHECK(w.fetch("a") == offsets{0});
+  w.acknowledge("a", acknowledge_type::reject, 0);
+  CHECK(w.retry().size() == 2);
+  CHECK(w.stored_progress().dead == 0);
+  CHECK(w.fetch("a") == offsets{0});
+}
+
+TEST_CASE("queue: a worker gets nothing beside a suspect that would die of its crash", "[queue]") {
+  native_world w{{{"share.delivery.count.limit", "3"}}};
+  w.produce("-");
+  for (int crash = 0; crash < 2; ++crash) {
+    CHECK(w.fetch("a") == offsets{0});
+    w.crash("a");
+  }
+  w.produce("-");
+  CHECK(w.fetch("a") == offsets{0});
+  CHECK(w.fetch("a").empty());
+  w.acknowledge("a", acknowledge_type::accept, 0);
+  CHECK(w.fetch("a") == offsets{1});
 }
 
 TEST_CASE("queue: a letter below the mark of a topic that has lost its tail is retried", "[queue]") {

@@ -59,7 +59,7 @@ class QueueRights(SecuredWorld):
     def test_a_worker_cannot_create_its_queue_with_the_right_to_read_it(self):
         ended = self.status("work mail --from jobs -e -- true", ["read queue", "read jobs"])
         self.assertEqual(ended.status, DENIED, ended)
-        self.assertIn("cannot be created", ended.err)
+        self.assertIn(b"cannot be created", ended.err)
         self.assertEqual(self.ok("queue", "list", "--output", "json").json(), [])
 
 

@@ -450,6 +450,13 @@ class Management(CommandWorld):
         self.assertEqual(self.ok("queue", "work", "mail", "-n", "3", "--", "cat").out, b"abc")
         self.ends(retry)
 
+    def test_retry_counts_dead_records_whose_letters_are_gone(self):
+        self.prepare("a", "b")
+        self.drain("exit 65")
+        deleted = self.ask("delete_records", name="mail.dead", partition_index=0, offset=1, timeout_ms=1000 * PATIENCE)
+        self.assertEqual(deleted["error_code"], [0])
+        self.assertIn(b"no letter in mail.dead for 1 dead record", self.ok("queue", "retry", "mail").err)
+
     def test_retry_says_how_to_copy_an_expired_record(self):
         self.prepare({"key": "k", "value": "a", "partition": 1}, topic_flags=["-p", "2"])
         self.drain("exit 65")

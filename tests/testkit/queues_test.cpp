@@ -194,6 +194,10 @@ TEST_CASE("testkit: a worker reads added partitions, and reports a deleted topic
   CHECK(worker.poll(1, 10s)->empty());
   fill_jobs(w, 2);
   CHECK(take_jobs(worker, 2).size() == 2);
+  const client::admin other{connect_to(w)};
+  other.delete_topic("jobs").value();
+  other.create_topic({"jobs", 1, {}, {}}).value();
+  CHECK(worker.poll(1, 30s).error().code == client::ec::unknown_topic);
 }
 
 } // namespace pessoa::testkit::programs

@@ -44,6 +44,8 @@ client::result<bool> empty_watch::is_empty() {
   // The worker tells of troubles with the connection.
   if (!queue && (queue.error().code == ec::timed_out || queue.error().retriable())) return false;
   if (!queue) return queue.error();
+  // A topic was deleted, which the worker is about to report.
+  if (queue->topics().size() < topics_.size()) return false;
   const auto counts = queue->counts();
   const auto lag = queue->lag();
   if (lag == 0 || (lag && counts.unfinished() == 0 && has_only_gaps_left())) return true;

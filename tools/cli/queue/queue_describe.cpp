@@ -64,9 +64,12 @@ int describe_queue(console& term, const queue_describe_options& o) {
         if (report.queue.hidden_topics > 0)
           warn("the numbers leave out " + number_of(report.queue.hidden_topics, "topic")
                + " that you may not describe");
-        for (const auto& [at, lag] : report.lags)
-          if (!lag.records)
-            warn(client::to_string(at) + ": its leader does not answer, so its lag is unknown");
+        for (const auto& partition : report.queue.partitions)
+          if (!partition.lag())
+            warn(client::to_string(partition.at)
+                 + (partition.high_watermark < 0 ? ": its leader does not answer"
+                                                 : ": no worker has begun there")
+                 + ", so its lag is unknown");
         return o.as_json ? print(queue_as_json(report)) + "\n" : queue_as_text(report);
       });
   return shown ? exit_ok : fail_for_queue(term, shown.error());

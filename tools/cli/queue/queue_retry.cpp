@@ -61,13 +61,20 @@ int retry_queue(console& term, const queue_retry_options& o) {
       term.say("waiting for room: workers must finish records before the queue takes more");
     return !signals.raised();
   };
-  const auto outcome = client::queue_admin{*cluster}.retry(o.name, {o.timeout, on_progress});
+  const client::queue_admin admin{*cluster};
+  const auto before = admin.describe(o.name);
+  if (!before) return fail_for_queue(term, before.error());
+  const auto outcome = admin.retry(o.name, {o.timeout, on_progress});
   if (outcome) report = *outcome;
   int status = exit_ok;
   // Also after an error, because expired letters are listed only once.
   if (report) show_retry(term, *report, o.as_json);
   if (report && !report->expired.empty()) status = refuse_expired_letters(term, *report);
   if (!outcome) return fail_for_queue(term, outcome.error());
+  if (const auto rest = before->counts().dead - outcome->retried - std::ssize(outcome->expired);
+      outcome->left == 0 && rest > 0)
+    term.warn("found no letter in " + outcome->letter_topic + " for " + number_of(rest, "dead record")
+              + "; only a seek delivers such records again");
   if (outcome->left == 0) return status;
   const auto left = number_of(outcome->left, "letter") + " left";
   if (signals.raised()) return term.refuse(exit_failed, "interrupted with " + left, "run the command again");
