@@ -79,7 +79,7 @@ class Measurements:
             for side in list(sides)[::-1 if number % 2 else 1]:
                 runs[side].append(sides[side]())
         medians = [statistics.median(values) for values in runs.values()]
-        cells = [f"{side} {median:,.0f} ({min(values):,.0f} to {max(values):,.0f})" for (side, values), median in zip(runs.items(), medians)]
+        cells = [f"{side} {median:,.0f} ({min(each):,.0f} to {max(each):,.0f})" for (side, each), median in zip(runs.items(), medians)]
         print(f"| {name} | {'; '.join(cells)} | {medians[-1] / medians[0]:.2f} |", flush=True)
 
     def filled_topic(self, cluster: Cluster, first: str = "ping") -> str:
@@ -159,7 +159,8 @@ class Measurements:
                 time.sleep(2)
                 before = Path(done.name).stat().st_size
                 time.sleep(self.arguments.seconds)
-                return float(60 * (Path(done.name).stat().st_size - before) / self.arguments.seconds)
+                finished = Path(done.name).stat().st_size - before
+            return float(60 * finished / self.arguments.seconds)
         self.compare("ordered jobs a minute, 1,000 keys", {"1 worker": partial(jobs_per_minute, 1), "16": partial(jobs_per_minute, 16)})
 
 

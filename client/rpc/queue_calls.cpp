@@ -25,7 +25,7 @@ kj::Promise<result<T>> ask_about_queue(engine& core, const char* doing, const st
     call.getRequest().setTimeoutMs(catch_up_ms);
     return call.send().then([&at, make_call, read](auto&& caught_up) -> kj::Promise<result<T>> {
       if (caught_up.hasError()) return result<T>{ec::not_leader, error_of(caught_up.getError()).message};
-      KJ_REQUIRE(at.ready(), "the connection has ended");
+      if (!at.ready()) return result<T>{ec::disconnected, "the connection has ended"};
       return request_admin<T>(at, make_call, read);
     });
   };

@@ -61,7 +61,7 @@ class Queue(Sharing):
             words = [os.path.join(CLIENTS, "go", "bin", "franz_queue"), self.kafka, self.group, topic]
         elif kind == "confluent":
             words = ["env", "PYTHONPATH=" + os.path.join(CLIENTS, "python"), "/usr/bin/python3", "-B",
-                     os.path.join(HERE, "queue_worker.py"), self.kafka, self.group, topic]
+                     os.path.join(HERE, "share_worker.py"), self.kafka, self.group, topic]
         else:
             version, mode = kind.split("/")[1], "implicit" if kind.endswith("/implicit") else "explicit"
             words = java_command("QueueWorker", topic, f"bootstrap.servers={self.kafka}", f"group.id={self.group}", "client.id=java",

@@ -19,13 +19,16 @@ ROWS = {
                 "stableOffsets": "describe G, describe T"},
     "GroupMembership": {"heartbeat": "read G", "commit": "read G, read T", "subscribe": "read G, describe T", "leave": ""},
     "Producer": dict.fromkeys(("produce", "produceRecords", "produceMany"), "write T"),
-    "Consumer": {"offset": "describe T", **dict.fromkeys(("fetch", "fetchRecords", "fetchMany"), "read T")},
+    "Consumer": {"offset": "describe T", **dict.fromkeys(("fetch", "fetchRecords", "fetchMany"), "read T"),
+                 **dict.fromkeys(("work", "retryLetters"), "read G, read T")},
     "Admin": {"createTopic": "create T", "alterTopic": "alter T, alter-configs T, alter C", "describeTopic": "describe T", "cluster": "",
               "deleteRecords": "delete T", "listGroups": "", "describeGroup": "describe G", "deleteGroup": "delete G",
               "seekGroup": "read G, read T", "deleteGroupOffsets": "delete G, read T", "beginRestore": "alter C, create T",
               "restoreBatches": "alter C, write T", "listTransactions": "", "describeTransaction": "describe X",
               "abortTransaction": "write X", **dict.fromkeys(("verifyPartition", "verifyReplica"), "describe C, read T"),
               "securityStatus": "describe C", "quotas": "describe-configs C",
+              **dict.fromkeys(("createQueue", "alterQueue"), "alter-configs G"), "describeQueue": "describe G",
+              **dict.fromkeys(("openQueue", "seekQueue", "restoreQueue"), "read G, read T"), "deleteQueue": "delete G, read T",
               **dict.fromkeys(("health", "events", "actors", "replicaStatuses", "moves", "canStop", "access", "checkAccess"), "describe C"),
               **dict.fromkeys(("acknowledgeRecovery", "movePartition", "configureMoves", "electLeader", "drainNode", "removeNodes",
                                "finishRestore", "changeAccess", "exportAccess", "changeHold", "pauseCommits", "resumeCommits",
@@ -36,7 +39,12 @@ ROWS = {
 def parameters(method, topic):
     named, position, at = {"topic": "orders"}, {"position": {"topic": topic}, "waitMs": 0}, {"topic": "orders"}
     group, transaction, offsets = {"group": "billing"}, {"transactionalId": "ledger"}, {"offsets": [{"at": at, "offset": 0}]}
+    queue = {"queue": "billing"}
     return {
+        "work": {"request": {**queue, "worker": "w", "partitions": [{"topic": topic}]}}, "retryLetters": {**queue, "topic": topic},
+        **dict.fromkeys(("createQueue", "alterQueue"), {**queue, "validateOnly": True}), "describeQueue": queue,
+        **dict.fromkeys(("openQueue", "deleteQueue"), {**queue, "topics": ["orders"]}), "seekQueue": {**queue, **offsets},
+        "restoreQueue": {**queue, "partitions": [{"topicId": topic}]},
         "producer": {"idempotent": True}, "metadata": {"request": {"topics": ["orders"]}},
         "joinGroup": {"request": {**group, "topics": ["orders"]}},
         "sendOffsets": {**group, **offsets}, "stableOffsets": {**group, "partitions": [at]}, "seekGroup": {**group, **offsets},
@@ -137,7 +145,8 @@ class RpcRights(SecuredWorld):
             async def denied(targets, method):
                 extra = {"listener": Listener()} if method == "joinGroup" else {}
                 answers = [await call(target, method, {**parameters(method, topic), **extra}) for target in targets]
-                return [any(words in str(answer) for words in ("lacks the right", "needs the cluster")) for answer in answers]
+                return [any(words in str(answer) for words in ("lacks the right", "needs the cluster", "may not read"))
+                        for answer in answers]
 
             for interface, rows in ROWS.items():
                 self.grant({"read G", "describe T"})

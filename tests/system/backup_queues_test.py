@@ -168,7 +168,10 @@ class RoundTrip(SavedQueues):
         self.back_up()
         self.assertEqual(self.saved_progress(), saved)
         self.ok("topic", "create", "dead", "-p", "1", "-c", "retention.ms=-1")
-        self.assertEqual(self.left(), [2, 3])
+        worker = self.worker()
+        self.assertEqual([job[:2] for job in worker.take(1)], [(2, 3)])  # beside it, the worker gets nothing
+        self.assertEqual(worker.acknowledge(ACCEPT, 2), 0)
+        self.assertEqual(self.deliverable(worker), [(3, 1)])
         self.eventually(lambda: [letter.headers["__dlq.errors.offset"] for letter in self.letters()], [b"0", b"1"])
 
     def test_a_partition_that_was_added_begins_at_its_start(self):

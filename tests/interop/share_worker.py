@@ -2,7 +2,7 @@
 
 It leaves when stdin has input.
 
-usage: queue_worker.py BROKER GROUP TOPIC
+usage: share_worker.py BROKER GROUP TOPIC
 """
 import select
 import signal
