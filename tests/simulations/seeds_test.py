@@ -33,7 +33,8 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "wait_for_abandoned_batch", "skip_a_refused_first_batch", "epoch_file_needs_space", "reused_sequences_repeat",
                   "recreated_topic_at_epoch_zero", "acceptance_before_its_store", "delivery_before_its_store",
                   "acquired_range_spans_gaps", "store_of_an_ended_claim", "delayed_record_frees_its_key", "letters_repeated_as_new",
-                  "progress_beyond_the_log"]
+                  "progress_beyond_the_log", "retry_mark_stands_still", "retry_before_its_store", "retried_record_passes_a_hold",
+                  "unanswered_job_is_confirmed", "acknowledgement_not_repeated"]
 
 
 def sim(*arguments):
