@@ -183,6 +183,9 @@ kj::Promise<result<offset>> front::delete_records(const topic_id& topic, partiti
                                                   offset before) {
   auto snapshot = routes();
   auto found = writable_topic(*snapshot, topic);
+  if (found && (*found)->name == schemas_topic)
+    found = error{ec::invalid_config, joined("the records of ", schemas_topic,
+                                             " are never deleted: use `pessoa schema delete` for a schema")};
   if (auto allowed = api::permit(*this, rights::delete_records, topic); !allowed) found = allowed.error();
   if (!found) return result<offset>{found.error()};
   auto records = before == offset{-1} ? "all records" : joined("the records before offset ", before);
@@ -306,7 +309,7 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
   if (auto level = check_upgraded(*routes()); !level && !request.assignment.empty())
     return result<controller_outcome>{level.error()};
   if (is_internal_topic(request.name)) request = as_internal_topic(std::move(request), offsets_partitions());
-  if (request.partitions == -1) request.partitions = default_partitions();
+  if (request.partitions == -1) request.partitions = request.name == schemas_topic ? 1 : default_partitions();
   if (request.validate_only) return send_to_controller(std::move(request));
   const bool is_metered = !is_internal_topic(request.name) && routes()->find(request.name) == nullptr;
   if (auto charged = charge_mutations(is_metered ? request.partitions : 0); !charged)

@@ -24,7 +24,12 @@ result<batch_facts> check_batch(const produce_request& request, const topic_conf
   if (request.kafka_checks) PESSOA_CHECK(check_kafka_form(data, request.zstd_allowed));
   batch_limits limits;
   limits.batch_bytes_max = std::min(message_bytes_max, static_cast<size_t>(config.max_message_bytes));
+  if (config.key_guard) limits.key_schema_ids = &config.key_guard->ids;
+  if (config.value_guard) limits.value_schema_ids = &config.value_guard->ids;
   PESSOA_TRY(auto facts, validate_batch(data, limits, &wrong_record));
+  if (config.holds_schemas && facts.header.transactional())
+    return error{ec::invalid_record,
+                 "the schema store takes no transactions: use `pessoa schema` or a registry"};
   if (request.kafka_checks && facts.header.base_offset != offset{0})
     return error{ec::invalid_record, "a producer's batch begins at offset 0, this one at "
                                          + std::to_string(facts.header.base_offset.value())};

@@ -1,5 +1,7 @@
 #include "api/rights.hpp"
 
+#include "schema/internal_topics.hpp"
+
 namespace pessoa::api {
 
 result<void> permit_some(const front& to, const needs& operation, resource_kind kind) {
@@ -44,6 +46,9 @@ result<void> permit_change(const front& to, const alter_topic_request& request) 
   const bool changes_settings = !request.config.empty() || request.replaces_config;
   if (moves_or_restores) PESSOA_CHECK(permit(to, rights::operate_cluster, resource_kind::cluster));
   if (adds_partitions) PESSOA_CHECK(permit(to, rights::add_partitions, resource_kind::topic, request.name));
+  // Readers of schemas send an empty request, to have the controller confirm that there is no store.
+  if (request.name == schemas_topic && !changes_settings)
+    return permit(to, rights::see_topic, resource_kind::topic, request.name);
   // An empty request reveals whether the topic exists, so it needs a right too.
   if (changes_settings || (!moves_or_restores && !adds_partitions))
     return permit(to, rights::change_settings, resource_kind::topic, request.name);

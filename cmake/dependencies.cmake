@@ -72,6 +72,16 @@ if(NOT PROTOBUF_C_INCLUDE)
   message(FATAL_ERROR "Pessoa's SQL needs protobuf-c. Run scripts/setup, or as root:\n  apt-get install libprotobuf-c-dev")
 endif()
 
+# libprotobuf contains the parser of .proto files, but its header comes with libprotoc-dev.
+find_path(PROTOBUF_INCLUDE google/protobuf/compiler/parser.h)
+find_library(PROTOBUF_LIBRARY protobuf)
+if(NOT PROTOBUF_INCLUDE OR NOT PROTOBUF_LIBRARY)
+  message(FATAL_ERROR "Pessoa's schemas need Protobuf. Run scripts/setup, or as root:\n  apt-get install libprotobuf-dev libprotoc-dev")
+endif()
+add_library(pessoa_protobuf INTERFACE)
+target_include_directories(pessoa_protobuf SYSTEM INTERFACE ${PROTOBUF_INCLUDE})
+target_link_libraries(pessoa_protobuf INTERFACE ${PROTOBUF_LIBRARY})
+
 foreach(needed "libpq;libpq-dev" "libcurl;libcurl4-openssl-dev" "pugixml;libpugixml-dev")
   list(GET needed 0 module)
   list(GET needed 1 package)

@@ -41,6 +41,7 @@ pessoa_library(pessoa_schema
     batch/timestamps_checksum.cpp
     seams/process_posix.cpp
     seams/seams_posix.cpp
+    schema_guard.cpp
     setting_units.cpp
     topic_config.cpp
     topic_text.cpp

@@ -36,8 +36,21 @@ const internal_topic* find_internal_topic(std::string_view name) {
   return nullptr;
 }
 
+const std::map<std::string, std::string>& schemas_topic_config() {
+  // A schema of 1 MiB may grow sixfold as a JSON string.
+  static const auto& config = *new std::map<std::string, std::string>{{"cleanup.policy", "delete"},
+                                                                      {"flush.messages", "1"},
+                                                                      {"max.message.bytes", "8388608"},
+                                                                      {"retention.bytes", "-1"},
+                                                                      {"retention.ms", "-1"}};
+  return config;
+}
+
 std::map<std::string, std::string> effective_config(std::string_view topic,
                                                     std::map<std::string, std::string> stored) {
+  if (topic == schemas_topic)
+    for (const auto& [key, value] : schemas_topic_config())
+      stored[key] = value;
   const auto* internal = find_internal_topic(topic);
   if (internal == nullptr) return stored;
   auto out = internal->fixed;
@@ -50,6 +63,7 @@ result<topic_config> settings_in_force(std::string_view topic,
                                        const std::map<std::string, std::string>& stored) {
   PESSOA_TRY(auto settings, topic_config::from(effective_config(topic, stored)));
   if (is_internal_topic(topic)) settings.flush_messages = 1;
+  settings.holds_schemas = topic == schemas_topic;
   settings.may_use_reserve = is_internal_topic(topic); // transactions must end, and groups must read
   return settings;
 }

@@ -17,6 +17,12 @@ inline constexpr std::string_view offsets_topic = "__consumer_offsets";
 inline constexpr std::string_view transactions_topic = "__transaction_state";
 inline constexpr int32_t transactions_topic_partitions = 8;
 
+// Holds the schema registry's changes. Clients write it, so it is no internal topic; but nodes keep it at one partition and
+// never remove its records.
+inline constexpr std::string_view schemas_topic = "__pessoa_schemas";
+// The settings that protect it. They are in force whatever is stored.
+[[nodiscard]] const std::map<std::string, std::string>& schemas_topic_config();
+
 struct internal_topic {
   std::string_view name;
   std::string_view owner;                    // for messages: "group coordinators"
@@ -28,6 +34,11 @@ struct internal_topic {
 [[nodiscard]] const internal_topic* find_internal_topic(std::string_view name);
 [[nodiscard]] inline bool is_internal_topic(std::string_view name) {
   return find_internal_topic(name) != nullptr;
+}
+
+// Listings and patterns leave it out unless they are asked for it.
+[[nodiscard]] inline bool is_hidden_topic(std::string_view name) {
+  return name == schemas_topic || is_internal_topic(name);
 }
 
 // The settings that are in force for a topic. An internal topic's own ones replace Kafka's defaults, and those that

@@ -120,6 +120,25 @@ std::string show_dirty_ratio(const topic_config& config) {
   return {text, end};
 }
 
+template <std::optional<schema_guard> topic_config::*Member>
+row schema_ids(std::string_view setting, std::string_view about) {
+  auto set = [](topic_config& config, std::string_view name, std::string_view text) -> result<void> {
+    if (text.empty()) {
+      config.*Member = std::nullopt;
+      return {};
+    }
+    PESSOA_TRY(config.*Member, schema_guard::parse(name, text));
+    return {};
+  };
+  return {{.name = setting,
+           .type = "REVISION:ID,ID,...",
+           .about = about,
+           .kafka_type = config_type::string,
+           .feature_level = feature_level_3},
+          set,
+          [](const topic_config& config) { return config.*Member ? (config.*Member)->text() : ""; }};
+}
+
 // A key with one value, the only one that exists here. Refusing others is better than a setting without effect.
 template <const std::string_view& Value>
 row fixed(topic_config_key key) {
@@ -187,6 +206,8 @@ const std::vector<row>& rows() {
            .tiny = "10",
            .huge = "60000",
            .feature_level = feature_level_1}),
+      schema_ids<&t::key_guard>(key_guard_setting, "the schema ids that keys may have (empty: any key); "
+                                                   "`pessoa schema require --keys` maintains it"),
       number<&t::max_compaction_lag_ms, 1, no_maximum>(
           {.name = "max.compaction.lag.ms",
            .type = "ms",
@@ -301,6 +322,9 @@ const std::vector<row>& rows() {
                   .kafka_type = k::boolean,
                   .broker_name = "unclean.leader.election.enable",
                   .ignored = {"true"}}),
+      schema_ids<&t::value_guard>(value_guard_setting,
+                                  "the schema ids that values may have (empty: any value); "
+                                  "`pessoa schema require` maintains it"),
   };
   return all;
 }

@@ -5,8 +5,10 @@
 
 #include "schema/base/result.hpp"
 #include "schema/ids.hpp"
+#include "schema/schema_guard.hpp"
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,6 +41,10 @@ struct topic_config {
   int64_t min_compaction_lag_ms = 0;         // younger records stay
   // A record without a value stays that long after compaction has first seen it.
   int64_t delete_retention_ms = 24ll * 3600 * 1000;
+  // Clients' keys and values must be null, or begin with one of these schema ids.
+  std::optional<schema_guard> key_guard = {}, value_guard = {};
+  // Not a setting. The topic is the schema store, whose readers must all see the same records, for ever.
+  bool holds_schemas = false;
   // Not a setting. Transactions must end on a full disk, because retention waits for them.
   bool may_use_reserve = false;
   // Not a setting. A backup is still to copy the topic, so compaction and DeleteRecords wait.

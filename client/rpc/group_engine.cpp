@@ -180,7 +180,7 @@ void group_engine::look_for_topics() {
         if (!all.ok()) return;
         std::vector<std::string> names;
         for (auto& topic : *all)
-          if (!is_internal_topic(topic.info.name) && std::regex_match(topic.info.name, *self->pattern_))
+          if (!is_hidden_topic(topic.info.name) && std::regex_match(topic.info.name, *self->pattern_))
             names.push_back(topic.info.name);
         self->subscribe(std::move(names));
       }));

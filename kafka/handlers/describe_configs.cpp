@@ -128,7 +128,8 @@ void describe(const exchange& x, const describe_configs_request& asked, const re
   }
   // The defaults of topics, the same for every node.
   for (auto& setting : show_settings({}, {}, 1))
-    add(setting.broker_name, setting.default_value, s::default_value, setting.type, setting.about);
+    if (!setting.broker_name.empty())
+      add(setting.broker_name, setting.default_value, s::default_value, setting.type, setting.about);
 }
 
 result<void> describe_node(const exchange& x, const describe_configs_request& asked,

@@ -67,6 +67,35 @@ result<void> check_always_synced(std::string_view topic, const std::map<std::str
   return {};
 }
 
+// The store's readers need every record, in one order.
+result<void> check_schema_store(std::string_view topic, int32_t partitions,
+                                const std::map<std::string, std::string>& config) {
+  if (topic != schemas_topic) return {};
+  if (partitions > 1)
+    return refusal(ec::invalid_partitions, topic, " has one partition, which orders the changes of schemas");
+  for (const auto& [key, value] : config) {
+    const auto fixed = schemas_topic_config().find(key);
+    if (fixed != schemas_topic_config().end() && fixed->second != value)
+      return refusal(ec::invalid_config, key, " of ", topic, " is always ", fixed->second,
+                     ", so that no schema is lost");
+    if (!value.empty() && (key == key_guard_setting || key == value_guard_setting))
+      return refusal(ec::invalid_config, key, " cannot be set: the records of ", topic,
+                     " have no schema ids");
+  }
+  return {};
+}
+
+// Registries update a guard side by side, and the request of a slow one may come last.
+void keep_newer_guards(std::map<std::string, std::string>& config, const topic_config& wanted,
+                       const topic_config& present) {
+  const auto keep = [&](std::string_view setting, const auto& wanted_guard, const auto& present_guard) {
+    if (wanted_guard && present_guard && wanted_guard->revision < present_guard->revision)
+      config[std::string{setting}] = present_guard->text();
+  };
+  keep(key_guard_setting, wanted.key_guard, present.key_guard);
+  keep(value_guard_setting, wanted.value_guard, present.value_guard);
+}
+
 result<const topic_state*> existing(std::string_view name, const metadata_image& image) {
   if (auto* topic = image.find(name)) return topic;
   return refusal(ec::unknown_topic, "topic ", quoted(name), " does not exist");
@@ -140,6 +169,9 @@ result<metadata_records> create_topic(const create_topic_request& request, const
   if (chosen.empty()) PESSOA_CHECK(check_replication_factor(replicas, image));
   PESSOA_TRY(auto config, canonical(request.config));
   PESSOA_CHECK(check_settings_readable(config, {}, image));
+  if (request.name == schemas_topic)
+    PESSOA_CHECK(check_level(feature_level_3, "schemas can be stored", image));
+  PESSOA_CHECK(check_schema_store(request.name, partitions, config));
 
   topic_state topic;
   topic.name = request.name;
@@ -178,6 +210,8 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
   PESSOA_TRY(auto settings, topic_config::from(config));
   PESSOA_CHECK(check_compaction_lags(settings, topic->settings));
   PESSOA_CHECK(check_always_synced(topic->name, config, topic->config));
+  PESSOA_CHECK(check_schema_store(topic->name, request.partitions, config));
+  keep_newer_guards(config, settings, topic->settings);
   if (config != topic->config) out.push_back(topic_config_changed{topic->id, std::move(config)});
   const bool resizes = request.replicas != -1;
   if (resizes) {

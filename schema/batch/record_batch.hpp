@@ -81,6 +81,9 @@ struct batch_limits {
   size_t batch_bytes_max = 1 << 20;          // the whole batch as it comes
   size_t decompressed_bytes_max = 64u << 20; // its records, expanded; holds before memory is taken
   int32_t records_max = 1 << 20;
+  // Ascending. Where they are given, each key or value is null or begins with a zero byte and one of these schema ids.
+  const std::vector<int32_t>* key_schema_ids = nullptr;
+  const std::vector<int32_t>* value_schema_ids = nullptr;
 };
 
 // The result of a full check of a batch.
@@ -99,7 +102,7 @@ struct batch_facts {
 // unsupported_version (magic: length and CRC of other versions lie elsewhere), corrupt_message (length, CRC),
 // invalid_record (counts, base offset, control bit, producer, sequence), message_too_large (the record
 // count), unsupported_compression; then, whichever the stream meets first, invalid_record (inner offsets
-// other than 0..n-1, lying lengths, times before -1, bytes left over) or message_too_large (what expands
+// other than 0..n-1, lying lengths, times before -1, schema ids, bytes left over) or message_too_large (what expands
 // beyond the limit). It ignores attribute bit 3 and a base offset above 0, so that stored batches pass, too.
 // Memory: 64 KiB and what a codec takes (compression.hpp); none without a codec. When it is a record that is
 // wrong, `wrong_record` gets its index; else it is left alone.

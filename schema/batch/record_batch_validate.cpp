@@ -5,6 +5,7 @@
 #include "schema/batch/record_walk.hpp"
 
 #include <algorithm>
+#include <array>
 #include <limits>
 
 namespace pessoa {
@@ -14,8 +15,10 @@ namespace {
 using detail::span_cursor;
 using detail::walk_record;
 
-// Expanded records through a window of fixed size. Same words as span_cursor; runs of bytes are passed over,
-// not shown.
+constexpr size_t schema_frame_bytes = 5;
+
+// Expanded records through a window of fixed size. Same words as span_cursor; of a run of bytes only the first
+// five are shown, until the next run.
 class stream_cursor {
 public:
   stream_cursor(std::unique_ptr<decompressor> source, size_t bytes_max)
@@ -36,7 +39,10 @@ public:
     x = *at_++;
     return true;
   }
-  bool run(size_t count, byte_view&) {
+  bool run(size_t count, byte_view& out) {
+    fill(head_.size());
+    out = {head_.data(), std::min({count, head_.size(), in_window()})};
+    std::copy_n(at_, out.size(), head_.data());
     while (count > in_window()) {
       count -= in_window();
       at_ = end_;
@@ -106,19 +112,53 @@ private:
   const uint8_t* end_;
   size_t expanded_ = 0; // up to end_
   bool ended_ = false;
+  std::array<uint8_t, schema_frame_bytes> head_{};
   error fault_;
+};
+
+// -1: the bytes do not begin with one.
+int32_t schema_id_of(byte_view bytes) {
+  if (bytes.size() < schema_frame_bytes || bytes[0] != 0 || bytes[1] > INT8_MAX) return -1;
+  return bytes[1] << 24 | bytes[2] << 16 | bytes[3] << 8 | bytes[4];
+}
+
+// Checks the keys, or the values, of one batch.
+struct schema_id_check {
+  const std::vector<int32_t>* allowed = nullptr;
+  int32_t last = -1; // records of a batch mostly have the same id
+  bool failed = false;
+
+  void see(bool null, byte_view bytes) {
+    if (allowed == nullptr || null) return;
+    const auto id = schema_id_of(bytes);
+    if (id == last && id >= 0) return;
+    last = id;
+    failed = !std::ranges::binary_search(*allowed, id);
+  }
+  [[nodiscard]] std::string complaint(const std::string& part) const {
+    if (last < 0)
+      return "has a " + part + " without a schema id, which the topic requires (" + part
+             + ".schema.ids): write it with a schema registry's serializer, or with `pessoa produce "
+               "--encode`";
+    return "has a " + part + " with schema id " + std::to_string(last) + ", which the topic does not accept ("
+           + part + ".schema.ids): register that schema under the topic's subject";
+  }
 };
 
 // A record as the check sees it.
 struct observer {
+  schema_id_check keys, values;
   int64_t delta = 0;
   bool null_key = false;
 
   // A producer sends every record that it counts; only compaction takes some out.
   static bool place(int32_t index, int32_t offset_delta) { return offset_delta == index; }
   void time_delta(int64_t x) { delta = x; }
-  void key(bool null, byte_view) { null_key |= null; }
-  void value(bool, byte_view) {}
+  void key(bool null, byte_view bytes) {
+    null_key |= null;
+    keys.see(null, bytes);
+  }
+  void value(bool null, byte_view bytes) { values.see(null, bytes); }
   void header_count(size_t) {}
   void header(byte_view, bool, byte_view) {}
 };
@@ -150,14 +190,17 @@ constexpr int32_t none_wrong = -1;
 // Walks all records and notes what they are. The cursor's own fault, if it has one, is the caller's to
 // report.
 template <class Cursor>
-result<void> check_records(Cursor& in, batch_facts& facts, int32_t& wrong_record) {
+result<void> check_records(Cursor& in, const batch_limits& limits, batch_facts& facts,
+                           int32_t& wrong_record) {
   const auto base = facts.header.base_timestamp.value();
   int64_t earliest = std::numeric_limits<int64_t>::max();
   int64_t latest = no_timestamp.value();
-  observer seen;
+  observer seen{{limits.key_schema_ids}, {limits.value_schema_ids}};
   for (int32_t i = 0; i < facts.header.record_count; ++i) {
     wrong_record = i;
     if (auto* wrong = walk_record(in, i, seen)) return invalid(record_text(i, wrong));
+    if (seen.keys.failed) return invalid(record_text(i, seen.keys.complaint("key")));
+    if (seen.values.failed) return invalid(record_text(i, seen.values.complaint("value")));
     int64_t time = 0;
     if (__builtin_add_overflow(base, seen.delta, &time) || time < no_timestamp.value())
       return invalid(record_text(i, "has a timestamp that is negative or overflows"));
@@ -171,9 +214,10 @@ result<void> check_records(Cursor& in, batch_facts& facts, int32_t& wrong_record
   return {};
 }
 
-result<void> check_plain(byte_view records, batch_facts& facts, int32_t& wrong_record) {
+result<void> check_plain(byte_view records, const batch_limits& limits, batch_facts& facts,
+                         int32_t& wrong_record) {
   span_cursor in{records};
-  PESSOA_CHECK(check_records(in, facts, wrong_record));
+  PESSOA_CHECK(check_records(in, limits, facts, wrong_record));
   if (in.left() != 0)
     return invalid(std::to_string(in.left()) + " bytes follow the last of "
                    + std::to_string(facts.header.record_count) + " records");
@@ -181,10 +225,10 @@ result<void> check_plain(byte_view records, batch_facts& facts, int32_t& wrong_r
   return {};
 }
 
-result<void> check_compressed(byte_view blob, const codec& with, size_t bytes_max, batch_facts& facts,
-                              int32_t& wrong_record) {
-  stream_cursor in{with.open(blob), bytes_max};
-  auto checked = check_records(in, facts, wrong_record);
+result<void> check_compressed(byte_view blob, const codec& with, const batch_limits& limits,
+                              batch_facts& facts, int32_t& wrong_record) {
+  stream_cursor in{with.open(blob), limits.decompressed_bytes_max};
+  auto checked = check_records(in, limits, facts, wrong_record);
   // Reaching the end also makes the codec look at its own checksums.
   bool over = checked.ok() && in.at_end();
   if (in.fault().code != ec::none) {
@@ -222,10 +266,10 @@ result<batch_facts> validate_batch(byte_view data, const batch_limits& limits, i
   auto wrong = none_wrong;
   result<void> checked;
   if (header.codec_number() == 0) {
-    checked = check_plain(records, facts, wrong);
+    checked = check_plain(records, limits, facts, wrong);
   } else {
     PESSOA_TRY(auto with, find_codec(header.codec()));
-    checked = check_compressed(records, *with, limits.decompressed_bytes_max, facts, wrong);
+    checked = check_compressed(records, *with, limits, facts, wrong);
   }
   if (wrong_record != nullptr && wrong != none_wrong) *wrong_record = wrong;
   PESSOA_CHECK(std::move(checked));

@@ -20,11 +20,12 @@ SEES: dict[str, set[str]] = {
     "client": {"schema"},
     "streams": {"schema", "persistence", "client"},
     "sql": {"schema", "client"},
-    "tools/common": {"schema", "client", "streams", "sql", "node"},
-    "connect": {"schema", "client", "tools/common"},
-    "tools/console": {"schema", "client", "streams", "sql", "node", "tools/common", "connect"},
+    "registry": {"schema", "client", "sql"},
+    "tools/common": {"schema", "client", "streams", "sql", "registry", "node"},
+    "connect": {"schema", "client", "registry", "tools/common"},
+    "tools/console": {"schema", "client", "streams", "sql", "registry", "node", "tools/common", "connect"},
     "tools/dev": {"schema", "client", "kafka", "node", "tools/common"},
-    "tools/cli": {"schema", "client", "streams", "sql", "node", "tools/common", "tools/dev"},
+    "tools/cli": {"schema", "client", "streams", "sql", "registry", "node", "tools/common", "tools/dev"},
     "testkit": {"schema", "actors", "node", "client", "streams", "simulations"},
     "examples": {"client", "streams", "connect", "testkit", "schema"},
     "python": {"client"},
@@ -43,7 +44,7 @@ LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), 
 # Libraries that a single source wraps for each purpose; no other file includes them.
 WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "sql/evaluator/patterns.cpp"),
               "sqlite": ("tools/common/worker/record_query.cpp",), "libpq": ("connect/connectors/postgres/pg_connection.cpp",),
-              "curl": ("connect/connectors/http/http_client.cpp",), "pg_query": ("sql/parser/parser.cpp",),
+              "curl": ("tools/common/http/http_transport.cpp",), "pg_query": ("sql/parser/parser.cpp",),
               "boost": ("tools/console/http/request_parser.cpp", "sql/values/decimal.cpp"), "cctz": ("sql/text/time_zone.cpp",)}
 
 # Libraries a folder's files do not include themselves.
@@ -59,6 +60,7 @@ NOT_DIRECTLY = {
     **{f"tools/{tool}": {"caf", "leveldb"} for tool in ("common", "console", "dev", "cli")},
     "connect": {"caf", "leveldb"},
     "sql": {"caf", "capnp", "kj", "leveldb"},
+    "registry": {"caf", "capnp", "kj", "leveldb"},
 }
 
 

@@ -76,7 +76,7 @@ struct retry_report {
   int64_t retried = 0;
   std::vector<expired_letter> expired = {}; // their records are gone; a later retry does not list them again
   int64_t foreign = 0; // letters of a deleted topic, or of an earlier queue with this name; they are skipped
-  int64_t left = 0;    // the queue had no room for them in time: call retry() again
+  int64_t left = 0;    // the queue had no room for them in time, or they were not read: call retry() again
 };
 
 struct retry_options {

@@ -1,0 +1,53 @@
+find_package(nlohmann_json REQUIRED)
+
+# Schemas and their data, without I/O.
+pessoa_library(pessoa_registry_formats
+  SOURCES
+    avro/decoder.cpp
+    avro/encoder.cpp
+    avro/json_value.cpp
+    avro/logical_values.cpp
+    avro/parser.cpp
+    avro/resolution.cpp
+    avro/wording.cpp
+    formats/json_text.cpp
+    formats/parsed_schema.cpp
+    json_schema/comparison.cpp
+    json_schema/conditions.cpp
+    json_schema/exact_number.cpp
+    json_schema/json_schema.cpp
+    json_schema/json_value.cpp
+    json_schema/keywords.cpp
+    json_schema/name_pattern.cpp
+    json_schema/schema_graph.cpp
+    json_schema/uri.cpp
+    protobuf/comparison.cpp
+    protobuf/decoder.cpp
+    protobuf/descriptor_writer.cpp
+    protobuf/encoder.cpp
+    protobuf/file_reader.cpp
+    protobuf/linker.cpp
+    protobuf/plain_types.cpp
+    protobuf/protobuf_schema.cpp
+    protobuf/record_walk.cpp
+    protobuf/text_writer.cpp
+  LINK pessoa_sql_text
+  PRIVATE_LINK pessoa_protobuf nlohmann_json::nlohmann_json fmt::fmt)
+
+# The store, its import, and framed records.
+pessoa_library(pessoa_registry
+  SOURCES
+    import/foreign_topic.cpp
+    import/import_plan.cpp
+    record_codec.cpp
+    refusal.cpp
+    store/change.cpp
+    store/rules.cpp
+    store/schema_cache.cpp
+    store/store.cpp
+    store/store_copy.cpp
+    store/store_log.cpp
+    store/store_state.cpp
+    store/topic_guards.cpp
+  LINK pessoa_registry_formats pessoa_client
+  PRIVATE_LINK nlohmann_json::nlohmann_json fmt::fmt)

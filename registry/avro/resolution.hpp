@@ -1,0 +1,11 @@
+// Avro's schema resolution: can one type read the data of another?
+#pragma once
+
+#include "registry/avro/types.hpp"
+
+namespace pessoa::registry::avro {
+
+// See parsed_schema::why_cannot_read().
+std::vector<std::string> why_cannot_read(const type& reader, const type& writer);
+
+} // namespace pessoa::registry::avro

@@ -1,0 +1,11 @@
+// Compares two JSON Schemas. docs/reference/schema-formats.md has the rules.
+#pragma once
+
+#include "registry/json_schema/schema_graph.hpp"
+
+namespace pessoa::registry::json_schema {
+
+// Each as "PATH: REASON", with the path in the reader's schema.
+std::vector<std::string> incompatibilities(const schema_graph& reader, const schema_graph& writer);
+
+} // namespace pessoa::registry::json_schema

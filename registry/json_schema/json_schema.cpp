@@ -1,0 +1,43 @@
+#include "registry/formats/parsers.hpp"
+#include "registry/json_schema/comparison.hpp"
+#include "registry/json_schema/json_value.hpp"
+
+namespace pessoa::registry {
+
+namespace {
+
+result<void> append_record(std::string_view text, std::string& line) {
+  if (text.size() > output_bytes_max)
+    return error{ec::invalid_record, "the data has more than " + std::to_string(output_bytes_max) + " bytes"};
+  return json_schema::append_compact(text, line);
+}
+
+class parsed_json_schema final : public parsed_schema {
+public:
+  explicit parsed_json_schema(std::unique_ptr<json_schema::schema_graph> graph) : graph_(std::move(graph)) {}
+
+  [[nodiscard]] schema_format format() const override { return schema_format::json; }
+  [[nodiscard]] std::string normal_form() const override { return graph_->normal_form; }
+  [[nodiscard]] std::vector<std::string> why_cannot_read(const parsed_schema& writer) const override {
+    return json_schema::incompatibilities(*graph_, *static_cast<const parsed_json_schema&>(writer).graph_);
+  }
+
+  result<void> decode(std::string_view data, std::string& json) const override {
+    return append_record(data, json);
+  }
+  result<void> encode(std::string_view json, std::string_view /*message*/, std::string& data) const override {
+    return append_record(json, data);
+  }
+
+private:
+  std::unique_ptr<const json_schema::schema_graph> graph_;
+};
+
+} // namespace
+
+result<schema_ptr> parse_json_schema(std::string_view text, const std::vector<dependency>& dependencies) {
+  PESSOA_TRY(auto graph, json_schema::read_graph(text, dependencies));
+  return schema_ptr{std::make_shared<parsed_json_schema>(std::move(graph))};
+}
+
+} // namespace pessoa::registry

@@ -1,0 +1,13 @@
+// JSON in Protobuf's binary encoding.
+#pragma once
+
+#include "registry/protobuf/plain_types.hpp"
+#include "schema/base/result.hpp"
+
+namespace pessoa::registry::protobuf {
+
+// Appends the message indexes and the data. Error: invalid_record, with the path.
+result<void> encode_record(const pb::Descriptor& type, const plain_types& plain, std::string_view json,
+                           std::string& data);
+
+} // namespace pessoa::registry::protobuf

@@ -1,0 +1,130 @@
+#include "registry/protobuf/linker.hpp"
+
+#include "registry/protobuf/file_reader.hpp"
+#include "schema/base/joined.hpp"
+
+#include <algorithm>
+
+namespace pessoa::registry::protobuf {
+
+namespace {
+
+constexpr std::pair<std::string_view, std::string_view> declared_files[] = {
+    {"confluent/meta.proto", R"(syntax = "proto3"; package confluent;
+      import "google/protobuf/descriptor.proto";
+      message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; }
+      extend google.protobuf.FileOptions { Meta file_meta = 1088; }
+      extend google.protobuf.MessageOptions { Meta message_meta = 1088; }
+      extend google.protobuf.FieldOptions { Meta field_meta = 1088; }
+      extend google.protobuf.EnumOptions { Meta enum_meta = 1088; }
+      extend google.protobuf.EnumValueOptions { Meta enum_value_meta = 1088; })"},
+    {"confluent/type/decimal.proto", R"(syntax = "proto3"; package confluent.type;
+      message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; })"},
+    {"google/type/date.proto", R"(syntax = "proto3"; package google.type;
+      message Date { int32 year = 1; int32 month = 2; int32 day = 3; })"},
+    {"google/type/timeofday.proto", R"(syntax = "proto3"; package google.type;
+      message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; })"}};
+
+// Serializers register no references for these folders.
+bool is_in_known_folder(std::string_view path) {
+  return path.starts_with("google/protobuf/") || path.starts_with("google/type/")
+         || path.starts_with("confluent/");
+}
+
+const pb::FileDescriptor* library_file(const std::string& path) {
+  return path.starts_with("google/protobuf/") ? pb::DescriptorPool::generated_pool()->FindFileByName(path)
+                                              : nullptr;
+}
+
+struct first_link_error final : pb::DescriptorPool::ErrorCollector {
+  void AddError(const std::string& file, const std::string& element, const pb::Message* /*descriptor*/,
+                ErrorLocation /*location*/, const std::string& message) override {
+    if (text.empty()) text = element == file ? message : element + ": " + message;
+  }
+  std::string text;
+};
+
+// Once one import is unknown, the library takes every misspelt type for a placeholder.
+result<void> check_placeholder(const pb::FieldDescriptor& field) {
+  const auto* name = placeholder_name(field);
+  if (name == nullptr) return {};
+  auto path = *name;
+  std::replace(path.begin(), path.end(), '.', '/');
+  if (is_in_known_folder(path)) return {};
+  return error{ec::invalid_argument, joined(field.full_name(), ": \"", *name, "\" is not defined.")};
+}
+
+result<void> check_placeholders(const pb::Descriptor& message) {
+  for (int i = 0; i < message.field_count(); ++i)
+    PESSOA_CHECK(check_placeholder(*message.field(i)));
+  for (int i = 0; i < message.nested_type_count(); ++i)
+    PESSOA_CHECK(check_placeholders(*message.nested_type(i)));
+  return {};
+}
+
+result<const pb::FileDescriptor*> build(const pb::FileDescriptorProto& file, pb::DescriptorPool& pool);
+
+result<const pb::FileDescriptor*> build_text(const std::string& path, std::string_view text,
+                                             pb::DescriptorPool& pool) {
+  pb::FileDescriptorProto file;
+  PESSOA_CHECK(read_file(text, file));
+  file.set_name(path);
+  return build(file, pool);
+}
+
+result<void> provide_import(const std::string& path, pb::DescriptorPool& pool) {
+  if (pool.FindFileByName(path) != nullptr) return {};
+  if (const auto* built_in = library_file(path)) {
+    pb::FileDescriptorProto file;
+    built_in->CopyTo(&file);
+    PESSOA_CHECK(build(file, pool));
+    return {};
+  }
+  for (const auto& [name, text] : declared_files) {
+    if (name != path) continue;
+    PESSOA_CHECK(build_text(path, text, pool));
+    return {};
+  }
+  if (!is_in_known_folder(path))
+    return error{ec::invalid_argument,
+                 joined("the import \"", path,
+                        "\" is unknown: register that file, and add a reference with this name")};
+  pool.AllowUnknownDependencies();
+  return {};
+}
+
+result<const pb::FileDescriptor*> build(const pb::FileDescriptorProto& file, pb::DescriptorPool& pool) {
+  for (const auto& path : file.dependency())
+    PESSOA_CHECK(provide_import(path, pool));
+  first_link_error problem;
+  const auto* built = pool.BuildFileCollectingErrors(file, &problem);
+  if (built == nullptr) return error{ec::invalid_argument, problem.text};
+  for (int i = 0; i < built->message_type_count(); ++i)
+    PESSOA_CHECK(check_placeholders(*built->message_type(i)));
+  return built;
+}
+
+} // namespace
+
+const std::string* placeholder_name(const pb::FieldDescriptor& field) {
+  if (const auto* type = field.message_type(); type != nullptr && type->file()->is_placeholder())
+    return &type->full_name();
+  if (const auto* type = field.enum_type(); type != nullptr && type->file()->is_placeholder())
+    return &type->full_name();
+  return nullptr;
+}
+
+result<const pb::FileDescriptor*> link(std::string_view text, const std::vector<dependency>& dependencies,
+                                       pb::DescriptorPool& pool) {
+  for (const auto& [name, source] : dependencies) {
+    if (library_file(name) != nullptr || pool.FindFileByName(name) != nullptr) continue;
+    if (const auto built = build_text(name, source, pool); !built)
+      return error{ec::invalid_argument, joined("in the reference \"", name, "\": ", built.error().message)};
+  }
+  std::string name = "default"; // as in Confluent's descriptors
+  while (pool.FindFileByName(name) != nullptr)
+    name += '_';
+  return build_text(name, text, pool);
+}
+
+} // namespace pessoa::registry::protobuf
