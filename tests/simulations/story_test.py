@@ -79,7 +79,7 @@ class Story(unittest.TestCase):
         self.assertEqual(run.returncode, 1, run.stderr)
         faults = json.loads(run.stdout.splitlines()[-1])["faults"]
         self.assertEqual(run.stderr.count("is cut off"), faults["cut_off"])
-        self.assertEqual(run.stderr.count("is killed"), faults["kill"])
+        self.assertEqual(run.stderr.count("is killed") - run.stderr.count("is killed before the last read"), faults["kill"])
         self.assertRegex(run.stderr, r"node \d leads t1/\d, epoch")
 
     def test_each_fault_has_its_effect(self):
