@@ -1,7 +1,7 @@
 // pessoa topic delete NAME --yes
 #include "tools/cli/topic/topic.hpp"
 
-#include <unistd.h>
+#include "tools/cli/command/confirmation.hpp"
 
 namespace pessoa::cli {
 
@@ -13,16 +13,6 @@ struct delete_options {
   bool yes = false;
 };
 
-// Asks for confirmation, on a terminal only.
-bool confirmed(console& term, const std::string& name) {
-  term.say("this deletes topic " + name + " and its records for ever. Type its name to confirm:");
-  std::string answer;
-  char c = 0;
-  while (::read(term.input(), &c, 1) == 1 && c != '\n')
-    answer.push_back(c);
-  return answer == name;
-}
-
 int remove(console& term, const delete_options& o) {
   if (!o.yes && !term.input_is_terminal())
     return term.usage("deleting " + o.name + " deletes its records: confirm with --yes",
@@ -30,7 +20,9 @@ int remove(console& term, const delete_options& o) {
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
   announce(term, *cluster);
-  if (!o.yes && !confirmed(term, o.name)) {
+  const auto question =
+      "this deletes topic " + o.name + " and its records for ever. Type its name to confirm:";
+  if (!o.yes && !confirmed_by_name(term, question, o.name)) {
     term.say("nothing was deleted");
     return exit_failed;
   }

@@ -1,0 +1,62 @@
+#include "tools/cli/schema/schema.hpp"
+
+#include "schema/base/crypto.hpp"
+#include "tools/common/program/values.hpp"
+
+namespace pessoa::cli {
+
+option add_subject_name(command verb, std::string& target, std::string about) {
+  return verb.add_parsed(
+      "SUBJECT,--subject", target,
+      [](const std::string& text) -> result<std::string> {
+        if (const auto checked = registry::check_subject_name(text); !checked)
+          return error{ec::invalid_argument, checked.error().message};
+        return text;
+      },
+      std::move(about));
+}
+
+result<int32_t> parse_schema_version(std::string_view text) {
+  if (text == "latest") return registry::latest_version;
+  PESSOA_TRY(const auto number, parse_integer(text, 1, INT32_MAX, "a version other than latest"));
+  return static_cast<int32_t>(number);
+}
+
+int fail(console& term, const registry::refusal& why) {
+  using enum registry::refusal_code;
+  auto e = why.to_error();
+  e.message = for_terminal(e.message);
+  if (why.code == incompatible)
+    e.hint = "change the schema, or the level with 'pessoa schema compatibility SUBJECT --set LEVEL'";
+  if (why.code == invalid_schema || why.code == schema_too_large)
+    e.hint = "check the file, its --type and its --reference flags";
+  if (why.code == not_permitted) e.hint = "'pessoa schema mode --help' shows how to see and set the mode";
+  return why.cause ? fail_at_runtime(term, e) : fail(term, e);
+}
+
+std::string for_terminal(std::string_view text) {
+  const auto byte = [&](size_t at) { return at < text.size() ? static_cast<unsigned char>(text[at]) : 0; };
+  std::string out;
+  for (size_t at = 0; at < text.size(); ++at) {
+    const bool is_c1 = byte(at) == 0xc2 && byte(at + 1) >= 0x80 && byte(at + 1) < 0xa0;
+    const bool is_layout = text[at] == '\n' || text[at] == '\t' || text.substr(at, 2) == "\r\n";
+    if (is_c1) ++at;
+    if (is_c1 || byte(at) == 0x7f || (byte(at) < ' ' && !is_layout))
+      out += "\\u00" + to_hex(text.substr(at, 1));
+    else
+      out += text[at];
+  }
+  return out;
+}
+
+void add_schema(command root, invocation& inv) {
+  auto app = root.add_subcommand("schema", "Schemas in Avro, Protobuf and JSON Schema, and their subjects");
+  app.require_subcommand();
+  add_schema_registration(app, inv);
+  add_schema_listing(app, inv);
+  add_schema_delete(app, inv);
+  add_schema_settings(app, inv);
+  add_schema_import(app, inv);
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,176 @@
+// pessoa schema add|check SUBJECT FILE
+#include "tools/cli/schema/schema.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
+#include "schema/topic_config.hpp"
+#include "tools/common/program/files.hpp"
+#include "tools/common/program/json.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+namespace pessoa::cli {
+
+namespace {
+
+using registry::schema_format;
+
+struct registration_options : schema_verb_options {
+  std::string subject, file;
+  std::optional<schema_format> format;
+  std::vector<registry::reference> references;
+  std::optional<int32_t> version;
+};
+
+result<schema_format> parse_format(const std::string& text) {
+  if (const auto format = registry::parse_schema_format(text)) return *format;
+  return error{ec::invalid_argument, pessoa::quoted(text) + " is not one of avro, protobuf, json"};
+}
+
+result<schema_format> format_of_file(const std::string& file) {
+  const auto name = lower_case(file);
+  if (name.ends_with(".avsc")) return schema_format::avro;
+  if (name.ends_with(".proto")) return schema_format::protobuf;
+  if (name.ends_with(".json")) return schema_format::json;
+  return error{ec::invalid_argument,
+               "the name " + pessoa::quoted(file)
+                   + " does not end in .avsc, .proto or .json: give --type avro, protobuf or json"};
+}
+
+result<registry::reference> parse_reference(const std::string& text) {
+  const auto equals = text.find('=');
+  if (equals == 0 || equals == std::string::npos || equals + 1 == text.size())
+    return error{ec::invalid_argument, pessoa::quoted(text) + " is not NAME=SUBJECT[:VERSION]"};
+  registry::reference out{text.substr(0, equals), text.substr(equals + 1), registry::latest_version};
+  // A subject may have colons too.
+  const auto colon = out.subject.rfind(':');
+  const auto tail = out.subject.substr(colon + 1);
+  if (colon != std::string::npos
+      && (tail == "latest" || tail.find_first_not_of("-0123456789") == std::string::npos)) {
+    PESSOA_TRY(out.version, parse_schema_version(tail));
+    out.subject.resize(colon);
+  }
+  return out;
+}
+
+result<std::string> read_within_limit(int descriptor, const std::string& name) {
+  std::string text(registry::schema_bytes_max + 1, '\0');
+  for (size_t size = 0; size < text.size();) {
+    const auto got = ::read(descriptor, text.data() + size, text.size() - size);
+    if (got == 0) return text.substr(0, size);
+    if (got < 0 && errno != EINTR) return file_error("cannot read", name, errno);
+    if (got > 0) size += static_cast<size_t>(got);
+  }
+  return error{ec::message_too_large,
+               joined(name, " has more than ", registry::schema_bytes_max, " bytes, the limit of a schema")};
+}
+
+result<std::string> read_text(console& term, const std::string& file) {
+  if (file == "-") return read_within_limit(term.input(), "stdin");
+  const int descriptor = ::open(file.c_str(), O_RDONLY | O_CLOEXEC);
+  if (descriptor < 0) return file_error("cannot open", file, errno);
+  auto text = read_within_limit(descriptor, file);
+  ::close(descriptor);
+  return text;
+}
+
+result<registry::schema_text> read_schema(console& term, const registration_options& o) {
+  PESSOA_TRY(const auto format, o.format ? result<schema_format>{*o.format} : format_of_file(o.file));
+  PESSOA_TRY(auto text, read_text(term, o.file));
+  constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
+  if (text.starts_with(byte_order_mark)) text.erase(0, byte_order_mark.size());
+  return registry::schema_text{format, std::move(text), o.references};
+}
+
+int fail_to_read(console& term, const error& why) {
+  if (why.code == ec::invalid_argument) return term.fail(why);
+  return term.refuse(status_of(why.code), why.message,
+                     why.code == ec::message_too_large ? "split it, and use --reference"
+                                                       : "check the file's name and permissions");
+}
+
+int register_schema(console& term, const registration_options& o) {
+  const auto schema = read_schema(term, o);
+  if (!schema) return fail_to_read(term, schema.error());
+  const auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  const auto added = registry::store{*cluster}.add({o.subject, *schema});
+  if (!added) return fail(term, added.error());
+  if (o.as_json)
+    term.line(print({{"subject", o.subject},
+                     {"version", added->version},
+                     {"id", added->id},
+                     {"created", added->is_new}}));
+  else
+    term.line(joined("the schema is ", added->is_new ? "" : "already ", "version ", added->version, " of ",
+                     for_terminal(o.subject), ", with id ", added->id));
+  return exit_ok;
+}
+
+struct verdict {
+  std::string level;
+  bool has_versions = false;
+  std::vector<std::string> reasons;
+};
+
+int check_schema(console& term, const registration_options& o) {
+  const auto schema = read_schema(term, o);
+  if (!schema) return fail_to_read(term, schema.error());
+  const auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  const auto found =
+      registry::store{*cluster}.read([&](const registry::store_view& view) -> registry::outcome<verdict> {
+        PESSOA_TRY(auto reasons, registry::incompatibilities(view, o.subject, *schema, o.version));
+        return verdict{std::string{to_string(view.state.level_of(o.subject))},
+                       view.state.find_version(o.subject, registry::latest_version).ok(), std::move(reasons)};
+      });
+  if (!found) return fail(term, found.error());
+  const bool is_compatible = found->reasons.empty();
+  if (!found->has_versions)
+    term.warn("subject " + for_terminal(o.subject) + " has no version to compare with");
+  if (o.as_json) {
+    term.line(print({{"subject", o.subject},
+                     {"compatible", is_compatible},
+                     {"compatibility", found->level},
+                     {"reasons", found->reasons}}));
+  } else {
+    term.line(joined("the schema is ", is_compatible ? "" : "not ", "compatible with ",
+                     for_terminal(o.subject), ", whose level is ", found->level));
+    for (const auto& reason : found->reasons)
+      term.line("  " + for_terminal(reason));
+  }
+  return is_compatible ? exit_ok : exit_failed;
+}
+
+void add_schema_file(command verb, registration_options& o) {
+  add_subject_name(verb, o.subject).required();
+  verb.add_text("FILE", o.file, "The schema; - is stdin").required();
+  verb.add_parsed("--type", o.format, parse_format,
+                  "avro, protobuf or json (by the extension: .avsc, .proto, .json)");
+  verb.add_each_taken(
+      "--reference",
+      [&o](const std::string& text) -> result<void> {
+        PESSOA_TRY(auto next, parse_reference(text));
+        o.references.push_back(std::move(next));
+        return {};
+      },
+      "NAME=SUBJECT[:VERSION] of a type, import or $ref that another subject has; may be repeated");
+}
+
+} // namespace
+
+void add_schema_registration(command schema, invocation& inv) {
+  const auto o = std::make_shared<registration_options>();
+  add_schema_file(add_schema_verb(schema, inv, "add", "Register a schema as a subject's next version", o,
+                                  register_schema),
+                  *o);
+  const auto check = add_schema_verb(
+      schema, inv, "check", "Tell whether a subject would take a schema, and why not", o, check_schema);
+  add_schema_file(check, *o);
+  check.add_parsed("--version", o->version, parse_schema_version,
+                   "Compare only with this version: a number, or latest");
+}
+
+} // namespace pessoa::cli
