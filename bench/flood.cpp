@@ -32,6 +32,7 @@ struct arguments {
   int partitions = 1;
   double megabytes = 1000;
   int batch_kib = 16; // a record counts as one KiB
+  int schema_id = 0;  // unless it is 0, values begin with it, for a guarded topic
 };
 
 // Reads an answer from front to back. The codec would allocate for each one.
@@ -87,13 +88,17 @@ private:
   std::unique_ptr<uint8_t[]> buffer_ = std::make_unique_for_overwrite<uint8_t[]>(answer_bytes_max);
 };
 
-std::vector<uint8_t> random_batch(int records) {
+std::vector<uint8_t> random_batch(int records, int32_t schema_id) {
   const timestamp now{std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1}};
   std::mt19937 random;
   std::vector<uint8_t> value(value_bytes);
   batch_builder batch{compression::none, 0};
   for (int record = 0; record < records; ++record) {
     std::ranges::generate(value, [&] { return static_cast<uint8_t>(random()); });
+    if (schema_id != 0) {
+      value[0] = 0;
+      store_be(&value[1], schema_id);
+    }
     batch.add({now, std::nullopt, byte_view{value}, {}});
   }
   return batch.finish({});
@@ -105,7 +110,7 @@ public:
   explicit producer(const arguments& o)
       : broker_(o.address), partitions_(o.partitions),
         batches_(static_cast<size_t>(std::min(request_records_max / o.batch_kib, o.partitions))) {
-    const auto batch = bytes::take(random_batch(o.batch_kib));
+    const auto batch = bytes::take(random_batch(o.batch_kib, o.schema_id));
     batch_bytes_ = batch.size();
     kafka::produce_request request;
     request.acks = -1;
@@ -253,7 +258,8 @@ int main(int argc, char** argv) {
        {"", "TOPIC", &o.topic},
        {"--partitions", "N", &o.partitions},
        {"--megabytes", "M", &o.megabytes},
-       {"--batch-kib", "1..1000", &o.batch_kib}},
+       {"--batch-kib", "1..1000", &o.batch_kib},
+       {"--schema-id", "ID", &o.schema_id}},
       [&] {
         return (o.verb == "write" || o.verb == "read") && !o.topic.empty() && o.partitions >= 1
                && o.megabytes > 0 && o.megabytes < 1e12 && o.batch_kib >= 1
