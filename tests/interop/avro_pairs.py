@@ -8,8 +8,8 @@ LOGICAL = [{"type": "int", "logicalType": "date"}, {"type": "long", "logicalType
            {"type": "long", "logicalType": "timestamp-micros"}, {"type": "string", "logicalType": "uuid"},
            {"type": "string", "logicalType": "date"}, {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},
            {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 3}]
-DEFAULTS = {"null": None, "boolean": True, "int": 7, "long": 2 ** 40, "float": 1.5, "double": 2, "bytes": "\xff", "string": "text",
-            "enum": "A", "fixed": "ab", "array": [], "map": {}, "record": {}}
+DEFAULTS: dict[str, object] = {"null": None, "boolean": True, "int": 7, "long": 2 ** 40, "float": 1.5, "double": 2, "bytes": "\xff",
+                               "string": "text", "enum": "A", "fixed": "ab", "array": [], "map": {}, "record": {}}
 
 
 def kind(schema):
