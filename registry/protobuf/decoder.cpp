@@ -12,7 +12,6 @@
 #include <algorithm>
 #include <bit>
 #include <charconv>
-#include <google/protobuf/descriptor.pb.h>
 #include <tuple>
 #include <utility>
 
