@@ -9,10 +9,11 @@ finite_query::finite_query(const plan& of, memory_budget& memory, callbacks give
   std::vector<const row_table*> joined;
   for (size_t i = 0; i < of.sources.size(); ++i) {
     const bool is_held = i > 0 || of.sources[i].is_table;
-    tables_.push_back(is_held ? std::make_unique<row_table>(of, i, memory, callbacks_.on_bad_record)
-                              : nullptr);
+    tables_.push_back(
+        is_held ? std::make_unique<row_table>(of, i, memory, callbacks_.on_bad_record, callbacks_.decode)
+                : nullptr);
     if (i > 0) joined.push_back(tables_.back().get());
-    if (!is_held) stream_.emplace(of, 0);
+    if (!is_held) stream_.emplace(of, 0, callbacks_.decode);
   }
   mapper_.emplace(of, std::move(joined), callbacks_.on_step);
   if (of.grouping) groups_.emplace(of, memory, callbacks_.on_step);

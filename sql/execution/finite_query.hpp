@@ -15,6 +15,7 @@ public:
     result_sorter::result_sink emit;
     bad_record_handler on_bad_record; // the record is skipped if it returns
     std::function<void()> on_step;    // between small pieces of work
+    part_decoder decode = {};
   };
 
   // `of` and `memory` outlive it.

@@ -14,12 +14,24 @@ value text_or_null(const std::optional<std::string_view>& bytes) {
   return bytes ? value{std::string{*bytes}} : value{};
 }
 
-value metadata_of(const client::received& record, const field& wanted) {
+struct record_parts {
+  std::optional<std::string_view> key, value;
+};
+
+// No JSON begins with a zero byte, and a schema id has four more.
+void extract(json_paths& paths, std::string_view text, const char* subject, values& out,
+             std::vector<bool>& found) {
+  if (text.size() > 4 && text.front() == '\0' && text.find_first_not_of('\0') <= 4)
+    throw data_error{std::string{subject} + " is not JSON, but begins with a schema id; give --decode"};
+  paths.extract(text, subject, out, found);
+}
+
+value metadata_of(const client::received& record, const record_parts& parts, const field& wanted) {
   switch (wanted.from) {
   case field::origin::key:
-    return text_or_null(record.key);
+    return text_or_null(parts.key);
   case field::origin::value:
-    return text_or_null(record.value);
+    return text_or_null(parts.value);
   case field::origin::time:
     return record.timestamp_ms < 0 ? value{} : make_time(__int128_t{record.timestamp_ms} * micros_per_ms);
   case field::origin::partition:
@@ -47,10 +59,12 @@ std::string describe(const std::string& topic, record_origin of) {
   return joined("topic ", topic, ", partition ", of.partition, ", offset ", of.offset);
 }
 
-row_reader::row_reader(const plan& of, size_t source)
-    : source_(of.sources[source]), index_(source), found_(source_.fields.size()) {
+row_reader::row_reader(const plan& of, size_t source, part_decoder decode)
+    : source_(of.sources[source]), index_(source), decode_(std::move(decode)), found_(source_.fields.size()) {
   for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
     const auto& each = source_.fields[slot];
+    uses_key_ = uses_key_ || each.from == field::origin::key || each.from == field::origin::key_member;
+    uses_value_ = uses_value_ || each.from == field::origin::value || each.from == field::origin::member;
     if (each.from == field::origin::member || each.from == field::origin::key_member) {
       (each.from == field::origin::member ? in_value_ : in_key_).add(each.path, slot);
     } else {
@@ -63,11 +77,14 @@ row_reader::row_reader(const plan& of, size_t source)
 bool row_reader::read(const client::received& record, source_row& out) {
   out.origin = {record.partition, record.offset};
   out.columns.assign(source_.fields.size(), value{});
-  if (!in_value_.empty()) in_value_.extract(*record.value, "its value", out.columns, found_);
-  if (!in_key_.empty() && record.key) in_key_.extract(*record.key, "its key", out.columns, found_);
+  record_parts parts{record.key, record.value};
+  if (decode_ && uses_key_ && parts.key) parts.key = decode_(true, *parts.key);
+  if (decode_ && uses_value_) parts.value = decode_(false, *parts.value);
+  if (!in_value_.empty()) extract(in_value_, *parts.value, "its value", out.columns, found_);
+  if (!in_key_.empty() && parts.key) extract(in_key_, *parts.key, "its key", out.columns, found_);
   for (const auto slot : metadata_slots_)
-    out.columns[slot] = metadata_of(record, source_.fields[slot]);
-  if (++records_ == 1 && !in_value_.empty()) first_value_ = *record.value;
+    out.columns[slot] = metadata_of(record, parts, source_.fields[slot]);
+  if (++records_ == 1 && !in_value_.empty()) first_value_ = *parts.value;
   if (records_ == sampled_records) found_in_sample_ = found_;
   return all_hold(source_.filter, alone(out));
 }

@@ -19,10 +19,13 @@ struct source_row {
   record_origin origin;
 };
 
+// The text of a key or a value, valid until that part is decoded again. Throws data_error or query_failure.
+using part_decoder = std::function<std::string_view(bool is_key, std::string_view bytes)>;
+
 class row_reader {
 public:
-  // `of` outlives it.
-  row_reader(const plan& of, size_t source);
+  // `of` outlives it. `decode`, if there is one, gets only the parts that the query uses.
+  row_reader(const plan& of, size_t source, part_decoder decode = {});
 
   // False if the row fails the source's filter. Throws data_error. Requires: the record has a value.
   bool read(const client::received& record, source_row& out);
@@ -35,6 +38,8 @@ public:
 private:
   const source_plan& source_;
   size_t index_;
+  part_decoder decode_;
+  bool uses_key_ = false, uses_value_ = false;
   json_paths in_value_, in_key_;
   std::vector<size_t> metadata_slots_;
   std::vector<bool> found_, found_in_sample_;

@@ -17,7 +17,8 @@ using bad_record_handler =
 class row_table {
 public:
   // `of` and `memory` outlive it.
-  row_table(const plan& of, size_t source, memory_budget& memory, bad_record_handler on_bad_record);
+  row_table(const plan& of, size_t source, memory_budget& memory, bad_record_handler on_bad_record,
+            part_decoder decode = {});
   row_table(const row_table&) = delete;
   row_table& operator=(const row_table&) = delete;
 

@@ -56,6 +56,12 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     records/produce_topic.cpp
     records/transaction_watch.cpp
     recover.cpp
+    schema/schema.cpp
+    schema/schema_add.cpp
+    schema/schema_delete.cpp
+    schema/schema_import.cpp
+    schema/schema_list.cpp
+    schema/schema_settings.cpp
     set_aside.cpp
     simulate.cpp
     start.cpp
@@ -70,7 +76,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_move.cpp
     txn/txn.cpp
     version.cpp
-  LINK pessoa_cli_backup pessoa_cli_reports pessoa_cli_dev pessoa_node)
+  LINK pessoa_cli_backup pessoa_cli_reports pessoa_cli_schemas pessoa_cli_dev pessoa_node)
 
 # `pessoa backup` and `pessoa restore`.
 pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
@@ -93,9 +99,10 @@ pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
     backup/queue_restore.cpp
     backup/report.cpp
     backup/restore.cpp
+    backup/schema_restore.cpp
     backup/tombstone_samples.cpp
     backup/transfers.cpp
-  LINK pessoa_cli_reports)
+  LINK pessoa_cli_reports pessoa_registry)
 
 add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)
@@ -112,9 +119,10 @@ pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
     streams/pipeline.cpp
     streams/preview.cpp
     streams/run.cpp
+    streams/stream_schemas.cpp
     streams/totals.cpp
     streams/worker_command.cpp
-  LINK pessoa_cli_worker pessoa_cli_reports pessoa_cli_stream_reports)
+  LINK pessoa_cli_worker pessoa_cli_reports pessoa_cli_schemas pessoa_cli_stream_reports)
 # `pessoa sql`, in the same program.
 pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers
   SOURCES

@@ -68,12 +68,29 @@ pessoa_library(pessoa_cli_stream_reports PRECOMPILED pessoa_cli_headers
   SOURCES reports/application_json.cpp
   LINK pessoa_cli_reports pessoa_streams)
 
+# It loads libcurl when that is first needed, and so takes only its headers.
+pessoa_library(pessoa_cli_http
+  SOURCES http/http_transport.cpp
+  LINK pessoa_cli_words pessoa_client
+  PRIVATE_LINK ${CMAKE_DL_LIBS})
+target_include_directories(pessoa_cli_http SYSTEM PRIVATE ${libcurl_INCLUDE_DIRS})
+
+# Decodes and encodes records, by the cluster's schemas or by another registry's.
+pessoa_library(pessoa_cli_schemas PRECOMPILED pessoa_cli_headers
+  SOURCES
+    schemas/record_decoding.cpp
+    schemas/record_schemas.cpp
+    schemas/remote_registry.cpp
+    schemas/schema_options.cpp
+    schemas/text_encoder.cpp
+  LINK pessoa_cli_base pessoa_cli_http pessoa_registry)
+
 # Runs SQL over a cluster's topics, for the command and the console.
 pessoa_library(pessoa_cli_query PRECOMPILED pessoa_cli_headers
   SOURCES
     query/query.cpp
     query/topic_reader.cpp
-  LINK pessoa_cli_reports pessoa_sql)
+  LINK pessoa_cli_reports pessoa_cli_schemas pessoa_sql)
 
 # Expressions and a metrics page, for the workers of streams and connectors.
 pessoa_library(pessoa_cli_worker PRECOMPILED pessoa_cli_headers

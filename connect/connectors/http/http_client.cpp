@@ -3,10 +3,8 @@
 #include "connect/connectors/findings.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
 #include "schema/base/text.hpp"
-#include "tools/common/program/values.hpp"
-
-#include <curl/curl.h>
 
 #include <algorithm>
 
@@ -15,34 +13,7 @@ namespace pessoa::connect {
 namespace {
 
 constexpr size_t response_bytes_max = 32 << 20, quoted_bytes_max = 400;
-constexpr long connect_seconds = 10, silence_seconds = 30, request_seconds = 600;
-
-std::optional<std::string> url_part(const std::string& url, CURLUPart which) {
-  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parsed{curl_url(), curl_url_cleanup};
-  char* part = nullptr;
-  if (curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK
-      || curl_url_get(parsed.get(), which, &part, CURLU_DEFAULT_PORT) != CURLUE_OK)
-    return std::nullopt;
-  const std::unique_ptr<char, decltype(&curl_free)> release{part, curl_free};
-  return part;
-}
-
-size_t take_body(char* data, size_t /*size*/, size_t count, void* target) {
-  auto& body = static_cast<http_response*>(target)->body;
-  if (body.size() + count > response_bytes_max) return 0;
-  body.append(data, count);
-  return count;
-}
-
-size_t take_header(char* data, size_t /*size*/, size_t count, void* target) {
-  const std::string_view line{data, count};
-  const auto colon = line.find(':');
-  if (colon == line.npos) return count;
-  const auto first = line.find_first_not_of(" \t", colon + 1), last = line.find_last_not_of(" \t\r\n");
-  static_cast<http_response*>(target)->headers[lower_case(line.substr(0, colon))] =
-      first <= last ? line.substr(first, last + 1 - first) : "";
-  return count;
-}
+constexpr std::chrono::seconds request_time_max{600};
 
 bool is_control(char c) { return std::iscntrl(static_cast<unsigned char>(c)) != 0; }
 
@@ -51,30 +22,11 @@ result<void> check_header(const std::string& name, const std::string& value) {
   return blocked("the header " + name + " has a control character", "remove it");
 }
 
-// libcurl leaves out "NAME:", and sends "NAME;" as an empty header.
-std::string header_line(const std::string& name, const std::string& value) {
-  return value.find_first_not_of(' ') == value.npos ? name + ';' : joined(name, ": ", value);
-}
-
 } // namespace
 
-std::string http_response::header(const std::string& name) const {
-  const auto found = headers.find(name);
-  return found == headers.end() ? "" : found->second;
-}
-
-std::chrono::seconds http_response::retry_after() const {
-  const auto text = header("retry-after");
-  const auto number = cli::parse_integer(text, 0, INT64_MAX, "seconds");
-  const int64_t seconds = number ? *number : curl_getdate(text.c_str(), nullptr) - std::time(nullptr);
-  return std::chrono::seconds{std::clamp<int64_t>(seconds, 0, 3600)};
-}
-
 result<void> check_url(const std::string& url) {
-  const auto scheme = url_part(url, CURLUPART_SCHEME);
-  if (scheme != "http" && scheme != "https")
-    return {ec::invalid_config, "must be a URL that begins with http:// or https://"};
-  if (url_part(url, CURLUPART_USER) || url_part(url, CURLUPART_PASSWORD))
+  PESSOA_TRY(const auto parsed, cli::parse_http_url(url));
+  if (parsed.has_login)
     return {ec::invalid_config,
             R"(has a user or a password; give them as settings, such as password = { env = "NAME" })"};
   return {};
@@ -91,7 +43,9 @@ std::string read_base_url(settings& given, const std::string& fallback) {
 
 // -- requests ---
 
-void http_client::closer::operator()(void* handle) const { curl_easy_cleanup(handle); }
+http_client::http_client(settings& given)
+    : transport_({"pessoa-connect/" PESSOA_VERSION, given.path("ca_file"), "ca_file", response_bytes_max,
+                  request_time_max}) {}
 
 result<std::string> http_client::reveal(const secret& hidden) {
   auto text = hidden.reveal();
@@ -99,85 +53,12 @@ result<std::string> http_client::reveal(const secret& hidden) {
   return text;
 }
 
-result<void> http_client::prepare(const std::string& url) {
-  static const CURLcode initialised = curl_global_init(CURL_GLOBAL_DEFAULT);
-  if (!handle_ && initialised == CURLE_OK) handle_.reset(curl_easy_init());
-  if (!handle_) return unavailable("libcurl cannot start");
-  auto* curl = handle_.get();
-  curl_easy_reset(curl);
-  curl_easy_setopt(curl, CURLOPT_URL, url.c_str());
-  curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-  curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
-  curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(curl, CURLOPT_USERAGENT, "pessoa-connect/" PESSOA_VERSION);
-  curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, connect_seconds);
-  curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
-  curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, silence_seconds);
-  curl_easy_setopt(curl, CURLOPT_TIMEOUT, request_seconds);
-  if (!ca_file_.empty()) {
-    curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file_.c_str());
-    curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
-  }
-  return {};
-}
-
-result<void> http_client::perform(const std::string& url) {
-  char details[CURL_ERROR_SIZE] = {};
-  curl_easy_setopt(handle_.get(), CURLOPT_ERRORBUFFER, details);
-  const auto code = curl_easy_perform(handle_.get());
-  curl_easy_setopt(handle_.get(), CURLOPT_ERRORBUFFER, nullptr);
-  if (code == CURLE_OK) return {};
-  auto message = joined(url_part(url, CURLUPART_HOST).value_or("?"), ':',
-                        url_part(url, CURLUPART_PORT).value_or("?"), ": ",
-                        code == CURLE_WRITE_ERROR ? "its answer is too large"
-                        : details[0] != '\0'      ? details
-                                                  : curl_easy_strerror(code));
-  if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
-    return blocked(std::move(message),
-                   "use the name that the server's certificate has, and give its authority as ca_file");
-  return unavailable(std::move(message));
-}
-
-result<void> http_client::reach(const std::string& url) {
-  PESSOA_CHECK(prepare(url));
-  curl_easy_setopt(handle_.get(), CURLOPT_CONNECT_ONLY, 1L);
-  auto reached = perform(url);
-  handle_.reset();
-  return reached;
-}
-
 result<http_response> http_client::send(const http_request& request) {
-  PESSOA_CHECK(prepare(request.url));
-  auto* curl = handle_.get();
-  std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers{nullptr, curl_slist_free_all};
-  for (const auto& [name, value] : request.headers) {
+  for (const auto& [name, value] : request.headers)
     PESSOA_CHECK(check_header(name, value));
-    headers.reset(curl_slist_append(headers.release(), header_line(name, value).c_str()));
-  }
-  curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
-  if (request.method == "HEAD")
-    curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
-  else
-    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
-  if (request.body) {
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body->size()));
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body->empty() ? "" : request.body->data());
-  }
-  if (!request.user.empty()) {
-    curl_easy_setopt(curl, CURLOPT_USERNAME, request.user.c_str());
-    curl_easy_setopt(curl, CURLOPT_PASSWORD, request.password.c_str());
-    if (!request.aws_signature.empty())
-      curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, request.aws_signature.c_str());
-    if (request.aws_signature.empty()) revealed_.insert(to_base64(request.user + ':' + request.password));
-  }
-  http_response answer;
-  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_body);
-  curl_easy_setopt(curl, CURLOPT_WRITEDATA, &answer);
-  curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, take_header);
-  curl_easy_setopt(curl, CURLOPT_HEADERDATA, &answer);
-  PESSOA_CHECK(perform(request.url));
-  curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer.status);
-  return answer;
+  if (!request.user.empty() && request.aws_signature.empty())
+    revealed_.insert(to_base64(request.user + ':' + request.password));
+  return transport_.send(request);
 }
 
 // A server may repeat what it was sent.
@@ -196,11 +77,10 @@ error http_client::failure(const std::string& what, const http_response& answer,
                            const std::string& remedy) const {
   auto message = what + ": " + describe(answer);
   if (answer.may_pass()) return unavailable(std::move(message));
-  const bool is_redirect = answer.status >= 300 && answer.status < 400;
-  return blocked(std::move(message), is_redirect ? "redirects are not followed: give the final address as url"
-                                     : answer.status == 401 || answer.status == 403
-                                         ? "check the credentials, and their rights"
-                                         : remedy);
+  return blocked(std::move(message),
+                 answer.is_redirect() ? "redirects are not followed: give the final address as url"
+                 : answer.status == 401 || answer.status == 403 ? "check the credentials, and their rights"
+                                                                : remedy);
 }
 
 // -- logging in ---

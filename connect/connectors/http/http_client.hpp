@@ -1,33 +1,15 @@
-// Blocking HTTP requests over one kept connection; the only user of libcurl.
+// The HTTP requests of connectors, with their settings and their kinds of failure.
 //
-// HTTPS is verified, redirects are not followed, and credentials come only from settings. Errors name the host, never the path or a
-// secret.
+// Credentials come only from settings. Errors name the host, never the path or a secret.
 #pragma once
 
 #include "pessoa/connect.hpp"
+#include "tools/common/http/http_transport.hpp"
 
 namespace pessoa::connect {
 
-struct http_request {
-  std::string method;
-  std::string url;
-  std::vector<std::pair<std::string, std::string>> headers = {};
-  std::optional<std::string_view> body = {};
-  std::string user = {}, password = {};
-  std::string aws_signature = {}; // "aws:amz:REGION:s3": signs with the two above
-};
-
-struct http_response {
-  long status = 0;
-  std::map<std::string, std::string> headers; // names in lower case
-  std::string body;
-
-  [[nodiscard]] bool succeeded() const { return status >= 200 && status < 300; }
-  [[nodiscard]] bool may_pass() const { return status == 408 || status == 429 || status >= 500; }
-  [[nodiscard]] std::string header(const std::string& name) const;
-  // Of Retry-After, in seconds or as a date; zero without one.
-  [[nodiscard]] std::chrono::seconds retry_after() const;
-};
+using cli::http_request;
+using cli::http_response;
 
 // Error: a sentence that goes on after the setting's name.
 result<void> check_url(const std::string& url);
@@ -36,13 +18,13 @@ std::string read_base_url(settings& given, const std::string& fallback = {});
 
 class http_client {
 public:
-  explicit http_client(settings& given) : ca_file_(given.path("ca_file")) {}
+  explicit http_client(settings& given);
 
   // Also remembers it, to keep it out of messages.
   result<std::string> reveal(const secret& hidden);
   result<http_response> send(const http_request& request);
   // Connects, with TLS if the URL says so, and sends nothing.
-  result<void> reach(const std::string& url);
+  result<void> reach(const std::string& url) { return transport_.reach(url); }
 
   // "HTTP 403: the beginning of its body"
   [[nodiscard]] std::string describe(const http_response& answer) const;
@@ -51,14 +33,7 @@ public:
                               const std::string& remedy) const;
 
 private:
-  struct closer {
-    void operator()(void* handle) const;
-  };
-  result<void> prepare(const std::string& url);
-  result<void> perform(const std::string& url);
-
-  std::string ca_file_;
-  std::unique_ptr<void, closer> handle_;
+  cli::http_transport transport_;
   std::set<std::string> revealed_;
 };
 

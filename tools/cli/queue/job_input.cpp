@@ -53,25 +53,25 @@ job_inputs::job_inputs(std::string queue, environment inherited, const std::vect
   variable_bytes_max_ = std::min(usual_bytes_max, room / 2);
 }
 
-result<job_input> job_inputs::make(const client::queue_worker::job& job) const {
-  const auto headers = job_headers_as_json(*job);
+result<job_input> job_inputs::make(const client::received& job, int64_t deliveries) const {
+  const auto headers = job_headers_as_json(job);
   job_input out;
-  PESSOA_TRY(out.value, file_in_memory(job->value.value_or("")));
+  PESSOA_TRY(out.value, file_in_memory(job.value.value_or("")));
   PESSOA_TRY(out.details,
-             file_in_memory(joined(
-                 "{\"queue\":", job_bytes_as_json(queue_), ",\"topic\":", job_bytes_as_json(job->topic),
-                 ",\"partition\":", job->partition, ",\"offset\":", job->offset,
-                 ",\"timestamp\":", job->timestamp_ms, ",\"deliveries\":", job.deliveries(),
-                 ",\"key\":", job_bytes_as_json(job->key), ",\"headers\":", headers, "}\n")));
+             file_in_memory(
+                 joined("{\"queue\":", job_bytes_as_json(queue_), ",\"topic\":", job_bytes_as_json(job.topic),
+                        ",\"partition\":", job.partition, ",\"offset\":", job.offset,
+                        ",\"timestamp\":", job.timestamp_ms, ",\"deliveries\":", deliveries,
+                        ",\"key\":", job_bytes_as_json(job.key), ",\"headers\":", headers, "}\n")));
   out.variables = inherited_;
   out.variables.insert({{"PESSOA_JOB_QUEUE", queue_},
-                        {"PESSOA_JOB_TOPIC", std::string{job->topic}},
-                        {"PESSOA_JOB_PARTITION", std::to_string(job->partition)},
-                        {"PESSOA_JOB_OFFSET", std::to_string(job->offset)},
-                        {"PESSOA_JOB_TIMESTAMP", std::to_string(job->timestamp_ms)},
-                        {"PESSOA_JOB_DELIVERIES", std::to_string(job.deliveries())},
+                        {"PESSOA_JOB_TOPIC", std::string{job.topic}},
+                        {"PESSOA_JOB_PARTITION", std::to_string(job.partition)},
+                        {"PESSOA_JOB_OFFSET", std::to_string(job.offset)},
+                        {"PESSOA_JOB_TIMESTAMP", std::to_string(job.timestamp_ms)},
+                        {"PESSOA_JOB_DELIVERIES", std::to_string(deliveries)},
                         {"PESSOA_JOB_FILE", joined("/dev/fd/", out.details.get())}});
-  if (!job->value) out.variables["PESSOA_JOB_NULL_VALUE"] = "1";
+  if (!job.value) out.variables["PESSOA_JOB_NULL_VALUE"] = "1";
   std::vector<std::string> omitted;
   // Many languages would change bytes that are not UTF-8, or fail on them.
   const auto set_if_it_fits = [&](const char* name, std::string_view text) {
@@ -80,7 +80,7 @@ result<job_input> job_inputs::make(const client::queue_worker::job& job) const {
     else
       omitted.emplace_back(name);
   };
-  if (job->key) set_if_it_fits("PESSOA_JOB_KEY", *job->key);
+  if (job.key) set_if_it_fits("PESSOA_JOB_KEY", *job.key);
   set_if_it_fits("PESSOA_JOB_HEADERS", headers);
   out.omits_variables = !omitted.empty();
   if (out.omits_variables) out.variables["PESSOA_JOB_OMITTED"] = join(omitted, " ");

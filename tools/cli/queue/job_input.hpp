@@ -21,7 +21,7 @@ public:
   job_inputs(std::string queue, environment inherited, const std::vector<std::string>& arguments);
 
   // Error: internal (no memory or descriptor is left).
-  [[nodiscard]] result<job_input> make(const client::queue_worker::job& job) const;
+  [[nodiscard]] result<job_input> make(const client::received& job, int64_t deliveries) const;
 
 private:
   std::string queue_;

@@ -89,8 +89,32 @@ void job_runner::refuse_to_start(const job& untried, client::error why) {
   untried.give_back();
 }
 
+// None: the job has been rejected or given back.
+std::optional<client::received> job_runner::decode(const job& next) {
+  const auto goes_on = [&] {
+    const std::lock_guard lock{mutex_};
+    return !cause_ && !next.is_lost();
+  };
+  if (!decoding_.await(*next, goes_on)) {
+    next.give_back();
+    return std::nullopt;
+  }
+  auto decoded = decoding_.to_text(*next);
+  if (decoded) return std::move(*decoded);
+  const std::lock_guard lock{mutex_};
+  if (registry::is_bad_record(decoded.error())) {
+    next.reject(decoded.error().message);
+    term_.warn(name_of_job(next) + ": " + decoded.error().message + "; rejected");
+  } else {
+    refuse_to_start(next, decoded.error());
+  }
+  return std::nullopt;
+}
+
 void job_runner::take(const job& next) {
-  const auto input = inputs_.make(next);
+  const auto record = decode(next);
+  if (!record) return;
+  const auto input = inputs_.make(*record, next.deliveries());
   std::unique_lock lock{mutex_};
   // A lost job has freed its credit, but its process may still run.
   process_ended_.wait(lock, [&] { return std::ssize(running_) < limits_.parallel; });

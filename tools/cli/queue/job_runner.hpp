@@ -5,6 +5,7 @@
 
 #include "tools/cli/queue/job_processes.hpp"
 #include "tools/cli/queue/work_signals.hpp"
+#include "tools/common/schemas/record_decoding.hpp"
 
 #include <condition_variable>
 #include <mutex>
@@ -28,9 +29,10 @@ public:
 
   // The references outlive it. `program` is for messages.
   job_runner(console& term, client::queue_worker& worker, job_processes& processes, job_inputs inputs,
-             std::string program, job_limits limits)
+             std::string program, job_limits limits, const decoding_setup& decoding)
       : term_(term), worker_(worker), processes_(processes), inputs_(std::move(inputs)),
-        program_(std::move(program)), limits_(limits) {}
+        program_(std::move(program)), limits_(limits),
+        decoding_(decoding, [&term](const std::string& text) { term.warn(text); }) {}
 
   // Returns when it has stopped and no process is left. A failure outranks any other cause. The caller closes the worker.
   stop_cause run();
@@ -53,6 +55,7 @@ private:
   };
 
   void take(const job& next);
+  std::optional<client::received> decode(const job& next);
   void supervise();
   void tell_of_troubles();
   // These require mutex_.
@@ -68,6 +71,7 @@ private:
   const std::string program_;
   const job_limits limits_;
   const work_signals signals_;
+  record_decoding decoding_; // the first thread's
 
   // -- the second thread's ---
   clock::time_point tell_trouble_at_ = clock::time_point::max(); // max: all goes well

@@ -6,6 +6,7 @@
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/records/periodic_request.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/schemas/record_schemas.hpp"
 
 namespace pessoa::cli {
 
@@ -16,6 +17,7 @@ struct queue_work_options {
   std::string name;
   std::vector<std::string> topics, program;
   job_limits limits;
+  schema_flags schemas;
   bool until_empty = false;
 };
 
@@ -37,10 +39,11 @@ result<std::chrono::milliseconds> parse_job_timeout(const std::string& text) {
 }
 
 int run_jobs(console& term, const queue_work_options& o, const client::cluster& cluster,
-             client::queue_worker& worker, job_processes& processes) {
+             client::queue_worker& worker, job_processes& processes, const decoding_setup& decoding) {
   using enum job_runner::stop_cause::kind;
   constexpr std::chrono::milliseconds empty_check_interval{100};
-  job_runner runner{term, worker, processes, {o.name, term.env(), o.program}, o.program.front(), o.limits};
+  job_runner runner{term,     worker,  processes, {o.name, term.env(), o.program}, o.program.front(),
+                    o.limits, decoding};
   term.say(joined("working on queue ", o.name, ": ", join(worker.topics(), ", ")));
   empty_watch watch{term, cluster, o.name, worker.topics()};
   std::optional<periodic_request> checks;
@@ -72,6 +75,7 @@ int run_jobs(console& term, const queue_work_options& o, const client::cluster& 
 }
 
 int work_on_queue(console& term, const queue_work_options& o) {
+  if (const auto why = o.schemas.find_contradiction()) return term.usage(*why, "pessoa queue work");
   const auto path = find_job_program(o.program.front(), term.env());
   if (!path)
     return term.refuse(status_of(path.error().code), path.error().message,
@@ -81,8 +85,10 @@ int work_on_queue(console& term, const queue_work_options& o) {
   if (!processes) return term.fail(processes.error());
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
+  const auto schemas = open_record_schemas(o.schemas, *cluster, term);
+  if (!schemas) return fail(term, schemas.error());
   auto worker = client::queue_worker::create(*cluster, o.name, o.topics);
-  if (worker) return run_jobs(term, o, *cluster, *worker, **processes);
+  if (worker) return run_jobs(term, o, *cluster, *worker, **processes, schemas->decoding);
   auto why = worker.error();
   if (why.code == ec::not_found && o.topics.empty()) why.hint = "name the topics of its jobs with --from";
   return fail_for_queue(term, why);
@@ -108,6 +114,8 @@ void add_queue_work(command queue, invocation& inv) {
       "-n,--count", o->limits.count,
       [](const std::string& text) { return parse_integer(text, 1, INT64_MAX, "a number of jobs"); },
       "Stop after the program has run this often");
+  add_decode_option(app, o->schemas.decode);
+  add_registry_options(app, o->schemas.registry);
   add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return work_on_queue(term, *o); }; });
 }

@@ -40,8 +40,9 @@ struct share {
 
 class consume_run {
 public:
-  consume_run(console& term, const consume_options& o, client::consumer consumer)
-      : term_(term), o_(o), consumer_(std::move(consumer)), printer_(term, o.output) {}
+  consume_run(console& term, const consume_options& o, client::consumer consumer,
+              const decoding_setup& decoding)
+      : term_(term), o_(o), consumer_(std::move(consumer)), printer_(term, o.output, decoding) {}
 
   // Decides where each partition begins and ends.
   client::result<void> prepare(const opened_topics& opened, const interrupts& signals) {
@@ -90,7 +91,7 @@ public:
       if (!batch) return batch.error();
       if (printer_.takes_samples() && !o_.latest)
         for (auto& record : *batch)
-          printer_.add_sample(record);
+          if (await_schemas(record)) printer_.add_sample(record);
       for (auto& record : *batch) {
         if (!take(record)) return outcome_;
       }
@@ -117,8 +118,9 @@ public:
     if (stopped_) return {};
     if (printer_.takes_samples())
       latest_.for_each([this](const client::received& r) {
-        printer_.add_sample(r);
-        return true;
+        const bool is_ready = await_schemas(r);
+        if (is_ready) printer_.add_sample(r);
+        return is_ready;
       });
     latest_.for_each([this](const client::received& r) { return print(r) && !enough() && !stopped_; });
     if (auto count = latest_.without_key(); count > 0)
@@ -150,6 +152,7 @@ private:
     auto ranges = plan_.ranges;
     std::map<client::topic_partition, int64_t> sampled;
     return reader.read(ranges, [&](const auto& at, const auto& record) {
+      if (!printer_.await(record, std::not_fn(is_cancelled))) return false;
       printer_.add_sample(record);
       return !o_.count || !record.value || ++sampled[at] < *o_.count;
     });
@@ -194,8 +197,15 @@ private:
     return true;
   }
 
+  // Returns false if the run ends meanwhile.
+  bool await_schemas(const client::received& r) {
+    return !o_.schemas.decode.any()
+           || (!stopped_ && printer_.await(r, [this] { return term_.flush() && !stopped_; }));
+  }
+
   // Returns false if stdout is closed, or if the record cannot be shown.
   bool print(const client::received& r) {
+    if (!await_schemas(r)) return false;
     term_.buffer() += printer_.take_header();
     const auto appended = printer_.append(term_.buffer(), r);
     if (!appended) outcome_ = appended.error();
@@ -257,9 +267,11 @@ int consume_alone(console& term, const consume_options& o) {
   if (o.uncommitted) settings.set("isolation.level", "read_uncommitted").value();
   auto opened = open_topics(settings, o.topics);
   if (!opened) return fail(term, opened.error());
+  const auto schemas = open_record_schemas(o.schemas, opened->cluster, term);
+  if (!schemas) return fail(term, schemas.error());
 
   interrupts signals;
-  consume_run run{term, o, opened->reader};
+  consume_run run{term, o, opened->reader, schemas->decoding};
   if (auto ready = run.prepare(*opened, signals); !ready)
     return signals.raised() ? exit_ok : fail(term, ready.error());
   auto ended = [&] {

@@ -6,6 +6,7 @@
 #include "tools/common/formats/offset_expression.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/reports/partition_choice.hpp"
+#include "tools/common/schemas/record_schemas.hpp"
 
 #include <optional>
 #include <string>
@@ -24,6 +25,7 @@ struct consume_options {
   bool uncommitted = false;
   std::optional<std::string> group;
   print_options output;
+  schema_flags schemas;
 };
 
 // A transaction that is open when the command starts gets this long to end. Those of stream applications do.

@@ -52,6 +52,7 @@ int run_consume(console& term, const consume_arguments& typed) {
     return refuse("--from-beginning is -o start: give one of them");
   if (o.latest && o.group) return refuse("--latest cannot be used with -g: it has to read all partitions");
   if (auto chosen = choose_format(typed, o.output); !chosen) return refuse(chosen.error().message);
+  if (const auto why = o.schemas.find_contradiction()) return refuse(*why);
   o.stop_at_end = o.stop_at_end || o.latest;
   return o.group ? consume_in_group(term, o) : consume_alone(term, o);
 }
@@ -108,6 +109,8 @@ void add_consume(command parent, invocation& inv) {
                "Print this text for null keys, values and CSV cells, such as those of tombstones");
   app.add_flag("--embed-json", typed->embed_json,
                "Print JSON, with values that are JSON as they are, not as strings");
+  add_decode_option(app, o.schemas.decode);
+  add_registry_options(app, o.schemas.registry);
   add_output(app, typed->output_json);
   add_connection(app, o.connection);
   app.callback([&inv, app, typed] {

@@ -10,6 +10,7 @@
 #include "tools/common/reports/place_offsets.hpp"
 #include "tools/common/reports/readable_logs.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <cstring>
@@ -23,9 +24,10 @@ namespace {
 
 class member_run {
 public:
-  member_run(console& term, const consume_options& o, const opened_topics& opened, const interrupts& signals)
+  member_run(console& term, const consume_options& o, const opened_topics& opened, const interrupts& signals,
+             const decoding_setup& decoding)
       : term_(term), o_(o), signals_(signals), cluster_(opened.cluster), consumer_(opened.reader),
-        topics_(opened.topics), printer_(term, o.output), output_(term.output()),
+        topics_(opened.topics), printer_(term, o.output, decoding), output_(term.output()),
         wait_(opened.cluster, *o.group, o.topics) {}
   member_run(const member_run&) = delete;
   member_run& operator=(const member_run&) = delete;
@@ -109,20 +111,34 @@ private:
     return {};
   }
 
+  // The first records of the batch whose schemas are there within a short time. The others are fetched again, so that the
+  // group is served during an outage of the registry.
+  std::span<const client::received> await_schemas(const client::records& batch) {
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds{500};
+    const std::function<bool()> goes_on = [&] {
+      return !stopped_ && std::chrono::steady_clock::now() < deadline;
+    };
+    return {batch.begin(), std::ranges::find_if(batch, [&](const client::received& record) {
+              return !printer_.await(record, goes_on);
+            })};
+  }
+
   void enqueue(const client::records& batch) {
+    const auto ready = await_schemas(batch);
     std::set<client::topic_partition> rewound;
     client::topic_partition at;
     if (printer_.takes_samples()) {
-      for (auto& record : batch)
+      for (auto& record : ready)
         printer_.add_sample(record);
       output_.push_header(printer_.take_header());
     }
     std::string text;
-    for (auto& record : batch) {
+    for (size_t index = 0; auto& record : batch) {
+      const bool is_ready = index++ < ready.size();
       at.topic = record.topic;
       at.partition = record.partition;
       bool beyond = is_beyond(at, record.offset);
-      if (!beyond && !enough() && outcome_.ok() && print(record, text)) continue;
+      if (is_ready && !beyond && !enough() && outcome_.ok() && print(record, text)) continue;
       if (rewound.insert(at).second) {
         // Both fail only for a partition that is not assigned.
         (void)consumer_.seek(at, record.offset);
@@ -251,9 +267,11 @@ int consume_in_group(console& term, const consume_options& o) {
   if (o.uncommitted) settings.set("isolation.level", "read_uncommitted").value();
   auto opened = open_topics(settings, o.topics);
   if (!opened) return fail(term, opened.error());
+  const auto schemas = open_record_schemas(o.schemas, opened->cluster, term);
+  if (!schemas) return fail(term, schemas.error());
 
   interrupts signals;
-  member_run run{term, o, *opened, signals};
+  member_run run{term, o, *opened, signals, schemas->decoding};
   if (auto joined = run.join(); !joined) return fail(term, joined.error());
   auto ended = [&] {
     end_watch watch{signals, term.output(), [&run] { run.stop(); }};

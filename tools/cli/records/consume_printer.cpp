@@ -14,6 +14,16 @@ std::optional<byte_view> bytes_or(const std::optional<std::string_view>& text,
   return text ? std::optional{as_bytes(*text)} : otherwise;
 }
 
+client::error locate(client::error why, const client::received& r) {
+  if (!registry::is_bad_record(why)) return why;
+  why.message =
+      fmt::format("topic {}, partition {}, offset {}: {}", r.topic, r.partition, r.offset, why.message);
+  why.hint +=
+      fmt::format("{}-p {} -o {} reads on behind this record, and 'pessoa group seek' moves a group there",
+                  why.hint.empty() ? "" : "\n  or: ", r.partition, r.offset + 1);
+  return why;
+}
+
 } // namespace
 
 result<output_format> output_format::parse(std::string_view spec) {
@@ -24,15 +34,34 @@ result<output_format> output_format::parse(std::string_view spec) {
   return output_format{syntax::records, std::move(printer)};
 }
 
-consume_printer::consume_printer(console& term, const print_options& o)
-    : term_(term), o_(o),
+consume_printer::consume_printer(console& term, const print_options& o, const decoding_setup& decoding)
+    : term_(term), o_(o), decoding_(decoding, [&term](const std::string& text) { term.warn(text); }),
       explain_tombstone_(term.error_is_terminal() && !o.null_text && o.format.printer.has_verb('v')) {
   if (o.format.is == output_format::syntax::csv)
     table_.emplace(o.columns, o.null_text, o.exact_cells ? csv_cells::exact : csv_cells::guarded);
 }
 
 void consume_printer::add_sample(const client::received& record) {
-  if (table_ && record.value) table_->add_sample(*record.value);
+  if (!table_ || !record.value) return;
+  const auto text = decoding_.to_text(record_decoding::part::value, *record.value);
+  table_->add_sample(text ? *text : *record.value);
+}
+
+client::result<void> consume_printer::decode(const client::received& record, record_view& view,
+                                             placed_record& placed) {
+  using enum record_decoding::part;
+  if (table_ && record.key) {
+    PESSOA_TRY(const auto cell, decoding_.to_text(key, *record.key));
+    view.key = as_bytes(cell);
+  } else {
+    PESSOA_TRY(const auto decoded_key, decoding_.to_json(key, record.key));
+    view.key = bytes_or(decoded_key, view.key);
+    placed.has_decoded_key = decoded_key.has_value();
+  }
+  PESSOA_TRY(const auto decoded_value, decoding_.to_json(value, record.value));
+  view.value = bytes_or(decoded_value, view.value);
+  placed.has_decoded_value = decoded_value.has_value();
+  return {};
 }
 
 client::result<bool> consume_printer::append(std::string& out, const client::received& r) {
@@ -48,7 +77,10 @@ client::result<bool> consume_printer::append(std::string& out, const client::rec
   record_view view{timestamp{r.timestamp_ms}, bytes_or(r.key, null), bytes_or(r.value, null), {}};
   for (auto& h : r.headers)
     view.headers.push_back({h.key, bytes_or(h.value, std::nullopt)});
-  const auto appended = append_view(out, {r.topic, partition_id{r.partition}, offset{r.offset}, &view});
+  placed_record placed{r.topic, partition_id{r.partition}, offset{r.offset}, &view};
+  if (decoding_.parts().any())
+    if (const auto decoded = decode(r, view, placed); !decoded) return locate(decoded.error(), r);
+  const auto appended = append_view(out, placed);
   has_printed_ = true;
   if (appended) return true;
   client::error why{ec::invalid_record,
@@ -56,14 +88,20 @@ client::result<bool> consume_printer::append(std::string& out, const client::rec
                                 r.partition, table_ ? "CSV" : "JSON Lines", appended.error().message)};
   why.hint = table_ ? "name the fields with --columns, or print whole values with --columns '%k,%v'"
                     : "-f json prints any record, and -f '%v\\n' any value";
+  if (r.value && !placed.has_decoded_value && registry::framed_id(*r.value))
+    why.hint = "the value begins with a schema id: give --decode";
   return why;
 }
 
 result<void> consume_printer::append_view(std::string& out, const placed_record& placed) {
   if (table_) return table_->append_row(out, placed);
-  if (o_.format.is == output_format::syntax::jsonl)
-    return append_json_line(out, as_text(placed.record->value.value_or(byte_view{})));
-  o_.format.printer.append(out, placed);
+  if (o_.format.is == output_format::syntax::jsonl) {
+    const auto text = as_text(placed.record->value.value_or(byte_view{}));
+    if (!placed.has_decoded_value || !text.starts_with('{')) return append_json_line(out, text);
+    out.append(text).push_back('\n');
+  } else {
+    o_.format.printer.append(out, placed);
+  }
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include "pessoa/record.hpp"
 #include "tools/common/formats/value_output.hpp"
 #include "tools/common/program/console.hpp"
+#include "tools/common/schemas/record_decoding.hpp"
 
 namespace pessoa::cli {
 
@@ -25,7 +26,12 @@ struct print_options {
 
 class consume_printer {
 public:
-  consume_printer(console& term, const print_options& o);
+  consume_printer(console& term, const print_options& o, const decoding_setup& decoding);
+
+  // Waits for the record's schemas, unless `goes_on` ends the wait. Call it before a record is sampled or appended.
+  bool await(const client::received& record, const std::function<bool()>& goes_on) {
+    return decoding_.await(record, goes_on);
+  }
 
   // The header of a table has the fields of the records that are shown here before it is taken.
   [[nodiscard]] bool takes_samples() const { return table_ && table_->takes_samples(); }
@@ -33,15 +39,18 @@ public:
   // The text to print before the next record; empty unless a table begins. Call it before each append().
   std::string take_header() { return table_ ? table_->take_header() : std::string{}; }
 
-  // Returns false if the format has nothing to show of a tombstone. Error: invalid_record; then `out` is unchanged.
+  // Returns false if the format has nothing to show of a tombstone. Errors: invalid_record, and those of a registry
+  // that refuses; then `out` is unchanged.
   client::result<bool> append(std::string& out, const client::received& record);
   void warn_of_omissions();
 
 private:
+  client::result<void> decode(const client::received& record, record_view& view, placed_record& placed);
   result<void> append_view(std::string& out, const placed_record& placed);
 
   console& term_;
   const print_options& o_;
+  record_decoding decoding_;
   std::optional<csv_writer> table_;
   bool explain_tombstone_; // the first one that looks like an empty value
   bool has_printed_ = false;

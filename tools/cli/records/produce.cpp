@@ -10,6 +10,8 @@
 #include "tools/common/program/interrupt.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/schemas/record_schemas.hpp"
+#include "tools/common/schemas/text_encoder.hpp"
 
 #include <fmt/format.h>
 
@@ -35,6 +37,7 @@ struct produce_options {
   std::string codec = "none";
   bool create = false;
   atomic_options atomic;
+  schema_flags schemas;
   std::optional<double> rate;
   std::optional<record_printer> report;
   std::optional<std::chrono::milliseconds> delivery_timeout;
@@ -46,9 +49,9 @@ struct produce_options {
 class produce_run {
 public:
   produce_run(console& term, const produce_options& o, client::producer producer,
-              const client::topic_info& topic)
+              const client::topic_info& topic, topic_encoders encoders)
       : term_(term), o_(o), producer_(std::move(producer)), partitions_(topic.partitions.size()),
-        spread_(topic), log_(term, o.topic, o.report) {}
+        spread_(topic), log_(term, o.topic, o.report), encoders_(std::move(encoders)) {}
 
   // Sends everything. The error: of the input; failures of records are in log().
   result<void> send_all(const interrupts& signals) {
@@ -58,8 +61,12 @@ public:
         PESSOA_CHECK(send_from(term_.input(), "standard input", signals));
         continue;
       }
-      PESSOA_TRY(auto opened, open_file::open(file));
-      PESSOA_CHECK(send_from(opened.descriptor(), file, signals));
+      const auto opened = open_file::open(file);
+      if (!opened && (o_.schemas.encode.values == "" || o_.schemas.encode.keys == ""))
+        return error{opened.error().code,
+                     opened.error().message + "; a subject is named as --encode=SUBJECT"};
+      if (!opened) return opened.error();
+      PESSOA_CHECK(send_from(opened->descriptor(), file, signals));
     }
     read_to_the_end_ = !signals.raised() && !log_.stopped();
     return {};
@@ -87,6 +94,7 @@ private:
       if (!next && next.error().code == ec::timed_out) return {};
       if (!next) return error{next.error().code, name + ": " + next.error().message};
       if (!*next) return {};
+      if (is_blank_line(**next)) continue;
       if (skipped_ < o_.skip) {
         ++skipped_;
         continue;
@@ -101,6 +109,13 @@ private:
       }
     }
     return {};
+  }
+
+  // Between lines of JSON it is no record.
+  [[nodiscard]] bool is_blank_line(const input_record& line) const {
+    const auto& value = line.record.value;
+    return encoders_.values && o_.format->is(input_format::syntax::text) && !o_.format->reads('k') && value
+           && as_text(*value).find_first_not_of(" \t\r") == std::string_view::npos;
   }
 
   // Timestamps are stored as they are given, so one in another unit gets a warning: once.
@@ -171,10 +186,34 @@ private:
       out.partition = static_cast<int32_t>(*o_.partition);
     else if (from.partition)
       out.partition = place(*from.partition);
-    if (!out.partition && !out.key) out.partition = spread_.next_partition(out.value.value_or("").size());
     ++records_;
+    const auto as_given = out;
+    PESSOA_CHECK(encode(from, out));
+    if (!out.partition && !out.key) out.partition = spread_.next_partition(out.value.value_or("").size());
     bytes_ += (out.key ? out.key->size() : 0) + (out.value ? out.value->size() : 0);
-    return producer_.send(o_.topic, out, log_.expect(out));
+    return producer_.send(o_.topic, out, log_.expect(as_given));
+  }
+
+  // Nulls stay null.
+  client::result<void> encode(const input_record& from, client::record_ref& record) {
+    const auto naming = [](const char* part, client::result<void> encoded) -> client::result<void> {
+      if (encoded) return encoded;
+      auto why = encoded.error();
+      why.message = fmt::format("the {} cannot be encoded: {}", part, why.message);
+      return why;
+    };
+    if (const auto& by = encoders_.keys; by && record.key) {
+      PESSOA_CHECK(naming("key", (from.has_string_key ? encode_string : encode_key)(*by, *record.key, key_)));
+      record.key = key_;
+    }
+    if (const auto& by = encoders_.values; by && record.value) {
+      PESSOA_CHECK(naming("value", o_.format->is(input_format::syntax::csv)
+                                       ? rows_.encode(*by, *record.value, value_)
+                                   : from.has_string_value ? encode_string(*by, *record.value, value_)
+                                                           : by->encode(*record.value, value_)));
+      record.value = value_;
+    }
+    return {};
   }
 
   // A copied record stays in its partition where the topic has that one; a partition that %p names must be there.
@@ -193,7 +232,10 @@ private:
   size_t partitions_;
   keyless_spread spread_;
   delivery_log log_;
+  topic_encoders encoders_;
+  csv_row_encoder rows_;
   std::vector<client::header_ref> headers_; // of the record at hand
+  std::string key_, value_;                 // likewise, if they are encoded
   uint64_t records_ = 0;
   int64_t skipped_ = 0;
   uint64_t bytes_ = 0;
@@ -316,6 +358,11 @@ int produce(console& term, produce_options& o) {
   if (o.partition && o.format->reads('p'))
     return term.usage("-p names one partition, but the format reads partitions from the input",
                       "pessoa produce");
+  if (const auto why = o.schemas.find_contradiction()) return term.usage(*why, "pessoa produce");
+  if (o.schemas.encode.keys && !o.key && !o.input.key_field && !o.format->is(input_format::syntax::json)
+      && !o.format->reads('k'))
+    return term.usage("--encode-keys needs keys: give --key-field, -k, or a format with %k",
+                      "pessoa produce");
   if (auto usable = o.atomic.complete(o.acks); !usable)
     return term.usage(usable.error().message, "pessoa produce");
   auto begun = steady::now();
@@ -334,6 +381,8 @@ int produce(console& term, produce_options& o) {
                                       ? static_cast<int>(exit_unhealthy)
                                       : status_of(cluster.error().code));
   announce(term, *cluster);
+  auto schemas = open_record_schemas(o.schemas, *cluster, term, o.topic);
+  if (!schemas) return ended(schemas.error(), status_of(schemas.error().code));
   auto create = [&] {
     return client::producer::create(*cluster, settings_within(cluster->settings(), o, left));
   };
@@ -350,7 +399,7 @@ int produce(console& term, produce_options& o) {
     return ended(open.error(), status_of(open.error().code));
 
   interrupts signals;
-  produce_run run{term, o, *producer, *topic};
+  produce_run run{term, o, *producer, *topic, std::move(schemas->encoders)};
   auto read = run.send_all(signals);
   // Every record accepted is answered by its delivery timeout; the flush waits a little longer than that.
   auto flushed =
@@ -459,6 +508,8 @@ void add_produce(command parent, invocation& inv) {
                  "all: synced on all in-sync replicas; 1: on the leader; 0: no acknowledgement");
   app.add_parsed("-z,--compression", o->codec, one_of("none", "gzip", "snappy", "lz4", "zstd"),
                  "none, gzip, snappy, lz4 or zstd (none)");
+  add_encode_options(app, o->schemas.encode);
+  add_registry_options(app, o->schemas.registry);
   add_atomic_options(app, o->atomic);
   app.add_flag("--create", o->create, "Create the topic if it does not exist");
   app.add_parsed("--rate", o->rate, parse_rate, "At most this many records per second");

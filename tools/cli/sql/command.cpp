@@ -23,6 +23,7 @@ struct sql_options {
   bool has_exact_cells = false, follows = false;
   sql::time_zone zone;
   continuous_options continuous;
+  schema_flags schemas;
 };
 
 result<std::string> read_statement(const sql_options& o, console& term) {
@@ -50,8 +51,10 @@ std::optional<std::string> find_contradiction(const sql_options& o, command app,
   if (inserts && o.output) return "an INSERT prints no results: leave out --output";
   if (o.follows && o.output)
     return "--follow prints values, and those of a table behind their keys: leave out --output";
+  if (auto why = o.schemas.find_contradiction()) return why;
   if (inserts) return std::nullopt;
-  for (const char* flag : {"--name", "--commit-interval", "--state-dir", "--replicas", "--metrics-listen"})
+  for (const char* flag : {"--name", "--commit-interval", "--state-dir", "--replicas", "--metrics-listen",
+                           "--encode", "--encode-keys"})
     if (app.given(flag)) return std::string{flag} + " needs INSERT INTO";
   if (o.continuous.worker.settings.on_bad_record == streams::bad_record_policy::dead_letter)
     return "--on-bad-record dead-letter needs INSERT INTO: a SELECT writes nothing";
@@ -112,9 +115,12 @@ int run_statement(console& term, const sql_options& o, command app) {
     return term.usage(*contradiction, program_name);
   const auto cluster = connect(o.continuous.worker, term);
   if (!cluster) return fail(term, cluster.error());
-  const auto query = plan_query(*cluster, std::move(*parsed), o.zone, target || o.follows);
+  auto query = plan_query(*cluster, std::move(*parsed), o.zone, target || o.follows);
   if (!query) return fail(term, query.error());
-  return target || o.follows ? run_continuous(*cluster, *query, target, o.continuous, term)
+  const auto schemas = open_record_schemas(o.schemas, *cluster, term, target.value_or(""));
+  if (!schemas) return fail(term, schemas.error());
+  query->decoding = schemas->decoding;
+  return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, o.continuous, term)
                              : run_select(*cluster, *query, o, term);
 }
 
@@ -135,6 +141,9 @@ void add_sql(command root, invocation& inv) {
   root.add_parsed("--grace", o->continuous.grace, parse_duration,
                   "How long continuous windows and joins of streams wait for records that are out of order");
   root.add_text("--name", o->continuous.name, "The application id of an INSERT (sql-TOPIC)");
+  add_decode_option(root, o->schemas.decode);
+  add_encode_options(root, o->schemas.encode);
+  add_registry_options(root, o->schemas.registry);
   add_worker_flags(root, o->continuous.worker, "For tables, and for the state of a SELECT (256MiB)");
   root.footer(
       "The dialect is a subset of PostgreSQL's, and JSON members are columns. A compacted topic is a table "

@@ -58,10 +58,11 @@ void warn_of_compacted_target(const client::cluster& cluster, const std::string&
 
 class continuous_run {
 public:
-  continuous_run(const client::cluster& cluster, const planned_query& query,
+  continuous_run(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
                  const continuous_options& options, console& term)
       : cluster_(cluster), query_(query), plan_(*query.plan), options_(options), flags_(options.worker),
-        memory_bytes_(flags_.settings.memory_bytes), term_(term) {
+        memory_bytes_(flags_.settings.memory_bytes), term_(term),
+        schemas_(schemas, [&term](const std::string& text) { term.warn(text); }) {
     flags_.settings.memory_bytes =
         std::max(memory_bytes_ / 4, std::min(memory_bytes_, worker_memory_bytes_min));
   }
@@ -69,8 +70,9 @@ public:
   client::result<void> run(const std::optional<std::string>& target) {
     PESSOA_CHECK(load_tables());
     if (signals_.raised()) return {};
+    if (!target) schemas_.preview_signals = &signals_;
     topology_.emplace(plan_, target ? options_.name.value_or("sql-" + *target) : preview_name,
-                      target.value_or(preview_name), options_.grace.value_or(0ms), tables_.get());
+                      target.value_or(preview_name), options_.grace.value_or(0ms), tables_.get(), schemas_);
     auto ended = target ? insert(*target) : follow();
     report(true);
     return ended;
@@ -119,7 +121,8 @@ private:
     preview_options options{.to = preview_name,
                             .settings = flags_.settings,
                             .prints_keys = plan_.writes_table(),
-                            .tombstone_text = "null"};
+                            .tombstone_text = "null",
+                            .decoding = schemas_.of_results()};
     for (size_t i = 0; i < (plan_.stream_join ? 2 : 1); ++i)
       options.from.push_back(plan_.sources[i].topic);
     sql::memory_budget memory{memory_bytes_, "or raise --memory"};
@@ -181,6 +184,7 @@ private:
   size_t memory_bytes_;
   console& term_;
   const interrupts signals_;
+  stream_schemas schemas_;
   std::unique_ptr<followed_tables> tables_;
   std::optional<sql_topology> topology_;
   uint64_t records_read_ = 0;
@@ -190,7 +194,7 @@ private:
 
 } // namespace
 
-int run_continuous(const client::cluster& cluster, const planned_query& query,
+int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
                    const std::optional<std::string>& target, const continuous_options& options,
                    console& term) {
   const bool has_event_time = query.plan->window() != nullptr || query.plan->stream_join;
@@ -200,8 +204,11 @@ int run_continuous(const client::cluster& cluster, const planned_query& query,
         "say how long it waits for records that are out of order, such as --grace 10s or --grace 0s");
   if (!has_event_time && (options.grace || options.worker.settings.close_when_idle))
     return term.usage("--grace and --close-when-idle need a window or a join of streams", "pessoa sql");
+  if (schemas.encoders.keys && !query.plan->grouping)
+    return term.usage("--encode-keys needs GROUP BY: other results keep the keys of their input records",
+                      "pessoa sql");
   streams::set_remedy_wording(in_terms_of_sql);
-  continuous_run run{cluster, query, options, term};
+  continuous_run run{cluster, query, schemas, options, term};
   const auto ended = run.run(target);
   // The thread of the tables may be waiting for a node.
   client::cluster{cluster}.close();

@@ -3,6 +3,7 @@
 
 #include "tools/cli/streams/worker_command.hpp"
 #include "tools/common/query/query.hpp"
+#include "tools/common/schemas/record_schemas.hpp"
 
 namespace pessoa::cli {
 
@@ -13,7 +14,7 @@ struct continuous_options {
 };
 
 // Returns the exit status, after a signal or an error.
-int run_continuous(const client::cluster& cluster, const planned_query& query,
+int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
                    const std::optional<std::string>& target, const continuous_options& options,
                    console& term);
 

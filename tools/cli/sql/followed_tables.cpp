@@ -1,6 +1,7 @@
 #include "tools/cli/sql/followed_tables.hpp"
 
 #include "tools/common/program/values.hpp"
+#include "tools/common/query/part_decoder.hpp"
 #include "tools/common/reports/partition_choice.hpp"
 
 namespace pessoa::cli {
@@ -26,10 +27,7 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
   std::unique_ptr<followed_tables> out{
       new followed_tables{cluster, std::move(query), std::move(source), memory_bytes, skips_bad_records}};
   auto* self = out.get();
-  auto say = [self](const std::string& text) {
-    const auto held = self->lock();
-    self->warnings_.push_back(text);
-  };
+  auto say = [self](const std::string& text) { self->note_warning(text); };
   auto reject = [self](const std::string& topic, sql::record_origin at, const std::string& reason) {
     self->reject(sql::describe(topic, at), reason);
   };
@@ -37,7 +35,8 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
   for (size_t i = 1; i < topics.size(); ++i) {
     PESSOA_TRY(auto reader, topic_reader::open(cluster, topics[i], fetch_bytes_beside(self->memory_), say));
     self->tables_.push_back(
-        {std::move(reader), std::make_unique<sql::row_table>(*self->query_.plan, i, self->memory_, reject)});
+        {std::move(reader), std::make_unique<sql::row_table>(*self->query_.plan, i, self->memory_, reject,
+                                                             make_part_decoder(self->decoding_))});
   }
   self->thread_ = std::jthread{[self](const std::stop_token& stop) { self->follow(stop); }};
   return out;
@@ -46,7 +45,8 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
 followed_tables::followed_tables(client::cluster cluster, planned_query query, client::consumer source,
                                  size_t memory_bytes, bool skips_bad_records)
     : cluster_(std::move(cluster)), query_(std::move(query)), source_(std::move(source)),
-      skips_bad_records_(skips_bad_records), memory_(memory_bytes, "or raise --memory") {}
+      skips_bad_records_(skips_bad_records), memory_(memory_bytes, "or raise --memory"),
+      decoding_(query_.decoding, [this](const std::string& text) { note_warning(text); }) {}
 
 // -- for the worker ---
 
@@ -141,7 +141,8 @@ client::result<void> followed_tables::run_round(const std::stop_token& stop) {
 client::result<void> followed_tables::catch_up(table& behind, const std::stop_token& stop) {
   auto& [reader, rows] = behind;
   const auto began = std::chrono::steady_clock::now();
-  auto apply = [this, &behind](const client::received& record) {
+  auto apply = [this, &behind, &stop](const client::received& record) {
+    if (stop.stop_requested() || !decoding_.await(record, [&stop] { return !stop.stop_requested(); })) return;
     const auto held = lock();
     behind.rows->apply(record);
   };
@@ -157,6 +158,11 @@ client::result<void> followed_tables::catch_up(table& behind, const std::stop_to
   for (auto& each : rows->take_warnings(true))
     warnings_.push_back(std::move(each));
   return {};
+}
+
+void followed_tables::note_warning(const std::string& text) {
+  const auto held = lock();
+  warnings_.push_back(text);
 }
 
 // Requires: the lock.

@@ -44,6 +44,7 @@ private:
   void follow(const std::stop_token& stop);
   client::result<void> run_round(const std::stop_token& stop);
   client::result<void> catch_up(table& behind, const std::stop_token& stop);
+  void note_warning(const std::string& text);
   void reject(const std::string& place, const std::string& reason);
 
   client::cluster cluster_;
@@ -51,6 +52,7 @@ private:
   client::consumer source_; // for its high watermarks
   bool skips_bad_records_;
   sql::memory_budget memory_;
+  record_decoding decoding_;
   std::vector<table> tables_;
   bool is_retrying_ = false;
 

@@ -5,6 +5,7 @@
 #include "sql/values/value_codec.hpp"
 #include "streams/core/failure.hpp"
 #include "streams/core/store.hpp"
+#include "tools/common/query/part_decoder.hpp"
 
 // read() needs a codec, although each source has a decoder of its own.
 template <class Item>
@@ -77,12 +78,12 @@ auto stopping_worker(Work work) {
 } // namespace
 
 sql_topology::sql_topology(const sql::plan& of, const std::string& application, const std::string& target,
-                           std::chrono::milliseconds grace, followed_tables* tables)
-    : plan_(of), grace_(grace), tables_(tables),
+                           std::chrono::milliseconds grace, followed_tables* tables, stream_schemas& schemas)
+    : plan_(of), grace_(grace), tables_(tables), schemas_(schemas),
       mapper_(of, tables != nullptr ? tables->tables() : std::vector<const sql::row_table*>{}),
       app_(application) {
-  readers_.emplace_back(of, 0);
-  if (of.stream_join) readers_.emplace_back(of, 1);
+  readers_.emplace_back(of, 0, make_part_decoder(schemas.decoding));
+  if (of.stream_join) readers_.emplace_back(of, 1, make_part_decoder(schemas.decoding));
   const auto mapped = of.stream_join ? join_streams() : read_first_source();
   (of.grouping ? aggregate(mapped) : mapped).map(&item::value).write(target);
 }
@@ -95,8 +96,21 @@ std::vector<std::string> sql_topology::take_warnings(bool at_end) {
   return out;
 }
 
+std::string sql_topology::value_of(sql::values result) const {
+  return schemas_.encoded_value(sql::to_json_object(plan_, std::move(result)));
+}
+
+// State that is made of _key would get a second spelling of each key. Members have no value until they are decoded.
+std::string sql_topology::with_key_decoding(const std::string& definition) const {
+  const bool reads_key = std::ranges::any_of(
+      std::span{plan_.sources}.first(readers_.size()), [](const sql::source_plan& source) {
+        return std::ranges::count(source.fields, sql::field::origin::key, &sql::field::from) > 0;
+      });
+  return reads_key ? schemas_.with_key_decoding(definition) : definition;
+}
+
 sql_topology::item sql_topology::pack(sql::values made) const {
-  if (!plan_.grouping) return {.value = sql::to_json_object(plan_, std::move(made))};
+  if (!plan_.grouping) return {.value = value_of(std::move(made))};
   item out{sql::group_key(*plan_.grouping, made), std::string{}};
   if (out.key->size() > streams::key_bytes_max)
     throw sql::data_error{"the keys of its group have more than " + std::to_string(streams::key_bytes_max)
@@ -126,12 +140,18 @@ int64_t sql_topology::time_of_dropped(const sql::expression& time, size_t source
 // -- a stream or a table, and the tables that it joins ---
 
 sql_topology::items sql_topology::read_first_source() {
-  streams::read_options<decoded<item>> options{
-      .time = &decoded<item>::time,
-      .decode = [this](const client::received& record) { return decode_first_source(record); },
-      .skips_null_values = !plan_.sources.front().is_table};
+  streams::read_options<decoded<item>> options{.time = &decoded<item>::time,
+                                               .decode =
+                                                   [this](const client::received& record) {
+                                                     return stopping_worker(
+                                                         [&] { return decode_first_source(record); });
+                                                   },
+                                               .skips_null_values = !plan_.sources.front().is_table,
+                                               .gate = schemas_.gate()};
   if (tables_ != nullptr)
-    options.gate = [this](const client::received& record) { return tables_->admits(record); };
+    options.gate = [this, has_schemas = options.gate](const client::received& record) {
+      return tables_->admits(record) && (!has_schemas || has_schemas(record));
+    };
   return app_.read<streams::unkeyed, decoded<item>>(plan_.sources.front().topic, std::move(options))
       .flat_map(&decoded<item>::items);
 }
@@ -183,11 +203,15 @@ sql_topology::decoded<sql_topology::side_row> sql_topology::decode_side(size_t s
 
 sql_topology::items sql_topology::join_streams() {
   auto read_side = [this](size_t source) {
-    auto decode = [this, source](const client::received& record) { return decode_side(source, record); };
+    auto decode = [this, source](const client::received& record) {
+      return stopping_worker([&] { return decode_side(source, record); });
+    };
     return app_
-        .read<streams::unkeyed, decoded<side_row>>(
-            plan_.sources[source].topic,
-            {.time = &decoded<side_row>::time, .decode = decode, .skips_null_values = true})
+        .read<streams::unkeyed, decoded<side_row>>(plan_.sources[source].topic,
+                                                   {.time = &decoded<side_row>::time,
+                                                    .decode = decode,
+                                                    .skips_null_values = true,
+                                                    .gate = schemas_.gate()})
         .flat_map(&decoded<side_row>::items)
         .key_by(side_names[source], &side_row::join_key);
   };
@@ -208,7 +232,7 @@ sql_topology::items sql_topology::join_streams() {
   const auto& bound = *plan_.stream_join;
   const std::chrono::microseconds distance{std::max(std::abs(bound.lower), std::abs(bound.upper))};
   const streams::join_window window{std::chrono::ceil<std::chrono::milliseconds>(distance), grace_};
-  app_.tag(matches_name, bound.definition);
+  app_.tag(matches_name, with_key_decoding(bound.definition));
   auto combine_matched = [combine](const side_row& first, const side_row& second) {
     return combine(first, &second);
   };
@@ -239,8 +263,8 @@ std::vector<sql_topology::item> sql_topology::result_of(const stored_group& stat
   try {
     auto result = state.totals.result(plan_, window);
     if (!result && !state.was_visible) return {};
-    return {{state.totals.key_as_json(*plan_.grouping, window),
-             result ? std::optional{sql::to_json_object(plan_, std::move(*result))} : std::nullopt}};
+    return {{schemas_.encoded_key(state.totals.key_as_json(*plan_.grouping, window)),
+             result ? std::optional{value_of(std::move(*result))} : std::nullopt}};
   } catch (const sql::data_error& e) {
     throw streams::task_failure{sql::fail_result(state.totals.describe(*plan_.grouping, window), e).why};
   }
@@ -248,7 +272,7 @@ std::vector<sql_topology::item> sql_topology::result_of(const stored_group& stat
 
 sql_topology::items sql_topology::aggregate(const items& inputs) {
   using std::chrono::milliseconds;
-  app_.tag(totals_name, plan_.grouping->definition);
+  app_.tag(totals_name, with_key_decoding(plan_.grouping->definition));
   const auto keyed = inputs.key_by(groups_name, &item::key);
   auto add = [this](stored_group& state, const item& input) { add_to(state, input); };
   const auto* window = plan_.window();

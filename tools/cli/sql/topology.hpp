@@ -8,14 +8,15 @@
 #include "sql/execution/group.hpp"
 #include "sql/execution/row_mapper.hpp"
 #include "tools/cli/sql/followed_tables.hpp"
+#include "tools/cli/streams/stream_schemas.hpp"
 
 namespace pessoa::cli {
 
 class sql_topology {
 public:
-  // `tables` is null unless the query joins some; it and `of` outlive this.
+  // `tables` is null unless the query joins some; it, `of` and `schemas` outlive this.
   sql_topology(const sql::plan& of, const std::string& application, const std::string& target,
-               std::chrono::milliseconds grace, followed_tables* tables);
+               std::chrono::milliseconds grace, followed_tables* tables, stream_schemas& schemas);
   sql_topology(const sql_topology&) = delete;
   sql_topology& operator=(const sql_topology&) = delete;
 
@@ -54,6 +55,8 @@ private:
   decoded<side_row> decode_side(size_t source, const client::received& record);
   [[nodiscard]] int64_t time_of_dropped(const sql::expression& time, size_t source,
                                         const client::received& record) const;
+  [[nodiscard]] std::string value_of(sql::values result) const;
+  [[nodiscard]] std::string with_key_decoding(const std::string& definition) const;
   [[nodiscard]] item pack(sql::values made) const;
   items aggregate(const items& inputs);
   void add_to(stored_group& state, const item& input);
@@ -62,6 +65,7 @@ private:
   const sql::plan& plan_;
   std::chrono::milliseconds grace_;
   followed_tables* tables_;
+  stream_schemas& schemas_;
   std::vector<sql::row_reader> readers_; // of the sources that are streams of the application
   sql::row_mapper mapper_;
   sql::source_row row_;

@@ -1,6 +1,7 @@
 #include "tools/cli/streams/pipeline.hpp"
 
 #include "schema/topic_config.hpp"
+#include "streams/core/failure.hpp"
 #include "tools/cli/streams/event_time.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/values.hpp"
@@ -211,32 +212,79 @@ std::string describe_aggregates(const pipeline_options& options) {
   return join(parts, ", ");
 }
 
+// Decodes before the expressions, and encodes behind them, where a failure still makes a bad record.
+evaluated evaluate_by_schemas(const evaluator& evaluate, const client::received& record, bool aggregates,
+                              stream_schemas& schemas) {
+  auto out = [&] {
+    if (!schemas.decoding.parts().any()) return evaluate(record);
+    const auto decoded = schemas.decoding.to_text(record);
+    if (decoded) return evaluate(*decoded);
+    if (registry::is_bad_record(decoded.error())) throw std::runtime_error{decoded.error().message};
+    throw streams::task_failure{decoded.error()};
+  }();
+  if (out.payload && !aggregates) out.payload = schemas.encoded_value(std::move(*out.payload));
+  // State has the key as text, which no new version of a schema changes.
+  if (out.key && schemas.encoders.keys) std::ignore = schemas.encoded_key(*out.key);
+  return out;
+}
+
+// SQLite reads a framed record only as far as its first byte.
+std::string suggest_decoding(const client::received& record, const decode_options& decoded) {
+  const bool has_frame = (!decoded.values && record.value && registry::framed_id(*record.value))
+                         || (!decoded.keys && record.key && registry::framed_id(*record.key));
+  return has_frame ? "; the record begins with a schema id, so give --decode" : "";
+}
+
+// No single record is at fault for the result of an aggregate.
+std::string encoded_totals(const stream_schemas& schemas, std::string json) {
+  try {
+    return schemas.encoded_value(std::move(json));
+  } catch (const std::runtime_error& e) {
+    throw streams::task_failure{
+        client::with_remedy(ec::invalid_record, std::string{"an aggregate has failed: "} + e.what(),
+                            "change the aggregates, or register a version that fits them; --on-bad-record "
+                            "does not apply behind an aggregate")};
+  }
+}
+
 template <class K>
 void write_results(const streams::stream<K, evaluated>& input, const pipeline_options& options,
-                   const std::string& to) {
+                   const std::string& to, const stream_schemas& schemas) {
+  const auto write = [&](const auto& results) {
+    if constexpr (std::is_same_v<K, std::string>) {
+      if (schemas.encoders.keys)
+        return results
+            .with_key([&schemas](const std::string& key, const auto&) { return schemas.encoded_key(key); })
+            .write(to);
+    }
+    results.write(to);
+  };
   const auto records = input.map(&evaluated::payload);
-  if (options.aggregates.empty()) return records.write(to);
+  if (options.aggregates.empty()) return write(records);
   const totals columns{options.aggregates};
   auto add = [columns](numbers& state, const std::string& payload) {
     columns.add(state, numbers::decode(payload));
   };
-  auto window_as_json = [columns](const streams::windowed<numbers>& result) {
-    return "{\"start\":" + std::to_string(result.start) + ",\"end\":" + std::to_string(result.end) + ","
-           + columns.members(result.value) + "}";
+  auto window_as_json = [columns, &schemas](const streams::windowed<numbers>& result) {
+    return encoded_totals(schemas, "{\"start\":" + std::to_string(result.start)
+                                       + ",\"end\":" + std::to_string(result.end) + ","
+                                       + columns.members(result.value) + "}");
   };
   if (options.session) {
     auto merge = [columns](numbers& state, const numbers& later) { columns.merge(state, later); };
     const auto sessions = records.window(streams::session{*options.session, *options.grace});
-    sessions.aggregate(totals_name, columns.initial(), add, merge).final().map(window_as_json).write(to);
+    write(sessions.aggregate(totals_name, columns.initial(), add, merge).final().map(window_as_json));
   } else if (options.window) {
     const auto windows = records
                              .window(streams::hopping{
                                  *options.window, options.advance.value_or(*options.window), *options.grace})
                              .aggregate(totals_name, columns.initial(), add);
-    (options.emit == "updates" ? windows.updates() : windows.final()).map(window_as_json).write(to);
+    write((options.emit == "updates" ? windows.updates() : windows.final()).map(window_as_json));
   } else {
-    auto as_json = [columns](const numbers& state) { return "{" + columns.members(state) + "}"; };
-    records.aggregate(totals_name, columns.initial(), add).updates().map(as_json).write(to);
+    auto as_json = [columns, &schemas](const numbers& state) {
+      return encoded_totals(schemas, "{" + columns.members(state) + "}");
+    };
+    write(records.aggregate(totals_name, columns.initial(), add).updates().map(as_json));
   }
 }
 
@@ -261,6 +309,8 @@ std::optional<std::string> find_contradiction(const pipeline_options& o) {
     return "--emit final needs --window or --session: without one, no result is final";
   if (o.emit == "updates" && (o.session || o.aggregates.empty()))
     return "--emit updates needs an aggregate, and no --session";
+  if (o.schemas.encode.keys && !o.key) return "--encode-keys needs --key; --key key takes the record's own";
+  if (auto why = o.schemas.find_contradiction()) return why;
   std::set<std::string> names;
   if (windowed) names = {"start", "end"};
   for (const auto& column : o.aggregates)
@@ -271,15 +321,30 @@ std::optional<std::string> find_contradiction(const pipeline_options& o) {
   return std::nullopt;
 }
 
+client::result<void> check_expressions(const pipeline_options& options) {
+  const warning_sink ignore = [](const std::string&) {};
+  PESSOA_CHECK(evaluator::make(options, ignore, nullptr, std::make_shared<absence_watch>(ignore)));
+  return {};
+}
+
 client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to,
                                                 const warning_sink& warn,
                                                 const std::shared_ptr<key_sample>& keys,
-                                                const std::shared_ptr<absence_watch>& absences) {
+                                                const std::shared_ptr<absence_watch>& absences,
+                                                stream_schemas& schemas) {
   PESSOA_TRY(const auto evaluate, evaluator::make(options, warn, keys, absences));
+  const auto decode = [evaluate, aggregates = !options.aggregates.empty(),
+                       &schemas](const client::received& record) {
+    try {
+      return evaluate_by_schemas(evaluate, record, aggregates, schemas);
+    } catch (const std::runtime_error& e) {
+      throw std::runtime_error{e.what() + suggest_decoding(record, schemas.decoding.parts())};
+    }
+  };
   streams::topology app{options.application};
   auto read = [&](const std::string& topic) {
-    return app.read<std::optional<std::string>, evaluated>(topic,
-                                                           {.time = &evaluated::time, .decode = evaluate});
+    return app.read<std::optional<std::string>, evaluated>(
+        topic, {.time = &evaluated::time, .decode = decode, .gate = schemas.gate()});
   };
   auto input = read(options.from.front());
   for (size_t i = 1; i < options.from.size(); ++i)
@@ -287,11 +352,12 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
   const auto kept = input.filter(&evaluated::kept);
   if (!options.aggregates.empty()) app.tag(totals_name, describe_aggregates(options));
   if (!options.key) {
-    write_results(kept, options, to);
+    write_results(kept, options, to, schemas);
     return app;
   }
-  app.tag(repartition_name, "key " + *options.key);
-  write_results(kept.key_by(repartition_name, &evaluated::key), options, to);
+  const auto key = "key " + *options.key;
+  app.tag(repartition_name, find_column_uses(*options.key).reads_key ? schemas.with_key_decoding(key) : key);
+  write_results(kept.key_by(repartition_name, &evaluated::key), options, to, schemas);
   return app;
 }
 

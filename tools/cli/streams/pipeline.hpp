@@ -7,6 +7,7 @@
 #include "sql/text/time_zone.hpp"
 #include "tools/cli/streams/absence_watch.hpp"
 #include "tools/cli/streams/key_sample.hpp"
+#include "tools/cli/streams/stream_schemas.hpp"
 #include "tools/cli/streams/totals.hpp"
 
 namespace pessoa::cli {
@@ -23,18 +24,24 @@ struct pipeline_options {
   std::vector<aggregate_column> aggregates;
   span window, advance, session, grace;
   std::optional<std::string> emit;
+  schema_flags schemas;
 };
 
 // Why the flags do not go together, if they do not.
 std::optional<std::string> find_contradiction(const pipeline_options& options);
 
+// Needs no cluster. Error: invalid_argument.
+client::result<void> check_expressions(const pipeline_options& options);
+
 using warning_sink = std::function<void(const std::string&)>;
 
 // `warn` is called now, and while the topology runs. `keys`, unless it is null, gets the records that pass --where.
-// `absences` gets the expressions and the records. Error: invalid_argument, for an expression.
+// `absences` gets the expressions and the records. `schemas` outlives the topology.
+// Error: invalid_argument, for an expression.
 client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to,
                                                 const warning_sink& warn,
                                                 const std::shared_ptr<key_sample>& keys,
-                                                const std::shared_ptr<absence_watch>& absences);
+                                                const std::shared_ptr<absence_watch>& absences,
+                                                stream_schemas& schemas);
 
 } // namespace pessoa::cli

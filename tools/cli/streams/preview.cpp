@@ -16,8 +16,9 @@ using namespace std::chrono;
 
 class previewer {
 public:
-  previewer(client::consumer reader, const preview_options& options, console& term)
-      : reader_(std::move(reader)), options_(options), term_(term) {}
+  previewer(client::consumer reader, const preview_options& options, console& term, const interrupts& signals)
+      : reader_(std::move(reader)), options_(options), term_(term), signals_(signals),
+        decoding_(options.decoding, [&term](const std::string& text) { term.warn(text); }) {}
 
   // Returns the greatest number of partitions.
   client::result<int32_t> assign(const client::cluster& cluster) {
@@ -40,8 +41,8 @@ public:
     return most;
   }
 
-  client::result<void> run(streams::test_driver& driver, const interrupts& signals) {
-    for (auto advanced_to = steady_clock::now(); !signals.raised() && !term_.reader_gone();) {
+  client::result<void> run(streams::test_driver& driver) {
+    for (auto advanced_to = steady_clock::now(); !signals_.raised() && !term_.reader_gone();) {
       PESSOA_TRY(const auto records, reader_.poll(milliseconds{100}));
       for (const auto& record : records)
         if (const std::string topic{record.topic};
@@ -63,9 +64,21 @@ public:
   }
 
   void print(streams::test_driver& driver) {
-    for (const auto& record : driver.records(options_.to))
-      term_.line((options_.prints_keys ? record.key.value_or("") + "\t" : "")
-                 + record.value.value_or(options_.tombstone_text));
+    for (const auto& record : driver.records(options_.to)) {
+      const client::received stored{
+          {},
+          0,
+          0,
+          0,
+          options_.prints_keys ? std::optional<std::string_view>{record.key} : std::nullopt,
+          record.value,
+          {}};
+      if (!decoding_.await(stored, [this] { return !signals_.raised(); })) break;
+      const auto decoded = decoding_.to_text(stored);
+      const auto& shown = decoded ? *decoded : stored;
+      if (options_.prints_keys) term_.write(std::string{shown.key.value_or("")} + "\t");
+      term_.line(shown.value.value_or(options_.tombstone_text));
+    }
     term_.flush();
   }
 
@@ -80,6 +93,8 @@ private:
   client::consumer reader_;
   const preview_options& options_;
   console& term_;
+  const interrupts& signals_;
+  record_decoding decoding_;
   std::map<client::topic_partition, int64_t> ends_;
   std::string early_end_; // the warning, if an open transaction hides records
 };
@@ -98,7 +113,7 @@ void report_skipped(const streams::metrics& counted, console& term) {
 client::result<void> preview(const streams::topology& app, const client::cluster& cluster,
                              const preview_options& options, console& term, const interrupts& signals) {
   PESSOA_TRY(auto reader, client::consumer::create(cluster));
-  previewer input{std::move(reader), options, term};
+  previewer input{std::move(reader), options, term, signals};
   PESSOA_TRY(const auto partitions, input.assign(cluster));
   auto settings = options.settings;
   if (settings.on_bad_record == streams::bad_record_policy::dead_letter)
@@ -107,12 +122,12 @@ client::result<void> preview(const streams::topology& app, const client::cluster
   std::optional<streams::test_driver> driver;
   try {
     driver.emplace(app, streams::driver_options{partitions, settings, wall.count()});
-    auto ended = input.run(*driver, signals);
+    auto ended = input.run(*driver);
     report_skipped(driver->metrics(), term);
     return ended;
   } catch (const streams::stopped& e) {
     if (driver) input.print(*driver);
-    return e.error;
+    return e.error.code == ec::shutting_down && signals.raised() ? client::result<void>{} : e.error;
   }
 }
 

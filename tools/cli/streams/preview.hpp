@@ -4,6 +4,7 @@
 #include "pessoa/client.hpp"
 #include "pessoa/streams/settings.hpp"
 #include "tools/common/program/interrupt.hpp"
+#include "tools/common/schemas/record_decoding.hpp"
 
 namespace pessoa::streams {
 class topology;
@@ -20,6 +21,7 @@ struct preview_options {
   // Called often, with the memory of the state and the waiting records. Its error ends the preview.
   std::function<client::result<void>(const streams::metrics&, size_t stored_bytes)> check = {};
   std::string tombstone_text = {}; // printed in place of the value
+  decoding_setup decoding = {};    // of the results
 };
 
 client::result<void> preview(const streams::topology& app, const client::cluster& cluster,

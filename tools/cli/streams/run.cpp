@@ -30,26 +30,36 @@ int run_application(console& term, const run_options& o) {
   if (o.to && std::ranges::find(o.pipeline.from, *o.to) != o.pipeline.from.end())
     contradiction = "--to is one of the --from topics: its results would be read for ever";
   if (o.worker.metrics_address && !o.to) contradiction = "--metrics-listen needs --to";
+  if (const auto& encode = o.pipeline.schemas.encode; !o.to && (encode.values == "" || encode.keys == ""))
+    contradiction =
+        "a preview has no output topic, so name the subject: --encode=SUBJECT or --encode-keys=SUBJECT";
   if (contradiction) return term.usage(*contradiction, "pessoa streams run");
   const auto to = o.to.value_or("pessoa-streams-preview");
   const warning_sink warn = [&term](const std::string& text) { term.warn(text); };
   const bool groups_by_partition = !o.pipeline.aggregates.empty() && !o.pipeline.key;
   const auto keys = groups_by_partition ? std::make_shared<key_sample>(warn) : nullptr;
   const auto absences = std::make_shared<absence_watch>(warn);
-  const auto app = make_pipeline(o.pipeline, to, warn, keys, absences);
-  if (!app) return term.refuse(exit_usage, app.error().message, app.error().hint);
+  if (const auto valid = check_expressions(o.pipeline); !valid)
+    return term.refuse(exit_usage, valid.error().message, valid.error().hint);
 
   const auto cluster = connect(o.worker, term);
   if (!cluster) return fail(term, cluster.error());
+  const auto opened = open_record_schemas(o.pipeline.schemas, *cluster, term, to);
+  if (!opened) return fail(term, opened.error());
   streams::set_remedy_wording(in_terms_of_flags);
   const interrupts signals;
+  stream_schemas schemas{*opened, warn};
+  if (!o.to) schemas.preview_signals = &signals;
+  const auto app = make_pipeline(o.pipeline, to, warn, keys, absences, schemas);
+  if (!app) return fail(term, app.error());
   // The worker reports an input that cannot be read, with its remedy.
   if (keys && o.to) (void)keys->add_recent(*cluster, o.pipeline.from);
   const bool has_keys = o.pipeline.key || !o.pipeline.aggregates.empty();
-  const auto ended = o.to
-                         ? run_worker(*app, *cluster, o.worker, term, signals)
-                         : preview(*app, *cluster, {o.pipeline.from, to, o.worker.settings, has_keys, o.ends},
-                                   term, signals);
+  const auto ended =
+      o.to ? run_worker(*app, *cluster, o.worker, term, signals)
+           : preview(*app, *cluster,
+                     {o.pipeline.from, to, o.worker.settings, has_keys, o.ends, {}, {}, schemas.of_results()},
+                     term, signals);
   if (ended && !o.to) absences->finish();
   return ended ? exit_ok : fail_at_runtime(term, ended.error());
 }
@@ -113,6 +123,9 @@ void add_streams_run(command root, invocation& inv) {
                "The output topic. Without it, a preview: results are printed, and nothing is stored");
   app.add_flag("-e,--exit-at-end", o->ends, "End a preview at the end of the input, and close all windows");
   add_pipeline_flags(app, o->pipeline);
+  add_decode_option(app, o->pipeline.schemas.decode);
+  add_encode_options(app, o->pipeline.schemas.encode);
+  add_registry_options(app, o->pipeline.schemas.registry);
   add_worker_flags(app, o->worker, "For all buffers and caches (64MiB)");
   app.footer("EXPR is an SQLite expression over key, value, timestamp and topic. value->>'a' is the member a "
              "of a JSON value as text or\n"

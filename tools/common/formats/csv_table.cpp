@@ -243,6 +243,7 @@ result<json_record> csv_table::to_record(const csv_row& row) {
   }
   object.push_back('}');
   record.value = std::move(object);
+  record.has_string_key = record.key.has_value();
   return record;
 }
 

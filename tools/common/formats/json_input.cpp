@@ -83,8 +83,10 @@ result<void> decode_member(json_record& record, const json_member& member) {
   auto& name = member.name;
   if (name == "value") {
     PESSOA_TRY(record.value, decode_bytes(member.text, name));
+    record.has_string_value = member.text.starts_with('"');
   } else if (name == "key") {
     PESSOA_TRY(record.key, decode_bytes(member.text, name));
+    record.has_string_key = member.text.starts_with('"');
   } else if (name == "headers") {
     if (member.text == "null") return {};
     PESSOA_TRY(record.headers, decode_headers(member.text));
@@ -144,6 +146,7 @@ result<json_record> parse_json_value(std::string_view text, const std::optional<
   if (key_field) {
     PESSOA_TRY(auto key, find_key_field(object, *key_field));
     if (key != "null") record.key = json_text(key);
+    record.has_string_key = key.starts_with('"');
   }
   record.value = object;
   return record;

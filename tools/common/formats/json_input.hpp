@@ -22,6 +22,7 @@ struct json_record {
   std::vector<header> headers;
   std::optional<int32_t> partition;
   timestamp time = no_timestamp;
+  bool has_string_key = false, has_string_value = false; // the input had a string there, and not other JSON
 };
 
 // Reads {"key","value","headers","timestamp","partition"}; "topic" and "offset" are ignored. A key or value is a

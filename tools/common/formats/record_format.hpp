@@ -33,6 +33,7 @@ struct placed_record {
   partition_id partition;
   offset at{0};
   const record_view* record = nullptr;
+  bool has_decoded_key = false, has_decoded_value = false; // such a part is one line of JSON
 };
 
 // The part of a record that a verb stands for.

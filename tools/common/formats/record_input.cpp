@@ -295,6 +295,8 @@ result<std::optional<input_record>> record_input::next_owned() {
   input_record out;
   out.partition = json_.partition;
   out.record.time = json_.time;
+  out.has_string_key = json_.has_string_key;
+  out.has_string_value = json_.has_string_value;
   if (json_.key) out.record.key = as_bytes(*json_.key);
   if (json_.value) out.record.value = as_bytes(*json_.value);
   for (auto& header : json_.headers)

@@ -23,6 +23,7 @@ namespace pessoa::cli {
 struct input_record {
   record_view record;
   std::optional<int32_t> partition;
+  bool has_string_key = false, has_string_value = false; // as in json_record
 };
 
 class record_input {

@@ -16,6 +16,15 @@ void append_field(std::string& out, std::string_view name, int64_t value) {
   out.append(name).append(text, static_cast<size_t>(end.ptr - text));
 }
 
+// Null and {"base64":...} mean something else in a record, so they are put into a string.
+bool append_decoded(std::string& out, const std::optional<byte_view>& data) {
+  const auto json = as_text(data.value_or(byte_view{}));
+  if (json.starts_with("{\"base64\"")) return append_embedded_json(out, json);
+  if (json == "null") return false;
+  out.append(json);
+  return true;
+}
+
 } // namespace
 
 void append_json_string(std::string& out, std::string_view text) {
@@ -71,10 +80,13 @@ void append_json_record(std::string& out, const placed_record& placed, bool embe
   append_field(out, ",\"offset\":", placed.at.value());
   append_field(out, ",\"timestamp\":", record.time.value());
   out.append(",\"key\":");
-  append_json_bytes(out, record.key);
+  if (!placed.has_decoded_key || !append_decoded(out, record.key)) append_json_bytes(out, record.key);
   out.append(",\"value\":");
-  if (!embed_json || !record.value || !append_embedded_json(out, as_text(*record.value)))
-    append_json_bytes(out, record.value);
+  const bool is_embedded =
+      placed.has_decoded_value
+          ? append_decoded(out, record.value)
+          : embed_json && record.value && append_embedded_json(out, as_text(*record.value));
+  if (!is_embedded) append_json_bytes(out, record.value);
   out.append(",\"headers\":[");
   bool first = true;
   for (auto& header : record.headers) {

@@ -155,6 +155,11 @@ option command::add_each_taken(std::string names, take_text take, std::string ab
       *repeated(at_->add_option_function<std::vector<std::string>>(std::move(names), all, std::move(about)))};
 }
 
+option command::add_flag_with_value(std::string names, take_text take, std::string about) const {
+  auto each = [take = std::move(take), names](const std::string& text) { hand(take, names, text); };
+  return option{*at_->add_option_function<std::string>(names, each, std::move(about))->type_size(0)};
+}
+
 // -- commands ---
 
 command command::add_subcommand(std::string name, std::string about) const {

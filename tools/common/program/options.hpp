@@ -57,6 +57,8 @@ public:
   option add_taken(std::string names, take_text take, std::string about) const;
   // May be given several times; `take` is handed one after the other.
   option add_each_taken(std::string names, take_text take, std::string about) const;
+  // Has a value only after '=', so the next word is never taken for one; without, `take` gets an empty text.
+  option add_flag_with_value(std::string names, take_text take, std::string about) const;
   // An option whose text is parsed by `parse` (text -> result<T>).
   template <class T, class Parse>
   option add_parsed(std::string names, T& target, Parse parse, std::string about) const {

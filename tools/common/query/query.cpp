@@ -2,6 +2,7 @@
 
 #include "sql/execution/finite_query.hpp"
 #include "sql/planner/planner.hpp"
+#include "tools/common/query/part_decoder.hpp"
 #include "tools/common/query/topic_reader.hpp"
 
 #include <algorithm>
@@ -17,12 +18,13 @@ public:
   query_run(const planned_query& query, sql::memory_budget& memory, bool skips_bad_records,
             const query_hooks& hooks)
       : plan_(*query.plan), hooks_(hooks), skips_bad_records_(skips_bad_records),
+        decoding_(query.decoding, hooks.warn),
         query_(plan_, memory,
                {hooks.emit,
                 [this](const std::string& topic, sql::record_origin at, const std::string& reason) {
                   reject(sql::describe(topic, at), reason);
                 },
-                [this] { step(); }}) {}
+                [this] { step(); }, make_part_decoder(decoding_)}) {}
 
   client::result<query_summary> run(const client::cluster& cluster, const planned_query& query,
                                     size_t fetch_bytes) {
@@ -47,6 +49,10 @@ private:
     auto add = [this, source](const client::received& record) {
       if (query_.is_satisfied()) return;
       ++summary_.records;
+      decoding_.await(record, [this] {
+        check();
+        return true;
+      });
       query_.add(source, record);
       step();
     };
@@ -72,7 +78,10 @@ private:
   }
 
   void step() {
-    if (++steps_ % steps_per_check != 0) return;
+    if (++steps_ % steps_per_check == 0) check();
+  }
+
+  void check() {
     if (const auto checked = hooks_.check(share_read()); !checked) throw sql::query_failure{checked.error()};
   }
 
@@ -88,6 +97,7 @@ private:
   int64_t offsets_done_ = 0; // of the sources that are finished
   std::deque<topic_reader> readers_;
   query_summary summary_;
+  record_decoding decoding_;
   sql::finite_query query_;
 };
 

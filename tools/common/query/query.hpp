@@ -4,12 +4,14 @@
 #include "pessoa/client.hpp"
 #include "sql/execution/memory_budget.hpp"
 #include "sql/planner/plan.hpp"
+#include "tools/common/schemas/record_decoding.hpp"
 
 namespace pessoa::cli {
 
 struct planned_query {
   std::shared_ptr<const sql::plan> plan;
   std::vector<client::topic_info> topics; // of each source
+  decoding_setup decoding = {};           // the caller may set it
 };
 
 // Errors also: unknown_topic; invalid_argument for a statement outside the subset.

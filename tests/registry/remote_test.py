@@ -1,0 +1,184 @@
+"""Reading the schemas of another registry: a second cluster's, and a mock that fails in many ways."""
+import base64
+import http.server
+import json
+import ssl
+import subprocess
+import threading
+import unittest
+
+from records_world import ORDER, RecordsWorld, Running, order
+from registry_world import avro_record, framed
+from world import PATIENCE
+
+LINE = b'{"id":1,"shop":"Porto"}\n'
+SCHEMA = (200, {"schema": json.dumps(ORDER)})
+MISSING = (404, {"error_code": 40403, "message": "Schema not found"})
+
+
+def referring(schema, *names):
+    return 200, {"schema": json.dumps(schema), "references": [{"name": name, "subject": name, "version": 1} for name in names]}
+
+
+class SecondCluster(RecordsWorld):
+    def test_schemas_with_references_come_from_its_registry(self):
+        self.start(self.path("other"))
+        self.add_schema("a/b c", 'syntax = "proto3"; message Money { int64 cents = 1; }', extension="proto")
+        number = self.add_schema("orders-value", 'syntax = "proto3"; import "money.proto"; message Order { Money price = 1; }',
+                                 "--reference", "money.proto=a/b c:1", extension="proto")
+        registry = Running(self, "registry", "--listen", "127.0.0.1:0")
+        registry.until(lambda: b"\n" in registry.out)
+        url = registry.out.decode().split("url=")[1].split()[0]
+        self.start()
+        self.create("orders")
+        self.ok("produce", "orders", "--encode", "--registry", url + "/", stdin=b'{"price":{"cents":5}}')
+        self.assertEqual(self.stored("orders"), [(None, framed(number, b"\0\x0a\x02\x08\x05"))])
+        self.fails(1, "schema id 2 is not in the registry", "consume", "orders", "-e", "--decode")
+        self.env["PESSOA_REGISTRY"] = url
+        self.assertEqual(self.ok("consume", "orders", "-e", "--decode").out, b'{"price":{"cents":5}}\n')
+        self.assertEqual(self.ok("sql", "--decode", "--output", "csv", "SELECT price.cents FROM orders").out, b"cents\n5\n")
+        self.fails(4, "has no subject .other.", "produce", "orders", "--encode=other")
+
+
+class Mock(RecordsWorld):
+    def setUp(self):
+        super().setUp()
+        self.start()
+        self.create("orders", compacted=True)
+        self.write("orders", (b"a", b'{"id":0}'), (b"b", framed(7, order(1))))
+        self.requests = []
+        self.answer = lambda path: SCHEMA
+
+    def serve(self, tls=None):
+        test = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                test.requests.append((self.path, self.headers["Authorization"]))
+                status, body = test.answer(self.path)
+                body = body if isinstance(body, bytes) else json.dumps(body).encode()
+                self.send_response(status)
+                self.send_header("Content-Length", str(len(body)))
+                self.send_header("Location", "/elsewhere")
+                self.end_headers()
+                self.wfile.write(body)
+
+            def log_message(self, *_):
+                pass
+
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        server.handle_error = lambda *_: None  # clients that hang up
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        self.env["PESSOA_REGISTRY"] = f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
+        return self.env["PESSOA_REGISTRY"]
+
+    def refuses(self, status, pattern, *flags, env=None):
+        return self.fails(status, pattern, "consume", "orders", "-e", "--decode", *flags, env=env)
+
+    def test_only_confluents_codes_make_a_record_bad(self):
+        self.serve()
+        skipping = ("sql", "--decode", "--on-bad-record", "skip", "SELECT id FROM orders")
+        for answer, status, pattern in (((404, b"<html>"), 1, "HTTP 404"), ((404, {"error_code": 404}), 1, "HTTP 404"),
+                                        ((401, {"error_code": 40403}), 5, "denies access"), ((302, b""), 1, "redirect"),
+                                        ((200, b"[" * 100_000), 1, "something else"), ((200, {"schema": 1}), 1, "something else")):
+            self.answer = lambda path, answer=answer: answer
+            self.fails(status, pattern, *skipping)
+        self.answer = lambda path: (401, b"")
+        self.fails(5, "denies access", "streams", "run", "app", "--from", "orders", "--to", "copy", "--decode", "--on-bad-record", "skip")
+        self.fails(5, "denies access", "sql", "--decode", "--on-bad-record", "skip", "INSERT INTO ids SELECT id FROM orders")
+        self.fails(5, "denies access", "queue", "work", "jobs", "--from", "orders", "--decode", "--", "true")
+        self.assertEqual({path for path, _ in self.requests}, {"/schemas/ids/7"})
+        for answer in (MISSING, (200, {"schema": "{"}), (200, {"schema": "", "schemaType": "XML"})):
+            self.answer = lambda path, answer=answer: answer
+            self.assertIn(b"bad records skipped: 1", self.ok(*skipping).err)
+
+    def test_every_reader_waits_out_an_outage(self):
+        self.serve()
+        self.answer = lambda path: (503, MISSING[1])
+        self.create("events")
+        self.write("events", b'{"shop":"b"}')
+        skip = ("--decode", "--on-bad-record", "skip")
+        finite = [("consume", "orders", "-e", "--decode"), ("consume", "orders", "-e", "--decode", "-g", "readers"),
+                  ("sql", *skip, "--output", "jsonl", "SELECT * FROM orders"), ("streams", "run", "app", "--from", "orders", "-e", *skip),
+                  ("queue", "work", "jobs", "--from", "orders", "-e", "--decode", "--", "sh", "-c", "cat; echo")]
+        workers = {"copy": ("streams", "run", "app", "--from", "orders", "--to", "copy", *skip),
+                   "joined": ("sql", *skip, "INSERT INTO joined SELECT o.* FROM events e JOIN orders o ON e.shop = o._key")}
+
+        def start(commands):
+            started = [Running(self, *each) for each in commands]
+            for each in started:
+                each.until(lambda each=each: "waiting for schema 7" in each.err and "HTTP 503" in each.err)
+            return started
+
+        for each in start([finite[0], finite[1], finite[3], *workers.values()]):
+            self.assertEqual(each.stop(), 0, each.err)
+            self.assertNotIn(LINE, each.out)
+        readers, writers = start(finite), start(workers.values())
+        self.assertEqual(readers[0].out, b'{"id":0}\n')
+        self.answer = lambda path: SCHEMA
+        for each in readers:
+            self.assertEqual((each.wait(), each.out.count(LINE), each.err.count("waiting for schema")), (0, 1, 1), each.err)
+        for topic, each in zip(workers, writers):
+            each.until(lambda topic=topic: self.run_command("consume", topic, "-e").out.endswith(LINE))
+            self.assertEqual(each.stop(), 0)
+
+    def test_a_signal_ends_the_wait_for_a_silent_registry(self):
+        self.serve()
+        released = threading.Event()
+        self.addCleanup(released.set)
+        self.answer = lambda path: released.wait(PATIENCE) and SCHEMA
+        reader = Running(self, "consume", "orders", "--decode")
+        reader.until(lambda: self.requests)
+        reader.process.terminate()
+        self.assertEqual((reader.process.wait(20), reader.out), (0, b'{"id":0}\n'))
+
+    def test_references_are_bounded(self):
+        self.serve()
+
+        def name_in(path):
+            return path.split("/")[2]
+
+        schemas = {"ids": referring(avro_record("Order", id="long", shop="Shop"), "Shop", "Unused"),
+                   "Shop": referring({"type": "fixed", "name": "Shop", "size": 6}, "Unused"), "Unused": referring(avro_record("Unused"))}
+        self.answer = lambda path: schemas.get(name_in(path), MISSING)
+        self.assertIn(base64.b64encode(b"\x0aPorto"), self.ok("consume", "orders", "-e", "--decode").out)
+        self.assertEqual([path for path, _ in self.requests],
+                         ["/schemas/ids/7", "/subjects/Shop/versions/1?deleted=true", "/subjects/Unused/versions/1?deleted=true"])
+        schemas["Unused"] = referring(avro_record("Unused"), "Shop")
+        self.refuses(1, "Shop. needs itself")
+        del schemas["Unused"]
+        self.refuses(1, "Unused. does not exist")
+        self.answer = lambda path: referring(ORDER, name_in(path) + "x")
+        self.refuses(1, "more than 100 references")
+        self.answer = lambda path: (200, b" " * (9 << 20))
+        self.fails(1, "its answer is too large", "produce", "orders", "--encode")
+
+    def test_the_login_is_sent_and_never_shown(self):
+        url = self.serve().replace("//", "//ana:hunter%2F2@") + "/base"
+        self.ok("consume", "orders", "-e", "--decode", "--registry", url)
+        self.answer = lambda path: (401, b"hunter:3 is wrong")
+        said = self.refuses(5, "PESSOA_REGISTRY_LOGIN", "--registry", url, env={"PESSOA_REGISTRY_LOGIN": "rui:hunter:3"}).err
+        self.assertEqual(self.requests, [("/base/schemas/ids/7", "Basic " + base64.b64encode(login).decode())
+                                         for login in (b"ana:hunter/2", b"rui:hunter:3")])
+        for wrong in (url.replace("%2F", "/"), url + "?a", url.removeprefix("http://"), url.replace("http", "ftp"), ""):
+            said += self.refuses(2, "the registry's URL", "--registry", wrong).err
+        self.assertNotIn(b"hunter", said)
+
+    def test_https_is_verified(self):
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "key.pem",
+                        "-out", "ca.pem", "-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1"],
+                       cwd=self.root, check=True, capture_output=True, timeout=PATIENCE)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(self.path("ca.pem"), self.path("key.pem"))
+        self.serve(tls)
+        self.refuses(2, "certificate[^$]*--registry-ca")
+        self.assertEqual(self.requests, [])
+        self.assertIn(LINE, self.ok("consume", "orders", "-e", "--decode", "--registry-ca", self.path("ca.pem")).out)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,129 @@
+"""pessoa sql with --decode and --encode."""
+import unittest
+
+from records_world import ORDER, RecordsWorld, Running, avro_string, json_lines, order, parse_lines
+from registry_world import avro_record, framed
+
+SALE = {"id": "long", "customer": "long", "amount": {"type": "bytes", "logicalType": "decimal", "precision": 22, "scale": 2},
+        "at": {"type": "long", "logicalType": "timestamp-micros"}}
+CUSTOMER = """syntax = "proto3";
+import "google/protobuf/timestamp.proto";
+message Customer { int64 id = 1; string name = 2; google.protobuf.Timestamp since = 3; %s }"""
+
+
+class Sql(RecordsWorld):
+    def setUp(self):
+        super().setUp()
+        self.start()
+
+    def rows(self, statement, *flags):
+        return parse_lines(self.ok("sql", "--output", "jsonl", *flags, statement).out)
+
+    def prepare_orders(self):
+        self.create("orders")
+        self.create("shops", compacted=True)
+        self.value, self.key = self.add_schema("orders-value", ORDER), self.add_schema("shops-key", '"string"')
+
+    def shop(self, name):
+        return framed(self.key, avro_string(name))
+
+    def test_avro_joins_protobuf_across_added_fields_as_json_does(self):
+        big = 2**53 + 1  # a double cannot tell it from its neighbour
+        sales = [{"id": 2**63 - 1 - i, "customer": big - i % 3, "amount": f"{10**18 + i}.0{i}", "at": f"2026-01-05T10:00:0{i}.00000{i}Z",
+                  **({"coupon": f"c{i}"} if i > 4 else {})} for i in range(1, 9)]
+        customers = [{"id": big, "name": "Ana", "since": "2026-01-05T10:00:03.5Z"},
+                     {"id": big - 1, "name": "Zé", "since": "2020-02-29T00:00:00Z", "tier": "gold"}]
+        self.create("sales", "json_sales", "customers", "json_customers", partitions=2)
+        for schema, records in ((avro_record("Sale", **SALE), sales[:4]),
+                                (avro_record("Sale", **SALE, coupon=(["null", "string"], None)), sales[4:])):
+            self.add_schema("sales-value", schema)
+            self.ok("produce", "sales", "--encode", stdin=json_lines(records))
+        for field, record in zip(("", "string tier = 4;"), customers):
+            self.add_schema("customers-value", CUSTOMER % field, extension="proto")
+            self.ok("produce", "customers", "--encode", "--key-field", "id", stdin=json_lines([record]))
+        self.ok("produce", "json_sales", stdin=json_lines(sales))
+        self.ok("produce", "json_customers", "--key-field", "id", stdin=json_lines(customers))
+        self.assertEqual({value[:5] for topic in ("sales", "customers") for _, value in self.stored(topic)},
+                         {framed(number, b"") for number in (1, 2, 3, 4)})
+
+        joined = "FROM {0}sales s LEFT JOIN latest({0}customers) c ON s.customer = c.id "
+        each = "SELECT s.id, s.amount, s.at, s.coupon, c.name, c.tier, s.at::timestamptz > c.since AS later " + joined + "ORDER BY s.at"
+        totals = "SELECT c.name, sum(s.amount) AS total, max(s.id) AS last, count(s.coupon) AS n " + joined + "GROUP BY 1 ORDER BY 1"
+        for statement in (each, totals):
+            self.assertEqual(self.ok("sql", "--decode", "--output", "csv", statement.format("")).out,
+                             self.ok("sql", "--output", "csv", statement.format("json_")).out)
+        self.assertEqual(self.rows(each.format(""), "--decode")[6],
+                         {**{name: sales[6][name] for name in ("id", "amount", "at", "coupon")}, "name": "Zé", "tier": "gold",
+                          "later": True})
+        self.assertIn(f"Ana,{2 * 10**18 + 9}.09,{2**63 - 4},1\n".encode(),
+                      self.ok("sql", "--decode", "--output", "csv", totals.format("")).out)
+
+    def test_bad_records_follow_the_policy(self):
+        self.prepare_orders()
+        bad = (b"k", framed(99, b"\xff"))
+        self.write("orders", (framed(77, b""), framed(self.value, order(1))), bad, framed(self.value, order(3)))
+        self.fails(1, "offset 0: its value is not JSON.*--decode", "sql", "SELECT id FROM orders")
+        self.fails(1, "topic orders, partition 0, offset 1: in its value, schema id 99", "sql", "--decode", "SELECT id FROM orders")
+        self.fails(1, "offset 0: in its key", "sql", "--decode", "SELECT _key FROM orders")
+        self.assertEqual(self.rows("SELECT id FROM orders", "--decode", "--on-bad-record", "skip"), [{"id": 1}, {"id": 3}])
+        self.work("ids", 2, "sql", "--decode", "--on-bad-record", "dead-letter", "INSERT INTO ids SELECT id FROM orders")
+        self.assertEqual(self.stored("ids"), [(framed(77, b""), b'{"id":1}'), (None, b'{"id":3}')])
+        self.assertEqual(self.stored("sql-ids.dead"), [bad])
+
+    def test_tables_have_decoded_keys_and_forget_replaced_bad_rows(self):
+        self.prepare_orders()
+        city = self.add_schema("shops-value", avro_record("Shop", city="string"))
+        self.write("shops", (self.shop("a"), framed(99, b"")), (self.shop("a"), framed(city, avro_string("Faro"))),
+                   (self.shop("b"), framed(city, avro_string("Beja"))), (self.shop("b"), None))
+        self.write("orders", (self.shop("x"), framed(self.value, order(1, "a"))), framed(self.value, order(2, "b")))
+        select = "SELECT o.id, s.city FROM orders o JOIN shops s ON o.shop = s._key"
+        self.assertEqual(self.rows(select, "--decode"), [{"id": 1, "city": "Faro"}])
+        self.work("placed", 1, "sql", "--decode", "INSERT INTO placed " + select)
+        self.assertEqual(self.stored("placed"), [(self.shop("x"), b'{"id":1,"city":"Faro"}')])
+        preview = Running(self, "sql", "--decode", "--follow", "SELECT city FROM shops", "--on-bad-record", "skip")
+        preview.until(lambda: preview.out == b'a\t{"city":"Faro"}\nb\t{"city":"Beja"}\nb\tnull\n')
+        self.assertEqual(preview.stop(), 0)
+
+    def test_streams_are_joined_and_encoded(self):
+        self.prepare_orders()
+        self.create("returns")
+        self.write("orders", framed(self.value, order(1)), framed(self.value, order(2)))
+        self.write("returns", framed(self.value, order(2, "Faro")))
+        self.work("pairs", 1, "sql", "--decode", "--encode=orders-value", "--grace", "1m",
+                  "INSERT INTO pairs SELECT o.id, r.shop FROM orders o JOIN returns r ON o.id = r.id "
+                  "AND r._time BETWEEN o._time AND o._time + interval '1 hour'")
+        self.assertEqual(self.stored("pairs"), [(None, framed(self.value, order(2, "Faro")))])
+
+    def test_an_insert_encodes_its_results(self):
+        self.prepare_orders()
+        self.write("orders", b'{"id":1,"shop":"Porto"}', framed(self.value, order(2**40)))
+        total = self.add_schema("totals-value", avro_record("Total", shop="string", total="long"))
+        key = self.add_schema("totals-key", avro_record("Key", shop="string"))
+        small = self.add_schema("small-value", avro_record("Small", id="int"))
+        grouped = "SELECT shop, sum(id) AS total FROM orders GROUP BY shop"
+        self.work("totals", 2, "sql", "--decode", "--encode", "--encode-keys", "INSERT INTO totals " + grouped)
+        self.assertEqual(self.stored("totals")[0], (framed(key, avro_string("Porto")), framed(total, avro_string("Porto") + b"\2")))
+        self.assertEqual(self.rows("SELECT _key.shop, total FROM totals", "--decode"), [{"shop": "Porto", "total": 2**40 + 1}])
+
+        self.work("small.dead", 1, "sql", "--decode", "--encode", "--name", "small", "--on-bad-record", "dead-letter",
+                  "INSERT INTO small SELECT id FROM orders")
+        self.assertEqual(self.stored("small"), [(None, framed(small, b"\2"))])
+        self.assertEqual(self.stored("small.dead"), self.stored("orders")[1:])
+        self.fails(1, "cannot be encoded.*small-value", "sql", "--decode", "--encode=small-value", "--on-bad-record", "skip",
+                   "INSERT INTO misfits " + grouped)
+        self.fails(2, "--encode needs INSERT INTO", "sql", "--encode", grouped)
+        self.fails(2, "--encode-keys needs GROUP BY", "sql", "--encode-keys", "INSERT INTO totals SELECT id FROM orders")
+
+    def test_state_that_is_made_of_keys_needs_the_same_decoding(self):
+        self.prepare_orders()
+        self.write("orders", (b"a", b'{"id":1}'))
+        statement = "INSERT INTO sums SELECT _key AS k, sum(id) AS total FROM orders GROUP BY 1"
+        self.work("sums", 1, "sql", statement)
+        self.write("orders", (b"a", framed(self.value, order(2))))
+        self.fails(1, "with --decode of keys", "sql", "--decode", statement)
+        self.work("sums", 2, "sql", "--decode=values", statement)
+        self.assertEqual(self.rows("SELECT * FROM sums"), [{"k": "a", "total": 3}])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,34 @@
+#include "tools/cli/streams/stream_schemas.hpp"
+
+#include "sql/values/data_error.hpp"
+#include "streams/core/failure.hpp"
+#include "tools/common/schemas/text_encoder.hpp"
+
+namespace pessoa::cli {
+
+std::function<bool(const client::received&)> stream_schemas::gate() {
+  if (!decoding.parts().any()) return {};
+  return [this](const client::received& record) {
+    if (preview_signals == nullptr) return decoding.is_ready(record);
+    if (decoding.await(record, [this] { return !preview_signals->raised(); })) return true;
+    throw streams::task_failure{{ec::shutting_down, "stopped by a signal"}};
+  };
+}
+
+std::string stream_schemas::encoded_key(std::string text) const {
+  if (!encoders.keys) return text;
+  std::string bytes;
+  if (const auto done = encode_key(*encoders.keys, text, bytes); !done)
+    throw sql::data_error{"the key of its result cannot be encoded: " + done.error().message};
+  return bytes;
+}
+
+std::string stream_schemas::encoded_value(std::string json) const {
+  if (!encoders.values) return json;
+  std::string bytes;
+  if (const auto done = encoders.values->encode(json, bytes); !done)
+    throw sql::data_error{"its result cannot be encoded: " + done.error().message};
+  return bytes;
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,40 @@
+// Decodes the input of one topology, and encodes its results.
+#pragma once
+
+#include "tools/common/program/interrupt.hpp"
+#include "tools/common/schemas/record_schemas.hpp"
+
+namespace pessoa::cli {
+
+class stream_schemas {
+public:
+  stream_schemas(const record_schemas& opened, std::function<void(const std::string&)> warn)
+      : decoding(opened.decoding, std::move(warn)), encoders(opened.encoders),
+        source_(opened.decoding.source) {}
+
+  record_decoding decoding;
+  topic_encoders encoders;
+  const interrupts* preview_signals = nullptr; // null in a worker
+
+  // Holds a record back until its schemas are there; empty if nothing is decoded. A worker serves its group meanwhile. A
+  // preview would take a held input for an ended one, so its gate blocks until a signal comes.
+  std::function<bool(const client::received&)> gate();
+
+  // Without their flag, both return their argument. They throw sql::data_error.
+  [[nodiscard]] std::string encoded_key(std::string text) const;
+  [[nodiscard]] std::string encoded_value(std::string json) const;
+
+  // The tag for state that is made of the input's keys: it does not fit the same keys spelt otherwise.
+  [[nodiscard]] std::string with_key_decoding(const std::string& definition) const {
+    return decoding.parts().keys ? definition + "; with --decode of keys" : definition;
+  }
+  // For a preview: keys that pass through, and all that was encoded.
+  [[nodiscard]] decoding_setup of_results() const {
+    return {source_, {decoding.parts().keys || encoders.keys.has_value(), encoders.values.has_value()}};
+  }
+
+private:
+  std::shared_ptr<registry::schema_source> source_;
+};
+
+} // namespace pessoa::cli

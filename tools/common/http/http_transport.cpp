@@ -1,0 +1,209 @@
+#include "tools/common/http/http_transport.hpp"
+
+#include "client/worker/remedy.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <curl/curl.h>
+
+#include <algorithm>
+#include <dlfcn.h>
+
+namespace pessoa::cli {
+
+namespace {
+
+constexpr long connect_seconds = 10, silence_seconds = 30;
+
+class curl_library {
+  void* handle_ = ::dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
+  bool is_usable_ = handle_ != nullptr;
+
+  template <class Function>
+  Function* find(const char* name) {
+    void* address = is_usable_ ? ::dlsym(handle_, name) : nullptr;
+    is_usable_ = address != nullptr;
+    return reinterpret_cast<Function*>(address);
+  }
+
+public:
+#define PESSOA_CURL_FUNCTION(name) decltype(curl_##name)* name = find<decltype(curl_##name)>("curl_" #name)
+  PESSOA_CURL_FUNCTION(easy_cleanup);
+  PESSOA_CURL_FUNCTION(easy_getinfo);
+  PESSOA_CURL_FUNCTION(easy_init);
+  PESSOA_CURL_FUNCTION(easy_perform);
+  PESSOA_CURL_FUNCTION(easy_reset);
+  PESSOA_CURL_FUNCTION(easy_setopt);
+  PESSOA_CURL_FUNCTION(easy_strerror);
+  PESSOA_CURL_FUNCTION(free);
+  PESSOA_CURL_FUNCTION(getdate);
+  PESSOA_CURL_FUNCTION(global_init);
+  PESSOA_CURL_FUNCTION(slist_append);
+  PESSOA_CURL_FUNCTION(slist_free_all);
+  PESSOA_CURL_FUNCTION(url);
+  PESSOA_CURL_FUNCTION(url_cleanup);
+  PESSOA_CURL_FUNCTION(url_get);
+  PESSOA_CURL_FUNCTION(url_set);
+#undef PESSOA_CURL_FUNCTION
+
+  curl_library() { is_usable_ = is_usable_ && global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK; }
+  [[nodiscard]] bool is_usable() const { return is_usable_; }
+};
+
+const curl_library& libcurl() {
+  static const curl_library loaded;
+  return loaded;
+}
+
+std::optional<std::string> url_part(const std::string& url, CURLUPart which) {
+  const auto& curl = libcurl();
+  const std::unique_ptr<CURLU, decltype(curl.url_cleanup)> parsed{curl.url(), curl.url_cleanup};
+  char* part = nullptr;
+  if (curl.url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK
+      || curl.url_get(parsed.get(), which, &part, CURLU_DEFAULT_PORT) != CURLUE_OK)
+    return std::nullopt;
+  const std::unique_ptr<char, decltype(curl.free)> release{part, curl.free};
+  return part;
+}
+
+std::string authority_of(const std::string& url) {
+  return url_part(url, CURLUPART_HOST).value_or("?") + ':' + url_part(url, CURLUPART_PORT).value_or("?");
+}
+
+struct bounded_body {
+  std::string* text;
+  size_t bytes_max;
+};
+
+size_t take_body(char* data, size_t /*size*/, size_t count, void* target) {
+  const auto& body = *static_cast<bounded_body*>(target);
+  if (body.text->size() + count > body.bytes_max) return 0;
+  body.text->append(data, count);
+  return count;
+}
+
+size_t take_header(char* data, size_t /*size*/, size_t count, void* target) {
+  const std::string_view line{data, count};
+  const auto colon = line.find(':');
+  if (colon == line.npos) return count;
+  const auto first = line.find_first_not_of(" \t", colon + 1), last = line.find_last_not_of(" \t\r\n");
+  static_cast<http_response*>(target)->headers[lower_case(line.substr(0, colon))] =
+      first <= last ? line.substr(first, last + 1 - first) : "";
+  return count;
+}
+
+// libcurl leaves out "NAME:", and sends "NAME;" as an empty header.
+std::string header_line(const std::string& name, const std::string& value) {
+  return value.find_first_not_of(' ') == value.npos ? name + ';' : joined(name, ": ", value);
+}
+
+} // namespace
+
+std::string http_response::header(const std::string& name) const {
+  const auto found = headers.find(name);
+  return found == headers.end() ? "" : found->second;
+}
+
+std::chrono::seconds http_response::retry_after() const {
+  const auto text = header("retry-after");
+  const auto number = parse_integer(text, 0, INT64_MAX, "seconds");
+  const int64_t seconds = number ? *number : libcurl().getdate(text.c_str(), nullptr) - std::time(nullptr);
+  return std::chrono::seconds{std::clamp<int64_t>(seconds, 0, 3600)};
+}
+
+client::result<http_url> parse_http_url(const std::string& url) {
+  if (!libcurl().is_usable()) return {ec::invalid_config, "needs libcurl: install the package libcurl4"};
+  const auto scheme = url_part(url, CURLUPART_SCHEME);
+  if (scheme != "http" && scheme != "https")
+    return {ec::invalid_config, "must be a URL that begins with http:// or https://"};
+  return http_url{authority_of(url), url_part(url, CURLUPART_USER) || url_part(url, CURLUPART_PASSWORD)};
+}
+
+void http_transport::closer::operator()(void* handle) const { libcurl().easy_cleanup(handle); }
+
+client::result<void> http_transport::prepare(const std::string& url) {
+  const auto& curl = libcurl();
+  if (!curl.is_usable())
+    return client::with_remedy(ec::invalid_config, "libcurl cannot be loaded",
+                               "install the package libcurl4");
+  if (!handle_) handle_.reset(curl.easy_init());
+  if (!handle_) return client::with_remedy(ec::disconnected, "libcurl cannot start", "");
+  auto* handle = handle_.get();
+  curl.easy_reset(handle);
+  curl.easy_setopt(handle, CURLOPT_URL, url.c_str());
+  curl.easy_setopt(handle, CURLOPT_PROTOCOLS_STR, "http,https");
+  curl.easy_setopt(handle, CURLOPT_PATH_AS_IS, 1L);
+  curl.easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
+  curl.easy_setopt(handle, CURLOPT_USERAGENT, options_.user_agent.c_str());
+  curl.easy_setopt(handle, CURLOPT_CONNECTTIMEOUT, connect_seconds);
+  curl.easy_setopt(handle, CURLOPT_LOW_SPEED_LIMIT, 1L);
+  curl.easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, silence_seconds);
+  curl.easy_setopt(handle, CURLOPT_TIMEOUT, static_cast<long>(options_.request_time_max.count()));
+  if (!options_.ca_file.empty()) {
+    curl.easy_setopt(handle, CURLOPT_CAINFO, options_.ca_file.c_str());
+    curl.easy_setopt(handle, CURLOPT_CAPATH, nullptr);
+  }
+  return {};
+}
+
+client::result<void> http_transport::perform(const std::string& url) {
+  const auto& curl = libcurl();
+  char details[CURL_ERROR_SIZE] = {};
+  curl.easy_setopt(handle_.get(), CURLOPT_ERRORBUFFER, details);
+  const auto code = curl.easy_perform(handle_.get());
+  curl.easy_setopt(handle_.get(), CURLOPT_ERRORBUFFER, nullptr);
+  if (code == CURLE_OK) return {};
+  auto message = joined(authority_of(url), ": ",
+                        code == CURLE_WRITE_ERROR ? "its answer is too large"
+                        : details[0] != '\0'      ? details
+                                                  : curl.easy_strerror(code));
+  if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
+    return client::with_remedy(ec::invalid_config, std::move(message),
+                               "use the name that the server's certificate has, and give its authority as "
+                                   + options_.ca_setting);
+  return client::with_remedy(ec::disconnected, std::move(message), "");
+}
+
+client::result<void> http_transport::reach(const std::string& url) {
+  PESSOA_CHECK(prepare(url));
+  libcurl().easy_setopt(handle_.get(), CURLOPT_CONNECT_ONLY, 1L);
+  auto reached = perform(url);
+  handle_.reset();
+  return reached;
+}
+
+client::result<http_response> http_transport::send(const http_request& request) {
+  PESSOA_CHECK(prepare(request.url));
+  const auto& curl = libcurl();
+  auto* handle = handle_.get();
+  std::unique_ptr<curl_slist, decltype(curl.slist_free_all)> headers{nullptr, curl.slist_free_all};
+  for (const auto& [name, value] : request.headers)
+    headers.reset(curl.slist_append(headers.release(), header_line(name, value).c_str()));
+  curl.easy_setopt(handle, CURLOPT_HTTPHEADER, headers.get());
+  if (request.method == "HEAD")
+    curl.easy_setopt(handle, CURLOPT_NOBODY, 1L);
+  else
+    curl.easy_setopt(handle, CURLOPT_CUSTOMREQUEST, request.method.c_str());
+  if (request.body) {
+    curl.easy_setopt(handle, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body->size()));
+    curl.easy_setopt(handle, CURLOPT_POSTFIELDS, request.body->empty() ? "" : request.body->data());
+  }
+  if (!request.user.empty()) {
+    curl.easy_setopt(handle, CURLOPT_USERNAME, request.user.c_str());
+    curl.easy_setopt(handle, CURLOPT_PASSWORD, request.password.c_str());
+    if (!request.aws_signature.empty())
+      curl.easy_setopt(handle, CURLOPT_AWS_SIGV4, request.aws_signature.c_str());
+  }
+  http_response answer;
+  bounded_body body{&answer.body, options_.response_bytes_max};
+  curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, take_body);
+  curl.easy_setopt(handle, CURLOPT_WRITEDATA, &body);
+  curl.easy_setopt(handle, CURLOPT_HEADERFUNCTION, take_header);
+  curl.easy_setopt(handle, CURLOPT_HEADERDATA, &answer);
+  PESSOA_CHECK(perform(request.url));
+  curl.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &answer.status);
+  return answer;
+}
+
+} // namespace pessoa::cli

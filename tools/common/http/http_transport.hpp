@@ -1,0 +1,74 @@
+// Blocking HTTP requests over one kept connection; the only user of libcurl.
+//
+// HTTPS is verified, and redirects are not followed. Errors name the host, never the path or a secret. libcurl brings
+// thirty libraries with it, so it is loaded at its first use and not at the program's start.
+#pragma once
+
+#include "pessoa/error.hpp"
+
+#include <chrono>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+namespace pessoa::cli {
+
+struct http_request {
+  std::string method;
+  std::string url;
+  std::vector<std::pair<std::string, std::string>> headers = {}; // without control characters
+  std::optional<std::string_view> body = {};
+  std::string user = {}, password = {};
+  std::string aws_signature = {}; // "aws:amz:REGION:s3": signs with the two above
+};
+
+struct http_response {
+  long status = 0;
+  std::map<std::string, std::string> headers; // names in lower case
+  std::string body;
+
+  [[nodiscard]] bool succeeded() const { return status >= 200 && status < 300; }
+  [[nodiscard]] bool may_pass() const { return status == 408 || status == 429 || status >= 500; }
+  [[nodiscard]] bool is_redirect() const { return status >= 300 && status < 400; }
+  [[nodiscard]] std::string header(const std::string& name) const;
+  // Of Retry-After, in seconds or as a date; zero without one.
+  [[nodiscard]] std::chrono::seconds retry_after() const;
+};
+
+struct http_url {
+  std::string authority; // HOST:PORT
+  bool has_login = false;
+};
+// Error: invalid_config, a sentence that goes on after the name of the URL's setting.
+client::result<http_url> parse_http_url(const std::string& url);
+
+struct http_options {
+  std::string user_agent;
+  std::string ca_file;
+  std::string ca_setting; // how users give that file, for remedies
+  size_t response_bytes_max = 0;
+  std::chrono::seconds request_time_max{};
+};
+
+// Errors: disconnected (it may pass), invalid_config (the certificate is not trusted, or libcurl is missing).
+class http_transport {
+public:
+  explicit http_transport(http_options options) : options_(std::move(options)) {}
+
+  client::result<http_response> send(const http_request& request);
+  // Connects, with TLS if the URL says so, and sends nothing.
+  client::result<void> reach(const std::string& url);
+
+private:
+  struct closer {
+    void operator()(void* handle) const;
+  };
+  client::result<void> prepare(const std::string& url);
+  client::result<void> perform(const std::string& url);
+
+  http_options options_;
+  std::unique_ptr<void, closer> handle_;
+};
+
+} // namespace pessoa::cli

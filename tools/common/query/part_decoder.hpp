@@ -1,0 +1,21 @@
+// Connects the decoding of records with SQL's rows.
+#pragma once
+
+#include "sql/execution/memory_budget.hpp"
+#include "sql/execution/row_reader.hpp"
+#include "tools/common/schemas/record_decoding.hpp"
+
+namespace pessoa::cli {
+
+// `by` outlives the result. The caller awaits each record before SQL reads it.
+inline sql::part_decoder make_part_decoder(record_decoding& by) {
+  if (!by.parts().any()) return {};
+  return [&by](bool is_key, std::string_view bytes) {
+    const auto text = by.to_text(is_key ? record_decoding::part::key : record_decoding::part::value, bytes);
+    if (text) return *text;
+    if (registry::is_bad_record(text.error())) throw sql::data_error{text.error().message};
+    throw sql::query_failure{text.error()};
+  };
+}
+
+} // namespace pessoa::cli

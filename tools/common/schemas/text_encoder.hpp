@@ -1,0 +1,30 @@
+// Encodes input that is not quite JSON: text without quotes, and rows whose cells are all strings.
+//
+// Each function replaces `bytes`. Error: invalid_record.
+#pragma once
+
+#include "registry/record_codec.hpp"
+
+#include <set>
+
+namespace pessoa::cli {
+
+// JSON, or else plain text as a string.
+client::result<void> encode_key(const registry::record_encoder& by, std::string_view text,
+                                std::string& bytes);
+
+// The content of a JSON string. It may stand for itself, or hold JSON as `consume -f json` prints that.
+client::result<void> encode_string(const registry::record_encoder& by, std::string_view content,
+                                   std::string& bytes);
+
+// The rows of a table, as JSON objects. In a column whose strings the schema refuses, cells such as 7 and true are taken as
+// JSON, and empty ones as null.
+class csv_row_encoder {
+public:
+  client::result<void> encode(const registry::record_encoder& by, std::string_view row, std::string& bytes);
+
+private:
+  std::set<std::string> typed_; // columns
+};
+
+} // namespace pessoa::cli
