@@ -13,7 +13,8 @@ LOAD = "topics/console-sample-load"
 class Failover(ConsoleWorld):
     def dev_up(self, nodes, *flags):
         self.addCleanup(self.run_command, "dev", "down", "--purge")
-        return Console(re.search(r"the console is at (\S+)", self.ok("dev", "up", "-n", nodes, "--console", *flags).err.decode())[1])
+        started = self.ok("dev", "up", "-n", nodes, "--console", "--registry-port", "0", *flags)
+        return Console(re.search(r"the console is at (\S+)", started.err.decode())[1])
 
     def test_a_killed_leader_gets_a_successor_and_no_record_is_lost(self):
         api = self.dev_up("3")

@@ -28,6 +28,7 @@ struct dev_options {
   std::optional<std::string> directory;
   int64_t count = 0; // 0: not said
   int64_t id = 0;
+  std::optional<int64_t> registry_port;
   bool purge = false;
   bool secure = false;
   bool with_faults = false;
@@ -44,6 +45,8 @@ void show(console& term, const dev_cluster& cluster, bool as_json) {
   if (as_json) {
     auto out = to_json(cluster);
     if (guarded) out["faults"] = (*guarded)["faults"];
+    for (const auto& service : running_dev_services(cluster.directory))
+      out[service.name] = service.url;
     term.line(print(out));
     return;
   }
@@ -201,6 +204,8 @@ result<void> start_and_select(console& term, const profile_store& store, dev_clu
 }
 
 int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
+  if (o.registry_port && !o.with_console)
+    return term.refuse(exit_usage, "--registry-port needs a registry", "add --console");
   auto& [name, store] = chosen;
   auto found = chosen.load();
   if (!found && found.error().code != ec::not_found) return term.fail(found.error());
@@ -242,21 +247,24 @@ int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
   }
   if (o.count > 0 && o.count < static_cast<int64_t>(cluster.nodes.size()))
     term.say("the cluster has " + std::to_string(cluster.nodes.size()) + " nodes already, and keeps them");
+  const auto served =
+      o.with_console ? start_dev_services(cluster.name, cluster.directory, o.registry_port) : result<void>{};
   announce_dev(term, cluster);
   show(term, cluster, o.as_json);
   if (!o.as_json && !cluster.temporary) next_steps(term, cluster);
-  if (o.with_console) {
-    const auto url = start_dev_console(cluster.name, cluster.directory);
-    if (!url) return term.fail(url.error());
-    term.say("the console is at " + *url);
-  }
-  return exit_ok;
+  if (o.with_console)
+    for (const auto& service : running_dev_services(cluster.directory))
+      term.say("the " + service.name + " is at " + service.url);
+  return served ? exit_ok : term.fail(served.error());
 }
 
 int status(console& term, const dev_options& o, const chosen_cluster& chosen) {
   auto cluster = chosen.load();
   if (!cluster) return term.fail(cluster.error());
   show(term, *cluster, o.as_json);
+  if (!o.as_json)
+    for (const auto& service : running_dev_services(cluster->directory))
+      term.line(service.name + ": " + service.url);
   return exit_ok;
 }
 
@@ -271,7 +279,7 @@ int down(console& term, const dev_options& o, const chosen_cluster& chosen) {
   (void)ask_guardian(cluster->control_socket(), {{"command", "release"}}); // it may have none
   cluster_lock lock{cluster->directory};
   if (auto now = chosen.load()) cluster = now;
-  stop_dev_console(cluster->directory);
+  stop_dev_services(cluster->directory);
   ask_to_stop(cluster->nodes); // all at once: the last one could not settle anything alone
   for (auto& node : cluster->nodes) {
     if (auto stopped = stop_node(node); stopped) continue;
@@ -479,7 +487,12 @@ void add_dev(command root, invocation& inv) {
       "Minimum number of nodes (1; existing nodes are kept)");
   start.add_text("--dir", o->directory, "Directory for its data (~/.local/share/pessoa/NAME)");
   start.add_flag("--secure", o->secure, "With TLS, login and access rules; its profile is an administrator");
-  start.add_flag("--console", o->with_console, "Also start the web console, until 'dev down'");
+  start.add_flag("--console", o->with_console,
+                 "Also start the web console and the schema registry, until 'dev down'");
+  start.add_parsed(
+      "--registry-port", o->registry_port,
+      [](const std::string& t) { return parse_integer(t, 0, UINT16_MAX, "a port"); },
+      "The registry's port; 0 takes any (8081 if it is free)");
   start.add_flag("--faults", o->with_faults, "Allow faults of links and disks too ('pessoa dev fault')");
   verb("status", "The nodes, their addresses, and the faults in force", status);
   add_node_verb(app, inv, "kill", "SIGKILL; returns when the process is gone", do_kill);

@@ -32,6 +32,10 @@ const std::map<std::string, std::string> client_limits{{"client.id", "pessoa-con
                                                        {"max.partition.fetch.bytes", "524288"},
                                                        {"auto.offset.reset", "earliest"}};
 
+// Serializers should hear of an unreachable cluster before they give up.
+const std::map<std::string, std::string> registry_limits{
+    {"client.id", "pessoa-registry"}, {"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}};
+
 // Only the certificate authority is derived from the secret.
 result<std::string> authorities_of_secret(const client::settings& given) {
   tls::pem_text text{"the cluster's secret", given.get("cluster.secret").value()};
@@ -101,7 +105,7 @@ client::result<topic_rows> session::topics() {
   for (const auto& topic : all) {
     auto& row =
         rows.emplace_back(topic_row{topic.name, topic.id, topic.partitions.size(), replicas_of(topic)});
-    row.is_internal = is_internal_topic(topic.name) || holds_state(topic.name, compacted);
+    row.is_internal = is_hidden_topic(topic.name) || holds_state(topic.name, compacted);
     for (const auto& partition : topic.partitions) {
       row.leaderless += partition.leader < 0 ? 1 : 0;
       row.under_replicated += partition.isr.size() < partition.replicas.size() ? 1 : 0;
@@ -135,11 +139,13 @@ client::result<client::producer> session::producer() {
   return *producer_;
 }
 
-result<std::unique_ptr<session_store>> session_store::make(const target& to) {
+result<std::unique_ptr<session_store>> session_store::make(const target& to, service served) {
   const auto given = settings_for(to);
   auto store = std::make_unique<session_store>();
   auto& settings = store->settings_;
+  store->served_ = served;
   settings.set_all(client_limits).value();
+  if (served == service::registry) settings.set_all(registry_limits).value();
   for (const auto* key :
        {"bootstrap.servers", "cluster.id", "ssl.ca.location", "ssl.ca.pem", "sasl.mechanism"})
     if (given.changed().contains(key)) settings.set(key, given.get(key).value()).value();
@@ -164,6 +170,8 @@ client::result<std::shared_ptr<session>> session_store::find(const request& from
       return login_needed("the Basic credentials are not NAME:PASSWORD in base64");
     return open(session_key("basic " + pair), pair.substr(0, colon), pair.substr(colon + 1));
   }
+  if (served_ == service::registry)
+    return login_needed("this cluster is secured, and the request has no Basic credentials");
   const auto token = token_in(from);
   if (auto found = look_up(session_key("token " + token))) return found;
   return login_needed(token.empty() ? "this cluster is secured" : "the session has expired");
@@ -214,10 +222,13 @@ bool session_store::make_room(const std::string& user) {
     ++counts[each.of->user];
   const auto oldest = std::ranges::min_element(sessions_, {}, [&](const auto& each) {
     const auto& owner = each.second.of->user;
-    return std::tuple{-counts[owner], owner != user, each.second.used_at};
+    return std::tuple{-counts[owner], served_ == service::console && owner != user, each.second.used_at};
   });
-  if (counts[oldest->second.of->user] == 1) return false;
-  oldest->second.of->cluster.close();
+  // Each request to a registry has the password, so its user only logs in again; requests that are under way go on.
+  if (served_ == service::console) {
+    if (counts[oldest->second.of->user] == 1) return false;
+    oldest->second.of->cluster.close();
+  }
   sessions_.erase(oldest);
   return true;
 }
@@ -234,8 +245,8 @@ client::result<std::shared_ptr<session>> session_store::open(const std::string& 
   if (!connected && connected.error().code == ec::denied && needs_login_)
     return login_needed("the name or the password is wrong");
   if (!connected) return connected.error();
-  bool may_alter = true;
-  if (needs_login_) {
+  bool may_alter = !needs_login_;
+  if (needs_login_ && served_ == service::console) {
     const auto verdict = client::access_control{*connected}.check(
         {"User:" + user, resource_kind::cluster, std::string{cluster_resource}, false,
          access_operation::alter, false, "127.0.0.1"});
@@ -246,7 +257,8 @@ client::result<std::shared_ptr<session>> session_store::open(const std::string& 
     return client::with_remedy(ec::overloaded, "64 other users have a session",
                                "try again later: a session ends after 30 idle minutes");
   return sessions_
-      .try_emplace(key, entry{std::make_shared<session>(*connected, user, may_alter), steady::now()})
+      .try_emplace(
+          key, entry{std::make_shared<session>(*connected, user, may_alter, known_schemas_), steady::now()})
       .first->second.of;
 }
 

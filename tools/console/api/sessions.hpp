@@ -1,9 +1,10 @@
-// The console's connections to the cluster.
+// The console's or the registry's connections to the cluster.
 //
 // On an open cluster all callers share one. On a secured cluster each login has its own, with that user's password,
 // so the cluster decides about access. The credentials that the console was started with are never used.
 #pragma once
 
+#include "registry/store/store.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/console/http/message.hpp"
 
@@ -22,8 +23,10 @@ using topic_rows = std::shared_ptr<const std::vector<topic_row>>;
 // Thread-safe.
 class session {
 public:
-  session(client::cluster connected, std::string name, bool may_alter)
-      : cluster(std::move(connected)), user(std::move(name)), may_alter_cluster(may_alter) {}
+  session(client::cluster connected, std::string name, bool may_alter,
+          std::shared_ptr<registry::store_copy> known_schemas)
+      : cluster(std::move(connected)), user(std::move(name)), may_alter_cluster(may_alter),
+        schemas(std::make_shared<registry::store>(cluster, std::move(known_schemas))) {}
 
   // In order of name. Reading 1,000 topics or more is slow, so such a list is reused for some seconds.
   client::result<topic_rows> topics();
@@ -35,6 +38,7 @@ public:
   client::cluster cluster;
   const std::string user;       // empty on an open cluster
   const bool may_alter_cluster; // at the time of the login
+  const std::shared_ptr<registry::store> schemas;
 
 private:
   std::mutex topics_mutex_, stale_topics_mutex_, producer_mutex_;
@@ -43,13 +47,15 @@ private:
   std::optional<client::producer> producer_;
 };
 
+enum class service : uint8_t { console, registry };
+
 class session_store {
 public:
   static constexpr size_t sessions_max = 64;
   static constexpr std::chrono::minutes idle_max{30};
 
   // Does not connect: the cluster may be down. Error: invalid_config.
-  static result<std::unique_ptr<session_store>> make(const target& to);
+  static result<std::unique_ptr<session_store>> make(const target& to, service served);
 
   [[nodiscard]] bool needs_login() const { return needs_login_; }
   // The session of a cookie, or of Basic or Bearer credentials. Errors: denied, and those of connecting.
@@ -76,7 +82,9 @@ private:
   bool make_room(const std::string& user);
 
   client::settings settings_; // without credentials
+  service served_ = service::console;
   bool needs_login_ = false;
+  std::shared_ptr<registry::store_copy> known_schemas_ = registry::make_store_copy();
   std::mutex mutex_;
   std::map<std::string, entry> sessions_; // by a digest of the credentials
 };

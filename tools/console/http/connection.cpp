@@ -24,6 +24,10 @@ struct server_state {
   workers& threads;
   std::shared_ptr<byte_budget> bodies = byte_budget::make(body_budget_bytes);
   std::shared_ptr<byte_budget> responses = byte_budget::make(response_budget_bytes);
+
+  void restate_error(response& reply) const {
+    if (reply.failure && handlers.restate_error) reply = handlers.restate_error(reply.status, *reply.failure);
+  }
 };
 
 // Bytes from a worker to its connection.
@@ -79,6 +83,7 @@ private:
       else
         reply = error_response(503, ec::overloaded, "too many large responses are unread", "try again later");
     }
+    server_->restate_error(reply);
     piece.bytes = std::move(reply.body.insert(0, response_head(reply, request_.keep_alive)));
     post(std::move(piece));
   }
@@ -255,7 +260,8 @@ private:
         });
   }
 
-  kj::Promise<void> answer(const response& reply, bool keep_alive) {
+  kj::Promise<void> answer(response reply, bool keep_alive) {
+    server_->restate_error(reply);
     const bool head_only = parser_->parsed().method == "HEAD";
     return send(response_head(reply, keep_alive) + (head_only ? "" : reply.body)).then([this, keep_alive] {
       return keep_alive ? next_request() : finish();
@@ -299,9 +305,10 @@ public:
   }
 
   kj::Promise<void> turn_away(kj::Own<kj::AsyncIoStream> stream, io_loop& loop, const error& why) override {
-    const auto reply = why.code == ec::denied
-                           ? error_response(400, ec::wrong_protocol, "this port speaks TLS", "use https")
-                           : error_response(why);
+    auto reply = why.code == ec::denied
+                     ? error_response(400, ec::wrong_protocol, "this port speaks TLS", "use https")
+                     : error_response(why);
+    server_->restate_error(reply);
     auto text = kj::heap<std::string>(response_head(reply, false) + reply.body);
     auto sent = stream->write(text->data(), text->size()).then([&to = *stream, &loop] {
       to.shutdownWrite();

@@ -5,17 +5,10 @@
 #pragma once
 
 #include "node/stream/stream_listener.hpp"
-#include "tools/console/http/message.hpp"
+#include "tools/console/http/request_handlers.hpp"
 #include "tools/console/http/workers.hpp"
 
 namespace pessoa::cli::web {
-
-struct request_handlers {
-  // On the loop, before the body is read; must not block. None: the request goes on to `handle`.
-  std::function<std::optional<response>(const request&)> answer_head;
-  // On a worker.
-  std::function<response(const request&)> handle;
-};
 
 // `threads` must outlive the listener.
 std::shared_ptr<node::stream_protocol> make_http_protocol(request_handlers handlers, workers& threads);

@@ -4,6 +4,8 @@
 #include "schema/host_port.hpp"
 #include "schema/topic_config.hpp"
 
+#include <algorithm>
+
 namespace pessoa::cli::web {
 
 namespace {
@@ -51,24 +53,27 @@ bool is_loopback_address(std::string_view address) {
   return address.starts_with("127.") || address.starts_with("[::1]");
 }
 
-std::optional<response> check_caller(const request& head, const std::optional<public_url>& published) {
+std::optional<response> check_caller(const request& head, const std::optional<public_url>& published,
+                                     const service_profile& service) {
   if (!is_own_host(head, published))
     return error_response(421, ec::denied,
-                          "this console is not served as " + pessoa::quoted(head.header("host")),
+                          "this " + service.name + " is not served as " + pessoa::quoted(head.header("host")),
                           "use localhost or its address, or start it with --public-url");
   if (head.method == "GET" || head.method == "HEAD") return std::nullopt;
   if (!is_own_origin(head, published))
-    return error_response(403, ec::denied,
-                          "a page of " + pessoa::quoted(head.header("origin")) + " may change nothing here",
-                          "open the console's own pages; behind a proxy, start it with --public-url");
-  // A browser sends these types to a foreign server only after a preflight, which gets no consent.
+    return error_response(
+        403, ec::denied, "a page of " + pessoa::quoted(head.header("origin")) + " may change nothing here",
+        "open the " + service.name + "'s own pages; behind a proxy, start it with --public-url");
+  // A preflight gets no consent.
   const auto type = head.media_type();
-  if (type == "application/json" || type == "application/x-ndjson" || type == "application/octet-stream"
-      || type == "text/csv" || (type.empty() && head.body_bytes == 0U))
+  if (std::ranges::count(service.body_types, type) > 0 || (type.empty() && head.body_bytes == 0U))
     return std::nullopt;
-  return error_response(
-      415, ec::invalid_argument, "the body has the type " + pessoa::quoted(type),
-      "send application/json (curl --json), application/x-ndjson, text/csv or application/octet-stream");
+  std::string others;
+  for (const auto each : service.body_types)
+    if (each != "application/json")
+      others.append(each == service.body_types.back() ? " or " : ", ").append(each);
+  return error_response(415, ec::invalid_argument, "the body has the type " + pessoa::quoted(type),
+                        "send application/json (curl --json)" + others);
 }
 
 } // namespace pessoa::cli::web

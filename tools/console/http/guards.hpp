@@ -17,7 +17,14 @@ result<public_url> parse_public_url(const std::string& text);
 // Of a socket: "127.0.0.1:18883".
 bool is_loopback_address(std::string_view address);
 
+struct service_profile {
+  std::string name; // for messages
+  std::vector<std::string_view>
+      body_types; // none of which a browser sends to a foreign server without a preflight
+};
+
 // The refusal, if Host, Origin or the type of the body is not acceptable.
-std::optional<response> check_caller(const request& head, const std::optional<public_url>& published);
+std::optional<response> check_caller(const request& head, const std::optional<public_url>& published,
+                                     const service_profile& service);
 
 } // namespace pessoa::cli::web

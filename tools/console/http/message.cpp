@@ -29,6 +29,7 @@ std::string_view reason_phrase(int status) {
                                                        {413, "Content Too Large"},
                                                        {415, "Unsupported Media Type"},
                                                        {421, "Misdirected Request"},
+                                                       {422, "Unprocessable Content"},
                                                        {431, "Request Header Fields Too Large"},
                                                        {503, "Service Unavailable"},
                                                        {504, "Gateway Timeout"}};
@@ -89,8 +90,10 @@ int http_status_of(ec code) {
 }
 
 response error_response(int status, ec code, std::string message, std::string hint) {
-  const json why{{"name", describe(code).name}, {"message", std::move(message)}, {"hint", std::move(hint)}};
-  return {status, print({{"error", why}}) + '\n'};
+  const json why{{"name", describe(code).name}, {"message", message}, {"hint", hint}};
+  response out{status, print({{"error", why}}) + '\n'};
+  out.failure = {std::move(message), std::move(hint)};
+  return out;
 }
 
 response error_response(const client::error& why) {

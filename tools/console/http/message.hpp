@@ -34,6 +34,10 @@ struct request {
 // Blocks until the piece is written. False: the caller has gone.
 using body_writer = std::function<bool(std::string piece)>;
 
+struct error_text {
+  std::string message, hint;
+};
+
 struct response {
   int status = 200;
   std::string body = {};
@@ -41,6 +45,7 @@ struct response {
   std::map<std::string, std::string> headers = {};
   // Instead of `body`; runs on a thread of its own. If it returns false, the caller sees an incomplete body.
   std::function<bool(const body_writer&)> stream = {};
+  std::optional<error_text> failure = {}; // of an error_response()
 };
 
 // With the headers that every response has. A streamed body follows in chunks.

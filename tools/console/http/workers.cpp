@@ -2,11 +2,6 @@
 
 namespace pessoa::cli::web {
 
-workers::workers() {
-  for (size_t i = 0; i < pool_size; ++i)
-    pool_.emplace_back([this] { work(); });
-}
-
 workers::~workers() {
   const std::lock_guard lock{mutex_};
   stopping_ = true;
@@ -16,6 +11,7 @@ workers::~workers() {
 void workers::submit(std::function<void()> job) {
   const std::lock_guard lock{mutex_};
   queue_.push_back(std::move(job));
+  if (queue_.size() > idle_count_ && pool_.size() < pool_size_max_) pool_.emplace_back([this] { work(); });
   changed_.notify_one();
 }
 
@@ -34,7 +30,9 @@ bool workers::start_stream(std::function<void()> job) {
 void workers::work() {
   for (;;) {
     std::unique_lock lock{mutex_};
+    ++idle_count_;
     changed_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
+    --idle_count_;
     if (stopping_) return;
     const auto job = std::move(queue_.front());
     queue_.pop_front();

@@ -15,9 +15,10 @@ namespace pessoa::cli::web {
 
 class workers {
 public:
-  static constexpr size_t pool_size = 16, streams_max = 32;
+  static constexpr size_t streams_max = 32;
 
-  workers();
+  // The pool gets a further thread whenever a job would have to wait.
+  explicit workers(size_t pool_size_max) : pool_size_max_(pool_size_max) {}
   // Drops the jobs that wait, and waits for those that run.
   ~workers();
 
@@ -29,9 +30,11 @@ public:
 private:
   void work();
 
+  const size_t pool_size_max_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<std::function<void()>> queue_;
+  size_t idle_count_ = 0;
   bool stopping_ = false;
   std::list<std::future<void>> streams_;
   std::vector<std::jthread> pool_; // ends first: it starts streams

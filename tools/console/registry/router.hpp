@@ -1,0 +1,14 @@
+// The handlers of `pessoa registry`: guards, login and routes, with errors in the form of Confluent's API.
+#pragma once
+
+#include "tools/console/api/sessions.hpp"
+#include "tools/console/http/guards.hpp"
+#include "tools/console/http/request_handlers.hpp"
+
+namespace pessoa::cli::web::rest {
+
+// `sessions` outlives them.
+request_handlers make_handlers(session_store& sessions, const std::optional<public_url>& published,
+                               bool read_only);
+
+} // namespace pessoa::cli::web::rest
