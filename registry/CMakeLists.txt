@@ -51,3 +51,5 @@ pessoa_library(pessoa_registry
     store/topic_guards.cpp
   LINK pessoa_registry_formats pessoa_client
   PRIVATE_LINK nlohmann_json::nlohmann_json fmt::fmt)
+# tests/registry links copies of these with planted bugs, and the linker takes whole objects.
+set_source_files_properties(store/store_log.cpp store/store_state.cpp PROPERTIES UNITY_GROUP planted)

@@ -64,7 +64,8 @@ std::string settings_table() {
   };
   for (auto& s : show_settings({}, {}, 1))
     out << "| `" << s.name << "` | " << type(s.type) << " | " << values.at(s.name) << " | " << default_of(s)
-        << " | `" << s.broker_name << "` | " << s.about << " |\n";
+        << " | " << (s.broker_name.empty() ? "none" : '`' + std::string{s.broker_name} + '`') << " | "
+        << s.about << " |\n";
   return out.str();
 }
 

@@ -2,6 +2,7 @@
 #include "protocol/metadata/feature_rules.hpp"
 
 #include "schema/feature_level.hpp"
+#include "schema/internal_topics.hpp"
 #include "tests/protocol/metadata_fixture.hpp"
 
 using namespace pessoa;
@@ -119,4 +120,20 @@ TEST_CASE_METHOD(upgrade_fixture, "feature level: topics get no setting at which
   start(2, 1);
   start(3, 1);
   must(set("flush.messages", "100"));
+}
+
+TEST_CASE_METHOD(upgrade_fixture, "feature level: the schema store and guards wait for level 3",
+                 "[metadata]") {
+  form(0);
+  start(1, feature_level_2);
+  create_topic_request topic;
+  topic.name = "log";
+  must(create_topic(topic, image, random));
+  topic.name = schemas_topic;
+  CHECK_THAT(create_topic(topic, image, random).error().message, Catch::Contains("upgrade node 1"));
+  CHECK_THAT(set("value.schema.ids", "1:1").error().message, Catch::Contains("upgrade node 1"));
+  start(1, feature_level_3);
+  must(create_topic(topic, image, random));
+  must(set("value.schema.ids", "1:1"));
+  CHECK(image.find(schemas_topic)->settings.retention_ms == -1);
 }

@@ -145,6 +145,28 @@ TEST_CASE("record batch: what is built is valid and read back, with every codec"
   }
 }
 
+TEST_CASE("record batch: schema ids are checked with every codec, also at the edge of the window",
+          "[schema][batch]") {
+  const auto codec = GENERATE(compression::none, compression::gzip, compression::snappy, compression::lz4,
+                              compression::zstd);
+  const std::vector<int32_t> ids{3, 258};
+  const std::string allowed{0, 0, 0, 1, 2}, foreign{0, 0, 0, 1, 3};
+  for (size_t filler = 65500; filler < 65530; ++filler)
+    for (const auto& last : {allowed, foreign, allowed.substr(0, 4), std::string{}}) {
+      batch_builder builder{codec};
+      const auto first = allowed + std::string(filler, 'x');
+      builder.add({timestamp{1}, as_bytes("key"), as_bytes(first), {}});
+      builder.add({timestamp{1}, std::nullopt, std::nullopt, {}});
+      builder.add({timestamp{1}, std::nullopt, as_bytes(last), {}});
+      const auto batch = builder.finish();
+      int32_t wrong = -1;
+      CHECK(validate_batch(batch, {.value_schema_ids = &ids}, &wrong).ok() == (last == allowed));
+      CHECK(wrong == (last == allowed ? -1 : 2));
+      CHECK(validate_batch(batch, {.key_schema_ids = &ids}, &wrong).error().code == ec::invalid_record);
+      CHECK(wrong == 0);
+    }
+}
+
 TEST_CASE("record batch: null and empty stay different things", "[schema][batch]") {
   auto codec = GENERATE(compression::none, compression::gzip, compression::snappy, compression::lz4,
                         compression::zstd);

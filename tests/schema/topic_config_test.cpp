@@ -30,6 +30,7 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
                                               {"delete.retention.ms", "86400000"},
                                               {"flush.messages", "1"},
                                               {"flush.ms", "1000"},
+                                              {"key.schema.ids", ""},
                                               {"max.compaction.lag.ms", "9223372036854775807"},
                                               {"max.message.bytes", "1048588"},
                                               {"message.timestamp.after.max.ms", "3600000"},
@@ -44,13 +45,14 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
                                               {"segment.bytes", "1073741824"},
                                               {"segment.jitter.ms", "0"},
                                               {"segment.ms", "604800000"},
-                                              {"unclean.leader.election.enable", "false"}});
+                                              {"unclean.leader.election.enable", "false"},
+                                              {"value.schema.ids", ""}});
   std::vector<std::string> names;
   for (auto& key : topic_config_keys()) {
     names.emplace_back(key.name);
     CHECK_FALSE(key.type.empty());
     CHECK_FALSE(key.about.empty());
-    CHECK_FALSE(key.broker_name.empty());
+    CHECK(key.broker_name.empty() == key.name.ends_with(".schema.ids"));
   }
   CHECK(std::is_sorted(names.begin(), names.end()));
   CHECK(names.size() == entries.size());

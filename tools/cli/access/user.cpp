@@ -1,6 +1,7 @@
 // pessoa user create | alter | delete | list
 #include "client/access_control.hpp"
 #include "schema/access/scram.hpp"
+#include "schema/internal_topics.hpp"
 #include "tools/cli/access/checked_change.hpp"
 #include "tools/cli/access/login_text.hpp"
 #include "tools/common/program/connection.hpp"
@@ -45,6 +46,9 @@ std::vector<access_rule> granted_rules(const user_options& o) {
   };
   grant(o.produce, access_operation::write, resource_kind::topic);
   grant(o.consume, access_operation::read, resource_kind::topic);
+  // Not the right to write: with that a user can change the subjects of all others.
+  if (!o.produce.empty() || !o.consume.empty())
+    grant({std::string{schemas_topic}}, access_operation::read, resource_kind::topic);
   grant(o.groups, access_operation::read, resource_kind::group);
   grant(o.transactional_ids, access_operation::write, resource_kind::transactional_id);
   return out;
@@ -116,8 +120,8 @@ int list_users(console& term, const user_options& o, const client::cluster& clus
 
 void add_grants(command app, user_options& o) {
   app.add_flag("--admin", o.admin, "May do everything");
-  app.add_texts("--produce", o.produce, "May write this topic; 'pay*' is a prefix");
-  app.add_texts("--consume", o.consume, "May read this topic");
+  app.add_texts("--produce", o.produce, "May write this topic, and read schemas; 'pay*' is a prefix");
+  app.add_texts("--consume", o.consume, "May read this topic, and schemas");
   app.add_texts("--group", o.groups, "May be a member of this consumer group");
   app.add_texts("--transactional-id", o.transactional_ids, "May use this transactional id");
   app.add_text("--password-file", o.password_file, "A file with the password; otherwise one is generated");

@@ -1,4 +1,5 @@
 // pessoa backup DIR [--topic PATTERN] [--timeout DURATION] [--no-cut]
+#include "schema/internal_topics.hpp"
 #include "tools/cli/backup/access_backup.hpp"
 #include "tools/cli/backup/applications.hpp"
 #include "tools/cli/backup/open_transactions.hpp"
@@ -43,8 +44,11 @@ public:
     PESSOA_TRY(const auto topics, list_selected(admin_, options_.patterns));
     std::vector<std::string> names;
     std::ranges::transform(topics, std::back_inserter(names), &client::topic_info::name);
+    if (std::ranges::count(options_.patterns, schemas_topic) > 0 && cluster_.topic(schemas_topic))
+      names.emplace_back(schemas_topic);
     PESSOA_CHECK(check_patterns(options_.patterns, names, "the cluster"));
     PESSOA_CHECK(save(topics));
+    PESSOA_CHECK(save_schemas());
     for (const auto& [name, kept] : next_.topics)
       if (!saved_.contains(name) && is_selected(options_.patterns, name))
         report_.note("topic " + name + " was not read from the cluster: its earlier backup stays");
@@ -109,7 +113,9 @@ private:
   client::result<void> save_cut(const client::held_cluster& held) {
     PESSOA_CHECK(read_queues_for_cut());
     auto cut = held.take_cut(
-        [patterns = options_.patterns](const std::string& name) { return is_selected(patterns, name); },
+        [patterns = options_.patterns](const std::string& name) {
+          return name != schemas_topic && is_selected(patterns, name);
+        },
         options_.timeout);
     if (!cut && cut.error().code == ec::timed_out)
       return with_hint(
@@ -117,6 +123,7 @@ private:
           "run the command again when 'pessoa cluster health' finds a leader for every partition, or save "
           "the topics that have one with --no-cut; an earlier backup in the directory is unchanged");
     PESSOA_CHECK(cut);
+    cut_ = cut->id;
     for (const auto& name : cut->restoring)
       report_.note(restoring_note(name));
     size_t unnamed = 0;
@@ -161,6 +168,27 @@ private:
     }
     PESSOA_CHECK(plan_ranges(access_, plan));
     PESSOA_CHECK(await_open_transactions(cluster_, plan, options_.timeout, term_));
+    return copy(plan, nullptr);
+  }
+
+  // Last, so that every saved record has its schema.
+  client::result<void> save_schemas() {
+    const std::string name{schemas_topic};
+    auto planned = plan_topic(admin_, name);
+    if (!planned && planned.error().code == ec::topic_denied) {
+      report_.note("schemas, if the cluster has any, are left out: they need the right to read topic "
+                   + name);
+      return {};
+    }
+    PESSOA_CHECK(planned);
+    if (!*planned) return {};
+    backup_plan plan{std::move(**planned)};
+    if (plan.front().described.topic.restoring) {
+      report_.note(restoring_note(name));
+      return {};
+    }
+    plan.front().entry.cut = cut_;
+    PESSOA_CHECK(plan_ranges(access_, plan));
     return copy(plan, nullptr);
   }
 
@@ -239,6 +267,7 @@ private:
   transfer_report& report_;
   queue_backup queues_;
   manifest next_;
+  std::string cut_;                                   // empty: the run has none
   std::map<std::string, saved_groups> group_offsets_; // by topic id
   std::map<std::string, saved_topic> saved_;          // in this run, by name
 };
@@ -266,9 +295,8 @@ client::result<void> back_up(console& term, const save_options& o, transfer_repo
 } // namespace
 
 void add_backup(command root, invocation& inv) {
-  auto app = root.add_subcommand(
-      "backup",
-      "Copy topics, group offsets, queues, users and quotas into a directory, while the cluster serves");
+  auto app = root.add_subcommand("backup", "Copy topics, group offsets, queues, schemas, users and quotas "
+                                           "into a directory, while the cluster serves");
   app.footer(
       "Run it again with the same directory to add what is new, or to continue after an interruption.");
   auto o = std::make_shared<save_options>();

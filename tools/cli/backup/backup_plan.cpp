@@ -26,7 +26,7 @@ client::result<std::vector<client::topic_info>> list_selected(const client::admi
                                                               const std::vector<std::string>& patterns) {
   PESSOA_TRY(auto topics, admin.list_topics());
   std::erase_if(topics, [&](const client::topic_info& topic) {
-    return is_internal_topic(topic.name) || !is_selected(patterns, topic.name);
+    return is_hidden_topic(topic.name) || !is_selected(patterns, topic.name);
   });
   return topics;
 }

@@ -1,6 +1,7 @@
 #include "tools/cli/backup/changed_topics.hpp"
 
 #include "schema/ids.hpp"
+#include "schema/internal_topics.hpp"
 #include "tools/cli/backup/backup_plan.hpp"
 
 #include <algorithm>
@@ -40,7 +41,7 @@ client::result<std::vector<client::topic_info>> find_changed_topics(const client
   std::erase_if(restored, [&](const client::topic_info& topic) {
     const auto saved = backup.topics.find(topic.name);
     return saved == backup.topics.end() || topic.origins.empty() || topic.restoring
-           || topic.restore_source != saved->second.fingerprint();
+           || topic.name == schemas_topic || topic.restore_source != saved->second.fingerprint();
   });
   if (restored.empty()) return restored;
   PESSOA_TRY(const auto groups, admin.list_groups());

@@ -92,6 +92,19 @@ result<void> verify_partition_file(const partition_file& file, transfer_progress
   });
 }
 
+result<void> read_partition_values(const partition_file& file,
+                                   const std::function<result<void>(std::string_view)>& take) {
+  return read_partition_file<result<void>>(
+      file.path, file.saved, [&](const stored_batch& batch) -> result<void> {
+        PESSOA_TRY(auto reader, batch_reader::open(batch.data));
+        for (;;) {
+          PESSOA_TRY(const auto next, reader.next());
+          if (!next) return {};
+          PESSOA_CHECK(take(as_text(next->record.value.value_or(byte_view{}))));
+        }
+      });
+}
+
 client::result<void> restore_partition(const client::backup_access& to, const restore_job& job,
                                        transfer_progress& progress) {
   batch_sender sender{to, job, progress};

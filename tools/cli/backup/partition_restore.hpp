@@ -14,6 +14,9 @@ struct partition_file {
 
 // Reads the whole file. Errors: corrupt_data, and those of batch_file.
 result<void> verify_partition_file(const partition_file& file, transfer_progress& progress);
+// Likewise, and gives `take` the value of each record; a null one is empty. Errors also: those of `take`.
+result<void> read_partition_values(const partition_file& file,
+                                   const std::function<result<void>(std::string_view)>& take);
 
 struct restore_job {
   const client::topic_info& topic; // as begin_restore() has returned it

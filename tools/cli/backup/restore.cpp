@@ -1,4 +1,5 @@
-// pessoa restore DIR [--topic PATTERN] [--access]
+// pessoa restore DIR [--topic PATTERN] [--access] [--no-schemas]
+#include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/backup/access_backup.hpp"
 #include "tools/cli/backup/applications.hpp"
@@ -6,13 +7,14 @@
 #include "tools/cli/backup/partition_restore.hpp"
 #include "tools/cli/backup/queue_restore.hpp"
 #include "tools/cli/backup/report.hpp"
+#include "tools/cli/backup/schema_restore.hpp"
 
 namespace pessoa::cli {
 
 namespace {
 
 struct restore_options : backup_options {
-  bool with_access = false;
+  bool with_access = false, without_schemas = false;
 };
 
 // Settings that this release cannot read are left to the cluster, which reports them.
@@ -85,6 +87,7 @@ private:
     std::set<std::string> cuts;
     bool lacks_origins = false;
     for (size_t i = 0; i < topics.size(); ++i) {
+      if (topics[i]->name == schemas_topic) continue;
       cuts.insert(topics[i]->cut);
       lacks_origins |= !topics[i]->cut.empty() && created[i].origins.empty();
     }
@@ -192,7 +195,7 @@ client::result<void> restore_backup(console& term, const restore_options& o, tra
   std::vector<std::string> names;
   for (const auto& [name, topic] : directory.finished()->topics) {
     if (!is_selected(o.patterns, name)) continue;
-    topics.push_back(&topic);
+    if (name != schemas_topic) topics.push_back(&topic);
     names.push_back(name);
   }
   PESSOA_CHECK(check_patterns(o.patterns, names, "the backup"));
@@ -202,8 +205,15 @@ client::result<void> restore_backup(console& term, const restore_options& o, tra
   if (o.with_access) {
     PESSOA_TRY(missing, find_missing_access(cluster, directory, report));
   }
+  const auto& saved = directory.finished()->topics;
+  if (const auto store = saved.find(std::string{schemas_topic}); store != saved.end() && !o.without_schemas) {
+    PESSOA_TRY(const bool is_needed, needs_schema_store(cluster, directory, store->second, report));
+    if (is_needed)
+      topics.insert(topics.begin(), &store->second); // so that no record can be read before its schema
+  }
   restore_run run{cluster, directory, report};
   PESSOA_CHECK(run.run(topics, o.patterns.empty()));
+  PESSOA_CHECK(update_restored_guards(cluster, topics));
   // After the topics, so that no restored rule or quota gets in their way.
   if (o.with_access) return restore_access(cluster, std::move(missing), report);
   if (directory.has_access_file())
@@ -223,6 +233,8 @@ void add_restore(command root, invocation& inv) {
   add_backup_options(app, *o);
   app.add_flag("--access", o->with_access,
                "Also add the saved users, access rules and quotas that the cluster lacks");
+  app.add_flag("--no-schemas", o->without_schemas,
+               "Leave out the saved schemas, which otherwise come also with --topic");
   app.callback([&inv, o] {
     inv.run = [&term = inv.term, o] {
       transfer_report report{term};

@@ -1,6 +1,7 @@
 #include "tools/common/program/command.hpp"
 
 #include "tools/cli/queue/queue.hpp"
+#include "tools/cli/schema/schema.hpp"
 
 namespace pessoa::cli {
 
@@ -15,6 +16,7 @@ void add_commands(command root, invocation& inv) {
   add_group(root, inv);
   add_queue(root, inv);
   add_txn(root, inv);
+  add_schema(root, inv);
   add_user(root, inv);
   add_acl(root, inv);
   add_quota(root, inv);

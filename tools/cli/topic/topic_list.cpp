@@ -19,7 +19,7 @@ int list(console& term, const list_options& o) {
   auto topics = cluster->topics();
   if (!topics) return fail(term, topics.error());
   // Internal topics are not listed.
-  if (!o.internal) std::erase_if(*topics, [](auto& topic) { return is_internal_topic(topic.name); });
+  if (!o.internal) std::erase_if(*topics, [](auto& topic) { return is_hidden_topic(topic.name); });
   json rows = json::array();
   table text{{"name", ">partitions", ">replicas", "id"}};
   for (auto& topic : *topics) {
