@@ -1,5 +1,7 @@
 // The program behind `pessoa connect`.
+#include "connect/command/verbs.hpp"
 #include "connect/connectors/built_in.hpp"
+#include "connect/connectors/schema_conversion.hpp"
 
 int main(int argc, char** argv) {
   using namespace pessoa::connect;
@@ -10,5 +12,5 @@ int main(int argc, char** argv) {
                 {"http", make_http_sink},
                 {"postgres", make_postgres_sink},
                 {"s3", make_s3_sink}}};
-  return run_command(argc, argv, types);
+  return run_command(argc, argv, types, read_conversion);
 }

@@ -3,8 +3,10 @@
 #include "connect/command/verbs.hpp"
 #include "connect/runtime/restored_topics.hpp"
 #include "connect/runtime/setup.hpp"
+#include "connect/runtime/table_topics.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "schema/schema_guard.hpp"
 
 #include <algorithm>
 
@@ -64,6 +66,7 @@ public:
         without_exceptions([&]() -> result<check_report> { return instance->check_all(context); });
     auto report = found ? *found : check_report{.problems = {found.error()}};
     if (of.is_source()) check_outputs(of, dynamic_cast<const source&>(*instance), committed, report);
+    if (cluster_ != nullptr) check_schemas(of, *instance, committed, report);
     report.problems.insert(report.problems.end(), in_cluster.problems.begin(), in_cluster.problems.end());
     report.notes.insert(report.notes.end(), in_cluster.notes.begin(), in_cluster.notes.end());
     print_report(term, report);
@@ -132,6 +135,40 @@ private:
                check_written_topic(of.name, {state_topic, written_id, !committed.positions.empty()}, *topic));
     if (warning) warnings.push_back(*warning);
     return {};
+  }
+
+  // -- schemas ---
+
+  void check_schemas(const definition& of, const connector& instance, const stored_state& committed,
+                     check_report& report) const {
+    const auto conversion = of.make_conversion ? of.make_conversion(*cluster_) : nullptr;
+    for (const auto& topic : of.topics) {
+      const auto found = conversion ? conversion->check_input(topic) : notes{};
+      if (!found) return report.problems.push_back(found.error());
+      report.notes.insert(report.notes.end(), found->begin(), found->end());
+    }
+    if (!of.is_source()) return;
+    const bool has_tables = dynamic_cast<const source&>(instance).takes_snapshots();
+    for (const auto& topic : report.topics)
+      add_problem(report, check_output_schemas(conversion.get(), topic, has_tables, committed, report.notes));
+  }
+
+  result<void> check_output_schemas(record_conversion* conversion, const std::string& name, bool has_tables,
+                                    const stored_state& committed, notes& warnings) const {
+    PESSOA_TRY(const auto key_id,
+               conversion != nullptr ? conversion->prepare_output(name) : result<int32_t>{0});
+    const auto topic = cluster_->topic(name);
+    if (!topic) return {}; // check_restore() reports why
+    for (const auto& [setting, value] : topic->config)
+      if (conversion == nullptr && !value.empty()
+          && (setting == key_guard_setting || setting == value_guard_setting))
+        warnings.push_back(joined("topic ", name, " refuses records without a schema id (", setting,
+                                  "), and the connector does not encode"));
+    const auto written = committed.written_ids.find(name);
+    if (!has_tables || written == committed.written_ids.end()) return {};
+    position_changes unused;
+    return table_topics{committed.positions}.note_key_schema(
+        name, key_id, written->second == topic->id || topic->restore_source != 0, unused);
   }
 
   // -- sinks ---

@@ -8,7 +8,8 @@ namespace pessoa::connect {
 
 namespace {
 
-void add_verbs(cli::command root, cli::invocation& inv, const registry& types) {
+void add_verbs(cli::command root, cli::invocation& inv, const registry& types,
+               const conversion_reader& read_conversion) {
   root.require_subcommand();
   const auto o = std::make_shared<command_options>();
   const auto path = std::make_shared<std::string>();
@@ -17,9 +18,9 @@ void add_verbs(cli::command root, cli::invocation& inv, const registry& types) {
     auto verb = root.add_subcommand(name, about);
     verb.add_text("FILE", *path, "The TOML file with the connectors").required();
     cli::add_connection(verb, o->connection);
-    verb.callback([&inv, &types, o, path, action] {
-      inv.run = [&term = inv.term, &types, o, path, action] {
-        const auto config = load_config(*path, types);
+    verb.callback([&inv, &types, &read_conversion, o, path, action] {
+      inv.run = [&term = inv.term, &types, &read_conversion, o, path, action] {
+        const auto config = load_config(*path, types, read_conversion);
         if (!config) return term.refuse(cli::exit_usage, config.error().message, config.error().hint);
         for (const auto& warning : config->warnings)
           term.warn(warning);
@@ -63,12 +64,17 @@ void add_verbs(cli::command root, cli::invocation& inv, const registry& types) {
 } // namespace
 
 int run_command(int argc, const char* const* argv, const registry& types) {
+  return run_command(argc, argv, types, {});
+}
+
+int run_command(int argc, const char* const* argv, const registry& types,
+                const conversion_reader& read_conversion) {
   std::signal(SIGPIPE, SIG_IGN);
   cli::console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, cli::process_environment()};
   const std::string_view path = argv[0];
   return cli::run_program(
       std::string{path.substr(path.rfind('/') + 1)}, "Move records between topics and other systems",
-      [&types](cli::command root, cli::invocation& inv) { add_verbs(root, inv, types); },
+      [&](cli::command root, cli::invocation& inv) { add_verbs(root, inv, types, read_conversion); },
       {argv + 1, argv + argc}, term);
 }
 

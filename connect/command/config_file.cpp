@@ -149,7 +149,7 @@ find_maker(const std::map<std::string, std::function<std::unique_ptr<Connector>(
 }
 
 result<definition> define(settings given, const std::string& section, const registry& types,
-                          std::vector<std::string>& warnings) {
+                          const conversion_reader& read_conversion, std::vector<std::string>& warnings) {
   definition out{given.name(), section + ' ' + given.text("type", ""), routing_digest(given.entries())};
   if (section == "source") {
     std::unique_ptr<source> first;
@@ -173,6 +173,10 @@ result<definition> define(settings given, const std::string& section, const regi
                       : policy == "skip" ? bad_record_policy::skip
                                          : bad_record_policy::dead_letter;
   out.transform = read_expressions(given, warnings);
+  if (read_conversion) {
+    out.make_conversion = read_conversion(given, out.is_source());
+    std::erase_if(out.digest, [](const auto& entry) { return entry.first.starts_with("registry."); });
+  }
   PESSOA_CHECK(given.verdict());
   return out;
 }
@@ -189,7 +193,8 @@ void respell_type(entries& given, const Makers& known) {
 }
 
 result<void> add_connectors(const std::string& path, const std::string& section, const toml::node& node,
-                            const registry& types, config_file& out) {
+                            const registry& types, const conversion_reader& read_conversion,
+                            config_file& out) {
   const auto remedy = "begin each connector with [" + section + ".NAME]";
   if (!node.is_table())
     return mistake_at(path, node.source(), section + " is not a table of connectors", remedy);
@@ -210,7 +215,7 @@ result<void> add_connectors(const std::string& path, const std::string& section,
     else
       respell_type(given, types.sinks);
     settings own{path, section, name, std::move(given)};
-    PESSOA_TRY(auto made, define(own, section, types, out.warnings));
+    PESSOA_TRY(auto made, define(own, section, types, read_conversion, out.warnings));
     if (own.has("key") && cli::find_column_uses(own.text("key")).reads_value) out.keyed_by_value.insert(name);
     out.connectors.push_back(std::make_shared<definition>(std::move(made)));
   }
@@ -255,7 +260,8 @@ bool is_connector_name(std::string_view name) {
   return name.size() <= name_bytes_max && name.find('.') == name.npos && check_topic_name(name).ok();
 }
 
-result<config_file> load_config(const std::string& path, const registry& types) {
+result<config_file> load_config(const std::string& path, const registry& types,
+                                const conversion_reader& read_conversion) {
   PESSOA_TRY(const auto text, read_text(path));
   const auto parsed = toml::parse(text);
   if (!parsed)
@@ -267,7 +273,7 @@ result<config_file> load_config(const std::string& path, const registry& types) 
       PESSOA_CHECK(add_worker_setting(path, std::string{key.str()}, node, out));
   for (const auto* section : {"source", "sink"})
     if (const auto* node = parsed.table().get(section))
-      PESSOA_CHECK(add_connectors(path, section, *node, types, out));
+      PESSOA_CHECK(add_connectors(path, section, *node, types, read_conversion, out));
   if (out.connectors.empty())
     return blocked(path + " has no connector",
                    "add a [source.NAME] or a [sink.NAME]; docs/connect.md has recipes");

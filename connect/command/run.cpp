@@ -37,7 +37,9 @@ public:
     for (const auto& each : connectors)
       threads.emplace_back([this, each, &connectors, share = memory_bytes / connectors.size()] {
         if (connectors.front()->is_source()) await_topics(*each);
-        work(std::make_shared<definition>(with_positions(*each, committed_positions(cluster_))), share);
+        const auto of = std::make_shared<definition>(with_positions(*each, committed_positions(cluster_)));
+        if (of->make_conversion) of->conversion = of->make_conversion(cluster_);
+        work(of, share);
       });
   }
 

@@ -14,6 +14,10 @@ struct command_options {
   bool ends = false, yes = false, as_json = false;
 };
 
+// run_command() for a program that knows schemas.
+int run_command(int argc, const char* const* argv, const registry& types,
+                const conversion_reader& read_conversion);
+
 int run_connectors(cli::console& term, const command_options& o, const config_file& config);
 int check_connectors(cli::console& term, const command_options& o, const config_file& config);
 int reset_connector(cli::console& term, const command_options& o, const config_file& config);

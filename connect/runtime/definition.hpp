@@ -1,16 +1,13 @@
 // One connector as the runtime sees it, however it was configured.
 #pragma once
 
-#include "pessoa/connect/connector.hpp"
+#include "connect/runtime/record_conversion.hpp"
 
 namespace pessoa::connect {
 
 enum class bad_record_policy : uint8_t { stop, skip, dead_letter };
 
-struct key_and_value {
-  std::optional<std::string> key, value;
-};
-// None: the record is filtered out. An error makes it a bad record. Runs on the connector's thread.
+// None: the record is filtered out. The error invalid_record makes it a bad record. Runs on the connector's thread.
 using record_transform = std::function<result<std::optional<key_and_value>>(const client::received&)>;
 
 struct definition {
@@ -23,7 +20,9 @@ struct definition {
   std::vector<std::string> topics; // of a sink
   record_transform transform;      // may be empty
   bad_record_policy on_bad_record = bad_record_policy::stop;
-  std::optional<int32_t> partitions, replicas; // of topics that it creates
+  std::optional<int32_t> partitions, replicas;        // of topics that it creates
+  conversion_maker make_conversion = {};              // may be empty
+  std::shared_ptr<record_conversion> conversion = {}; // from that, once the cluster is known
 
   [[nodiscard]] bool is_source() const { return make_source != nullptr; }
 };

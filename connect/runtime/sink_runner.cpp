@@ -28,6 +28,22 @@ uint64_t take_filtered(sink_events& events, size_t offered) {
   return entry ? std::min<uint64_t>(static_cast<uint64_t>(std::max<int64_t>(entry.mapped(), 0)), offered) : 0;
 }
 
+template <class Record>
+size_t payload_of(const Record& record) {
+  return (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
+}
+
+// Expressions see the decoded record. The error invalid_record means a bad record.
+result<std::optional<key_and_value>> transform_input(const definition& of, const client::received& record) {
+  if (!of.conversion) return of.transform(record);
+  PESSOA_TRY(auto decoded, of.conversion->decode(record));
+  if (!of.transform) return std::optional{std::move(decoded)};
+  auto readable = record;
+  readable.key = decoded.key;
+  readable.value = decoded.value;
+  return of.transform(readable);
+}
+
 } // namespace
 
 // The records of one flush. While a call is under way, only the connector's thread touches it.
@@ -42,22 +58,30 @@ struct sink_runner::buffer {
   std::vector<entry> entries;
   std::deque<key_and_value> changed;
   std::map<size_t, std::string> reasons; // of bad entries
+  size_t ready = 0;                      // the entries before it are transformed
 
   void refuse(size_t index, const std::string& reason) {
     entries[index].is = fate::bad;
     reasons[index] = reason;
   }
 
-  void transform(const record_transform& apply) {
-    for (size_t i = 0; i < entries.size(); ++i) {
-      auto outcome = apply(*entries[i].record);
-      if (!outcome)
-        refuse(i, outcome.error().message);
-      else if (auto& output = *outcome)
-        entries[i].changed = &changed.emplace_back(std::move(*output));
-      else
-        entries[i].is = fate::filtered;
+  // A few bytes can decode to megabytes, so it stops when the records have grown that much. Requires: the ready ones are stored.
+  result<void> transform(const definition& of, size_t growth_max) {
+    changed.clear();
+    for (size_t growth = 0; ready < entries.size() && growth <= growth_max; ++ready) {
+      const auto& record = *entries[ready].record;
+      auto outcome = transform_input(of, record);
+      if (!outcome && outcome.error().code != ec::invalid_record) return outcome.error();
+      if (!outcome) {
+        refuse(ready, outcome.error().message);
+      } else if (auto& output = *outcome) {
+        growth += std::max(payload_of(*output), payload_of(record)) - payload_of(record);
+        entries[ready].changed = &changed.emplace_back(std::move(*output));
+      } else {
+        entries[ready].is = fate::filtered;
+      }
     }
+    return {};
   }
 
   [[nodiscard]] std::vector<client::received> records_at(const std::vector<size_t>& indexes) const {
@@ -245,13 +269,16 @@ bool sink_runner::is_due(const session& at) const {
 
 routine<void> sink_runner::flush(session& at) {
   share_->gathering.erase(this);
-  if (context_.of().transform)
-    PESSOA_AWAIT_CHECK(context_.call<void>([gathered = at.gathered, of = context_.options.of] {
-      gathered->transform(of->transform);
-      return result<void>{};
-    }));
+  auto& gathered = *at.gathered;
+  if (!context_.of().transform && !context_.of().conversion) gathered.ready = gathered.entries.size();
+  const std::function<result<void>()> transform = [all = at.gathered, of = context_.options.of,
+                                                   growth_max = context_.options.memory_bytes / 2] {
+    return all->transform(*of, growth_max);
+  };
   size_t count_max = SIZE_MAX;
   for (size_t first = 0; at.from < at.next;) {
+    if (first == gathered.ready && first < gathered.entries.size())
+      PESSOA_AWAIT_CHECK(context_.call<void>(transform));
     PESSOA_AWAIT_TRY(first, write_part(at, first, count_max));
   }
   at.clear();
@@ -268,7 +295,7 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
   auto last = first;
   const auto limit = next_id_change(*at.partition, at.from);
   const auto fits = [&](size_t entry) {
-    return entry < entries.size() && entries[entry].record->offset < limit;
+    return entry < gathered.ready && entries[entry].record->offset < limit;
   };
   for (; fits(last) && offered.size() < count_max && !(stops && entries[last].is == buffer::fate::bad);
        ++last)

@@ -39,6 +39,28 @@ uint64_t transform_batch(const record_transform& transform, source_batch& batch,
   return filtered;
 }
 
+// A bad record stays as it is, for its dead letter. A mark takes its place in a sweep, which compares encoded keys.
+result<void> encode_batch(record_conversion& conversion, source_batch& batch) {
+  std::vector<source_record> marks;
+  for (auto& each : batch.records) {
+    auto key = conversion.encode_key(each);
+    if (!key && key.error().code != ec::invalid_record) return key.error();
+    if (!key && each.refusal.empty()) each.refusal = key.error().message;
+    if (!key) continue;
+    if (each.refusal.empty() && !each.only_marks) {
+      auto value = conversion.encode_value(each);
+      if (value) each.record.value = std::move(*value);
+      if (!value) each.refusal = value.error().message;
+    }
+    if (each.refusal.empty())
+      each.record.key = std::move(*key);
+    else
+      marks.push_back({.topic = each.topic, .record = {.key = std::move(*key)}, .only_marks = true});
+  }
+  std::ranges::move(marks, std::back_inserter(batch.records));
+  return {};
+}
+
 bool is_compacted(const client::topic_info& topic) {
   const auto policy = topic.config.find("cleanup.policy");
   return policy != topic.config.end() && policy->second.find("compact") != std::string::npos;
@@ -73,6 +95,7 @@ struct source_runner::session {
   std::set<std::string> topics;                                                          // that exist
   std::shared_ptr<std::atomic<int64_t>> end = std::make_shared<std::atomic<int64_t>>(0); // of the positions
   std::map<std::string, std::string> written_ids;                                        // by name
+  std::map<std::string, int32_t> key_ids;
   bool had_positions = false;
   std::set<std::string> compacted_topics;
   std::optional<client::partition_reader> own_positions; // for requests
@@ -199,6 +222,11 @@ pending<source_runner::read_batch> source_runner::read(const session& at) {
     PESSOA_TRY(out.batch, (*from)->read(bytes, wait));
     if (out.batch.bytes == 0) out.batch.bytes = out.batch.records.size() * sizeof(source_record);
     if (of->transform) out.filtered = transform_batch(of->transform, out.batch, now.value());
+    if (!of->conversion) return out;
+    for (const auto& topic : out.batch.topics) {
+      PESSOA_TRY(out.key_ids[topic.name], of->conversion->prepare_output(topic.name));
+    }
+    PESSOA_CHECK(encode_batch(*of->conversion, out.batch));
     return out;
   });
 }
@@ -210,6 +238,7 @@ routine<void> source_runner::take(session& at, read_batch& read) {
     if (warned_.insert(warning).second) context_.options.log("warning: " + warning);
   for (const auto& [name, value] : batch.gauges)
     attempts_.status.gauges[name] = value;
+  at.key_ids.merge(read.key_ids);
   for (const auto& wanted : batch.topics)
     if (!at.topics.contains(wanted.name)) PESSOA_AWAIT_CHECK(ensure_topic_for(at, batch, wanted.name));
   if (batch.sweep && batch.sweep->does == sweep_step::action::mark)
@@ -280,6 +309,9 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
   const auto& info = found.topic.info;
   const bool is_refilled = at.tables && info.restore_source == 0 && !at.written_ids[name].empty()
                            && at.written_ids[name] != info.id;
+  if (at.tables)
+    PESSOA_CO_CHECK(at.tables->note_key_schema(name, at.key_ids[name],
+                                               !is_refilled && !at.written_ids[name].empty(), at.positions));
   if (const auto warning = at.tables ? at.tables->note_topic(info, is_refilled, at.positions) : std::nullopt)
     context_.options.log("warning: " + *warning);
   if (at.written_ids[name] != info.id) {

@@ -16,6 +16,7 @@ private:
   struct read_batch {
     source_batch batch;
     uint64_t filtered = 0;
+    std::map<std::string, int32_t> key_ids; // by topic: see record_conversion::prepare_output()
   };
 
   routine<void> serve() override;

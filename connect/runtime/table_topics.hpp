@@ -12,11 +12,15 @@ public:
   // Before the topic's first record of a session. Adds what must be committed with that, and returns a warning.
   std::optional<std::string> note_topic(const client::topic_info& topic, bool was_created_again,
                                         position_changes& changes);
+  // Likewise; `id` is 0 for keys without a schema. Error: blocked, if the topic was written with another id.
+  result<void> note_key_schema(const std::string& topic, int32_t id, bool was_written,
+                               position_changes& changes);
   // A key stays in its partition when the topic gains partitions.
   void choose_partition(source_record& written) const;
 
 private:
   std::map<std::string, int32_t> partitions_; // by topic, when it was first written
+  std::map<std::string, int32_t> key_ids_;    // likewise
 };
 
 } // namespace pessoa::connect

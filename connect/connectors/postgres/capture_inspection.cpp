@@ -1,6 +1,7 @@
 #include "connect/connectors/postgres/capture_inspection.hpp"
 
 #include "connect/connectors/names.hpp"
+#include "connect/connectors/schema_conversion.hpp"
 #include "schema/base/text.hpp"
 
 #include <algorithm>
@@ -69,7 +70,10 @@ capture_settings::capture_settings(settings& given)
     : connector(given.name()),
       login(given), scope{given.texts("tables"), read_topic_pattern(given, {"schema", "table"}),
                           read_slot_name(given), !given.has("value") && !given.has("key")},
-      on_truncate(read_truncate_policy(given)) {}
+      on_truncate(read_truncate_policy(given)) {
+  const auto encoded = read_encoded_parts(given);
+  forms = {encoded.keys, encoded.values};
+}
 
 result<capture_inspection> inspect_capture(const capture_settings& of,
                                            const std::optional<positions>& committed) {
@@ -82,6 +86,8 @@ result<capture_inspection> inspect_capture(const capture_settings& of,
   if (slot) out.slot = *slot;
   const bool has_history = out.position && (out.position->in != capture_position::phase::claimed || out.slot);
   PESSOA_TRY(out.tables, captured_tables::load(of.connector, seen, stored, has_history));
+  for (auto& table : out.tables.all())
+    table.forms = of.forms;
   out.found = examine_catalogue(seen, out.tables.history());
 
   auto& problems = out.found.problems;

@@ -15,6 +15,7 @@ struct capture_settings {
   pg_login login;
   capture_scope scope;
   truncate_policy on_truncate;
+  schema_forms forms;
 };
 
 struct capture_inspection {

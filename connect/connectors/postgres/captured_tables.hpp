@@ -2,6 +2,7 @@
 #pragma once
 
 #include "connect/connectors/postgres/capture_rules.hpp"
+#include "connect/connectors/postgres/row_encoder.hpp"
 
 namespace pessoa::connect {
 
@@ -11,6 +12,7 @@ struct captured_table : table_state {
   std::string given, topic;
   table_description description;
   bool has_raw_text = false;
+  schema_forms forms;
   uint64_t need_version = 0; // a snapshot that began at another one does not meet the need
   bool is_unsaved = true;
 

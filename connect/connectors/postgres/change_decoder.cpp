@@ -156,6 +156,7 @@ void change_decoder::describe(const pgoutput::relation& relation) {
       compare_partition(relation, open_.value_or(pgoutput::begin{}).transaction, *root);
     return;
   }
+  known.encoder = row_encoder{table->forms};
   for (const auto& column : relation.columns) {
     const auto base = base_types_.find(column.type);
     if (is_generated(table->shape, column.name))

@@ -61,7 +61,8 @@ public:
       : name_(given.name()), login_(given), topics_(given.texts("topics")),
         source_(given.text("source", "")), rules_{given.flag("create"), given.flag("allow_rounding")},
         stops_(given.text("on_bad_record", "stop") == "stop"),
-        warns_of_rounding_(source_.empty() && !given.has("allow_rounding")) {
+        warns_of_rounding_(source_.empty() && !given.has("allow_rounding")),
+        decoded_(read_decoded_parts(given)) {
     if (rules_.creates && source_.empty())
       given.refuse("create", "needs source, the connector that describes the tables");
     if (given.has("source") && !is_connector_name(source_))
@@ -378,7 +379,7 @@ private:
 
   result<refusal> transact(target& to, const sink_batch& batch, const std::set<size_t>& left_out) {
     PESSOA_CHECK(begin(to, batch));
-    row_writer writer{*server_, to.table, to.source, refuses_rounding(to, batch)};
+    row_writer writer{*server_, to.table, to.source, refuses_rounding(to, batch), decoded_};
     return writer.store(batch.records, left_out, to.seen_fields);
   }
 
@@ -386,7 +387,7 @@ private:
     const auto superseded = superseded_records(batch, *to.source);
     if (superseded.empty() && !has_tombstones(batch)) return before;
     PESSOA_CHECK(begin(to, batch));
-    row_writer writer{*server_, to.table, to.source, false};
+    row_writer writer{*server_, to.table, to.source, false, decoded_};
     PESSOA_TRY(const auto left_out, writer.find_dispensable(batch.records, superseded));
     if (left_out.empty()) return before;
     PESSOA_TRY(auto outcome, transact(to, batch, left_out));
@@ -440,6 +441,7 @@ private:
   std::string source_;
   table_rules rules_;
   bool stops_, warns_of_rounding_;
+  record_parts decoded_;
   std::optional<std::string> pattern_; // none: the source's schema and name
   position_reader read_positions_;
 

@@ -5,11 +5,19 @@
 
 namespace pessoa::connect {
 
-// The id of a built-in type that keeps its type in JSON; 0 for the others.
+// The id of a built-in type that has a form of its own in JSON; 0 for the others.
 uint32_t json_type_named(std::string_view name);
+
+// The parts that a schema will encode. They have bytes in base64 and timestamps in RFC 3339, as encoders take them.
+struct schema_forms {
+  bool keys = false, values = false;
+};
 
 class row_encoder {
 public:
+  row_encoder() = default;
+  explicit row_encoder(schema_forms forms) : forms_(forms) {}
+
   void add_column(std::string_view name, uint32_t type);
   // False if there is no such column.
   bool add_key(std::string_view name);
@@ -26,13 +34,14 @@ public:
   [[nodiscard]] bool has_whole_key(const pgoutput::row& cells) const;
 
 private:
-  enum class form : uint8_t { text, boolean, real, verbatim, skipped };
+  enum class form : uint8_t { text, boolean, real, verbatim, bytes, timestamp, skipped };
   struct column {
     std::string name, member; // "id", "\"id\":"
     form is;
   };
-  void append(std::string& out, size_t index, const pgoutput::cell& given) const;
+  void append(std::string& out, size_t index, const pgoutput::cell& given, bool for_schema) const;
 
+  schema_forms forms_;
   std::vector<column> columns_;
   std::vector<size_t> key_;
   size_t frame_bytes_ = 2;

@@ -1,11 +1,15 @@
 #include "connect/connectors/postgres/row_writer.hpp"
 
+#include "registry/record_codec.hpp"
+#include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/formats/json_members.hpp"
 #include "tools/common/formats/record_json.hpp"
 #include "tools/common/program/values.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <numeric>
@@ -35,12 +39,47 @@ std::optional<refusal::cause> cause_of(const std::string& state, const std::stri
   return std::nullopt;
 }
 
+bool holds_bytes(const target_table::column& column) {
+  return column.base_type == "bytea" || column.base_type == "bytea[]";
+}
+
+// Appends a JSON value with its strings of base64 in the server's form, which would take them for text. False: one is no base64.
+bool append_as_bytea(std::string& out, std::string_view value, int depth = 0) {
+  constexpr int dimensions_max = 6;
+  if (value.starts_with('[') && depth < dimensions_max) {
+    out += '[';
+    for (const auto element : cli::json_elements(value)) {
+      if (out.back() != '[') out += ',';
+      if (!append_as_bytea(out, element, depth + 1)) return false;
+    }
+    out += ']';
+    return true;
+  }
+  const auto text = cli::json_text(value);
+  if (value == "null" || text.starts_with("\\x") || text.starts_with('{')) {
+    out += value;
+    return value == "null" || value.starts_with('"');
+  }
+  const auto bytes = value.starts_with('"') ? parse_base64(text) : std::nullopt;
+  if (!bytes) return false;
+  out += R"("\\x)";
+  for (const auto byte : as_bytes(*bytes))
+    fmt::format_to(std::back_inserter(out), "{:02x}", byte);
+  out += '"';
+  return true;
+}
+
+bool has_schema_id(const std::optional<std::string_view>& bytes) {
+  return bytes && pessoa::registry::framed_id(*bytes);
+}
+
 } // namespace
 
 row_writer::row_writer(pg_connection& server, const target_table& table,
-                       const std::optional<table_description>& source, bool refuses_rounding)
+                       const std::optional<table_description>& source, bool refuses_rounding,
+                       record_parts decoded)
     : server_(server), table_(table), source_(source), is_described_(table.columns.size()),
-      was_given_(table.columns.size()), refuses_rounding_(refuses_rounding) {
+      was_given_(table.columns.size()), refuses_rounding_(refuses_rounding), decoded_(decoded) {
   if (!source) return;
   for (const auto& column : source->columns)
     if (const auto found = table.index_of.find(column.name); found != table.index_of.end())
@@ -53,6 +92,7 @@ row_writer::row_writer(pg_connection& server, const target_table& table,
 result<std::string> row_writer::key_object(const client::received& tombstone) const {
   if (!table_.has_key()) return bad_row("it is a tombstone, and " + table_.name + " has no primary key");
   if (!tombstone.key) return bad_row("it has neither a key nor a value");
+  if (has_schema_id(tombstone.key)) return bad_row("its key has a schema id; set decode = true");
   if (const auto object = cli::validate_json_object(*tombstone.key)) return std::string{*object};
   if (table_.key.size() > 1 || !is_utf8(*tombstone.key))
     return bad_row("its key is no JSON object with the primary key's columns");
@@ -63,12 +103,32 @@ result<std::string> row_writer::key_object(const client::received& tombstone) co
   return out + '}';
 }
 
+result<std::string> row_writer::with_hex_bytes(std::string object) const {
+  if (std::ranges::none_of(table_.columns, holds_bytes)) return object;
+  std::string out = "{";
+  for (const auto& member : cli::json_members(object)) {
+    if (out.size() > 1) out += ',';
+    cli::append_json_string(out, member.name);
+    out += ':';
+    const auto* column = table_.column_named(member.name);
+    if (column == nullptr || !holds_bytes(*column))
+      out += member.text;
+    else if (!append_as_bytea(out, member.text))
+      return bad_row("the value for the bytea column " + pessoa::quoted(member.name) + " is not base64");
+  }
+  return out + '}';
+}
+
 result<row_writer::parsed_row> row_writer::parse(const client::received& record) {
   parsed_row out{.deletes = !record.value};
+  if (has_schema_id(record.value)) return bad_row("its value has a schema id; set decode = true");
   if (record.value) {
     PESSOA_TRY(out.object, cli::validate_json_object(*record.value));
   } else {
     PESSOA_TRY(out.object, key_object(record));
+  }
+  if (out.deletes ? decoded_.keys : decoded_.values) {
+    PESSOA_TRY(out.object, with_hex_bytes(std::move(out.object)));
   }
   const auto& columns = table_.columns;
   std::vector<std::string_view> values(columns.size());

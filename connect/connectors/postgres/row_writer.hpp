@@ -3,6 +3,7 @@
 
 #include "connect/connectors/postgres/table_description.hpp"
 #include "connect/connectors/postgres/target_table.hpp"
+#include "connect/connectors/schema_conversion.hpp"
 
 #include <span>
 
@@ -25,7 +26,7 @@ class row_writer {
 public:
   // `source` describes the records, if it has a value.
   row_writer(pg_connection& server, const target_table& table, const std::optional<table_description>& source,
-             bool refuses_rounding);
+             bool refuses_rounding, record_parts decoded);
 
   // Within a transaction, which it commits, or rolls back for a refusal. An error is the destination's fault.
   // The names of the columns that the records have are added to `seen`.
@@ -53,6 +54,7 @@ private:
 
   result<parsed_row> parse(const client::received& record);
   [[nodiscard]] result<std::string> key_object(const client::received& tombstone) const;
+  [[nodiscard]] result<std::string> with_hex_bytes(std::string object) const;
   std::vector<statement> statements_for(const std::vector<client::received>& records,
                                         std::span<const size_t> chosen, rejections& refused);
 
@@ -83,6 +85,7 @@ private:
   const std::optional<table_description>& source_;
   std::vector<bool> is_described_, was_given_; // by column
   bool refuses_rounding_;
+  record_parts decoded_;
   bool has_found_rounding_ = false;
 };
 

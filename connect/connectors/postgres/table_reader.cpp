@@ -14,11 +14,11 @@ constexpr const char* lock_timeout = "SET LOCAL lock_timeout = '200ms'";
 constexpr const char* bounds_query = R"(
   SELECT string_agg('(' || coalesce(pg_get_partition_constraintdef(id), 'true') || ')', ' OR ') FROM unnest($1::oid[]) AS id)";
 
-row_encoder encoder_for(const pg_rows& row, const table_shape& shape, bool has_partition) {
-  row_encoder out;
+row_encoder encoder_for(const pg_rows& row, const captured_table& table, bool has_partition) {
+  row_encoder out{table.forms};
   for (int i = 0; i < row.columns() - (has_partition ? 1 : 0); ++i)
     out.add_column(row.column_name(i), row.column_type(i));
-  for (const auto& name : shape.key)
+  for (const auto& name : table.shape.key)
     out.add_key(name);
   return out;
 }
@@ -73,7 +73,7 @@ result<bool> table_reader::read(source_batch& batch, size_t bytes,
   while (batch.bytes < bytes) {
     PESSOA_TRY(const auto row, server_.next_row());
     if (row.size() == 0) return true;
-    if (encoder_.columns() == 0) encoder_ = encoder_for(row, table_->shape, parts_.has_value());
+    if (encoder_.columns() == 0) encoder_ = encoder_for(row, *table_, parts_.has_value());
     const auto columns = static_cast<int>(encoder_.columns());
     cells.clear();
     for (int i = 0; i < columns; ++i)

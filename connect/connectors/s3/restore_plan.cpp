@@ -3,6 +3,7 @@
 #include "connect/connectors/names.hpp"
 #include "connect/connectors/s3/reading_plan.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/schema_guard.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/program/json.hpp"
 
@@ -30,10 +31,12 @@ std::optional<chain_link> link_of(const std::string& key) {
 // A sink's other objects beside its chains are empty.
 bool is_description(const std::string& key) { return key.ends_with(joined('/', topic_description_name)); }
 
-// The original's timestamps must be accepted and kept, and its replicas may have been more.
+// The original's timestamps must be accepted and kept, and its replicas may have been more. The ids of a guard belong to
+// the original's subject.
 std::map<std::string, std::string> restorable(std::map<std::string, std::string> config) {
   std::erase_if(config, [](const auto& entry) {
-    return entry.first.starts_with("message.timestamp.") || entry.first == "min.insync.replicas";
+    return entry.first.starts_with("message.timestamp.") || entry.first == "min.insync.replicas"
+           || entry.first == key_guard_setting || entry.first == value_guard_setting;
   });
   return config;
 }

@@ -1,0 +1,31 @@
+// Between the JSON that connectors read and write, and keys and values that have a schema id.
+#pragma once
+
+#include "pessoa/connect/connector.hpp"
+
+namespace pessoa::connect {
+
+struct key_and_value {
+  std::optional<std::string> key, value;
+};
+
+// For one connector, on its thread. The calls block. The error invalid_record means a bad record; any other fails the task.
+class record_conversion {
+public:
+  virtual ~record_conversion() = default;
+
+  // -- of a sink ---
+  virtual result<key_and_value> decode(const client::received& record) = 0;
+  virtual result<notes> check_input(const std::string& topic) = 0;
+
+  // -- of a source ---
+  // The first success chooses the topic's schemas for good. Returns the id of its keys, or 0 if they stay as they are.
+  virtual result<int32_t> prepare_output(const std::string& topic) = 0;
+  virtual result<std::optional<std::string>> encode_key(const source_record& written) = 0;
+  virtual result<std::optional<std::string>> encode_value(const source_record& written) = 0;
+};
+
+// `cluster` has the schemas, unless the connector names another registry.
+using conversion_maker = std::function<std::shared_ptr<record_conversion>(const client::cluster& cluster)>;
+
+} // namespace pessoa::connect
