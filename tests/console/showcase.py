@@ -25,6 +25,11 @@ class Showcase(ConsoleWorld):
             self.spawn("produce", topic, "-f", r"%k\t%v\n", "--rate", rate, self.path("orders"))
         self.ok("topic", "create", "customers", "-c", "cleanup.policy=compact")
         self.ok("produce", "customers", "-f", r"%k\t%v\n", stdin=orders(41).encode())
+        Path(self.path("refund.avsc")).write_text(json.dumps(
+            {"type": "record", "name": "Refund", "fields": [{"name": "order", "type": "long"}, {"name": "reason", "type": "string"}]}))
+        self.ok("schema", "add", "refunds-value", self.path("refund.avsc"))
+        self.write("refunds", [{"order": 9007199254740993 + n, "reason": "damaged"} for n in range(8)], "--encode")
+        self.ok("schema", "require", "refunds")
         self.ok("consume", "orders", "-g", "billing", "-n", "20")
         self.spawn("consume", "payments", "-g", "fraud-check")
         self.spawn("queue", "work", "mail", "--from", "shipments", "--", "true")
@@ -56,7 +61,7 @@ class Showcase(ConsoleWorld):
         self.ok("dev", "add")
         for route in ("moves", "overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/consumers",
                       "topics/orders/settings", "query", "groups", "groups/billing", "queues", "queues/mail", "transactions", "streams",
-                      "connectors", "actors", "access", "topics/missing"):
+                      "connectors", "actors", "access", "topics/missing", "topics/refunds", "schemas", "schemas/refunds-value"):
             browser.visit(route)
             time.sleep(12 if browser.find_all("canvas") else 0.5)
             shoot(route.replace("/", "-"))

@@ -1,4 +1,4 @@
-# `pessoa console`, a program of its own beside the command.
+# `pessoa console` and `pessoa registry`, a program of its own beside the command.
 find_package(Boost 1.81 REQUIRED CONFIG)
 find_file(PESSOA_CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js REQUIRED)
 
@@ -12,6 +12,7 @@ pessoa_library(pessoa_console_http
     http/connection.cpp
     http/guards.cpp
     http/message.cpp
+    http/path_pattern.cpp
     http/request_parser.cpp
     http/workers.cpp
   LINK pessoa_node_io pessoa_cli_words pessoa_client
@@ -24,6 +25,7 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/arguments.cpp
     api/bounded_query.cpp
     api/cluster_routes.cpp
+    api/decoded_record.cpp
     api/dev_commands.cpp
     api/dev_routes.cpp
     api/group_routes.cpp
@@ -39,11 +41,22 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/sample_load.cpp
     api/session_routes.cpp
     api/sessions.cpp
+    api/subject_routes.cpp
     api/topic_routes.cpp
     api/usage_routes.cpp
     api/without_flags.cpp
-  LINK pessoa_console_http pessoa_console_pages pessoa_cli_query pessoa_cli_stream_reports pessoa_connect_command)
+  LINK pessoa_console_http pessoa_console_pages pessoa_cli_query pessoa_cli_schemas pessoa_cli_stream_reports pessoa_connect_command pessoa_registry)
+
+pessoa_library(pessoa_console_registry PRECOMPILED pessoa_cli_headers
+  SOURCES
+    registry/answers.cpp
+    registry/arguments.cpp
+    registry/router.cpp
+    registry/schema_routes.cpp
+    registry/setting_routes.cpp
+    registry/subject_routes.cpp
+  LINK pessoa_console_api)
 
 add_executable(pessoa-console main.cpp)
-target_link_libraries(pessoa-console PRIVATE -Wl,--as-needed pessoa_console_api)
+target_link_libraries(pessoa-console PRIVATE -Wl,--as-needed pessoa_console_registry)
 set_target_properties(pessoa-console PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -1,9 +1,11 @@
-// The program behind `pessoa console`. docs/console.md
+// The program behind `pessoa console` and `pessoa registry`. docs/console.md, docs/reference/registry.md
 #include "schema/tls/tls_endpoint.hpp"
 #include "tools/common/program/interrupt.hpp"
+#include "tools/common/schemas/schema_options.hpp"
 #include "tools/console/api/dev_commands.hpp"
 #include "tools/console/api/router.hpp"
 #include "tools/console/http/connection.hpp"
+#include "tools/console/registry/router.hpp"
 
 #include <csignal>
 #include <malloc.h>
@@ -16,10 +18,35 @@ namespace {
 
 constexpr size_t connections_max = 256, thread_stack_bytes = 8U << 20U;
 
+struct service_description {
+  service kind;
+  const char *name, *about;
+  uint16_t port;
+  size_t workers_max;
+  const char* example;
+};
+
+constexpr service_description console_service{
+    service::console,
+    "console",
+    "Serve the web console and the HTTP API",
+    18883,
+    16,
+    R"(curl localhost:18883/api/v1/topics/orders/records --json '{"key":"42","value":"paid"}')"};
+// A worker for each connection, so that a known id never waits behind requests that wait for the cluster.
+constexpr service_description registry_service{service::registry,
+                                               "registry",
+                                               "Serve the schema registry, with Confluent's REST API",
+                                               8081,
+                                               connections_max,
+                                               "curl localhost:8081/subjects/orders-value/versions/latest"};
+
 struct console_options {
+  service_description served;
   connection_options connection;
-  host_port listen{"127.0.0.1", 18883};
+  host_port listen;
   console_settings settings;
+  registry_options other_registry;
   std::string certificate_file, key_file;
   bool insecure = false;
 };
@@ -46,45 +73,62 @@ result<std::shared_ptr<transport_security>> make_tls(const console_options& o) {
   return endpoint;
 }
 
-// Empty if the console may be offered to other machines.
+// Empty if the service may be offered to other machines.
 std::string why_unsafe(const console_options& o, const session_store& sessions) {
   if (!sessions.needs_login())
-    return "the cluster is open, so everyone who reaches the console could change it";
+    return "the cluster is open, so everyone who reaches the " + std::string{o.served.name}
+           + " could change it";
   const bool encrypted = o.settings.published ? o.settings.published->https : !o.certificate_file.empty();
   return encrypted ? "" : "passwords would cross the network without TLS";
 }
 
+request_handlers make_handlers(console& term, const console_options& o, session_store& sessions,
+                               bool is_local) {
+  if (o.served.kind == service::registry)
+    return rest::make_handlers(sessions, o.settings.published, o.settings.read_only);
+  const auto routes = std::make_shared<const router>(
+      o.settings, sessions, is_local ? dev_commands::find(o.connection, term) : nullptr);
+  return {[routes](const request& head) { return routes->answer_head(head); },
+          [routes](const request& whole) { return routes->handle(whole); }};
+}
+
+// So that the first request need not wait for the topics of a large cluster, or for a large store.
+void read_ahead(session_store& sessions, service served) {
+  const auto shared = sessions.find({});
+  if (!shared) return;
+  if (served == service::console)
+    (void)(*shared)->topics();
+  else
+    (void)(*shared)->schemas->read([](const registry::store_view&) { return registry::outcome<>{}; });
+}
+
 result<int> serve(console& term, const console_options& o) {
   PESSOA_TRY(const auto to, resolve(o.connection, term));
-  PESSOA_TRY(const auto sessions, session_store::make(to));
+  PESSOA_TRY(const auto sessions, session_store::make(to, o.served.kind));
   PESSOA_TRY(const auto tls, make_tls(o));
   const auto system_network = make_system_network();
   PESSOA_TRY(const auto socket, system_network->listen(o.listen.host, o.listen.port));
   const bool is_local = is_loopback_address(socket->address()) && !o.settings.published;
   if (const auto danger = is_local ? "" : why_unsafe(o, *sessions); !danger.empty()) {
     if (!o.insecure)
-      return term.refuse(exit_usage, "the console is not served beyond loopback: " + danger,
+      return term.refuse(exit_usage,
+                         "the " + std::string{o.served.name} + " is not served beyond loopback: " + danger,
                          "use a secured cluster, with --tls-cert and --tls-key or an https --public-url; or "
                          "accept the risk with --insecure");
     term.warn(danger);
   }
 
   const interrupts signals;
-  const router routes{o.settings, *sessions, is_local ? dev_commands::find(o.connection, term) : nullptr};
+  const auto handlers = make_handlers(term, o, *sessions, is_local);
   const auto loop = system_network->make_loop("pessoa-console");
-  workers threads;
-  const auto protocol =
-      make_http_protocol({[&routes](const request& head) { return routes.answer_head(head); },
-                          [&routes](const request& whole) { return routes.handle(whole); }},
-                         threads);
+  workers threads{o.served.workers_max};
+  const auto protocol = make_http_protocol(handlers, threads);
   const auto listener = node::stream_listener::start(
       socket, {loop}, protocol, {.connections = {connections_max, connections_max}, .security = {tls}});
-  // So that the first page need not wait for the list of a large cluster.
-  threads.submit([&sessions] {
-    if (const auto shared = sessions->find({})) (void)(*shared)->topics();
-  });
-  term.say("showing the cluster at " + to.bootstrap
-           + (sessions->needs_login() ? "; log in as one of its users" : ""));
+  threads.submit([&] { read_ahead(*sessions, o.served.kind); });
+  term.say((o.served.kind == service::console ? "showing the cluster at "
+                                              : "serving the schemas of the cluster at ")
+           + to.bootstrap + (sessions->needs_login() ? "; log in as one of its users" : ""));
   term.line("ready url=" + std::string{tls ? "https://" : "http://"} + listener->address());
   term.flush();
   while (signals.wait_for(std::chrono::hours{1})) {
@@ -94,21 +138,30 @@ result<int> serve(console& term, const console_options& o) {
   return exit_ok;
 }
 
-void add_options(command app, invocation& inv) {
+void add_options(command app, invocation& inv, const service_description& served) {
   auto o = std::make_shared<console_options>();
-  app.add_parsed("--listen", o->listen, parse_host_port, "HOST:PORT to serve on (127.0.0.1:18883)");
+  o->served = served;
+  o->listen = {"127.0.0.1", served.port};
+  app.add_parsed("--listen", o->listen, parse_host_port,
+                 "HOST:PORT to serve on (127.0.0.1:" + std::to_string(served.port) + ")");
   app.add_flag("--read-only", o->settings.read_only, "Refuse every change");
   app.add_parsed("--public-url", o->settings.published, parse_public_url,
-                 "The URL that browsers use, behind a proxy or a host name");
+                 "The URL that callers use, behind a proxy or a host name");
   app.add_text("--tls-cert", o->certificate_file, "Serve https with this certificate chain, in PEM");
   app.add_text("--tls-key", o->key_file, "Its private key");
   app.add_flag("--insecure", o->insecure, "Serve beyond loopback without login or without TLS");
+  if (served.kind == service::console) add_registry_options(app, o->other_registry);
   add_connection(app, o->connection);
   app.footer("On a secured cluster everyone logs in as one of its users. The secret or the client settings "
              "only supply the "
-             "certificate authority.\nExample: curl localhost:18883/api/v1/topics/orders/records --json "
-             "'{\"key\":\"42\",\"value\":\"paid\"}'");
+             "certificate authority.\nExample: "
+             + std::string{served.example});
   inv.run = [&term = inv.term, o] {
+    if (o->served.kind == service::console) {
+      const auto other = open_other_registry(o->other_registry, term);
+      if (!other) return fail(term, other.error());
+      o->settings.other_registry = *other;
+    }
     const auto status = serve(term, *o);
     return status ? *status : term.fail(status.error());
   };
@@ -126,6 +179,11 @@ int main(int argc, char** argv) {
   ::mallopt(M_MMAP_THRESHOLD, 2 << 20);
   web::give_threads_full_stacks();
   console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, process_environment()};
-  return run_program("pessoa console", "Serve the web console and the HTTP API", web::add_options,
-                     {argv + 1, argv + argc}, term);
+  // The command passes its subcommand as the program's name.
+  const auto& served =
+      std::string_view{argv[0]} == "pessoa registry" ? web::registry_service : web::console_service;
+  return run_program(
+      "pessoa " + std::string{served.name}, served.about,
+      [&served](command app, invocation& inv) { web::add_options(app, inv, served); },
+      {argv + 1, argv + argc}, term);
 }

@@ -112,6 +112,7 @@ client::result<bounded_query> bounded_query::prepare(const client::cluster& clus
   if (parsed->target) return refuse_insert(wanted.statement);
   auto planned = plan_query(cluster, std::move(*parsed), wanted.zone, false);
   if (!planned) return without_flags(planned.error());
+  planned->decoding = wanted.decoding;
   PESSOA_TRY(auto held, turn::take(user));
   return bounded_query{cluster, std::move(wanted), std::move(*planned), std::move(held)};
 }
@@ -141,14 +142,15 @@ client::result<std::string> bounded_query::run(const observer& observe) {
   if (!summary) return without_flags(summary.error());
   for (auto& each : notices)
     if (each.starts_with(waiting)) each.replace(0, waiting.size(), "waited ");
-  auto line = print({{"columns", grid.columns()},
-                     {"truncated", is_cut},
-                     {"scannedRecords", summary->records},
-                     {"skippedTombstones", summary->tombstones},
-                     {"badRecords", summary->bad_records},
-                     {"firstBadRecord", summary->bad_records > 0 ? json(summary->first_bad_record) : json{}},
-                     {"warnings", warnings},
-                     {"notices", notices}});
+  auto line = print(
+      {{"columns", grid.columns()},
+       {"truncated", is_cut},
+       {"scannedRecords", summary->records},
+       {"skippedTombstones", summary->tombstones},
+       {"badRecords", summary->bad_records},
+       {"firstBadRecord", summary->bad_records > 0 ? json(without_flags(summary->first_bad_record)) : json{}},
+       {"warnings", warnings},
+       {"notices", notices}});
   line.back() = ',';
   try {
     append_rows(line += "\"rows\":[", grid, wanted_.has_text_cells, memory.open("the answer", fewer_cells));

@@ -11,6 +11,7 @@ inline constexpr std::chrono::seconds query_time_max{30};
 struct query_request {
   std::string statement;
   sql::time_zone zone;
+  decoding_setup decoding;
   bool skips_bad_records = false;
   bool has_text_cells = false; // for JSON parsers that round numbers
   std::chrono::seconds time_max = query_time_max;

@@ -1,6 +1,8 @@
 // POST topics/T/records. The whole body is checked before the first record is sent.
 #include "schema/base/joined.hpp"
 #include "tools/common/formats/record_input.hpp"
+#include "tools/common/schemas/schema_options.hpp"
+#include "tools/common/schemas/text_encoder.hpp"
 #include "tools/console/api/routes.hpp"
 #include "tools/console/api/without_flags.hpp"
 
@@ -45,8 +47,12 @@ result<input_options> parse_input_options(const request& from) {
   return options;
 }
 
+std::string format_name(const request& from) {
+  return text_parameter(from, "format").value_or(from.media_type() == "text/csv" ? "csv" : "json");
+}
+
 result<warning_list> for_each_parsed_record(const request& from, const record_sink& take) {
-  const auto name = text_parameter(from, "format").value_or(from.media_type() == "text/csv" ? "csv" : "json");
+  const auto name = format_name(from);
   PESSOA_CHECK(check_name(name, {"json", "jsonl", "csv"}, "format"));
   PESSOA_TRY(const auto options, parse_input_options(from));
   PESSOA_TRY(const auto format, input_format::choose(input_format::parse(name).value(), options));
@@ -88,6 +94,53 @@ result<warning_list> for_each_posted_record(const request& from, const record_si
   raw.value = from.body;
   take_with_defaults(raw);
   return warning_list{};
+}
+
+// None: off. Empty: the topic's own subject.
+std::optional<std::string> subject_parameter(const request& from, const std::string& name) {
+  const auto text = text_parameter(from, name).value_or("false");
+  return text == "false" ? std::nullopt : std::optional{text == "true" ? "" : text};
+}
+
+client::result<topic_encoders> find_encoders(const call& c) {
+  const encode_options options{subject_parameter(c.http, "encode"), subject_parameter(c.http, "encodeKeys"),
+                               text_parameter(c.http, "message").value_or("")};
+  if (!options.values && !options.message.empty()) return {ec::invalid_argument, "message needs encode"};
+  if (!options.any()) return topic_encoders{};
+  auto made = make_encoders(options, *c.schema_source(), c.name());
+  if (!made) return without_flags(made.error());
+  return made;
+}
+
+// `take` gets no record after one that cannot be encoded.
+result<warning_list> for_each_encoded_record(const request& from, const topic_encoders& by,
+                                             const record_sink& take) {
+  const bool has_rows = format_name(from) == "csv";
+  csv_row_encoder rows;
+  std::string key, value;
+  size_t number = 0;
+  std::optional<error> failure;
+  const auto refuse = [&](std::string_view part, const client::error& why) {
+    failure =
+        error{why.code, joined("the ", part, " of record ", number, " cannot be encoded: ", why.message)};
+  };
+  auto warnings = for_each_posted_record(from, [&](client::record_ref record) {
+    if (failure) return;
+    ++number;
+    if (by.keys && record.key) {
+      if (const auto done = encode_key(*by.keys, *record.key, key); !done) return refuse("key", done.error());
+      record.key = key;
+    }
+    if (by.values && record.value) {
+      const auto done = has_rows ? rows.encode(*by.values, *record.value, value)
+                                 : encode_string(*by.values, *record.value, value);
+      if (!done) return refuse("value", done.error());
+      record.value = value;
+    }
+    take(record);
+  });
+  if (failure) return *failure;
+  return warnings;
 }
 
 // The outcomes of one request's records, which arrive on the client's thread.
@@ -142,7 +195,8 @@ private:
 
 reply produce_records(const call& c) {
   size_t count = 0;
-  const auto warnings = for_each_posted_record(c.http, [&count](const auto&) { ++count; });
+  PESSOA_TRY(const auto encoders, find_encoders(c));
+  const auto warnings = for_each_encoded_record(c.http, encoders, [&count](const auto&) { ++count; });
   if (!warnings) return {warnings.error().code, without_flags(warnings.error().message)};
   if (count == 0)
     return {ec::invalid_argument, R"(the body has no record, such as {"key":"42","value":"paid"})"};
@@ -151,7 +205,7 @@ reply produce_records(const call& c) {
   const auto report = std::make_shared<delivery_report>(count);
   size_t next = 0;
   bool stalled = false; // each further record would wait as long
-  PESSOA_CHECK(for_each_posted_record(c.http, [&](const client::record_ref& record) {
+  PESSOA_CHECK(for_each_encoded_record(c.http, encoders, [&](const client::record_ref& record) {
     const auto index = next++;
     const auto accepted =
         stalled ? client::result<void>{ec::overloaded, "not sent, because an earlier record has timed out"}
@@ -167,7 +221,7 @@ reply produce_records(const call& c) {
 } // namespace
 
 void add_produce_route(route_table& routes) {
-  name_list parameters{"key", "partition"};
+  name_list parameters{"key", "partition", "encode", "encodeKeys", "message"};
   parameters.insert(parameters.end(), format_parameters.begin(), format_parameters.end());
   routes.push_back({"POST", "topics/{topic}/records", produce_records, parameters});
 }

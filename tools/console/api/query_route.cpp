@@ -1,5 +1,6 @@
 // POST query: a SELECT that ends, as one answer or behind lines of progress.
 #include "tools/console/api/bounded_query.hpp"
+#include "tools/console/api/decoded_record.hpp"
 #include "tools/console/api/routes.hpp"
 
 namespace pessoa::cli::web {
@@ -8,8 +9,12 @@ namespace {
 
 constexpr std::chrono::milliseconds progress_interval{250};
 
-result<query_request> parse_query_request(const json_body& body) {
+result<query_request> parse_query_request(const call& c, const json_body& body) {
   query_request wanted;
+  const auto flag = body.flag("decode");
+  PESSOA_TRY(const auto choice, flag ? result<std::string>{*flag ? "true" : "false"} : body.text("decode"));
+  PESSOA_TRY(const auto decoded, parse_decode_choice(choice));
+  if (decoded.any()) wanted.decoding = {c.schema_source(), decoded};
   PESSOA_TRY(wanted.statement, body.text("statement"));
   PESSOA_TRY(const auto zone, body.text("timeZone", ""));
   PESSOA_TRY(wanted.zone, find_time_zone(zone));
@@ -35,9 +40,10 @@ bool stream_query(bounded_query& query, const body_writer& write) {
 }
 
 reply run_select(const call& c) {
-  PESSOA_TRY(const auto body, json_body::parse(c.http, {"statement", "timeZone", "skipBadRecords",
-                                                        "textCells", "timeoutSeconds", "progress"}));
-  PESSOA_TRY(auto wanted, parse_query_request(body));
+  PESSOA_TRY(const auto body,
+             json_body::parse(c.http, {"statement", "timeZone", "skipBadRecords", "textCells",
+                                       "timeoutSeconds", "progress", "decode"}));
+  PESSOA_TRY(auto wanted, parse_query_request(c, body));
   PESSOA_TRY(const bool shows_progress, body.flag("progress"));
   PESSOA_TRY(auto query, bounded_query::prepare(c.caller->cluster, c.caller->user, std::move(wanted)));
   response out;

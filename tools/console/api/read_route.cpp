@@ -5,6 +5,7 @@
 #include "tools/console/api/record_output.hpp"
 #include "tools/console/api/record_scan.hpp"
 #include "tools/console/api/routes.hpp"
+#include "tools/console/api/without_flags.hpp"
 
 namespace pessoa::cli::web {
 
@@ -24,6 +25,8 @@ constexpr std::chrono::seconds heartbeat_interval{15};
 
 struct read_options {
   record_filter filter;
+  request_decoder decoder;
+  bool keeps_bytes = false; // only the filter sees decoded records
   std::optional<int64_t> limit;
   std::optional<size_t> preview_bytes;
   std::string format;        // "page", "jsonl", "csv" or "events"
@@ -67,7 +70,9 @@ client::result<record_filter> parse_filter(const call& c) {
 client::result<read_options> parse_read_options(const call& c, bool follow) {
   const auto& from = c.http;
   PESSOA_TRY(auto filter, parse_filter(c));
-  read_options options{std::move(filter)};
+  PESSOA_TRY(const auto decoded, parse_decode_choice(text_parameter(from, "decode").value_or("false")));
+  read_options options{std::move(filter), {decoded, c.schema_source()}};
+  PESSOA_TRY(options.keeps_bytes, flag_parameter(from, "keepBytes"));
   PESSOA_TRY(options.limit, integer_parameter(from, "limit", 1, INT64_MAX));
   PESSOA_TRY(options.preview_bytes, integer_parameter(from, "preview", 1, body_bytes_max));
   const bool wants_events = from.header("accept").find("text/event-stream") != std::string::npos;
@@ -87,9 +92,36 @@ client::result<read_options> parse_read_options(const call& c, bool follow) {
   return options;
 }
 
-client::error stop_at(const error& bad_record) {
-  return client::with_remedy(bad_record.code, bad_record.message,
-                             "change the condition, or add onBadRecord=skip");
+struct verdict {
+  bool is_returned = false;
+  std::optional<std::string> why_bad = {};
+};
+
+// A part that cannot be decoded is returned with the reason, unless the caller wants to stop. Error: the request ends.
+client::result<verdict> judge_record(read_options& options, const decoded_record& record) {
+  const auto matches = options.filter.matches(record);
+  if (matches && !*matches) return verdict{};
+  const bool stops = options.on_bad_record == "stop";
+  for (const auto* part : {&record.key, &record.value}) {
+    if (!part->failure) continue;
+    const auto& why = *part->failure;
+    if (stops && registry::is_bad_record(why))
+      return client::with_remedy(
+          why.code, record.as_bad_record(*part).message,
+          "add onBadRecord=report or skip to get its bytes, or decode only keys or values");
+    if (stops || (options.on_bad_record == "skip" && registry::is_outage(why))) return why;
+  }
+  if (matches) return verdict{true};
+  auto why_bad = without_flags(matches.error().message);
+  if (stops)
+    return client::with_remedy(matches.error().code, why_bad,
+                               "change the condition, or add onBadRecord=skip");
+  return verdict{false, std::move(why_bad)};
+}
+
+shown_record to_shown(const decoded_record& record, const read_options& options) {
+  return {options.keeps_bytes ? record.stored : record.readable, record.stored.value.value_or("").size(),
+          options.keeps_bytes ? "" : record.schema_members()};
 }
 
 size_t size_of(const client::received& record) {
@@ -128,25 +160,30 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
   size_t scanned_bytes = 0;
   while (!scan.is_done() && found < options.limit.value_or(100) && body.size() < page_bytes_max
          && scanned_bytes < search_bytes_max) {
-    if (!scan.has_buffered() && (scan_clock::now() > deadline || *from.cancelled)) break;
+    // Each record may need another schema.
+    const bool may_wait = !scan.has_buffered() || options.decoder.is_on();
+    if (may_wait && (scan_clock::now() > deadline || *from.cancelled)) break;
     PESSOA_TRY(const auto* record, scan.next());
     if (record == nullptr) continue;
     ++scanned;
     scanned_bytes += size_of(*record);
-    const auto matches = options.filter.matches(*record);
-    if (!matches && options.on_bad_record == "stop") return stop_at(matches.error());
-    if (!matches && bad++ == 0) first_bad = matches.error().message;
-    if (!matches || !*matches) continue;
+    const auto decoded = options.decoder.decode(*record);
+    PESSOA_TRY(const auto judged, judge_record(options, decoded));
+    if (judged.why_bad && bad++ == 0) first_bad = *judged.why_bad;
+    if (!judged.is_returned) continue;
     if (found++ > 0) body += ',';
-    if (size_of(*record) > page_bytes_max / 4 && !options.preview_bytes) large_record_turn.lock();
-    append_record_line(body, *record, options.preview_bytes);
+    const auto shown = to_shown(decoded, options);
+    if (size_of(shown.record) > page_bytes_max / 4 && !options.preview_bytes) large_record_turn.lock();
+    append_record_line(body, shown, options.preview_bytes);
     if (large_record_turn) break;
   }
   json progress{{"cursor", scan.cursor()},       {"done", scan.is_done()},        {"scannedRecords", scanned},
                 {"scannedBytes", scanned_bytes}, {"remaining", scan.remaining()}, {"blocked", blocked}};
-  if (auto& where = options.filter.where) {
+  if (options.filter.where || options.decoder.is_on()) {
     progress["badRecords"] = bad;
     progress["firstBadRecord"] = first_bad;
+  }
+  if (auto& where = options.filter.where) {
     // The warnings speak of the first records, which a later page has not seen.
     progress["warnings"] =
         from.query.contains("cursor") ? std::vector<std::string>{} : where->take_warnings();
@@ -157,14 +194,15 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
 }
 
 // A large record is written at once, behind what `out` has. False: the caller has gone.
-bool append_streamed(std::string& out, const client::received& record, const read_options& options,
+bool append_streamed(std::string& out, const shown_record& shown, const read_options& options,
                      const record_scan& scan, const body_writer& write) {
+  const auto& record = shown.record;
   if (options.format == "events") out += "id: " + scan.cursor() + "\ndata: ";
   if (options.format == "csv")
     append_csv_row(out, record);
   else if (options.preview_bytes || record.value.value_or("").size() <= chunk_bytes_max)
-    append_record_line(out, record, options.preview_bytes);
-  else if (!write(std::exchange(out, {})) || !write_record_line(record, write))
+    append_record_line(out, shown, options.preview_bytes);
+  else if (!write(std::exchange(out, {})) || !write_record_line(shown, write))
     return false;
   if (options.format == "events") out += '\n';
   return true;
@@ -187,13 +225,15 @@ bool stream_records(record_scan& scan, read_options& options, const body_writer&
   for (int64_t found = 0; !scan.is_done() && found < options.limit.value_or(INT64_MAX);) {
     const auto record = scan.next();
     if (!record) return fail(record.error());
-    const auto matches = *record == nullptr ? result<bool>{false} : options.filter.matches(**record);
-    if (!matches && options.on_bad_record == "stop") return fail(stop_at(matches.error()));
-    if (!matches && options.on_bad_record == "report")
-      chunk += notice_line(options, "badRecord", print({{"badRecord", matches.error().message}}) + '\n');
-    if (matches && *matches) {
-      if (!append_streamed(chunk, **record, options, scan, write)) return false;
-      ++found;
+    if (*record != nullptr) {
+      const auto decoded = options.decoder.decode(**record);
+      const auto judged = judge_record(options, decoded);
+      if (!judged) return fail(judged.error());
+      if (const auto& why = judged->why_bad; why && options.on_bad_record == "report")
+        chunk += notice_line(options, "badRecord", print({{"badRecord", *why}}) + '\n');
+      if (judged->is_returned && !append_streamed(chunk, to_shown(decoded, options), options, scan, write))
+        return false;
+      found += judged->is_returned ? 1 : 0;
     }
     if (scan.has_buffered() && chunk.size() < chunk_bytes_max) continue;
     if (chunk.empty() && options.format == "events" && scan_clock::now() - written_at > heartbeat_interval)
@@ -207,16 +247,19 @@ bool stream_records(record_scan& scan, read_options& options, const body_writer&
 // An export has only records, so the warnings of its condition come from a trial before its headers are sent.
 client::result<std::vector<std::string>> try_condition(const call& c, const scan_request& wanted) {
   constexpr int64_t tried_records_max = 1000;
-  PESSOA_TRY(auto filter, parse_filter(c));
+  PESSOA_TRY(auto options, parse_read_options(c, false));
+  auto& filter = options.filter;
   if (!filter.where) return std::vector<std::string>{};
   PESSOA_TRY(auto scan, record_scan::open(c.caller->cluster, wanted));
   const auto deadline = scan_clock::now() + search_time_max;
   for (int64_t tried = 0; tried < tried_records_max && !scan.is_done();) {
-    if (!scan.has_buffered() && (scan_clock::now() > deadline || *c.http.cancelled)) break;
+    if (scan_clock::now() > deadline || *c.http.cancelled) break;
     PESSOA_TRY(const auto* record, scan.next());
-    if (record == nullptr || !filter.text.matches(*record)) continue;
+    if (record == nullptr) continue;
+    const auto decoded = options.decoder.decode(*record);
+    if (const auto found = filter.text.matches(decoded); !found || !*found) continue;
     ++tried;
-    (void)filter.where->holds(*record); // the export deals with bad records
+    (void)filter.where->holds(decoded); // the export deals with bad records
   }
   auto warnings = filter.where->take_warnings();
   std::ranges::move(filter.where->take_notices(), std::back_inserter(warnings));
@@ -269,7 +312,7 @@ void add_read_route(route_table& routes) {
                     "topics/{topic}/records",
                     read_records,
                     {"offset", "partition", "cursor", "limit", "key", "contains", "header", "where",
-                     "timeZone", "onBadRecord", "preview", "follow", "format"}});
+                     "timeZone", "onBadRecord", "preview", "follow", "format", "decode", "keepBytes"}});
 }
 
 } // namespace pessoa::cli::web

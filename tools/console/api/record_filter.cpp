@@ -2,6 +2,7 @@
 
 #include "client/worker/remedy.hpp"
 #include "sql/parser/parser.hpp"
+#include "tools/common/formats/json_members.hpp"
 #include "tools/console/api/json_escapes.hpp"
 #include "tools/console/api/without_flags.hpp"
 
@@ -30,18 +31,35 @@ bool is_text(const optional_text& text, std::string_view wanted) {
   return text && (*text == wanted || (has_escapes(*text) && resolve_json_escapes(*text) == wanted));
 }
 
-} // namespace
-
-bool text_filter::matches(const client::received& record) const {
-  if (key && !is_text(record.key, *key)) return false;
-  if (contains && !has_text(record.value, *contains) && !has_text(record.key, *contains)) return false;
-  if (!header) return true;
-  const std::string_view wanted = *header;
+bool has_header(const client::received& record, std::string_view wanted) {
   const auto equals = wanted.find('=');
   return std::ranges::any_of(record.headers, [&](const client::header_ref& each) {
     return each.key == wanted.substr(0, equals)
            && (equals == std::string::npos || is_text(each.value, wanted.substr(equals + 1)));
   });
+}
+
+// The content of a key that was decoded to a string.
+std::optional<std::string> unquoted_key(const decoded_record& record) {
+  const auto text = record.readable.key.value_or("");
+  return record.key.is_json() && text.starts_with('"') ? std::optional{json_text(text)} : std::nullopt;
+}
+
+} // namespace
+
+result<bool> text_filter::matches(const decoded_record& record) const {
+  const auto& readable = record.readable;
+  if (header && !has_header(readable, *header)) return false;
+  const decoded_part* undecided = nullptr;
+  if (key && !is_text(readable.key, *key) && unquoted_key(record) != key) {
+    if (!record.key.failure) return false;
+    undecided = &record.key;
+  }
+  if (contains && !has_text(readable.value, *contains) && !has_text(readable.key, *contains)) {
+    if (!record.key.failure && !record.value.failure) return false;
+    undecided = record.value.failure ? &record.value : &record.key;
+  }
+  return undecided == nullptr ? result<bool>{true} : record.as_bad_record(*undecided);
 }
 
 client::result<record_condition> record_condition::compile(const client::cluster& cluster,
@@ -57,9 +75,25 @@ client::result<record_condition> record_condition::compile(const client::cluster
   return record_condition{std::move(planned->plan)};
 }
 
-result<bool> record_condition::holds(const client::received& record) {
+result<bool> record_condition::holds(const decoded_record& record) {
+  using origin = sql::field::origin;
+  if (!record.stored.value) return false;
+  for (const auto& field : plan_->sources.front().fields) {
+    if (record.value.failure && (field.from == origin::member || field.from == origin::value))
+      return record.as_bad_record(record.value);
+    if (record.key.failure && (field.from == origin::key_member || field.from == origin::key))
+      return record.as_bad_record(record.key);
+  }
+  const auto key = unquoted_key(record);
+  if (!key) return evaluate(record.readable);
+  auto with_plain_key = record.readable;
+  with_plain_key.key = *key;
+  return evaluate(with_plain_key);
+}
+
+result<bool> record_condition::evaluate(const client::received& record) {
   try {
-    return record.value && reader_.read(record, row_) && sql::all_hold(plan_->where, reader_.alone(row_));
+    return reader_.read(record, row_) && sql::all_hold(plan_->where, reader_.alone(row_));
   } catch (const sql::data_error& fault) {
     return error{ec::invalid_record,
                  sql::describe(plan_->sources.front().topic, {record.partition, record.offset}) + ": "
@@ -72,9 +106,9 @@ std::vector<std::string> record_condition::take_notices() {
   return notice ? std::vector{without_flags(*notice)} : std::vector<std::string>{};
 }
 
-result<bool> record_filter::matches(const client::received& record) {
-  if (!text.matches(record)) return false;
-  if (!where) return true;
+result<bool> record_filter::matches(const decoded_record& record) {
+  auto found = text.matches(record);
+  if (!found || !*found || !where) return found;
   return where->holds(record);
 }
 

@@ -3,6 +3,7 @@
 
 #include "sql/execution/row_reader.hpp"
 #include "tools/common/query/query.hpp"
+#include "tools/console/api/decoded_record.hpp"
 
 namespace pessoa::cli::web {
 
@@ -12,7 +13,8 @@ struct text_filter {
   std::optional<std::string> contains; // in the key or the value
   std::optional<std::string> header;   // NAME, or NAME=VALUE
 
-  [[nodiscard]] bool matches(const client::received& record) const;
+  // Error: invalid_record, if a part that cannot be decoded might have the text.
+  [[nodiscard]] result<bool> matches(const decoded_record& record) const;
 };
 
 class record_condition {
@@ -22,7 +24,7 @@ public:
                                                   std::string text, const sql::time_zone& zone);
 
   // False for a tombstone. Error: invalid_record, with the record's place.
-  result<bool> holds(const client::received& record);
+  result<bool> holds(const decoded_record& record);
   // About members that the records so far lack.
   std::vector<std::string> take_warnings() { return reader_.take_warnings(true); }
   // About the time zone.
@@ -31,6 +33,7 @@ public:
 private:
   explicit record_condition(std::shared_ptr<const sql::plan> plan)
       : plan_(std::move(plan)), reader_(*plan_, 0) {}
+  result<bool> evaluate(const client::received& record);
 
   std::shared_ptr<const sql::plan> plan_;
   sql::row_reader reader_;
@@ -41,8 +44,8 @@ struct record_filter {
   text_filter text;
   std::optional<record_condition> where = {};
 
-  // The condition sees only records that have the text. Error: that of record_condition::holds().
-  result<bool> matches(const client::received& record);
+  // The condition sees only records that have the text. Error: invalid_record, for a record that they cannot judge.
+  result<bool> matches(const decoded_record& record);
 };
 
 } // namespace pessoa::cli::web

@@ -35,8 +35,8 @@ void append_cell(std::string& out, std::string_view text) {
 
 } // namespace
 
-void append_record_line(std::string& out, const client::received& record,
-                        std::optional<size_t> preview_bytes) {
+void append_record_line(std::string& out, const shown_record& line, std::optional<size_t> preview_bytes) {
+  const auto& record = line.record;
   const auto bytes_max = preview_bytes.value_or(SIZE_MAX);
   bool truncated = false;
   const auto shown = [&](const optional_text& text) {
@@ -52,19 +52,22 @@ void append_record_line(std::string& out, const client::received& record,
     view.headers.push_back({header.key, shown(header.value)});
   }
   append_json_record(out, {record.topic, partition_id{record.partition}, offset{record.offset}, &view});
-  if (!preview_bytes) return;
   out.resize(out.size() - 2); // reopens the object
-  out += joined(",\"valueBytes\":", record.value.value_or("").size(), ",\"truncated\":", std::boolalpha,
-                truncated || header_bytes > bytes_max, "}\n");
+  out += line.more_members;
+  if (preview_bytes)
+    out += joined(",\"valueBytes\":", line.stored_value_bytes, ",\"truncated\":", std::boolalpha,
+                  truncated || header_bytes > bytes_max);
+  out += "}\n";
 }
 
-bool write_record_line(const client::received& record, const body_writer& write) {
+bool write_record_line(const shown_record& line, const body_writer& write) {
+  const auto& record = line.record;
   constexpr size_t slice_bytes = 48U << 10U; // a multiple of 3, so base64 needs no padding between slices
   constexpr std::string_view before_value = ",\"value\":";
   auto without_value = record;
   without_value.value.reset();
   std::string frame;
-  append_record_line(frame, without_value, std::nullopt);
+  append_record_line(frame, {without_value, 0, line.more_members}, std::nullopt);
   const auto at =
       frame.find(before_value) + before_value.size(); // within the key, the quotes would be escaped
   const bool is_text = is_utf8(*record.value);

@@ -1,9 +1,9 @@
 #include "tools/console/api/router.hpp"
 
-#include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/console/embedded_file.hpp"
+#include "tools/console/http/path_pattern.hpp"
 
 namespace pessoa::cli::web {
 
@@ -14,18 +14,7 @@ constexpr std::string_view api_prefix = "/api/v1/";
 // The values of the placeholders; none if the path is another.
 std::optional<std::vector<std::string>> match_path(const route& candidate, const std::string& path) {
   if (!path.starts_with(api_prefix)) return std::nullopt;
-  const auto wanted = split_at(candidate.path, '/');
-  if (static_cast<size_t>(std::count(path.begin() + api_prefix.size(), path.end(), '/')) + 1 != wanted.size())
-    return std::nullopt;
-  const auto given = split_at(path.substr(api_prefix.size()), '/');
-  std::vector<std::string> names;
-  for (size_t i = 0; i < given.size(); ++i) {
-    if (wanted[i].starts_with('{') && !given[i].empty())
-      names.push_back(percent_decode(given[i]).value_or(""));
-    else if (wanted[i] != given[i])
-      return std::nullopt;
-  }
-  return names;
+  return match_pattern(candidate.path, std::string_view{path}.substr(api_prefix.size()));
 }
 
 std::optional<response> file_response(const std::string& path) {
@@ -71,6 +60,7 @@ router::router(console_settings settings, session_store& sessions, const std::sh
   add_read_route(routes_);
   add_produce_route(routes_);
   add_query_route(routes_);
+  add_subject_routes(routes_);
   add_group_routes(routes_);
   add_queue_routes(routes_);
   add_application_routes(routes_);
@@ -108,7 +98,9 @@ response router::refuse_without_route(const request& head) const {
 }
 
 std::optional<response> router::answer_head(const request& head) const {
-  if (auto refusal = check_caller(head, settings_.published)) return refusal;
+  static const service_profile profile{
+      "console", {"application/json", "application/x-ndjson", "text/csv", "application/octet-stream"}};
+  if (auto refusal = check_caller(head, settings_.published, profile)) return refusal;
   if (head.method == "GET" || head.method == "HEAD")
     if (auto file = file_response(head.path)) return file;
   const auto* found = find_route(head);
@@ -122,7 +114,7 @@ std::optional<response> router::answer_head(const request& head) const {
 
 response router::handle(const request& whole) const {
   const auto& found = *find_route(whole);
-  call current{whole, *match_path(found, whole.path), nullptr};
+  call current{whole, *match_path(found, whole.path), nullptr, settings_.other_registry};
   if (found.needs_session) {
     const auto caller = sessions_.find(whole);
     if (!caller)

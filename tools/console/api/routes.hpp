@@ -1,6 +1,7 @@
 // The routes below /api/v1. Each file adds its own; tools/console/openapi.json describes them all.
 #pragma once
 
+#include "registry/record_codec.hpp"
 #include "tools/console/api/arguments.hpp"
 #include "tools/console/api/sessions.hpp"
 #include "tools/console/http/guards.hpp"
@@ -10,6 +11,8 @@ namespace pessoa::cli::web {
 struct console_settings {
   bool read_only = false;
   std::optional<public_url> published;
+  std::shared_ptr<registry::schema_source> other_registry =
+      {}; // replaces the store for decoding and encoding
 };
 
 // One request that has found its route.
@@ -17,9 +20,13 @@ struct call {
   const request& http;
   std::vector<std::string> names;  // the values of the path's {placeholders}, decoded
   std::shared_ptr<session> caller; // null in a route that needs no session
+  std::shared_ptr<registry::schema_source> other_registry = {};
 
   [[nodiscard]] const std::string& name() const { return names.front(); }
   [[nodiscard]] client::admin admin() const { return client::admin{caller->cluster}; }
+  [[nodiscard]] std::shared_ptr<registry::schema_source> schema_source() const {
+    return other_registry ? other_registry : registry::make_store_source(caller->schemas);
+  }
 };
 
 using reply = client::result<response>;
@@ -50,6 +57,7 @@ void add_read_route(route_table& routes);
 // `dev` is null unless the console has the routes of a development cluster.
 void add_session_routes(route_table& routes, session_store& sessions, const console_settings& settings,
                         const std::shared_ptr<dev_commands>& dev);
+void add_subject_routes(route_table& routes);
 void add_topic_routes(route_table& routes);
 void add_usage_routes(route_table& routes);
 

@@ -6,6 +6,8 @@ std::string without_flags(std::string advice) {
   static constexpr std::pair<std::string_view, std::string_view> replacements[]{
       {"give --on-bad-record skip", "choose to skip bad records"},
       {"--on-bad-record", "skipping bad records"},
+      {"give --decode", "choose to decode"},
+      {"--decode=values", "decoding only values"},
       {"give --time-zone", "choose a time zone for the query"},
       {"--time-zone chooses another", "you can choose another time zone"},
       {"--time-zone", "the time zone that you choose"},
@@ -26,6 +28,7 @@ std::string without_flags(std::string advice) {
 }
 
 client::error without_flags(client::error why) {
+  if (why.code == ec::invalid_record) why.message = without_flags(std::move(why.message));
   why.hint = without_flags(std::move(why.hint));
   return why;
 }

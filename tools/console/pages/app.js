@@ -11,12 +11,14 @@ import {movesPage} from './moves.js';
 import {overviewPage} from './overview.js';
 import {queryPage} from './query.js';
 import {queuePage, queuesPage} from './queues.js';
+import {schemasPage, subjectPage} from './schemas.js';
 import {topicPage} from './topic.js';
 import {topicsPage} from './topics.js';
 
 const SECTIONS = {
   overview: {title: 'Overview', page: overviewPage},
   topics: {title: 'Topics', page: topicsPage, detail: topicPage, group: 'Data'},
+  schemas: {title: 'Schemas', page: schemasPage, detail: subjectPage},
   query: {title: 'Query', page: queryPage},
   groups: {title: 'Consumer groups', page: groupsPage, detail: groupPage},
   queues: {title: 'Queues', page: queuesPage, detail: queuePage},

@@ -7,10 +7,29 @@ import {checkbox, field, formDialog, input, notice, openDialog, select, toast} f
 
 const IMPORT_BYTES_MAX = 16 << 20;
 
-const produceCommand = (topic, record) => `printf '%s\\n' ${shellWord(JSON.stringify(record))} | ${pessoa('produce', topic, '-f', 'json')}`;
+// The parameters of the route, from the values of encodingFields().
+const encodingOf = ({encode, subject, message, encodeKeys}) => ({encode: encode && (subject || 'true'), message, encodeKeys});
 
-async function store(topic, record, done) {
-  const {records: [stored]} = await send('POST', path`topics/${topic}/records`, record);
+function encodingFlags(values) {
+  const {encode, message, encodeKeys} = encodingOf(values);
+  return [encode && (encode === 'true' ? '--encode' : `--encode=${encode}`), message && ['--message', message], encodeKeys && '--encode-keys'];
+}
+
+function encodingFields(topic) {
+  const details = h('fieldset.stack', {hidden: true, disabled: true}, h('div.row',
+    field('Subject', input('subject', {placeholder: `${topic}-value`}), 'Its newest version is used'),
+    field('Message', input('message', {placeholder: 'the first'}), 'Of Protobuf')));
+  const oninput = ({target}) => {
+    details.hidden = details.disabled = !target.checked;
+  };
+  return [h('div.row', checkbox('encode', 'Encode values by a schema', {oninput}), checkbox('encodeKeys', 'Encode keys', {value: 'true'})), details];
+}
+
+const produceCommand = (topic, record, flags) =>
+  `printf '%s\\n' ${shellWord(JSON.stringify(record))} | ${pessoa('produce', topic, '-f', 'json', flags)}`;
+
+async function store(topic, record, done, query) {
+  const {records: [stored]} = await send('POST', path`topics/${topic}/records`, record, query);
   toast(`Stored in partition ${stored.partition} at offset ${stored.offset}`);
   done();
 }
@@ -28,10 +47,11 @@ export function produceRecord(topic, done) {
       h('div.row', field('Key', input('key', {placeholder: 'none'})), field('Partition', input('partition', {type: 'number', min: 0, placeholder: 'by key'}))),
       field('Value', h('textarea', {name: 'value', rows: 6, spellcheck: 'false'})),
       checkbox('tombstone', 'No value: a tombstone'),
+      encodingFields(topic),
       field('Headers', h('textarea', {name: 'headers', rows: 2, placeholder: 'name=value'}), 'One on each line'),
     ],
-    command: values => produceCommand(topic, typedRecord(values)),
-    submit: values => store(topic, typedRecord(values), done),
+    command: values => produceCommand(topic, typedRecord(values), encodingFlags(values)),
+    submit: values => store(topic, typedRecord(values), done, encodingOf(values)),
   });
 }
 
@@ -64,10 +84,12 @@ export function importRecords(topic, done) {
   formDialog({
     title: 'Import records', action: 'Import',
     fields: [field('File', input('file', {type: 'file', required: true, oninput: guessFormat}), 'Up to 16 MiB'),
-      h('div.row', field('Format', format), field('Key field', input('keyField', {placeholder: 'none'}))), csvFields],
-    command: ({file, format, keyField, delimiter, headerLine, numbers}) => pessoa('produce', topic, '-f', format, keyField && ['--key-field', keyField],
-      delimiter && ['--delimiter', delimiter], headerLine && ['--header-line', headerLine], numbers && '--numbers', file?.name || 'FILE'),
-    async submit({file, ...options}) {
+      h('div.row', field('Format', format), field('Key field', input('keyField', {placeholder: 'none'}))), csvFields, encodingFields(topic)],
+    command: ({file, format, keyField, delimiter, headerLine, numbers, ...encoding}) => pessoa('produce', topic, '-f', format,
+      keyField && ['--key-field', keyField], encodingFlags(encoding), delimiter && ['--delimiter', delimiter],
+      headerLine && ['--header-line', headerLine], numbers && '--numbers', file?.name || 'FILE'),
+    async submit({file, subject, ...values}) {
+      const options = {...values, ...encodingOf({...values, subject})};
       if (file.size > IMPORT_BYTES_MAX) throw new ApiError(413, {message: 'The file exceeds 16 MiB', hint: 'use the command above'});
       const body = new Blob([file], {type: 'application/octet-stream'});
       const {acknowledged, warnings} = await send('POST', path`topics/${topic}/records`, body, options).catch(error => {

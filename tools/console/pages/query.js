@@ -2,7 +2,7 @@
 import {ApiError, jsonLines, request} from './api.js';
 import {h, update} from './dom.js';
 import {count, duration, pessoa, plural} from './format.js';
-import {button, card, checkbox, commandLine, empty, field, heading, input, notice, openDialog, plainTable, problem, valuesOf} from './widgets.js';
+import {button, card, checkbox, commandLine, empty, field, heading, input, notice, openDialog, plainTable, problem, select as choice, valuesOf} from './widgets.js';
 
 // More would stall the browser. A computed number has at most 1,000 digits, so it is never cut.
 const CELL_LENGTH_MAX = 1100, COLUMNS_MAX = 100;
@@ -10,7 +10,8 @@ const EXAMPLE = 'SELECT shop, sum(amount) FROM orders WHERE amount > 100 GROUP B
 
 const isNumber = text => /^-?\d+(\.\d+)?([eE][+-]?\d+)?$/.test(text);
 
-const command = ({statement, timeZone, skipBadRecords}) => pessoa('sql', timeZone && ['--time-zone', timeZone],
+const command = ({statement, timeZone, skipBadRecords, decode}) => pessoa('sql', timeZone && ['--time-zone', timeZone],
+  decode && (decode === 'true' ? '--decode' : `--decode=${decode}`),
   skipBadRecords && ['--on-bad-record', 'skip'], statement.startsWith('-') && '--', statement);
 
 function cell(text, column) {
@@ -40,7 +41,7 @@ function resultView(result, ms) {
 
 // The cells come as text, because JSON.parse would round their numbers.
 async function select(values, signal, showProgress) {
-  const response = await request('POST', 'query', {body: {...values, textCells: true, progress: true}, signal});
+  const response = await request('POST', 'query', {body: {...values, decode: values.decode || false, textCells: true, progress: true}, signal});
   for await (const lines of jsonLines(response)) {
     for (const line of lines) {
       if (line.error) throw new ApiError(200, line.error);
@@ -52,7 +53,7 @@ async function select(values, signal, showProgress) {
 }
 
 export function queryPage(page) {
-  const {statement = '', timeZone, skipBadRecords} = page.query;
+  const {statement = '', timeZone, skipBadRecords, decode} = page.query;
   const outcome = h('div.stack', card(null, null,
     empty('query', 'Ask a question of your topics', 'Members of JSON values are columns, and a compacted topic is a table of its latest values.')));
   const onkeydown = event => {
@@ -62,6 +63,7 @@ export function queryPage(page) {
     field('Statement', h('textarea', {name: 'statement', rows: 5, required: true, spellcheck: 'false', placeholder: EXAMPLE, onkeydown})),
     h('div.filters', field('Time zone', input('timeZone', {value: timeZone, placeholder: 'UTC', list: 'zones'})),
       h('datalist', {id: 'zones'}, Intl.supportedValuesOf('timeZone').map(value => h('option', {value}))),
+      field('Decode by schema', choice('decode', [['', 'Nothing'], ['true', 'Keys and values'], ['values', 'Values'], ['keys', 'Keys']], decode)),
       checkbox('skipBadRecords', 'Skip bad records', {checked: skipBadRecords === 'true'}),
       h('div.actions', h('button.primary', {title: 'Ctrl+Enter'}, 'Run'))));
   form.elements.statement.value = statement;

@@ -2,7 +2,7 @@
 import {ApiError, apiUrl, get, jsonLines, path, request} from './api.js';
 import {h, update} from './dom.js';
 import {bytes, count, dateTime, pessoa, placeOf, plural, shellWord} from './format.js';
-import {inline, showRecord} from './record.js';
+import {inlinePart, isDecoded, showRecord} from './record.js';
 import {button, card, commandLine, empty, field, input, link, loading, notice, problem, select, table, valuesOf} from './widgets.js';
 
 const ROWS_STEP = 100, ROWS_MAX = 1000, PREVIEW_BYTES = 4096, TAIL_INTERVAL_MS = 500, BLOCKED_SHOWN_MAX = 10;
@@ -115,14 +115,17 @@ function blockedLine({partition, lastStableOffset, endOffset, transactions}) {
 }
 
 // Everything that the list lacks.
-function omissions({blocked, heldBack, badRecords, firstBadRecord, remarks}) {
+function omissions({blocked, heldBack, badRecords, firstBadRecord, remarks, rows, query}) {
+  const reasons = rows.map(record => record.valueError ?? record.keyError).filter(Boolean);
   return [
     (blocked.length > 0 || Boolean(heldBack)) && notice('warn', 'An open transaction holds records back', heldBack ?? [],
       blocked.slice(0, BLOCKED_SHOWN_MAX).map(blockedLine),
       blocked.length > BLOCKED_SHOWN_MAX ? `Records also wait in ${plural(blocked.length - BLOCKED_SHOWN_MAX, 'other partition')}.` : [],
       h('span', 'They can be read when it has ended. ', link('transactions', 'Show the transactions'))),
-    badRecords > 0 && notice('warn', `The condition failed on ${plural(badRecords, 'bad record')}`,
+    badRecords > 0 && notice('warn', `The ${query.where ? 'condition' : 'search'} failed on ${plural(badRecords, 'bad record')}`,
       'The list and the exports leave such records out.', `The first is in ${firstBadRecord}`),
+    reasons.length > 0 && notice('warn', `${plural(reasons.length, 'record')} of the list cannot be decoded`, 'The list shows the bytes.',
+      `The first reason: ${reasons[0]}`),
     [...remarks].map(text => notice('warn', text))];
 }
 
@@ -132,6 +135,7 @@ function noRecords(reading, topic, isFiltered) {
   if (reading.state === 'tailing') return empty('topics', 'Waiting for records', 'They appear here as they are written.');
   if (reading.state === 'cancelled') return empty('topics', 'Nothing found so far', 'Reading was stopped before the end.');
   if (reading.blocked.length > 0) return empty('topics', 'No record to show yet', 'Search again when the transaction has ended.');
+  if (reading.badRecords > 0) return empty('topics', 'No record matches, of those that could be read', 'The bad records might.');
   if (isFiltered) return empty('topics', 'No record matches', 'Change the filters, or begin earlier.');
   if (topic.partitions.some(each => each.highWatermark > 0)) {
     return empty('topics', 'No records to read', 'Its records were deleted, or their transactions were aborted.');
@@ -150,8 +154,8 @@ export function recordsTab(page, topic) {
       record => record.timestamp],
     '>Partition': record => record.partition,
     '>Offset': record => record.offset,
-    'Key': record => h('div.clip.key', inline(record.key)),
-    'Value': record => h('div.clip.value', inline(record.value)),
+    'Key': record => h('div.clip.key', inlinePart(record, 'key')),
+    'Value': record => h('div.clip.value', inlinePart(record, 'value')),
     '>Size': [record => bytes(record.valueBytes), record => record.valueBytes],
   }, rows, {rowAttributes: record => ({class: 'clickable', onclick: () => showRecord(page, record, box.refresh)})});
 
@@ -160,8 +164,8 @@ export function recordsTab(page, topic) {
   function render(filters, {searches, newest, tail}) {
     const {state, rows} = reading, busy = state === 'reading' || state === 'tailing';
     const canGoOn = newest ? newestWanted < ROWS_MAX && hasOlder(rows) : !tail && (state === 'paused' || state === 'cancelled');
-    const streamed = {...filters, onBadRecord: filters.where && 'skip'}, offset = placeOf(page.query.offset ?? '');
-    const exportLink = (label, format) => h('a.button.small.quiet', {href: apiUrl(route, {...streamed, offset, format}), download: true,
+    const streamed = {...filters, onBadRecord: 'skip'}, offset = placeOf(page.query.offset ?? ''), decodes = rows.some(isDecoded);
+    const exportLink = (label, options) => h('a.button.small.quiet', {href: apiUrl(route, {...streamed, offset, ...options}), download: true,
       title: 'All records that match the filters'}, label);
     const showMore = () => {
       if (!newest) return reading.read(ROWS_STEP);
@@ -170,11 +174,12 @@ export function recordsTab(page, topic) {
     };
     update(results, h('div', state === 'failed' && problem(reading.error)), h('div.stack', omissions(reading)),
       card(statusText(reading, searches, newest), [busy && button(tail ? 'Stop' : 'Cancel', () => reading.cancel(), 'small'),
-        exportLink('Export JSON', 'jsonl'), exportLink('Export CSV', 'csv')],
+        exportLink('Export JSON', {format: 'jsonl', decode: searches, keepBytes: searches}),
+        decodes && exportLink('Export decoded', {format: 'jsonl'}), exportLink('Export CSV', {format: 'csv'})],
       rows.length ? h('div.records', recordTable(rows)) : noRecords(reading, topic, searches || page.query.offset || page.query.partition),
       !busy && canGoOn && h('footer.pager', button(state === 'cancelled' ? 'Continue' : 'More', showMore, 'small'))),
       commandLine(searches ? `curl ${shellWord(`${location.origin}/${apiUrl(route, tail ? {...streamed, follow: true} : filters)}`)}`
-        : pessoa('consume', topic.name, '-o', filters.offset, filters.partition && ['-p', filters.partition], !tail && '-e', '-f', 'json')));
+        : pessoa('consume', topic.name, '-o', filters.offset, filters.partition && ['-p', filters.partition], !tail && '-e', '-f', 'json', decodes && '--decode')));
   }
 
   function begin({tail}) {
@@ -183,7 +188,7 @@ export function recordsTab(page, topic) {
     const newest = !values.offset && !searches && !tail;
     const perPartition = Math.ceil(newestWanted / (values.partition ? 1 : topic.partitions.length));
     const filters = {...values, offset: tail ? 'end' : newest ? `-${perPartition}` : placeOf(values.offset) || 'start',
-      timeZone: values.where && Intl.DateTimeFormat().resolvedOptions().timeZone};
+      timeZone: values.where && Intl.DateTimeFormat().resolvedOptions().timeZone, decode: true};
     page.setQuery({...values, tail});
     const current = reading = new Reading(route, filters, page.signal, () => current === reading && render(filters, {searches, newest, tail}));
     tail ? current.tail() : newest ? current.read(ROWS_MAX + topic.partitions.length, newestFirst) : current.read(ROWS_STEP);
