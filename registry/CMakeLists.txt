@@ -5,13 +5,14 @@ pessoa_library(pessoa_registry_formats
   SOURCES
     avro/decoder.cpp
     avro/encoder.cpp
-    avro/json_value.cpp
     avro/logical_values.cpp
     avro/parser.cpp
     avro/resolution.cpp
     avro/wording.cpp
     formats/json_text.cpp
+    formats/json_value.cpp
     formats/parsed_schema.cpp
+    formats/value_fault.cpp
     json_schema/comparison.cpp
     json_schema/conditions.cpp
     json_schema/exact_number.cpp
@@ -46,6 +47,7 @@ pessoa_library(pessoa_registry
     store/schema_cache.cpp
     store/store.cpp
     store/store_copy.cpp
+    store/store_guards.cpp
     store/store_log.cpp
     store/store_state.cpp
     store/topic_guards.cpp

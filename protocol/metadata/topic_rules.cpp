@@ -197,6 +197,9 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
   metadata_records out;
 
   auto config = request.replaces_config ? std::map<std::string, std::string>{} : topic->config;
+  // Guards change by themselves, so no declared set of settings can have them.
+  for (const auto& [key, value] : topic->config)
+    if (key == key_guard_setting || key == value_guard_setting) config[key] = value;
   for (auto& [key, value] : request.config) {
     if (!value.empty()) {
       config[key] = value;

@@ -1,7 +1,7 @@
 // The types of an Avro schema, as a graph: a named type is one node, however often it is used.
 #pragma once
 
-#include "registry/avro/json_value.hpp"
+#include "registry/formats/json_value.hpp"
 
 #include <array>
 #include <map>

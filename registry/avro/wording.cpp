@@ -1,28 +1,9 @@
 #include "registry/avro/wording.hpp"
 
-#include "registry/formats/json_text.hpp"
-#include "sql/text/utf8.hpp"
-
 namespace pessoa::registry::avro {
 
-namespace {
-
-constexpr size_t characters_max = 100, branches_max = 6;
-
-std::string shortened(std::string_view text) {
-  const auto front = sql::first_characters(text, characters_max);
-  return std::string{front} + (front.size() < text.size() ? "..." : "");
-}
-
-} // namespace
-
-std::string in_quotes(std::string_view text) {
-  std::string out;
-  append_json_string(out, shortened(text));
-  return out;
-}
-
 std::string describe(const type& described) {
+  constexpr size_t branches_max = 6;
   std::string out{kind_names.at(static_cast<size_t>(described.is))};
   if (described.is_named()) return out + " " + shortened(described.name);
   for (size_t i = 0; i < described.branches.size(); ++i) {
@@ -30,39 +11,6 @@ std::string describe(const type& described) {
     out += (i == 0 ? " of " : ", ") + shortened(described.branches[i]->name);
   }
   return out;
-}
-
-std::string member_step(std::string_view name) {
-  const auto is_plain = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-  };
-  if (!name.empty() && name.size() <= characters_max && std::ranges::all_of(name, is_plain))
-    return "." + std::string{name};
-  return "[" + in_quotes(name) + "]";
-}
-
-bool value_fault::set(std::string reason) {
-  reason_ = std::move(reason);
-  path_.clear();
-  depth_ = 0;
-  return false;
-}
-
-bool value_fault::in_member(std::string_view name) {
-  path_ = member_step(name) + path_;
-  ++depth_;
-  return false;
-}
-
-bool value_fault::in_item(size_t index) {
-  path_ = "[" + std::to_string(index) + "]" + path_;
-  ++depth_;
-  return false;
-}
-
-error value_fault::to_error() const {
-  if (path_.empty()) return {ec::invalid_record, reason_};
-  return {ec::invalid_record, path_.substr(path_.starts_with('.') ? 1 : 0) + ": " + reason_};
 }
 
 } // namespace pessoa::registry::avro

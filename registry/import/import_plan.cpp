@@ -190,9 +190,10 @@ private:
   }
 
   // The number may have been registered here since, and then the tombstone is not about this version. Where compaction
-  // has left only the tombstone, the id tells: new ones here lie above all that were imported.
+  // has left only the tombstone, the id tells: one that is registered here is new, or that of an equal schema.
   void plan_removal(const foreign_topic::version_key& key, const foreign_slot& slot, int32_t id) {
-    if (slot.ids.empty() ? id <= source_.state.highest_id() : slot.ids.contains(id))
+    if (slot.ids.empty() ? id <= source_.state.highest_id() && !source_.state.is_in_use(id)
+                         : slot.ids.contains(id))
       add(key.first, remove_version{key.first, key.second});
     else if (slot.ids.empty())
       plan_.warnings.push_back(describe(key)

@@ -1,8 +1,8 @@
 #include "registry/protobuf/encoder.hpp"
 
-#include "registry/avro/json_value.hpp"
-#include "registry/avro/wording.hpp"
+#include "registry/formats/json_value.hpp"
 #include "registry/formats/parsed_schema.hpp"
+#include "registry/formats/value_fault.hpp"
 #include "registry/protobuf/linker.hpp"
 #include "registry/protobuf/record_walk.hpp"
 #include "schema/base/crypto.hpp"
@@ -20,9 +20,6 @@ namespace pessoa::registry::protobuf {
 
 namespace {
 
-using avro::in_quotes;
-using avro::json_kind;
-using avro::json_value;
 using field_type = pb::FieldDescriptor;
 
 [[noreturn]] void refuse(const json_value& value, std::string_view expected) {
@@ -330,7 +327,7 @@ private:
 
 result<void> encode_record(const pb::Descriptor& type, const plain_types& plain, std::string_view json,
                            std::string& data) {
-  PESSOA_TRY(const auto value, avro::parse_json_value(json));
+  PESSOA_TRY(const auto value, parse_json_value(json));
   return encoder{plain, data}.run(type, value);
 }
 

@@ -1,6 +1,6 @@
 #include "registry/protobuf/record_walk.hpp"
 
-#include "registry/avro/wording.hpp"
+#include "registry/formats/value_fault.hpp"
 #include "registry/protobuf/linker.hpp"
 
 namespace pessoa::registry::protobuf {
@@ -32,7 +32,7 @@ bool is_nullable(const pb::FieldDescriptor& field) {
 }
 
 error value_path::to_error(const bad_record& fault) const {
-  avro::value_fault located;
+  value_fault located;
   located.set(fault.reason);
   for (auto at = steps_.rbegin(); at != steps_.rend(); ++at)
     at->index == no_index ? located.in_member(at->name) : located.in_item(at->index);

@@ -5,9 +5,11 @@
 #pragma once
 
 #include "registry/store/rules.hpp"
+#include "schema/schema_guard.hpp"
 
 #include "pessoa/cluster.hpp"
 
+#include <chrono>
 #include <functional>
 
 namespace pessoa::registry {
@@ -16,6 +18,8 @@ class store_copy;
 class store_log;
 class topic_guards;
 struct guarded_part;
+
+inline constexpr std::chrono::seconds change_time_max{10};
 
 // The folded records in memory. The stores of several users of one cluster can share it.
 std::shared_ptr<store_copy> make_store_copy();
@@ -47,11 +51,13 @@ public:
   // From memory if the id is known, also while the cluster is down. Refusal: schema_not_found.
   outcome<known_schema> find(int32_t id);
 
-  // Calls `decide`, which returns outcome<decision<T>>, until its steps are stored. It does not update guarded topics.
+  // Calls `decide`, which returns outcome<decision<T>>, until its steps are stored. If they change the versions of
+  // `subject`, name it, and call update_guard() afterwards: nothing is then stored unless the caller may do that.
   template <class Decide>
-  auto write(const Decide& decide) -> outcome<decltype(decide(std::declval<const store_view&>())->answer)> {
+  auto write(const Decide& decide, const std::string& subject = {})
+      -> outcome<decltype(decide(std::declval<const store_view&>())->answer)> {
     decltype(decide(std::declval<const store_view&>())->answer) answer{};
-    PESSOA_CHECK(commit([&](const store_view& view) -> outcome<std::vector<step>> {
+    PESSOA_CHECK(commit(subject, [&](const store_view& view) -> outcome<std::vector<step>> {
       PESSOA_TRY(auto decided, decide(view));
       answer = std::move(decided.answer);
       return std::move(decided.steps);
@@ -65,7 +71,8 @@ public:
                                        bool permanent);
 
   // If a topic requires the schemas of this subject, gives it the present ids, and waits until its leaders have them.
-  outcome<> update_guard(const std::string& subject);
+  // With `enough`, a guard that has this id stays as it is, which needs no right to change it.
+  outcome<> update_guard(const std::string& subject, std::optional<int32_t> enough = {});
   // From its return on the topic refuses values, or keys, without an id of TOPIC-value, or TOPIC-key. Returns these ids.
   // Refusals: subject_not_found, and store_failed with the cause unknown_topic.
   outcome<std::vector<int32_t>> require(const std::string& topic, bool keys);
@@ -73,9 +80,14 @@ public:
 
 private:
   outcome<> catch_up_and(const std::function<void(const store_view&)>& look);
-  outcome<> commit(const std::function<outcome<std::vector<step>>(const store_view&)>& decide);
-  outcome<> mark_guarded(const std::string& subject, bool guarded);
-  outcome<std::vector<int32_t>> set_guard(const guarded_part& part, bool only_if_set);
+  outcome<> commit(const std::string& subject,
+                   const std::function<outcome<std::vector<step>>(const store_view&)>& decide);
+  outcome<bool> mark_guarded(const std::string& subject, bool guarded);
+  [[nodiscard]] bool is_marked(const std::string& subject) const;
+  outcome<std::optional<schema_guard>> find_guard(const guarded_part& part);
+  outcome<> check_right_to_guard(const std::string& subject);
+  outcome<std::vector<int32_t>> set_guard(const guarded_part& part, bool only_if_set,
+                                          std::optional<int32_t> enough);
 
   std::shared_ptr<store_copy> copy_;
   std::shared_ptr<store_log> log_;

@@ -55,6 +55,12 @@ client::result<std::optional<schema_guard>> topic_guards::read(const guarded_par
   return guard_in(topic, part);
 }
 
+client::result<void> topic_guards::check_right(const guarded_part& part) const {
+  const auto unchanged = client::admin{cluster_}.alter_topic({part.topic, {}, {}});
+  if (unchanged || unchanged.error().code == ec::unknown_result) return {};
+  return unchanged.error();
+}
+
 client::result<void> topic_guards::write(const guarded_part& part,
                                          const std::optional<schema_guard>& guard) const {
   PESSOA_CHECK(

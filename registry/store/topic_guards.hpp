@@ -29,6 +29,8 @@ public:
 
   // None: the part is not guarded. Error also: unknown_topic.
   [[nodiscard]] client::result<std::optional<schema_guard>> read(const guarded_part& part) const;
+  // Whether write() would be allowed. Errors also: topic_denied, unknown_topic.
+  [[nodiscard]] client::result<void> check_right(const guarded_part& part) const;
   // None removes the guard. The controller ignores a lower revision than the topic has.
   client::result<void> write(const guarded_part& part, const std::optional<schema_guard>& guard) const;
   // Waits until the nodes have this guard or a later one; without `guard`, until they have none.

@@ -1,7 +1,7 @@
 // Avro's decoder refuses any bytes or writes a line of JSON, and it reads all that the encoder writes.
 //
 // Input: a schema, a line break, and then data or JSON; it is tried as both.
-#include "registry/avro/json_value.hpp"
+#include "registry/formats/json_value.hpp"
 #include "registry/formats/parsed_schema.hpp"
 #include "schema/base/text.hpp"
 
@@ -37,7 +37,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   encode(**schema, input.substr(end + 1));
   std::string json;
   if (is_refused((*schema)->decode(input.substr(end + 1), json)) || json.size() > checked_bytes_max) return 0;
-  PESSOA_ASSERT(avro::parse_json_value(json) && json.find('\n') == std::string::npos, json);
+  PESSOA_ASSERT(parse_json_value(json) && json.find('\n') == std::string::npos, json);
   encode(**schema, json);
   return 0;
 }

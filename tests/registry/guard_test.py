@@ -4,7 +4,10 @@ import json
 import subprocess
 import unittest
 
+from confluent_kafka.admin import AdminClient, ConfigResource
+
 from registry_world import STORE, RegistryWorld, avro_record, framed
+from secured_world import SecuredWorld
 from world import PATIENCE
 
 ORDER = avro_record("Order", amount="long")
@@ -69,6 +72,15 @@ class Guards(RegistryWorld):
         self.assertIn(b"Broker failed to validate record", sent.stderr)
         self.assertEqual(self.ok("consume", "orders", "-e").out, b"")
 
+    def test_kafkas_tools_see_a_guard_as_read_only_and_do_not_replace_it(self):
+        self.prepare()
+        before = self.setting()
+        admin = AdminClient({"bootstrap.servers": self.nodes[0].kafka})
+        for done in admin.alter_configs([ConfigResource("topic", "orders", set_config={"segment.ms": "86400000"})]).values():
+            done.result(PATIENCE)
+        shown = next(iter(admin.describe_configs([ConfigResource("topic", "orders")]).values())).result(PATIENCE)["value.schema.ids"]
+        self.assertEqual((shown.value, shown.is_read_only), (before, True))
+
     def test_a_lower_revision_is_ignored_and_one_of_an_earlier_store_blocks_nothing(self):
         self.prepare()
         self.ok("topic", "alter", "orders", "-c", "value.schema.ids=900:77")
@@ -84,6 +96,29 @@ class Guards(RegistryWorld):
         self.ok("topic", "create", "orders", "-p", "3")
         self.add_schema("orders-value", WIDER)
         self.accepts(b"{}")
+
+
+class Rights(RegistryWorld, SecuredWorld):
+    def test_a_refused_user_changes_nothing_and_blocks_nobody(self):
+        self.node()
+        self.ok("topic", "create", "orders")
+        self.add_schema("orders-value", ORDER)
+        app, author, owner = (("--client-settings", self.user(name, "--produce", topic))
+                              for name, topic in (("app", "orders"), ("author", STORE), ("owner", "orders")))
+        self.ok("acl", "add", "owner", "alter-configs", "--topic", "orders")
+        self.fails(5, STORE, "schema", "require", "orders", *owner)
+        self.ok("produce", "orders", stdin=b"unguarded\n")
+        self.ok("schema", "require", "orders")
+        wider = json.dumps(WIDER).encode()
+        self.fails(5, "alter-configs", "schema", "add", "orders-value", "-", "--type", "avro", *author, stdin=wider)
+        self.fails(5, "alter-configs", "schema", "delete", "orders-value", "--yes", *author)
+        self.assertEqual(json.loads(self.ok("schema", "show", "orders-value").out), ORDER)
+        self.ok("topic", "alter", "orders", "-c", "value.schema.ids=9:1,7")  # as while another registration is under way
+        self.assertEqual(self.add_schema("orders-value", ORDER, *app), 1)
+        self.ok("topic", "delete", "orders", "--yes")
+        self.fails(5, "require orders --off", "schema", "add", "orders-value", "-", "--type", "avro", *author, stdin=wider)
+        self.ok("schema", "require", "orders", "--off")
+        self.assertEqual(self.add_schema("orders-value", WIDER, *author), 2)
 
 
 class StoreTopic(RegistryWorld):

@@ -54,11 +54,40 @@ class Backups(RegistryWorld):
         self.add_schema("counts-value", '"int"')
         self.fails(1, "another schema than the backup under the id 1", "restore", self.path("saved"))
         self.fails(4, "orders", "topic", "describe", "orders")
-        self.ok("restore", self.path("saved"), "--no-schemas")
+        self.assertIn(b"keeps its saved value.schema.ids", self.ok("restore", self.path("saved"), "--no-schemas").err)
         self.assertIn(b"counts-value", self.ok("schema", "list").out)
         self.ok("topic", "delete", STORE, "--yes")
         self.ok("restore", self.path("saved"))
         self.assertEqual(self.amounts(), [1, 2])
+
+    def test_a_new_store_does_not_replace_the_one_that_a_kept_topic_needs(self):
+        self.save()
+        for topic in ("orders", STORE):
+            self.ok("topic", "delete", topic, "--yes")
+        self.add_schema("people-value", avro_record("Person", age="long"))
+        self.fails(1, "which topic orders of an earlier run may need", "backup", self.path("saved"))
+        self.start(self.path("other"))
+        self.ok("restore", self.path("saved"))
+        self.assertEqual(self.amounts(), [1, 2])
+
+    def test_a_restore_tells_of_a_subject_that_is_deleted_by_now(self):
+        self.save()
+        self.ok("topic", "delete", "orders", "--yes")
+        self.ok("schema", "delete", "orders-value", "--permanent", "--yes")
+        self.assertRegex(self.ok("restore", self.path("saved")).err, rb"(?s)schema 1 of the backup is permanently deleted.*keeps its saved")
+        self.assertEqual(self.add_schema("orders-value", ORDER), 1)
+        self.ok("produce", "orders", "--encode", stdin=b'{"amount":3}\n')
+
+    def test_an_older_store_gives_way_by_the_remedy_of_the_error(self):
+        self.save()
+        self.add_schema("orders-value", WIDER)
+        self.ok("backup", self.path("later"), "--topic", STORE)
+        self.ok("topic", "delete", STORE, "--yes")
+        self.assertIn(b"their ids are free now", self.ok("restore", self.path("saved"), "--topic", STORE).err)
+        self.fails(1, "the backup has all schemas of the cluster", "restore", self.path("later"))
+        self.ok("topic", "delete", STORE, "--yes")
+        self.ok("restore", self.path("later"))
+        self.assertEqual(self.add_schema("counts-value", '"int"'), 3)
 
 
 if __name__ == "__main__":

@@ -99,7 +99,7 @@ pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
     backup/queue_restore.cpp
     backup/report.cpp
     backup/restore.cpp
-    backup/schema_restore.cpp
+    backup/saved_schemas.cpp
     backup/tombstone_samples.cpp
     backup/transfers.cpp
   LINK pessoa_cli_reports pessoa_registry)

@@ -6,6 +6,7 @@
 #include "tools/cli/backup/partition_backup.hpp"
 #include "tools/cli/backup/queue_backup.hpp"
 #include "tools/cli/backup/report.hpp"
+#include "tools/cli/backup/saved_schemas.hpp"
 #include "tools/common/program/values.hpp"
 
 #include <algorithm>
@@ -187,6 +188,11 @@ private:
       report_.note(restoring_note(name));
       return {};
     }
+    const auto earlier = next_.topics.find(name);
+    const auto kept = std::ranges::find_if(
+        next_.topics, [&](const auto& each) { return each.first != name && !saved_.contains(each.first); });
+    if (earlier != next_.topics.end() && kept != next_.topics.end())
+      PESSOA_CHECK(check_store_replaceable(cluster_, directory_, earlier->second, kept->first));
     plan.front().entry.cut = cut_;
     PESSOA_CHECK(plan_ranges(access_, plan));
     return copy(plan, nullptr);

@@ -7,7 +7,7 @@
 #include "tools/cli/backup/partition_restore.hpp"
 #include "tools/cli/backup/queue_restore.hpp"
 #include "tools/cli/backup/report.hpp"
-#include "tools/cli/backup/schema_restore.hpp"
+#include "tools/cli/backup/saved_schemas.hpp"
 
 namespace pessoa::cli {
 
@@ -206,14 +206,16 @@ client::result<void> restore_backup(console& term, const restore_options& o, tra
     PESSOA_TRY(missing, find_missing_access(cluster, directory, report));
   }
   const auto& saved = directory.finished()->topics;
-  if (const auto store = saved.find(std::string{schemas_topic}); store != saved.end() && !o.without_schemas) {
+  const auto store = saved.find(std::string{schemas_topic});
+  const bool with_schemas = store != saved.end() && !o.without_schemas;
+  if (with_schemas) {
     PESSOA_TRY(const bool is_needed, needs_schema_store(cluster, directory, store->second, report));
     if (is_needed)
       topics.insert(topics.begin(), &store->second); // so that no record can be read before its schema
   }
   restore_run run{cluster, directory, report};
   PESSOA_CHECK(run.run(topics, o.patterns.empty()));
-  PESSOA_CHECK(update_restored_guards(cluster, topics));
+  PESSOA_CHECK(update_restored_guards(cluster, topics, with_schemas, report));
   // After the topics, so that no restored rule or quota gets in their way.
   if (o.with_access) return restore_access(cluster, std::move(missing), report);
   if (directory.has_access_file())

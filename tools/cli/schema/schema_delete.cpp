@@ -62,7 +62,8 @@ int delete_versions(console& term, const deletion_options& o) {
     return exit_failed;
   }
   registry::store store{*cluster};
-  const auto deleted = store.write([&](const registry::store_view& view) { return decide(view.state, o); });
+  const auto deleted =
+      store.write([&](const registry::store_view& view) { return decide(view.state, o); }, o.subject);
   if (!deleted) return fail_to_delete(term, deleted.error(), target);
   if (o.as_json)
     term.line(print({{"subject", o.subject}, {"versions", *deleted}, {"permanent", o.permanent}}));

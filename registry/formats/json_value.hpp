@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-namespace pessoa::registry::avro {
+namespace pessoa::registry {
 
 enum class json_kind : uint8_t { null, boolean, number, string, array, object };
 
@@ -23,4 +23,4 @@ struct json_value {
 // Error: invalid_record, also for more than nesting_max levels.
 result<json_value> parse_json_value(std::string_view json);
 
-} // namespace pessoa::registry::avro
+} // namespace pessoa::registry

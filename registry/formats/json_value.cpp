@@ -1,4 +1,4 @@
-#include "registry/avro/json_value.hpp"
+#include "registry/formats/json_value.hpp"
 
 #include "registry/formats/parsed_schema.hpp"
 #include "schema/base/joined.hpp"
@@ -8,7 +8,7 @@
 #include <rapidjson/memorystream.h>
 #include <rapidjson/reader.h>
 
-namespace pessoa::registry::avro {
+namespace pessoa::registry {
 
 namespace {
 
@@ -77,4 +77,4 @@ result<json_value> parse_json_value(std::string_view json) {
   return std::move(builder.root);
 }
 
-} // namespace pessoa::registry::avro
+} // namespace pessoa::registry
