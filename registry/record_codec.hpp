@@ -70,6 +70,7 @@ public:
   // Replaces `bytes`. Error: invalid_record, with the subject and the path.
   client::result<void> encode(std::string_view json, std::string& bytes) const;
   [[nodiscard]] int32_t id() const { return by_.id; }
+  [[nodiscard]] const parsed_schema& schema() const { return *by_.schema; }
 
 private:
   record_encoder(std::string subject, std::string message, identified_schema by)

@@ -63,7 +63,7 @@ bool keeps_number(kind real, std::string_view text) {
 }
 
 // How a value suits a type, without a look at its parts. `exactly` is the form that the decoder writes.
-enum class suits : uint8_t { exactly, converted, no };
+enum class suits : uint8_t { exactly, without_loss, converted, no };
 
 suits suitability(const type& of, const json_value& value, spelling spelled) {
   const auto only = [&value](json_kind wanted) { return value.is == wanted ? suits::exactly : suits::no; };
@@ -81,9 +81,9 @@ suits suitability(const type& of, const json_value& value, spelling spelled) {
     return of.is == kind::int64 && value.is == json_kind::string ? suits::converted : suits::no;
   case kind::float32:
   case kind::float64:
-    if (is_number)
-      return spelled == spelling::field_default || keeps_number(of.is, value.text) ? suits::exactly
-                                                                                   : suits::converted;
+    if (is_number && spelled == spelling::field_default) return suits::exactly;
+    if (is_number && !keeps_number(of.is, value.text)) return suits::converted;
+    if (is_number) return is_integer_text(value.text) ? suits::without_loss : suits::exactly;
     return is_special_real(value.text) ? suits::exactly : suits::no;
   case kind::bytes:
   case kind::fixed:
@@ -95,6 +95,10 @@ suits suitability(const type& of, const json_value& value, spelling spelled) {
   case kind::array:
     return only(json_kind::array);
   case kind::record:
+    if (value.is == json_kind::object && spelled == spelling::record
+        && value.children.size() != of.fields.size())
+      return suits::without_loss;
+    [[fallthrough]];
   case kind::map:
     return only(json_kind::object);
   case kind::choice:
@@ -325,7 +329,7 @@ private:
     std::optional<value_fault> furthest;
     size_t taken = 0;
     bool fits = false;
-    for (const auto pass : {suits::exactly, suits::converted})
+    for (const auto pass : {suits::exactly, suits::without_loss, suits::converted})
       for (size_t i = 0; i < of.branches.size() && !fits; ++i) {
         ++steps_;
         if (suitability(*of.branches[i], value, at.spelled) != pass) continue;

@@ -447,6 +447,9 @@ public:
   [[nodiscard]] schema_format format() const override { return schema_format::avro; }
   [[nodiscard]] std::string normal_form() const override { return normal_form_; }
   [[nodiscard]] result<void> check_strictly() const override { return mistake_; }
+  [[nodiscard]] bool has_local_timestamps() const override {
+    return std::ranges::count(types_, logical_kind::local_timestamp, &type::logical) > 0;
+  }
   [[nodiscard]] std::vector<std::string> why_cannot_read(const parsed_schema& writer) const override {
     return avro::why_cannot_read(*root_, *dynamic_cast<const avro_schema&>(writer).root_);
   }

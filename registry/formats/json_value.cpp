@@ -4,9 +4,16 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 
+// rapidjson 1.1 adds to the null pointer of its empty stack, to see whether that must grow.
+#ifdef __clang__
+#  pragma clang attribute push(__attribute__((no_sanitize("pointer-overflow"))), apply_to = function)
+#endif
 #include <rapidjson/error/en.h>
 #include <rapidjson/memorystream.h>
 #include <rapidjson/reader.h>
+#ifdef __clang__
+#  pragma clang attribute pop
+#endif
 
 namespace pessoa::registry {
 

@@ -49,6 +49,9 @@ public:
   // Can encode() take this `message`? Error: invalid_argument, which lists the names.
   [[nodiscard]] virtual result<void> check_message(std::string_view message) const;
 
+  // Whether it has timestamps without a zone. encode() takes an instant for these by its time in UTC.
+  [[nodiscard]] virtual bool has_local_timestamps() const { return false; }
+
   // Protobuf has two spellings: text, and a descriptor in base64 (`serialized`). None: the registered text is the one asked for.
   [[nodiscard]] virtual std::optional<std::string> converted_text(bool /*serialized*/) const {
     return std::nullopt;

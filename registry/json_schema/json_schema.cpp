@@ -12,6 +12,15 @@ result<void> append_record(std::string_view text, std::string& line) {
   return json_schema::append_compact(text, line);
 }
 
+// Requires: compact JSON.
+json_schema::type_set types_of(std::string_view json) {
+  using namespace json_schema;
+  const char first = json.front();
+  if (first == '{' || first == '[') return first == '{' ? object_type : array_type;
+  if (first == 't' || first == 'f') return boolean_type;
+  return first == '"' ? string_type : first == 'n' ? null_type : number_type;
+}
+
 class parsed_json_schema final : public parsed_schema {
 public:
   explicit parsed_json_schema(std::unique_ptr<json_schema::schema_graph> graph) : graph_(std::move(graph)) {}
@@ -26,7 +35,12 @@ public:
     return append_record(data, json);
   }
   result<void> encode(std::string_view json, std::string_view /*message*/, std::string& data) const override {
-    return append_record(json, data);
+    const auto start = data.size();
+    PESSOA_CHECK(append_record(json, data));
+    // Tools learn from this refusal that the key 123 is meant as a string.
+    const auto allowed = graph_->root->meaning->types;
+    if ((types_of(std::string_view{data}.substr(start)) & allowed) != 0) return {};
+    return error{ec::invalid_record, "the schema's type is " + json_schema::type_names(allowed)};
   }
 
 private:

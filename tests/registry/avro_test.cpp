@@ -328,6 +328,11 @@ TEST_CASE("avro: encoding takes other exact spellings, and fills in defaults") {
       {"'int'", " 1.20e1 ", "12"},
       {"['null','long']", "'9007199254740993'", "9007199254740993"},
       {"'float'", "1e-60", "0.0"},
+      {"['double','long']", "5", "5"},
+      {"['float','double']", "1073741825", "1073741825.0"},
+      {"[" + record("Created", field("id", "'int'") + "," + field("note", "'null'", "'default':null")) + ","
+           + record("Deleted", field("id", "'int'")) + "]",
+       "{'id':7}", "{'id':7}"},
       {"['null','float']", "0.123456789", "0.12345679"},
       {money, "12.5", "'12.50'"},
       {money, "'-0.000'", "'0.00'"},

@@ -170,6 +170,16 @@ class Postgres(CaptureWorld, RegistryWorld):
                          + [(framed(key, avro(b"\1")), None)])
         self.assertEqual((self.differences("wide", "other"), self.sql("SELECT count(*) FROM other")), ([], ["2"]))
 
+    def test_a_numeric_key_is_deleted_although_the_schema_has_given_it_a_scale(self):
+        self.add_schema("shop.priced-value", avro_record("Row", id={"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}))
+        self.sql("CREATE TABLE priced (id numeric PRIMARY KEY); INSERT INTO priced VALUES (10), (2.5), (3)")
+        sections = {**self.source(tables=["priced"], encode=True),
+                    **self.sink(topics=["shop.priced"], table="other", source="shop", create=True, decode=True)}
+        self.catch_up(sections)
+        self.sql("DELETE FROM priced WHERE id <> 3")
+        self.catch_up(sections)
+        self.assertEqual(self.sql("SELECT id::text FROM other"), ["3"])
+
     def test_a_sink_deletes_by_a_plain_key_and_never_stores_base64_as_bytes(self):
         row = self.add_schema("rows", avro_record("Row", id="string", parts={"type": "array", "items": "bytes"}))
         name = self.add_schema("names", '"string"')

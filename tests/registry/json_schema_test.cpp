@@ -241,8 +241,10 @@ TEST_CASE("json schema: a comparison ends after a million steps, as incompatible
   CHECK_THAT(reasons(constants(1), constants(5000)), Contains("more than 1000000 steps"));
 }
 
-TEST_CASE("json schema: data becomes one line with the same tokens, and is not validated") {
-  const auto schema = parsed("{'type':'null'}");
+TEST_CASE("json schema: data becomes one line with the same tokens, and only its type is checked") {
+  const auto schema = parsed("{'type':['object','array'],'required':['c']}");
+  std::string refused;
+  CHECK_THAT(schema->encode("123", "", refused).error().message, Contains("array, object"));
   const auto text =
       json(" {\r\n\t'b' : [ 1.50, -0, 1E+400, 18446744073709551617 ] , 'a' : ' \\n\\u00e9é' }\n");
   std::string decoded = ">", encoded = ">";

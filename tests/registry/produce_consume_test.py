@@ -24,6 +24,14 @@ class Records(RecordsWorld):
 
 
 class Consume(Records):
+    def test_a_key_gets_the_type_of_its_json_schema(self):
+        for kind, printed in (("string", '"123"'), ("integer", "123")):
+            self.create(kind)
+            self.add_schema(f"{kind}-key", {"type": kind}, "--type", "json")
+            self.ok("produce", kind, "-f", r"%k\t%v\n", "--encode-keys", stdin=b"123\tx\n")
+            self.ok("produce", kind, "-f", "csv", "--key-field", "id", "--encode-keys", stdin=b"id,a\n123,1\n")
+            self.assertEqual(self.ok("consume", kind, "-e", "--decode", "-f", r"%k\n").out.decode().split(), [printed] * 2)
+
     def test_every_format_prints_the_json(self):
         self.write("orders", self.record("a", 2**63 - 1), (b"plain", b'{"id":2,"shop":"Faro"}'), (self.record("a", 0)[0], None))
         first, second = '{"id":9223372036854775807,"shop":"Porto"}', '{"id":2,"shop":"Faro"}'

@@ -104,6 +104,7 @@ class Sql(RecordsWorld):
         self.work("totals", 2, "sql", "--decode", "--encode", "--encode-keys", "INSERT INTO totals " + grouped)
         self.assertEqual(self.stored("totals")[0], (framed(key, avro_string("Porto")), framed(total, avro_string("Porto") + b"\2")))
         self.assertEqual(self.rows("SELECT _key.shop, total FROM totals", "--decode"), [{"shop": "Porto", "total": 2**40 + 1}])
+        self.fails(1, f"--encode-keys by schema id {key}", "sql", "--decode", "--encode", "INSERT INTO totals " + grouped)
 
         self.work("small.dead", 1, "sql", "--decode", "--encode", "--name", "small", "--on-bad-record", "dead-letter",
                   "INSERT INTO small SELECT id FROM orders")
@@ -111,6 +112,8 @@ class Sql(RecordsWorld):
         self.assertEqual(self.stored("small.dead"), self.stored("orders")[1:])
         self.fails(1, "cannot be encoded.*small-value", "sql", "--decode", "--encode=small-value", "--on-bad-record", "skip",
                    "INSERT INTO misfits " + grouped)
+        self.add_schema("local", avro_record("Local", id={"type": "long", "logicalType": "local-timestamp-millis"}))
+        self.fails(2, "local timestamp", "sql", "--encode=local", "--time-zone", "Europe/Berlin", "INSERT INTO local SELECT id FROM orders")
         self.fails(2, "--encode needs INSERT INTO", "sql", "--encode", grouped)
         self.fails(2, "--encode-keys needs GROUP BY", "sql", "--encode-keys", "INSERT INTO totals SELECT id FROM orders")
 

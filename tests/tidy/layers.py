@@ -22,7 +22,7 @@ SEES: dict[str, set[str]] = {
     "sql": {"schema", "client"},
     "registry": {"schema", "client", "sql"},
     "tools/common": {"schema", "client", "streams", "sql", "registry", "node"},
-    "connect": {"schema", "client", "registry", "tools/common"},
+    "connect": {"schema", "client", "sql", "registry", "tools/common"},
     "tools/console": {"schema", "client", "streams", "sql", "registry", "node", "tools/common", "connect"},
     "tools/dev": {"schema", "client", "kafka", "node", "tools/common"},
     "tools/cli": {"schema", "client", "streams", "sql", "registry", "node", "tools/common", "tools/dev"},

@@ -5,6 +5,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
+#include "sql/text/number_text.hpp"
 #include "tools/common/formats/json_members.hpp"
 #include "tools/common/formats/record_json.hpp"
 #include "tools/common/program/values.hpp"
@@ -69,6 +70,15 @@ bool append_as_bytea(std::string& out, std::string_view value, int depth = 0) {
   return true;
 }
 
+// Equal for 1, "1.00" and 1.0. None for any other JSON than a plain number, with or without quotes.
+std::optional<std::string> number_without_scale(std::string_view json) {
+  auto text = json.starts_with('"') ? cli::json_text(json) : std::string{json};
+  if (const auto parts = sql::split_number(text); !parts || !parts->is_plain) return std::nullopt;
+  if (text.find('.') != std::string::npos) text.erase(text.find_last_not_of('0') + 1);
+  if (text.ends_with('.')) text.pop_back();
+  return text;
+}
+
 bool has_schema_id(const std::optional<std::string_view>& bytes) {
   return bytes && pessoa::registry::framed_id(*bytes);
 }
@@ -119,6 +129,26 @@ result<std::string> row_writer::with_hex_bytes(std::string object) const {
   return out + '}';
 }
 
+// A schema gives a number its own scale, and the row's tombstone will have the spelling of the record's key.
+std::string row_writer::with_spelling_of_key(std::string object, const client::received& record) const {
+  if (std::ranges::none_of(table_.key, [&](size_t field) { return minds_spelling(field); })) return object;
+  const auto key = key_object(record);
+  if (!key) return object;
+  const auto key_members = cli::json_members(*key);
+  std::string out = "{";
+  for (const auto& member : cli::json_members(object)) {
+    if (out.size() > 1) out += ',';
+    cli::append_json_string(out, member.name);
+    const auto in_key = std::ranges::find(key_members, member.name, &cli::json_member::name);
+    const auto* column = table_.column_named(member.name);
+    const auto number = in_key != key_members.end() && column != nullptr && column->base_type == "numeric"
+                            ? number_without_scale(in_key->text)
+                            : std::nullopt;
+    (out += ':') += number && number == number_without_scale(member.text) ? in_key->text : member.text;
+  }
+  return out + '}';
+}
+
 result<row_writer::parsed_row> row_writer::parse(const client::received& record) {
   parsed_row out{.deletes = !record.value};
   if (has_schema_id(record.value)) return bad_row("its value has a schema id; set decode = true");
@@ -130,6 +160,7 @@ result<row_writer::parsed_row> row_writer::parse(const client::received& record)
   if (out.deletes ? decoded_.keys : decoded_.values) {
     PESSOA_TRY(out.object, with_hex_bytes(std::move(out.object)));
   }
+  if (!out.deletes && decoded_.values) out.object = with_spelling_of_key(std::move(out.object), record);
   const auto& columns = table_.columns;
   std::vector<std::string_view> values(columns.size());
   for (const auto& member : cli::json_members(out.object)) {

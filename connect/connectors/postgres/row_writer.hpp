@@ -55,6 +55,7 @@ private:
   result<parsed_row> parse(const client::received& record);
   [[nodiscard]] result<std::string> key_object(const client::received& tombstone) const;
   [[nodiscard]] result<std::string> with_hex_bytes(std::string object) const;
+  [[nodiscard]] std::string with_spelling_of_key(std::string object, const client::received& record) const;
   std::vector<statement> statements_for(const std::vector<client::received>& records,
                                         std::span<const size_t> chosen, rejections& refused);
 

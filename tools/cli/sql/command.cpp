@@ -119,6 +119,12 @@ int run_statement(console& term, const sql_options& o, command app) {
   if (!query) return fail(term, query.error());
   const auto schemas = open_record_schemas(o.schemas, *cluster, term, target.value_or(""));
   if (!schemas) return fail(term, schemas.error());
+  for (const auto& encoder : {schemas->encoders.keys, schemas->encoders.values})
+    if (encoder && encoder->schema().has_local_timestamps() && !o.zone.name().empty()
+        && o.zone.name() != "UTC")
+      return term.refuse(exit_usage,
+                         "the results' schema has a local timestamp, which --time-zone would shift to UTC",
+                         "leave out --time-zone, or give the field a timestamp type with a zone");
   query->decoding = schemas->decoding;
   return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, o.continuous, term)
                              : run_select(*cluster, *query, o, term);

@@ -272,7 +272,7 @@ std::vector<sql_topology::item> sql_topology::result_of(const stored_group& stat
 
 sql_topology::items sql_topology::aggregate(const items& inputs) {
   using std::chrono::milliseconds;
-  app_.tag(totals_name, with_key_decoding(plan_.grouping->definition));
+  app_.tag(totals_name, schemas_.with_key_encoding(with_key_decoding(plan_.grouping->definition)));
   const auto keyed = inputs.key_by(groups_name, &item::key);
   auto add = [this](stored_group& state, const item& input) { add_to(state, input); };
   const auto* window = plan_.window();

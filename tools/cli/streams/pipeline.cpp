@@ -242,7 +242,8 @@ std::string encoded_totals(const stream_schemas& schemas, std::string json) {
   } catch (const std::runtime_error& e) {
     throw streams::task_failure{
         client::with_remedy(ec::invalid_record, std::string{"an aggregate has failed: "} + e.what(),
-                            "change the aggregates, or register a version that fits them; --on-bad-record "
+                            "change the aggregates, or register a version that fits them: sums of fractions "
+                            "are doubles here, and exact in pessoa sql; --on-bad-record "
                             "does not apply behind an aggregate")};
   }
 }
@@ -350,7 +351,8 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
   for (size_t i = 1; i < options.from.size(); ++i)
     input = input.merge(read(options.from[i]));
   const auto kept = input.filter(&evaluated::kept);
-  if (!options.aggregates.empty()) app.tag(totals_name, describe_aggregates(options));
+  if (!options.aggregates.empty())
+    app.tag(totals_name, schemas.with_key_encoding(describe_aggregates(options)));
   if (!options.key) {
     write_results(kept, options, to, schemas);
     return app;

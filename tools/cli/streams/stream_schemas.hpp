@@ -28,6 +28,12 @@ public:
   [[nodiscard]] std::string with_key_decoding(const std::string& definition) const {
     return decoding.parts().keys ? definition + "; with --decode of keys" : definition;
   }
+  // The tag for totals. The schema's id is a part of an encoded key, so under another id a group would get a second row.
+  [[nodiscard]] std::string with_key_encoding(const std::string& definition) const {
+    return encoders.keys
+               ? definition + "; with --encode-keys by schema id " + std::to_string(encoders.keys->id())
+               : definition;
+  }
   // For a preview: keys that pass through, and all that was encoded.
   [[nodiscard]] decoding_setup of_results() const {
     return {source_, {decoding.parts().keys || encoders.keys.has_value(), encoders.values.has_value()}};

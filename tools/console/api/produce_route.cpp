@@ -29,7 +29,11 @@ private:
   std::string_view rest_;
 };
 
-using record_sink = std::function<void(const client::record_ref&)>;
+struct posted_record : client::record_ref {
+  bool has_string_key = false; // the JSON had a string there
+  bool has_json_value = false; // and other JSON here
+};
+using record_sink = std::function<void(const posted_record&)>;
 
 std::optional<std::string_view> text_of(const std::optional<byte_view>& bytes) {
   return bytes ? std::optional{as_text(*bytes)} : std::nullopt;
@@ -66,7 +70,9 @@ result<warning_list> for_each_parsed_record(const request& from, const record_si
     std::vector<client::header_ref> headers;
     for (const auto& header : next->record.headers)
       headers.push_back({header.key, text_of(header.value)});
-    client::record_ref record;
+    posted_record record;
+    record.has_string_key = next->has_string_key;
+    record.has_json_value = !next->has_string_value;
     record.key = text_of(next->record.key);
     record.value = text_of(next->record.value);
     record.headers = headers;
@@ -81,7 +87,7 @@ result<warning_list> for_each_posted_record(const request& from, const record_si
   const auto key = text_parameter(from, "key");
   PESSOA_TRY(const auto partitions, partition_parameters(from));
   if (partitions.size() > 1) return error{ec::invalid_argument, "the parameter partition is given twice"};
-  const auto take_with_defaults = [&](client::record_ref record) {
+  const auto take_with_defaults = [&](posted_record record) {
     if (!record.key && key) record.key = *key;
     if (!record.partition && !partitions.empty()) record.partition = static_cast<int32_t>(partitions.front());
     take(record);
@@ -90,7 +96,7 @@ result<warning_list> for_each_posted_record(const request& from, const record_si
       std::ranges::any_of(format_parameters, [&](const char* name) { return from.query.contains(name); });
   if (has_format || from.media_type() != "application/octet-stream")
     return for_each_parsed_record(from, take_with_defaults);
-  client::record_ref raw;
+  posted_record raw;
   raw.value = from.body;
   take_with_defaults(raw);
   return warning_list{};
@@ -124,16 +130,19 @@ result<warning_list> for_each_encoded_record(const request& from, const topic_en
     failure =
         error{why.code, joined("the ", part, " of record ", number, " cannot be encoded: ", why.message)};
   };
-  auto warnings = for_each_posted_record(from, [&](client::record_ref record) {
+  auto warnings = for_each_posted_record(from, [&](posted_record record) {
     if (failure) return;
     ++number;
     if (by.keys && record.key) {
-      if (const auto done = encode_key(*by.keys, *record.key, key); !done) return refuse("key", done.error());
+      if (const auto done = (record.has_string_key ? encode_string : encode_key)(*by.keys, *record.key, key);
+          !done)
+        return refuse("key", done.error());
       record.key = key;
     }
     if (by.values && record.value) {
-      const auto done = has_rows ? rows.encode(*by.values, *record.value, value)
-                                 : encode_string(*by.values, *record.value, value);
+      const auto done = has_rows                ? rows.encode(*by.values, *record.value, value)
+                        : record.has_json_value ? by.values->encode(*record.value, value)
+                                                : encode_string(*by.values, *record.value, value);
       if (!done) return refuse("value", done.error());
       record.value = value;
     }
