@@ -24,6 +24,12 @@ class Records(RecordsWorld):
 
 
 class Consume(Records):
+    def test_an_empty_cell_does_not_change_how_later_cells_are_read(self):
+        answer = {"type": "enum", "name": "Answer", "symbols": ["TRUE", "FALSE"]}
+        self.add_schema("orders-answers", avro_record("Row", n="int", e=["null", answer]))
+        self.ok("produce", "orders", "-f", "csv", "--encode=orders-answers", stdin=b"n,e\n1,TRUE\n2,\n3,TRUE\n")
+        self.assertEqual(self.consume().split(), ['{"n":1,"e":"TRUE"}', '{"n":2,"e":null}', '{"n":3,"e":"TRUE"}'])
+
     def test_a_key_gets_the_type_of_its_json_schema(self):
         for kind, printed in (("string", '"123"'), ("integer", "123")):
             self.create(kind)

@@ -55,7 +55,7 @@ client::result<void> csv_row_encoder::encode(const registry::record_encoder& by,
     std::string object = "{";
     for (const auto& [name, text] : cells) {
       append_json_string(object.size() > 1 ? object += ',' : object, name);
-      (object += ':') += typed_.contains(name) ? cell_as_json(text) : std::string{text};
+      (object += ':') += columns_of(text).contains(name) ? cell_as_json(text) : std::string{text};
     }
     auto encoded = by.encode(object += '}', bytes);
     if (encoded) return encoded;
@@ -63,7 +63,7 @@ client::result<void> csv_row_encoder::encode(const registry::record_encoder& by,
     const auto refused = std::ranges::find_if(cells, [&](const json_member& cell) {
       return encoded.error().message.find("): " + cell.name + ": ") != std::string::npos;
     });
-    if (refused == cells.end() || !typed_.insert(refused->name).second) return encoded;
+    if (refused == cells.end() || !columns_of(refused->text).insert(refused->name).second) return encoded;
   }
 }
 

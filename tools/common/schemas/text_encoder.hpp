@@ -24,7 +24,10 @@ public:
   client::result<void> encode(const registry::record_encoder& by, std::string_view row, std::string& bytes);
 
 private:
-  std::set<std::string> typed_; // columns
+  std::set<std::string>& columns_of(std::string_view cell) { return cell == R"("")" ? nullable_ : typed_; }
+
+  std::set<std::string> typed_,
+      nullable_; // the columns in which a cell with text, or an empty one, was refused
 };
 
 } // namespace pessoa::cli
