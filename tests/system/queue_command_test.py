@@ -327,6 +327,7 @@ class Failures(CommandWorld):
         self.assertIn("2 accepted, 0 released, 0 rejected\n", worker.errors())
 
     def test_an_outage_is_told_and_the_result_is_confirmed_afterwards(self):
+        self.start(None, "--peer-listen", "127.0.0.1:0")
         self.prepare("a")
         node = self.nodes[0]
         node.data = "data"
