@@ -77,13 +77,11 @@ class Open(SchemaWorld):
         self.api.call("POST", RECORDS + "encode=true", b"id,item\n7,8\n", {"Content-Type": "text/csv"})
         self.assertEqual(bytes_of(self.lines("offset=6")[0]["value"]), framed(self.order, avro(7, "8")))
 
-    def test_a_posted_record_keeps_its_json_types_and_decoded_lines_can_be_produced(self):
+    def test_a_posted_record_keeps_its_json_types(self):
         text, anything = self.add_schema("text", {"type": "string"}, "--type", "json"), self.add_schema("any", {}, "--type", "json")
         self.api.call("POST", RECORDS + "encode=any&encodeKeys=text", [{"key": "42", "value": 42}])
-        exported = self.api.request("GET", RECORDS + "format=jsonl&offset=4&decode=true").body
-        self.ok("produce", "orders", "-f", "json", "--encode=any", "--encode-keys=text", stdin=exported)
         self.assertEqual([(bytes_of(each["key"]), bytes_of(each["value"])) for each in self.lines("offset=4")],
-                         [(framed(text, b'"42"'), framed(anything, b"42"))] * 2)
+                         [(framed(text, b'"42"'), framed(anything, b"42"))])
 
     def test_subjects_have_their_versions_and_a_guarded_topic_while_it_exists(self):
         newer = self.add_schema("orders-value", avro_record("Order", id="long"))

@@ -172,7 +172,8 @@ class Postgres(CaptureWorld, RegistryWorld):
 
     def test_a_numeric_key_is_deleted_although_the_schema_has_given_it_a_scale(self):
         self.add_schema("shop.priced-value", avro_record("Row", id={"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}))
-        self.sql("CREATE TABLE priced (id numeric PRIMARY KEY); INSERT INTO priced VALUES (10), (2.5), (3)")
+        self.sql("CREATE TABLE priced (id numeric PRIMARY KEY); ALTER TABLE priced REPLICA IDENTITY FULL; "
+                 "INSERT INTO priced VALUES (10), (2.5), (3)")
         sections = {**self.source(tables=["priced"], encode=True),
                     **self.sink(topics=["shop.priced"], table="other", source="shop", create=True, decode=True)}
         self.catch_up(sections)

@@ -44,12 +44,18 @@ class Streams(RecordsWorld):
         self.work("totals", 1, *flags)
         total = self.add_schema("totals-value", avro_record("Total", n="long"))
         self.write("orders", framed(self.value, order(2)))
-        self.work("totals", 2, *flags, "--decode", "--encode", "--encode-keys=names")
-        self.assertEqual(self.stored("totals"), [(b"Porto", b'{"n":1}'), (self.name("Porto"), framed(total, avro_long(3)))])
+        self.fails(1, "with --encode-keys by schema id", *flags, "--decode", "--encode", "--encode-keys=names")
+        self.work("totals", 2, *flags, "--decode", "--encode")
+        self.assertEqual(self.stored("totals"), [(b"Porto", b'{"n":1}'), (b"Porto", framed(total, avro_long(3)))])
         self.write("orders", framed(self.value, order(4)))
         self.fails(1, "cannot be encoded.*orders-value", *flags, "--decode", "--encode=orders-value", "--on-bad-record", "skip")
         self.work("totals", 3, *flags, "--decode")
         self.assertEqual(self.stored("totals")[2:], [(b"Porto", b'{"n":7}')])
+
+    def test_the_keys_of_totals_are_encoded(self):
+        self.write("orders", framed(self.value, order(2)))
+        self.work("totals", 1, *RUN, "--to", "totals", "--key", "value->>'shop'", "--count", "n", "--decode", "--encode-keys=names")
+        self.assertEqual(self.stored("totals"), [(self.name("Porto"), b'{"n":1}')])
 
     def test_state_that_is_made_of_keys_needs_the_same_decoding(self):
         self.write("orders", (self.name("a"), b"1"), (b"a", b"2"))

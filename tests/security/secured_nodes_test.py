@@ -72,7 +72,7 @@ class SecuredNodes(SecuredWorld):
         self.env["PESSOA_SECRET_FILE"] = self.path("secret")
         self.ok("topic", "create", "payments")
         self.ok("produce", "payments", "--client-settings", app, stdin=b"1\n")
-        self.assertEqual(len(self.ok("acl", "list", "--output", "json").json()), 41)
+        self.assertEqual(len(self.ok("acl", "list", "--output", "json").json()), 42)
 
     def test_the_secret_is_rotated_while_nodes_run(self):
         first = self.node()

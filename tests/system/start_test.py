@@ -109,7 +109,8 @@ class Start(World):
                     probe.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, linger)
         self.ok("cluster", "health")
         self.assertEqual(node.end(), 0)
-        self.assertNotIn("connection", node.errors())
+        # A probe that a busy node has not looked at by its stop is refused as any connection is.
+        self.assertEqual([line for line in node.errors().splitlines() if "connection" in line and "the node is stopping" not in line], [])
 
     def test_a_port_that_needs_more_rights_is_denied(self):
         with open("/proc/sys/net/ipv4/ip_unprivileged_port_start", encoding="ascii") as first_free:

@@ -98,7 +98,7 @@ result<void> decode_member(json_record& record, const json_member& member) {
     auto index = parse_integer(member.text, 0, INT32_MAX, "a partition");
     if (!index) return invalid_json(index.error().message);
     record.partition = static_cast<int32_t>(*index);
-  } else if (name != "topic" && name != "offset" && name != "keySchemaId" && name != "valueSchemaId") {
+  } else if (name != "topic" && name != "offset") {
     auto guess = nearest(name, {"topic", "partition", "offset", "timestamp", "key", "value", "headers"});
     return invalid_json("unknown field " + pessoa::quoted(name)
                         + (guess.empty() ? "" : " (did you mean " + guess + "?)")
