@@ -4,6 +4,7 @@
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace pessoa::registry::protobuf {
 
@@ -93,14 +94,30 @@ result<void> provide_import(const std::string& path, pb::DescriptorPool& pool) {
   return {};
 }
 
+// The library checks only the entries that a map uses, and aborts when it is asked for the key of a malformed one.
+result<void> check_map_entries(const pb::Descriptor& message, bool is_used) {
+  if (message.options().map_entry() && !is_used)
+    return error{ec::invalid_argument,
+                 joined(message.full_name(),
+                        " has the option map_entry, and no map uses it: declare a map<KEY, VALUE> instead")};
+  std::set<const pb::Descriptor*> entries;
+  for (int i = 0; i < message.field_count(); ++i)
+    if (message.field(i)->is_map()) entries.insert(message.field(i)->message_type());
+  for (int i = 0; i < message.nested_type_count(); ++i)
+    PESSOA_CHECK(check_map_entries(*message.nested_type(i), entries.contains(message.nested_type(i))));
+  return {};
+}
+
 result<const pb::FileDescriptor*> build(const pb::FileDescriptorProto& file, pb::DescriptorPool& pool) {
   for (const auto& path : file.dependency())
     PESSOA_CHECK(provide_import(path, pool));
   first_link_error problem;
   const auto* built = pool.BuildFileCollectingErrors(file, &problem);
   if (built == nullptr) return error{ec::invalid_argument, problem.text};
-  for (int i = 0; i < built->message_type_count(); ++i)
+  for (int i = 0; i < built->message_type_count(); ++i) {
     PESSOA_CHECK(check_placeholders(*built->message_type(i)));
+    PESSOA_CHECK(check_map_entries(*built->message_type(i), false));
+  }
   return built;
 }
 

@@ -112,6 +112,8 @@ TEST_CASE("protobuf: invalid schemas are refused with the place", "[protobuf]") 
   CHECK_THAT(refusal(proto3 + "\nmessage M { int32 a = ; }"), Contains("line 2, column 23"));
   CHECK_THAT(refusal(proto3 + "message M { N a = 1; }"), Contains("M.a") && Contains("not defined"));
   CHECK_THAT(refusal(" \n"), Contains("empty"));
+  CHECK_THAT(refusal(proto3 + "message M { message E { option map_entry = true; } }"),
+             Contains("M.E") && Contains("no map uses it"));
   CHECK_THAT(refusal("abcd"), Contains("neither Protobuf text nor"));
   CHECK_THAT(refusal("// new\nedition = \"2023\"; message M {}"), Contains("editions are not supported"));
   CHECK_THAT(refusal(to_base64(sized(12, "editions"))), Contains("editions are not supported"));
