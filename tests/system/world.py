@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import threading
@@ -29,6 +30,15 @@ class Ended:
         return f"status {self.status}\nstdout {self.out[-2000:]!r}\nstderr {self.err.decode(errors='replace')[-2000:]}"
 
 
+def reserve_port():
+    """A socket on a port that the system chooses. It does not listen, so a node may; but the system gives that port to nobody
+    else, also while the node is down."""
+    holder = socket.socket()
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(("127.0.0.1", 0))
+    return holder
+
+
 class Node:
     """`pessoa start` in the foreground of a child process; `prefix` is a command that runs it, such as nsenter."""
 
@@ -41,6 +51,11 @@ class Node:
             if flag.startswith("--") and arguments.count(flag) > 1:
                 at = arguments.index(flag)
                 del arguments[at:at + 2]
+        self.ports = []
+        for at in range(1, len(arguments)):
+            if arguments[at - 1].endswith("-listen") and arguments[at] == "127.0.0.1:0" and not prefix:
+                self.ports.append(reserve_port())
+                arguments[at] = f"127.0.0.1:{self.ports[-1].getsockname()[1]}"
         self.process = subprocess.Popen([*prefix, *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                         stderr=self.log, env=world.env)
         world.nodes.append(self)
@@ -105,6 +120,8 @@ class World(unittest.TestCase):
                 node.process.wait(PATIENCE)
             node.process.stdout.close()
             node.log.close()
+            for port in node.ports:
+                port.close()
         shutil.rmtree(self.root, ignore_errors=True)
 
     def path(self, *names):
