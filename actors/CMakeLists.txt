@@ -47,6 +47,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     queue/node_queues.cpp
     queue/queue_calls.cpp
     queue/routed_cluster.cpp
+    replica/follower_reader.cpp
     replica/following.cpp
     replica/log_verification.cpp
     replica/replica.cpp

@@ -43,8 +43,15 @@ struct fetched {
   offset last_stable = no_offset;          // -1: the high watermark
   std::vector<aborted_range> aborted = {}; // if asked for: those that overlap the batches
   bool cold = false;                       // read from behind the page cache's budget
+  node_id read_replica{-1}; // not -1: nothing was read, and the client is to fetch from this follower
 
   [[nodiscard]] offset stable_end() const { return last_stable == no_offset ? high_watermark : last_stable; }
+};
+
+// Of a client that names its rack (api/read_locality.hpp).
+struct read_locality {
+  bool in_rack = false;             // this node is, so it serves as a follower too
+  std::vector<node_id> nearby = {}; // otherwise the replicas that are, and that the client can reach
 };
 
 struct fetch_command {
@@ -63,10 +70,11 @@ struct fetch_command {
   protocol::request_id id = 0; // the partition's own
   bool committed = false;      // reads below the last stable offset only
   bool with_aborted = false;   // lists the aborted ranges, as a committed fetch does
+  read_locality locality = {};
 
   [[nodiscard]] bool lists_aborted() const { return committed || with_aborted; }
 };
-// INTERNAL: the answer to a fetch, which the leader sends when it is due (protocol::cold_read_pacer).
+// INTERNAL: the answer to a fetch, which the partition sends when it is due (protocol::cold_read_pacer).
 struct paced_fetch {
   responder_ptr<fetched> reply;
   fetched answer;

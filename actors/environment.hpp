@@ -49,6 +49,10 @@ struct actor_counters : counter_list {
                      "Duplicate batches, detected and not appended again."};
   counter bytes_out{*this, "pessoa_bytes_out_total", "Bytes of batches read for consumers."};
   counter fetches{*this, "pessoa_fetches_total", "Fetches that reached a partition."};
+  counter fetches_redirected{*this, "pessoa_fetches_redirected_total",
+                             "Fetches that a leader sent on to a replica in the client's rack."};
+  counter follower_bytes_out{*this, "pessoa_follower_bytes_out_total",
+                             "Of the bytes read for consumers, those that followers served."};
   counter fetches_paced{*this, "pessoa_fetches_paced_total",
                         "Fetches whose answer was delayed because of `--cold-read-share`."};
   counter produce_errors{*this, errors, errors_about, {{"api", "produce"}}};
@@ -138,8 +142,9 @@ struct environment {
   size_t parked_fetches_max = 10'000;         // likewise
   duration replica_lag_max = std::chrono::seconds{10}; // behind for longer, a follower leaves the in-sync set
   duration node_lost_after = std::chrono::minutes{10}; // down for longer, a node is replaced by others
-  bool balance = true;                                 // as the controller, this node balances the cluster
-  protocol::move_budget moves_in, moves_out;           // the broker sets their rate
+  duration round_trip{0}; // the longest between two sites; it lengthens the waits for other nodes
+  bool balance = true;    // as the controller, this node balances the cluster
+  protocol::move_budget moves_in, moves_out; // the broker sets their rate
   protocol::cold_read_pacer cold_reads;
   follower_read_budget follower_reads;
   leader_offsets offsets_of_leaders;

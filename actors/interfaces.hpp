@@ -122,6 +122,11 @@ using replica_actor = caf::typed_actor<
   caf::reacts_to<ptr<peer_word>>,
   // A new link to the leader's node: requests over the old one are lost.
   caf::reacts_to<ptr<peer_linked>>,
+  // As for the leader, from consumers in this node's rack; not_leader unless it follows and is in sync.
+  caf::reacts_to<ptr<fetch_command>>,
+  caf::reacts_to<ptr<fetch_abandoned>>,
+  // The links of this node have changed.
+  caf::reacts_to<routes_atom>,
   // Answered when the whole log has been read.
   caf::reacts_to<ptr<verify_command>>,
   // Reads the table of a coordinator's log.
@@ -136,6 +141,7 @@ using replica_actor = caf::typed_actor<
   caf::reacts_to<ptr<compaction_done>>,
   caf::reacts_to<compact_atom>,
   caf::reacts_to<ptr<table_job_done>>,
+  caf::reacts_to<ptr<paced_fetch>>,
   caf::reacts_to<fold_atom>,
   caf::reacts_to<ptr<replica_closed>>,
   caf::reacts_to<tick_atom>>;

@@ -62,7 +62,8 @@ struct follower_read_admitted { // INTERNAL, the budget of that follower's node 
 };
 struct follower_read { // INTERNAL, the read for a follower is over
   node_id follower;
-  bytes moved = {}; // the batches, if a move adds that follower
+  bytes moved = {};                                // the batches, if a move adds that follower
+  std::optional<protocol::sent_batches> sent = {}; // nullopt: it has failed
 };
 struct proposal_answered { // INTERNAL, the controller has answered, or the request was dropped
   result<controller_outcome> outcome;

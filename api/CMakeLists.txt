@@ -14,6 +14,7 @@ pessoa_library(pessoa_api
     health.cpp
     login.cpp
     moves.cpp
+    read_locality.cpp
     operator_requests.cpp
     produce_request.cpp
     queues.cpp

@@ -97,6 +97,9 @@ error no_topic_with_id(const topic_id& id) {
 }
 
 error still_restoring(const actors::topic_route& topic) {
+  if (topic.restore.mirror)
+    return {ec::topic_restoring, "topic " + pessoa::quoted(topic.name)
+                                     + " is a mirror, and takes records only after 'pessoa mirror promote'"};
   return {ec::topic_restoring, "topic " + pessoa::quoted(topic.name) + " is being restored"};
 }
 
@@ -298,10 +301,11 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
   if (auto allowed = permit_change(*this, request); !allowed)
     return result<controller_outcome>{allowed.error()};
   if (request.restore_source != 0) { // with all the settings that the topic had, Kafka's too
-    if (auto level = check_upgraded(*routes(), request.origins.empty() ? feature_level_2 : feature_level_3);
-        !level)
+    const auto needed = request.origins.empty() && !request.mirror ? feature_level_2 : feature_level_3;
+    if (auto level = check_upgraded(*routes(), needed); !level)
       return result<controller_outcome>{level.error()};
-    auto action = "began to restore topic " + pessoa::quoted(request.name);
+    auto action =
+        joined("began to ", request.mirror ? "mirror" : "restore", " topic ", pessoa::quoted(request.name));
     return logged(action, send_to_controller(std::move(request)));
   }
   if (auto checked = refuse_kafka_only_settings(who_, *routes(), request.config); !checked)

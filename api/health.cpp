@@ -117,7 +117,7 @@ void add_notes(const actors::routing_snapshot& routes, std::vector<std::string>&
   }
   std::vector<std::string> restoring;
   for (auto& [id, topic] : routes.topics)
-    if (topic->restore.running) restoring.push_back(topic->name);
+    if (topic->restore.refuses_consumers()) restoring.push_back(topic->name);
   if (restoring.empty()) return;
   auto others = restoring.size() > 1 ? " and " + std::to_string(restoring.size() - 1) + " more are" : " is";
   notes.push_back("topic " + restoring.front() + others

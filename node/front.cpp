@@ -41,6 +41,26 @@ std::shared_ptr<void> reserve(byte_budget& replies, size_t bytes) {
   return ticket ? std::make_shared<byte_budget::ticket>(std::move(*ticket)) : nullptr;
 }
 
+std::shared_ptr<const actors::replica_handle> hosted_replica(const actors::routing_snapshot& routes,
+                                                             const partition_key& key) {
+  const auto* route = routes.find_partition(key);
+  return route != nullptr ? route->hosted : nullptr;
+}
+
+// When the result is dropped because the caller has gone, a parked fetch ends before its deadline. The result must not own the
+// command: the responder in it answers when its last owner, the partition, drops it.
+template <class Actor>
+kj::Own<void> send_fetch(const actors::environment& env, const Actor& to,
+                         std::shared_ptr<actors::fetch_command> command,
+                         std::shared_ptr<const bool> answered) {
+  auto watch = kj::heap(kj::defer([to, sent = std::weak_ptr{command}, answered = std::move(answered)] {
+    if (auto open = sent.lock(); open && !*answered)
+      caf::anon_send(to, std::make_shared<actors::fetch_abandoned>(actors::fetch_abandoned{std::move(open)}));
+  }));
+  env.direct.send(to, std::move(command));
+  return watch;
+}
+
 } // namespace
 
 api::node_view front::view() const { return view_of(*node_.env); }
@@ -88,7 +108,7 @@ result<leader_actor> front::local_leader(const topic_id& topic, partition_id ind
   auto routes = node_.env->routes->load();
   auto* route = routes->find(topic);
   if (route == nullptr) return api::no_topic_with_id(topic);
-  if (route->restore.running) return api::still_restoring(*route);
+  if (route->restore.refuses_consumers()) return api::still_restoring(*route);
   return local_leader(*route, index);
 }
 
@@ -122,8 +142,11 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
                                                   std::shared_ptr<actors::fetch_command> command) {
   if (auto allowed = api::permit(*this, api::rights::fetch, topic); !allowed)
     return result<actors::fetched>{allowed.error()};
-  auto leader = local_leader(topic, partition);
-  if (!leader) return result<actors::fetched>{leader.error()};
+  const auto leader = local_leader(topic, partition);
+  const auto follower = !leader && leader.error().code == ec::not_leader && command->locality.in_rack
+                            ? hosted_replica(*routes(), {topic, partition})
+                            : nullptr;
+  if (!leader && follower == nullptr) return result<actors::fetched>{leader.error()};
   // Waiting here for new records is in vain once the node is cut off.
   const bool may_redirect = command->bytes_min > 0 && time().now() - opened_ >= new_connection_grace;
   if (may_redirect && cut_off(topic, partition)) command->deadline = time().now();
@@ -131,15 +154,9 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
   command->reserve = [replies = replies_](size_t bytes) { return reserve(*replies, bytes); };
   auto made = bridge<actors::fetched>(loop_, leader_ended);
   command->reply = made.reply;
-  // When the caller goes away, the parked fetch ends before its deadline. This must not own the command: the
-  // responder in it answers when its last owner, the leader, drops it.
   auto answered = std::make_shared<bool>(false);
-  auto watch = kj::defer([leader = *leader, sent = std::weak_ptr<actors::fetch_command>{command}, answered] {
-    if (auto open = sent.lock(); open && !*answered)
-      caf::anon_send(leader,
-                     std::make_shared<actors::fetch_abandoned>(actors::fetch_abandoned{std::move(open)}));
-  });
-  node_.env->direct.send(*leader, std::move(command));
+  auto watch = leader ? send_fetch(*node_.env, *leader, std::move(command), answered)
+                      : send_fetch(*node_.env, follower->actor, std::move(command), answered);
   return kj::mv(made.promise)
       .then([this, answered, may_redirect, topic,
              partition](result<actors::fetched> outcome) -> result<actors::fetched> {

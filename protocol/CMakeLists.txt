@@ -66,6 +66,7 @@ pessoa_library(pessoa_protocol PLANTED
     partition/compaction.cpp
     partition/epoch_rules.cpp
     partition/follower_fetches.cpp
+    partition/follower_reads.cpp
     partition/in_sync_set.cpp
     partition/key_offsets.cpp
     partition/move_pacer.cpp

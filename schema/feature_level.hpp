@@ -16,7 +16,8 @@ inline constexpr int32_t feature_level_1 = 1;
 // group members in their records, the settings of schema/kafka_topic_config.hpp, moves, the removal of nodes, named
 // Kafka listeners, restores, transactions, users and access rules.
 inline constexpr int32_t feature_level_2 = 2;
-// The holds and commit pauses of backups, the origins of restored topics, and queues.
+// The holds and commit pauses of backups, the origins of restored topics, queues, mirrors, reads from followers, and
+// leader.rack.
 inline constexpr int32_t feature_level_3 = 3;
 inline constexpr int32_t newest_feature_level = feature_level_3;
 

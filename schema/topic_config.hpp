@@ -43,6 +43,7 @@ struct topic_config {
   int64_t delete_retention_ms = 24ll * 3600 * 1000;
   // Clients' keys and values must be null, or begin with one of these schema ids.
   std::optional<schema_guard> key_guard = {}, value_guard = {};
+  std::string leader_rack = {}; // its replicas lead if they can; empty: the nodes' --leader-rack
   // Not a setting. The topic is the schema store, whose readers must all see the same records, for ever.
   bool holds_schemas = false;
   // Not a setting. Transactions must end on a full disk, because retention waits for them.

@@ -366,11 +366,15 @@ void broker_state::publish() {
   auto routes = book_.next(image_, *hosting_, local_, env_->self, env_->metadata_leader.load());
   env_->note_security_mode(*routes);
   env_->routes->publish(std::move(routes));
-  if (links_differ)
-    for (auto& [key, local] : local_)
+  if (links_differ) {
+    for (auto& [key, local] : local_) {
       if (auto* hosted = hosting_->find(key);
           local.leader != nullptr && hosted->leads != no_epoch && hosted->leads == hosted->to_lead)
         send_links(key);
+      else if (local.replica != nullptr)
+        caf::anon_send(local.replica, routes_atom::value);
+    }
+  }
   announce_routes();
   announce_coordinators();
 

@@ -72,7 +72,7 @@ table_read group_coordinator_state::load_state() {
   return [this](table_view& table) -> result<table_answer> {
     PESSOA_TRY(auto records, protocol::read_active_groups(table));
     return table_answer{[this, records = std::move(records)] {
-      groups_.emplace(*ids_, env_->groups, topics_, protocol::participant{key_, epoch_},
+      groups_.emplace(*ids_, env_->groups, topics_, protocol::participant{key_, epoch_, env_->round_trip},
                       env_->kafka_connections.load() + 1);
       groups_->begin(records, env_->time->now());
     }};

@@ -34,6 +34,12 @@ result<fetched> read_segment(const persistence::partition_log& log, const protoc
 
 } // namespace
 
+protocol::fetch_input input_of(const fetch_command& command) {
+  return {command.id,           command.from,      command.bytes_min,
+          command.bytes_max,    command.deadline,  command.known_epoch,
+          command.epoch_before, command.committed, command.locality.nearby};
+}
+
 // A fetch that has waited for `bytes_min` reads on into the next segments. Otherwise its consumer would wait
 // again for each small segment, although the records are there.
 result<fetched> read_for_consumer(const persistence::partition_log& log, const protocol::read_log& read,
@@ -58,6 +64,12 @@ result<fetched> read_for_consumer(const persistence::partition_log& log, const p
   }
   out.batches = bytes::take(std::move(all));
   out.charge = std::move(charges);
+  return out;
+}
+
+fetched without_records(const fetch_command& command, const protocol::fetch_nothing& offsets) {
+  fetched out{{}, command.from, offsets.high_watermark, offsets.log_start, {}, {}, offsets.last_stable};
+  out.read_replica = offsets.read_replica;
   return out;
 }
 

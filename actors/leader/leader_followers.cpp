@@ -32,7 +32,14 @@ peer::replica_data answer_to(const protocol::read_for_follower& read, const pers
           read.cleaned_by_all,
           offset{0},
           read.last_stable,
-          read.may_use_reserve};
+          read.may_use_reserve,
+          asked.number,
+          read.stays_parked,
+          read.consumer_stable};
+}
+
+protocol::sent_batches extent_of(const persistence::read_batches& data) {
+  return {data.next, data.data.size()};
 }
 
 } // namespace
@@ -60,7 +67,7 @@ void leader_state::read_finished(const follower_read& done) {
     added->second.pacer.settle(done.moved, leader_->high_watermark(), env_->time->now());
     env_->counters->move_bytes_out.fetch_add(done.moved.size(), std::memory_order_relaxed);
   }
-  carry_out(leader_->follower_read(done.follower, env_->time->now()));
+  carry_out(leader_->follower_read(done.follower, done.sent, env_->time->now()));
 }
 
 void leader_state::answered(const proposal_answered& answer) {
@@ -111,7 +118,7 @@ void leader_state::send_to_follower(const protocol::read_for_follower& read, boo
   if (auto cached = moves ? std::nullopt : tail_.read(read.fetch.from, read.limit, read.bytes_max)) {
     if (auto room = env_->follower_reads.try_take_first(read.to, cached->data.size())) {
       env_->peers->send(read.to, answer_to(read, *cached, std::move(room)));
-      return perform(leader_->follower_read(read.to, env_->time->now()));
+      return perform(leader_->follower_read(read.to, extent_of(*cached), env_->time->now()));
     }
   }
   if (auto room = env_->follower_reads.try_take(read.to, read.bytes_max))
@@ -145,8 +152,9 @@ void leader_state::read_for_follower(follower_read_admitted admitted) {
       env->peers->send(read.to, peer::replica_refused{asked.key, asked.epoch, asked.life, why.code});
     }
     log = nullptr; // the loan ends before anybody hears of it
-    env->direct.send(
-        me, std::make_shared<follower_read>(follower_read{read.to, moves && data ? data->data : bytes{}}));
+    env->direct.send(me, std::make_shared<follower_read>(
+                             follower_read{read.to, moves && data ? data->data : bytes{},
+                                           data ? std::optional{extent_of(*data)} : std::nullopt}));
   });
 }
 

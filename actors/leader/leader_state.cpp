@@ -17,7 +17,6 @@ using protocol::acks;
 using protocol::answer_fetch;
 using protocol::answer_produce;
 using protocol::append_batch;
-using protocol::fetch_input;
 using protocol::leader_settings;
 using protocol::leader_start;
 using protocol::produce_input;
@@ -79,6 +78,7 @@ leader_settings leader_state::settings(const topic_config& config) const {
   out.producers_max = env_->logs.producers_max;
   out.producer_expiry = std::chrono::milliseconds{env_->logs.producer_expiry_ms};
   out.replica_lag_max = env_->replica_lag_max;
+  out.round_trip = env_->round_trip;
   return out;
 }
 
@@ -87,6 +87,8 @@ leader_settings leader_state::settings(const topic_config& config) const {
 void leader_state::produce(const ptr<produce_command>& first) {
   for (auto command = first; command != nullptr;) {
     auto next = std::exchange(command->next, nullptr);
+    // The front has asked before, but the promotion may have come since.
+    if (command->restored && !is_being_restored(*env_, leader_->key().topic)) leader_->end_restore();
     auto id = next_id_++;
     produce_input input{id,
                         command->facts,
@@ -108,18 +110,10 @@ void leader_state::produce(const ptr<produce_command>& first) {
 
 void leader_state::fetch(const ptr<fetch_command>& command) {
   auto id = next_id_++;
-  fetch_input input{id,
-                    command->from,
-                    command->bytes_min,
-                    command->bytes_max,
-                    command->deadline,
-                    command->known_epoch,
-                    command->epoch_before,
-                    command->committed};
   command->id = id;
   open_.emplace(id, open_request{command});
   env_->counters->fetches.fetch_add(1, std::memory_order_relaxed);
-  carry_out(leader_->fetch(input, env_->time->now()));
+  carry_out(leader_->fetch(input_of(*command), env_->time->now()));
 }
 
 void leader_state::abandon(const ptr<fetch_command>& command) {
@@ -381,13 +375,11 @@ void leader_state::perform(answer_fetch& answer) {
     env_->counters->fetch_errors.fetch_add(1, std::memory_order_relaxed);
     return command->reply->answer(answer.outcome.error());
   }
-  command->reply->answer(fetched{{},
-                                 command->from,
-                                 answer.outcome->high_watermark,
-                                 answer.outcome->log_start,
-                                 {},
-                                 {},
-                                 leader_->last_stable()});
+  auto empty = without_records(*command, *answer.outcome);
+  empty.last_stable = leader_->last_stable();
+  if (empty.read_replica != node_id{-1})
+    env_->counters->fetches_redirected.fetch_add(1, std::memory_order_relaxed);
+  command->reply->answer(std::move(empty));
 }
 
 // -- the log: one job at a time ---

@@ -15,8 +15,8 @@ routed_cluster::leadership routed_cluster::find(const partition_key& partition) 
   if (topic == nullptr) return {queue_error::unknown_topic_id};
   const auto* route = topic->find(partition.index);
   if (route == nullptr || is_internal_topic(topic->name)) return {queue_error::unknown_partition};
-  if (route->local == nullptr || route->leader != env_->self || route->offline || topic->restore.running
-      || routes_->cut_off(*route))
+  if (route->local == nullptr || route->leader != env_->self || route->offline
+      || topic->restore.refuses_consumers() || routes_->cut_off(*route))
     return {queue_error::not_leader};
   return {queue_error::none, route->epoch, static_cast<int32_t>(topic->partitions.size())};
 }

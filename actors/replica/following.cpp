@@ -36,6 +36,7 @@ protocol::follower_start start_of(const following_options& options) {
   start.compacted_end = log.compacted_end();
   start.purged_end = log.marks().purged_end();
   start.removed = options.removed;
+  start.settings.first_answer_max += 4 * options.env->round_trip;
   return start;
 }
 
@@ -43,6 +44,7 @@ protocol::follower_start start_of(const following_options& options) {
 
 following::following(following_options options)
     : options_(std::move(options)), rules_(start_of(options_)),
+      reader_(*options_.env, options_.replica, options_.log, rules_),
       compactor_({options_.env, options_.log,
                   [me = options_.replica](ptr<compaction_done> done) { caf::anon_send(me, std::move(done)); },
                   options_.wake}),
@@ -74,6 +76,11 @@ void following::hear(const peer::replica_message& word) {
 void following::ask_again() { carry_out(rules_.ask_again(options_.env->time->now())); }
 void following::learn(bool in_sync) { carry_out(rules_.learn(in_sync, options_.env->time->now())); }
 
+void following::fetch(const ptr<fetch_command>& command) {
+  reader_.fetch(command);
+  carry_out(rules_.note_consumers(reader_.rules().has_consumers(options_.env->time->now())));
+}
+
 void following::tick() {
   auto now = options_.env->time->now();
   if (auto due = late_sync_.due(); due && *due <= now) late_sync_.look(now);
@@ -83,6 +90,7 @@ void following::tick() {
 
 std::optional<instant> following::next_deadline() const {
   auto rules = rules_.next_deadline(), sync = late_sync_.due();
+  if (const auto reads = reader_.rules().next_deadline()) rules = std::min(rules.value_or(*reads), *reads);
   if (held_fetch_) rules = std::min(rules.value_or(fetch_due_), fetch_due_);
   return rules && sync ? std::min(*rules, *sync) : rules ? rules : sync;
 }
@@ -91,6 +99,7 @@ void following::upkeep() {
   // Only a sync beside the writer can have failed unseen.
   if (running_ == job::none && !failure_) failure_ = log().failed();
   rest_due_ = true;
+  carry_out(rules_.note_consumers(reader_.rules().has_consumers(options_.env->time->now())));
   carry_out(rules_.look_after());
   compact();
 }
@@ -124,6 +133,8 @@ void following::carry_out(protocol::follower_effects effects) {
   for (auto& next : effects)
     std::visit([this](auto& decided) { perform(decided); }, next);
   log().marks().note_high_watermark(rules_.high_watermark());
+  reader_.update();
+  if (reader_.take_used()) used_since_upkeep_ = files_open_ = true;
   next_job();
 }
 
@@ -144,9 +155,11 @@ void following::release_held_fetch() {
 
 void following::perform(protocol::write_batches& e) {
   purged_end_ = e.purged_end;
-  for (auto& batch : e.batches)
+  for (auto& batch : e.batches) {
+    reader_.appended(batch);
     waiting_.push_back(
         {.batch = std::move(batch), .append_time = e.append_time, .may_use_reserve = e.may_use_reserve});
+  }
 }
 
 void following::perform(const protocol::truncate_log& e) {

@@ -10,6 +10,7 @@
 #include "actors/interfaces.hpp"
 #include "actors/late_sync.hpp"
 #include "actors/log_loan.hpp"
+#include "actors/replica/follower_reader.hpp"
 #include "protocol/partition/partition_follower.hpp"
 
 #include <optional>
@@ -38,11 +39,16 @@ struct following_options {
 class following {
 public:
   explicit following(following_options options);
+  following(const following&) = delete;
+  following& operator=(const following&) = delete;
 
   void begin();
   void hear(const peer::replica_message& word);
   void ask_again();
   void learn(bool in_sync);
+  void fetch(const ptr<fetch_command>& command);
+  void abandon(const ptr<fetch_command>& command) { reader_.abandon(command); }
+  void links_changed() { carry_out({}); }
   void job_done(const log_job_done& done);
   void tick();
   void upkeep();
@@ -90,6 +96,7 @@ private:
 
   following_options options_;
   protocol::partition_follower rules_;
+  follower_reader reader_;
   compactor compactor_;
   late_sync late_sync_;
   std::optional<protocol::move_pacer> pacer_;

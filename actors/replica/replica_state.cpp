@@ -202,6 +202,25 @@ void replica_state::link_changed(const peer_linked& link) {
   look_after_follower();
 }
 
+void replica_state::fetch(const ptr<fetch_command>& command) {
+  auto* follows = std::get_if<following>(&life_);
+  if (follows == nullptr)
+    return command->reply->answer(error{ec::not_leader, to_string(key_) + " is changing its leader"});
+  follows->fetch(command);
+  look_after_follower();
+}
+
+void replica_state::abandon(const ptr<fetch_command>& command) {
+  if (auto* follows = std::get_if<following>(&life_)) follows->abandon(command);
+}
+
+void replica_state::links_changed() {
+  auto* follows = std::get_if<following>(&life_);
+  if (follows == nullptr) return;
+  follows->links_changed();
+  look_after_follower();
+}
+
 void replica_state::job_done(const log_job_done& done) {
   auto* follows = std::get_if<following>(&life_);
   if (follows == nullptr || done.role != roles_->roles_begun())

@@ -32,6 +32,9 @@ struct replica_state {
   void upkeep();
   void hear(const ptr<peer_word>& word);
   void link_changed(const peer_linked& link);
+  void fetch(const ptr<fetch_command>& command);
+  void abandon(const ptr<fetch_command>& command);
+  void links_changed();
   void on_down(const caf::down_msg& down);
   void stop(const ptr<replica_stop>& command);
   void log_back(const ptr<log_returned>& message);

@@ -134,10 +134,11 @@ committed_batches committed_part(fetched_batches fetched, int64_t from) {
 }
 
 kj::Promise<result<topic_info>> begin_restore(engine& core, const new_topic& topic, uint64_t source,
-                                              const std::vector<topic_origin>& origins) {
-  auto build = [topic, source, origins](wire::Admin::Client& to) {
+                                              const std::vector<topic_origin>& origins, bool mirror) {
+  auto build = [topic, source, origins, mirror](wire::Admin::Client& to) {
     auto out = to.beginRestoreRequest();
     out.setSource(source);
+    out.setMirror(mirror);
     auto list = out.initOrigins(static_cast<capnp::uint>(origins.size()));
     for (capnp::uint i = 0; i < list.size(); ++i)
       write_origin(origins[i], list[i]);

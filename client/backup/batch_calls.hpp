@@ -27,7 +27,7 @@ kj::Promise<result<fetched_batches>> fetch_batches(engine& core, const topic_inf
 
 // Admin.beginRestore, restoreBatches and finishRestore of client.capnp.
 kj::Promise<result<topic_info>> begin_restore(engine& core, const new_topic& topic, uint64_t source,
-                                              const std::vector<topic_origin>& origins);
+                                              const std::vector<topic_origin>& origins, bool mirror = false);
 kj::Promise<result<bool>> restore_batches(engine& core, const topic_info& topic, int32_t partition,
                                           const bytes& batches);
 kj::Promise<result<bool>> finish_restore(engine& core, const topic_info& topic);

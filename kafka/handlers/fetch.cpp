@@ -1,5 +1,6 @@
 // Fetch: record batches from where the client stands, as they lie in the log (but see fetched_batches.hpp). How partitions share the bound and how they
 // are waited for: fetch_reads.hpp. Which of them a session reads: fetch_session.hpp.
+#include "api/read_locality.hpp"
 #include "kafka/handlers/fetch_reads.hpp"
 #include "kafka/handlers/fetch_session.hpp"
 #include "kafka/handlers/fetched_batches.hpp"
@@ -129,6 +130,7 @@ partition_entry entry_of(const open_request& r, const partition_read& from) {
   std::ranges::sort(aborted, {}, &aborted_range::first);
   for (const auto& range : aborted)
     out.aborted_transactions->push_back({range.producer.value(), range.first.value()});
+  out.preferred_read_replica = from.got.read_replica.value();
   out.log_start_offset = from.got.log_start.value();
   out.records = payload{from.got.batches};
   return out;
@@ -152,7 +154,20 @@ void count(counters& to, const std::vector<partition_read>& reads, const encoded
   to.fetched_bytes_moved.fetch_add(all - in_place, std::memory_order_relaxed);
 }
 
+// The request's own deadline may come before the follower's answer does.
+void check_follower_positions(open_request& r) {
+  const auto routes = r.x.to().routes();
+  for (auto& read : r.reads->all()) {
+    if (!read.locality.in_rack || read.settled() || read.from <= read.got.high_watermark) continue;
+    const auto* route = routes->find_partition({read.topic, read.partition});
+    read.is_ahead_of_follower = route == nullptr || route->leader != r.x.to().self();
+    if (read.is_ahead_of_follower && r.x.to().time().now() >= r.bounds.deadline)
+      read.failed = error{ec::not_leader, "this follower does not know that offset as committed"};
+  }
+}
+
 answer finish(open_request& r) {
+  check_follower_positions(r);
   fetch_response out;
   answer made;
   leader_hints hints{r.x};
@@ -209,8 +224,14 @@ std::vector<partition_read> plan_reads(open_request& r) {
   std::vector<partition_read> all;
   for (auto& topic : r.asked.topics) {
     auto found = find_topic(r.x, *routes, topic);
-    for (auto& partition : topic.partitions)
-      all.push_back(read_of(r.x, r.asked, found, partition));
+    for (auto& partition : topic.partitions) {
+      auto& read = all.emplace_back(read_of(r.x, r.asked, found, partition));
+      // Only the leader can tell whether a client's log has diverged.
+      if (!read.failed && !read.last_epoch && !r.asked.rack_id.empty())
+        read.locality = api::locate_read(
+            *routes, r.x.to().self(), {read.topic, read.partition}, r.asked.rack_id,
+            [&x = r.x](const node_registered& node) { return listener_address(x, node).has_value(); });
+    }
   }
   return all;
 }

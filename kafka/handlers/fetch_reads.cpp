@@ -31,6 +31,7 @@ std::shared_ptr<actors::fetch_command> partition_read::command(size_t bytes, ins
   out->deadline = deadline;
   out->known_epoch = known_epoch;
   out->committed = committed;
+  out->locality = locality;
   return out;
 }
 
@@ -144,6 +145,7 @@ kj::Promise<void> fetch_reads::first_wave() {
 }
 
 bool fetch_reads::take_published_offsets(partition_read& which) const {
+  if (!which.locality.nearby.empty()) return false; // the leader may name one of them
   const auto known = to_.readable_offsets({which.topic, which.partition});
   if (!known || which.known_epoch.value_or(known->epoch) != known->epoch) return false;
   if (which.from < known->log_start || which.from > known->high_watermark) return false;
@@ -300,7 +302,7 @@ kj::Promise<void> fetch_reads::woken() {
   bool failed = false;
   for (auto& w : wakes_) {
     take(all_[w.index], std::move(w.outcome));
-    failed |= all_[w.index].failed.has_value();
+    failed |= all_[w.index].settled();
     found += all_[w.index].got.batches.size();
   }
   wakes_.clear();

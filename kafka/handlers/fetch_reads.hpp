@@ -35,6 +35,7 @@ struct partition_read {
   size_t bytes_max = 0;
   std::optional<leader_epoch> known_epoch, last_epoch; // last_epoch: that wrote the client's last record
   bool committed = false;
+  actors::read_locality locality;
   // -- found ---
   std::optional<error> failed;
   std::optional<protocol::epoch_end>
@@ -43,8 +44,11 @@ struct partition_read {
   bool read = false;   // room was handed out to it in this round
   // Set while `got` has only the offsets that the leader of this epoch has published, and no sizes.
   std::optional<leader_epoch> published_in;
+  bool is_ahead_of_follower =
+      false; // `from` lies above the high watermark that the follower on this node knows
 
-  [[nodiscard]] bool settled() const { return failed || diverging; }
+  [[nodiscard]] bool redirected() const { return got.read_replica != node_id{-1}; }
+  [[nodiscard]] bool settled() const { return failed || diverging || redirected(); }
   [[nodiscard]] offset end() const { return committed ? got.stable_end() : got.high_watermark; }
   [[nodiscard]] bool has_data() const { return !settled() && from < end(); }
   // A command that reads from `from` on, and does not wait.
@@ -64,7 +68,7 @@ class fetch_reads {
 public:
   fetch_reads(api::front& to, std::vector<partition_read> all, fetch_bounds bounds);
 
-  // Until bytes_min are there, a partition fails or diverges, or the deadline comes. Lives until it is done.
+  // Until bytes_min are there, a partition fails, diverges or is redirected, or the deadline comes. Lives until it is done.
   kj::Promise<void> gather();
 
   [[nodiscard]] std::vector<partition_read>& all() { return all_; }

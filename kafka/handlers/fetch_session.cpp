@@ -119,6 +119,7 @@ void fetch_session::make_idle(partitions::iterator which, const partition_read& 
   command->deadline = to_.time().now() + watch_time;
   command->known_epoch = read.known_epoch;
   command->committed = read.committed;
+  command->locality = read.locality;
   which->second.watch = to_.fetch(read.topic, read.partition, std::move(command))
                             .then([this, which](const result<actors::fetched>& /*outcome*/) { wake(which); })
                             .eagerlyEvaluate(nullptr);
@@ -142,7 +143,7 @@ bool fetch_session::update(partitions::iterator which, const partition_read& rea
     activate(which);
     return true;
   }
-  if (read.settled() || read.has_data())
+  if (read.settled() || read.has_data() || read.is_ahead_of_follower)
     state.empty_responses = 0;
   else if (++state.empty_responses >= empty_responses_until_idle && state.turn != 0)
     make_idle(which, read);

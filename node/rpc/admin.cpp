@@ -32,7 +32,8 @@ public:
     auto source = read_restore_source(context.getParams().getSource());
     if (!source) return fail(context, source.error());
     auto origins = wire::read_origins(context.getParams().getOrigins());
-    return origins ? create(context, *source, std::move(*origins)) : fail(context, origins.error());
+    return origins ? create(context, *source, std::move(*origins), context.getParams().getMirror())
+                   : fail(context, origins.error());
   }
   kj::Promise<void> restoreBatches(RestoreBatchesContext context) override {
     return restore_batches(*caller_, context);
@@ -246,11 +247,13 @@ public:
 
 private:
   template <class Context>
-  kj::Promise<void> create(Context context, uint64_t restore_source, std::vector<topic_origin> origins = {}) {
+  kj::Promise<void> create(Context context, uint64_t restore_source, std::vector<topic_origin> origins = {},
+                           bool mirror = false) {
     auto asked = read_create_topic_request(context.getParams().getRequest());
     if (!asked) return fail(context, asked.error());
     asked->restore_source = restore_source;
     asked->origins = std::move(origins);
+    asked->mirror = mirror;
     return caller_->to.create_topic(std::move(*asked))
         .then([this, context](result<controller_outcome> done) mutable {
           if (!done) return fail(context, done.error());

@@ -1,5 +1,6 @@
 #include "node/rpc/consumer.hpp"
 
+#include "api/read_locality.hpp"
 #include "node/rpc/call_rights.hpp"
 #include "node/rpc/pending_outcomes.hpp"
 #include "node/rpc/queue_work.hpp"
@@ -94,6 +95,7 @@ struct fetch_kind {
     out.setLogStart(read.log_start.value());
     out.setNextOffset(read.next.value());
     out.setLastStable(read.stable_end().value());
+    out.setReadReplica(read.read_replica.value());
     write_aborted(read.aborted, out);
   }
 };
@@ -107,7 +109,8 @@ public:
     auto asked = read_fetch_request(context.getParams().getRequest());
     if (!asked) return fail(context, asked.error());
     if (auto reads = caller_->check_reads_responses(); !reads) return fail(context, reads.error());
-    if (auto leader = caller_->leader_elsewhere(asked->topic, asked->partition)) {
+    if (auto leader = caller_->leader_elsewhere(asked->topic, asked->partition);
+        leader && !locality_of(*asked).in_rack) {
       context.allowCancellation();
       auto relayed =
           caller_->others.sessions().ask(leader, context, relay_timeout(*asked), ec::leader_not_available,
@@ -243,7 +246,13 @@ private:
     command->deadline = caller_->to.deadline_in(request.wait_ms);
     command->committed = request.committed;
     command->with_aborted = request.with_aborted;
+    command->locality = locality_of(request);
     return command;
+  }
+  [[nodiscard]] actors::read_locality locality_of(const fetch_request& request) const {
+    if (request.rack.empty()) return {};
+    return api::locate_read(*caller_->to.routes(), caller_->to.self(), {request.topic, request.partition},
+                            request.rack, [](const node_registered& node) { return !node.rpc.empty(); });
   }
   static duration relay_timeout(const fetch_request& request) {
     return std::chrono::milliseconds{std::min(request.wait_ms, api::wait_ms_max)} + relay_margin;

@@ -236,6 +236,7 @@ result<fetch_request> read_fetch_request(wire::FetchRequest::Reader in) {
   PESSOA_TRY(auto out, read_fetch_range(in));
   out.bytes_min = in.getBytesMin();
   out.with_aborted = in.getWithAborted();
+  out.rack.assign(in.getRack().begin(), in.getRack().size());
   out.committed = in.getCommitted();
   if (in.getPartAt() >= 0) out.part_at = static_cast<size_t>(in.getPartAt());
   return out;

@@ -45,6 +45,7 @@ void write_topic(const actors::topic_route& topic, wire::Topic::Builder out) {
   write_settings(entries, out.initConfig(static_cast<unsigned>(entries.size())));
   out.setRestoreSource(topic.restore.source);
   out.setRestoring(topic.restore.running);
+  out.setMirror(topic.restore.mirror);
   if (const auto& origins = topic.restore.origins; !origins.empty())
     wire::write_origins(origins, out.initOrigins(static_cast<unsigned>(origins.size())));
 }

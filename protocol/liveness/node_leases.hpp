@@ -19,6 +19,7 @@ struct lease_settings {
   uint64_t process = 0; // of this node
   duration replica_lag_max{};
   duration lost_after{}; // a node that is down for longer is replaced
+  duration round_trip{}; // between two sites
 };
 
 struct fencing_decision {

@@ -33,6 +33,9 @@ public:
   static constexpr duration presume_fenced_after = std::chrono::seconds{1};
   static constexpr duration update_interval = std::chrono::milliseconds{100};
 
+  // The first three times grow with the round trip between two sites.
+  explicit reachability_tracker(duration round_trip = {}) : round_trip_(round_trip) {}
+
   void link_changed(node_id node, bool up, instant now);
   void forget(node_id removed) { down_since_.erase(removed); }
   // Returns whether current() has changed. `controller` is -1 while none is known.
@@ -46,6 +49,7 @@ public:
   [[nodiscard]] bool any_link_down() const { return !down_since_.empty(); }
 
 private:
+  duration round_trip_;
   std::map<node_id, instant> down_since_;
   std::optional<instant> no_controller_since_;
   instant no_majority_at_ = instant::min(); // the last time; the election may only begin after it

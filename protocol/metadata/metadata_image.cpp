@@ -551,6 +551,7 @@ uint64_t metadata_image::digest() const {
     if (topic.restore.source != 0) {
       out.add(static_cast<int64_t>(topic.restore.source));
       out.add(topic.restore.running ? 1 : 0);
+      if (topic.restore.mirror) out.add(1);
     }
     for (const auto& origin : topic.restore.origins) {
       out.add(origin.topic);

@@ -40,7 +40,11 @@ result<metadata_records> begin_restore(const create_topic_request& request, cons
   PESSOA_CHECK(check_level(feature_level_2, "a backup can be restored", image));
   if (is_internal_topic(request.name))
     return error{ec::denied, joined("the internal topic ", quoted(request.name), " cannot be restored")};
+  if (request.mirror) PESSOA_CHECK(check_level(feature_level_3, "a topic can be mirrored", image));
   if (const auto* topic = image.find(request.name)) {
+    if (request.mirror && (!topic->restore.mirror || topic->restore.source != request.restore_source))
+      return error{ec::topic_exists,
+                   joined("topic ", quoted(request.name), " exists, and is no mirror of this source")};
     PESSOA_CHECK(check_source(*topic, request.restore_source));
     return metadata_records{};
   }
@@ -51,7 +55,7 @@ result<metadata_records> begin_restore(const create_topic_request& request, cons
   PESSOA_TRY(auto out, create_topic(fitting, image, random));
   auto& created = std::get<topic_created>(out.front());
   if (wanted > 0) created.wanted_replicas = static_cast<int16_t>(wanted);
-  created.restore = {request.restore_source, true, request.origins};
+  created.restore = {request.restore_source, true, request.origins, request.mirror};
   return out;
 }
 

@@ -3,6 +3,7 @@
 #include "schema/base/assert.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/batch/batch_filter.hpp"
+#include "schema/probes.hpp"
 
 #include <algorithm>
 
@@ -84,6 +85,8 @@ void partition_follower::ask(follower_effects& out, instant now) {
   fetch.bytes_max = start_.settings.fetch_bytes_max;
   fetch.told_start = leader_start_;
   fetch.removed = start_.removed;
+  fetch.number = fetch_number_;
+  if (!start_.removed) fetch.window_bytes = static_cast<uint32_t>(start_.settings.unsynced_bytes_max);
   out.push_back(send_to_leader{start_.leader, fetch});
 }
 
@@ -97,11 +100,18 @@ void partition_follower::report(follower_effects& out) const {
   progress.log_start = durable_start_;
   progress.round = round_;
   progress.compacted_end = start_.compacted_end;
+  progress.has_consumers = has_consumers_;
   out.push_back(send_to_leader{start_.leader, progress});
 }
 
-void partition_follower::retry_later(instant now) {
+// A fetch without any answer is repeated under its number: its answer may only be slow, and is as good as the next.
+void partition_follower::abandon_fetch() {
   asked_.reset();
+  if (std::exchange(pipelined_, false)) ++fetch_number_;
+}
+
+void partition_follower::retry_later(instant now) {
+  abandon_fetch();
   retry_ = now + retry_delay_;
   retry_delay_ = std::min(2 * retry_delay_, start_.settings.retry_max);
 }
@@ -133,8 +143,18 @@ follower_effects partition_follower::stop(const std::string& why, offset lost_fr
 
 follower_effects partition_follower::hear(const peer::replica_data& data, instant now) {
   follower_effects out;
-  // The answer to a fetch that was sent twice may come twice; by then the log has gone on.
-  if (!means_this(data.epoch, data.life) || cutting_ || data.from != log_end_) return out;
+  if (!means_this(data.epoch, data.life) || cutting_) return out;
+  // These answer a fetch of an earlier role, or one that was abandoned.
+  if (data.stays_parked && (start_.removed || data.fetch_number != fetch_number_)) return out;
+  pipelined_ = pipelined_ || data.stays_parked;
+  if (data.from != log_end_) {
+    // The answer to a fetch that was sent twice may come twice; by then the log has gone on.
+    if (!data.stays_parked) return out;
+    PESSOA_PROBE("pipeline_restarted");
+    abandon_fetch();
+    ask(out, now);
+    return out;
+  }
   if (start_.removed) {
     matched_ = stopped_ = true;
     return out;
@@ -149,7 +169,12 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
     out.push_back(complain{got.error()});
     return out;
   }
-  asked_.reset();
+  if (data.stays_parked) {
+    asked_ = now;
+    retry_.reset();
+  } else {
+    abandon_fetch();
+  }
   retry_delay_ = start_.settings.retry_min;
   const bool first = !matched_;
   patience_ = start_.settings.silence_max;
@@ -172,6 +197,7 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
   cleaned_by_all_ = std::max(cleaned_by_all_, data.cleaned_by_all);
   leader_stable_ =
       std::max(leader_stable_, data.last_stable == no_offset ? data.high_watermark : data.last_stable);
+  consumer_stable_ = std::max(consumer_stable_, data.consumer_stable);
   follow_start(out);
   ask(out, now);
   return out;
@@ -197,7 +223,7 @@ follower_effects partition_follower::hear(const peer::replica_diverged& diverged
         diverged.producers.empty() ? producer_table{} : producer_table::decode(diverged.producers);
     if (!producers) return {complain{producers.error()}};
     producers->transactions() = markers->last_markers(diverged.log_start);
-    asked_.reset();
+    abandon_fetch();
     cutting_ = true;
     begun_at_ = diverged.log_start;
     return {begin_log_at{diverged.log_start, std::move(*producers)}};
@@ -212,7 +238,7 @@ follower_effects partition_follower::hear(const peer::replica_diverged& diverged
                        " are committed"),
                 std::max(to, log_start_), committed);
   if (to >= log_end_) return {}; // likewise: it is cut already
-  asked_.reset();
+  abandon_fetch();
   cutting_ = true;
   high_watermark_ = std::min(high_watermark_, to);
   start_.committed_end = std::min(start_.committed_end, to);
@@ -235,7 +261,7 @@ follower_effects partition_follower::hear(const peer::replica_confirm& confirm, 
 
 follower_effects partition_follower::ask_again(instant now) {
   follower_effects out;
-  asked_.reset();
+  abandon_fetch();
   retry_delay_ = start_.settings.retry_min;
   report(out);
   ask(out, now);
@@ -245,6 +271,13 @@ follower_effects partition_follower::ask_again(instant now) {
 follower_effects partition_follower::learn(bool in_sync, instant now) {
   start_.in_sync = in_sync;
   return is_content() ? follower_effects{} : ask_again(now);
+}
+
+follower_effects partition_follower::note_consumers(bool present) {
+  follower_effects out;
+  // That they have gone can wait for the next report.
+  if (!std::exchange(has_consumers_, present) && present) report(out);
+  return out;
 }
 
 // -- the log ---

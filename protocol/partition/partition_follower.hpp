@@ -5,7 +5,8 @@
 //
 // In each epoch, also under the same leader, the first fetch checks whether this log matches the leader's.
 // Until the leader has answered with data, even if empty, nothing is reported: the records here may differ.
-// From then on the next data is fetched while the last is being synced, and each sync is reported.
+// From then on the next data comes while the last is being synced, and each sync is reported. A fetch that the leader
+// keeps parked brings one answer after the other. The next fetch has a higher number, so that the rest of them is dropped.
 //
 // Does not: decide what is committed, or erase a record that may be. Outside the in-sync set it sets aside what it
 // truncates, because the leader may come from an older disk. A member of the set that would have to lose committed records
@@ -113,6 +114,8 @@ public:
   // This node knows newer metadata about the partition, and the leader may as well: what it refused before is asked again.
   // `in_sync`: whether the replica is, as committed.
   follower_effects learn(bool in_sync, instant now);
+  // Whether consumers read from this replica, which the leader is told.
+  follower_effects note_consumers(bool present);
 
   // -- the log ---
   follower_effects synced(offset durable_end, instant now);
@@ -144,6 +147,12 @@ public:
   [[nodiscard]] offset cleaned_by_all() const { return cleaned_by_all_; }
   // The leader's last stable offset, as far as this log is committed.
   [[nodiscard]] offset last_stable() const { return std::min(leader_stable_, high_watermark_); }
+  // The same for consumers: a backup does not hold it back. no_offset until a leader of this release has said it.
+  [[nodiscard]] offset consumer_stable() const { return std::min(consumer_stable_, high_watermark_); }
+  // Whether this log may be read by consumers, as far as replication is concerned.
+  [[nodiscard]] bool may_serve() const {
+    return matched_ && start_.in_sync && !cutting_ && !stopped_ && consumer_stable_ != no_offset;
+  }
   [[nodiscard]] bool matched() const { return matched_; } // this log is a part of the leader's
   [[nodiscard]] bool removed() const { return start_.removed; }
   [[nodiscard]] std::optional<std::string> check_invariants() const;
@@ -161,6 +170,7 @@ private:
   [[nodiscard]] offset end_up_to(leader_epoch epoch) const;
   void ask(follower_effects& out, instant now);
   void report(follower_effects& out) const;
+  void abandon_fetch();
   void retry_later(instant now);
   void learn_high_watermark();
   void follow_start(follower_effects& out);
@@ -176,6 +186,10 @@ private:
   offset leader_start_{0};  // where all logs are to begin, likewise
   offset cleaned_by_all_{0};
   offset leader_stable_{0};
+  offset consumer_stable_ = no_offset;
+  int64_t fetch_number_ = 1;
+  bool pipelined_ = false; // the leader keeps the fetch of that number parked
+  bool has_consumers_ = false;
   offset begun_at_{0}; // the leader's start, when this log had to begin anew
   int64_t round_ = 0;  // of the newest replica_confirm
   bool matched_ = false;

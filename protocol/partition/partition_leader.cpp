@@ -29,8 +29,8 @@ partition_leader::partition_leader(leader_start start)
       durable_end_(start.log_end), producers_(std::move(start.producers)),
       settings_(std::move(start.settings)), lineage_(std::move(start.lineage)),
       in_sync_(start.key, start.self, start.epoch, start.log_end, std::move(start.committed), start.now),
-      appended_(start.log_end), participant_(start.key, start.epoch), acknowledged_end_(start.log_start),
-      now_(start.now) {
+      appended_(start.log_end), participant_(start.key, start.epoch, settings_.round_trip),
+      acknowledged_end_(start.log_start), now_(start.now) {
   PESSOA_ASSERT(offset{0} <= log_start_ && log_start_ <= log_end_, log_start_, log_end_);
   PESSOA_ASSERT(epoch_ >= leader_epoch{0}, epoch_);
   PESSOA_ASSERT(high_watermark_ <= log_end_, high_watermark_, log_end_);
@@ -171,6 +171,7 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
     if (input.level != acks::none) refused_.note(header, admitted.error().code, now, settings_.producers_max);
     return refuse(admitted.error());
   }
+  takes_restored_ = false;
   if (header.idempotent()) producers_used_ = now;
   if (header.transactional() && !input.adds_partition) connections_[header.producer] = input.connection;
   return append(input, wall);
@@ -285,6 +286,11 @@ effects partition_leader::fetch(const fetch_input& input, instant now) {
   if (input.from < log_start_ || input.from > log_end_) {
     PESSOA_PROBE("fetch_out_of_range");
     out.push_back(answer_fetch{input.id, out_of_range(input.from)});
+    return out;
+  }
+  if (const auto replica = read_replica(input)) {
+    PESSOA_PROBE("fetch_redirected");
+    out.push_back(answer_fetch{input.id, fetch_nothing{high_watermark_, log_start_, *replica}});
     return out;
   }
   auto position = appended_.position(input.from);

@@ -51,6 +51,7 @@ struct leader_settings {
   duration replica_lag_max =
       std::chrono::seconds{10};        // a follower that is behind for longer leaves the in-sync set
   size_t follower_bytes_max = 1 << 20; // of one answer to a follower
+  duration round_trip{0};              // between two sites
 };
 
 // The log's state when it is lent to the epoch. It is durable to its end.
@@ -97,6 +98,7 @@ struct fetch_input {
   std::optional<leader_epoch> known_epoch;
   leader_epoch epoch_before = no_epoch; // of the record before `from`, as far as the client knows
   bool committed = false;               // reads below the last stable offset only
+  std::vector<node_id> nearby = {};     // other replicas that the client should rather read from
 };
 
 // -- effects, to be carried out in order ---
@@ -142,6 +144,8 @@ struct read_log { // read [from, limit) and answer the fetch with it
 struct fetch_nothing {
   offset high_watermark{0};
   offset log_start{0};
+  node_id read_replica{-1};       // not -1: the client is to fetch from this follower
+  offset last_stable = no_offset; // from a follower
   friend bool operator==(const fetch_nothing&, const fetch_nothing&) = default;
 };
 
@@ -165,7 +169,9 @@ struct read_for_follower {
   offset log_start{0};
   offset cleaned_by_all{0};
   offset last_stable = no_offset;
-  bool may_use_reserve = false; // as in peer::replica_data
+  bool may_use_reserve = false;       // as in peer::replica_data
+  bool stays_parked = false;          // likewise
+  offset consumer_stable = no_offset; // likewise
 };
 
 struct tell_follower {
@@ -204,7 +210,7 @@ public:
   effects produce(const produce_input& input, instant now, timestamp wall);
   // Exactly one read_log or answer_fetch follows for `id`, unless it is forgotten before. Data is read when
   // `bytes_min` of it lie between the batch of `from` and the high watermark, or the deadline comes;
-  // `bytes_min` above `bytes_max` counts as `bytes_max`. Errors: not_leader, fenced_leader_epoch,
+  // `bytes_min` above `bytes_max` counts as `bytes_max`. If one of `nearby` can serve it, it is named at once. Errors: not_leader, fenced_leader_epoch,
   // unknown_leader_epoch, offset_out_of_range (below the log start, above the log end).
   effects fetch(const fetch_input& input, instant now);
   // Exactly one tell_offsets follows for `id`: ok as soon as this leader serves() and the followers have
@@ -212,6 +218,9 @@ public:
   effects await_offsets(request_id id, instant deadline, instant now);
   // The client of a parked fetch has gone. No effect follows for it any more. No-op when it is not parked.
   void forget_fetch(request_id id);
+  // The topic's restore has finished, or its mirror was promoted: restored batches are refused with denied from now on.
+  // So they are once a producer's batch was appended.
+  void end_restore() { takes_restored_ = false; }
 
   // -- transactions: a first batch is held until its coordinator has granted it. Errors of produce() also: producer_fenced,
   //    unknown_producer, transaction_aborted, invalid_transaction_state ---
@@ -244,11 +253,12 @@ public:
   void compacted(offset end) { compacted_end_ = end; }
 
   // -- the other replicas ---
-  // A follower fetches. Exactly one read_for_follower or tell_follower follows, unless it asks again before.
+  // A follower fetches. A read_for_follower or tell_follower follows, unless it asks again before; more of them, if the
+  // fetch has a window.
   // A follower whose log differs from this one is told so and gets no data.
   effects follower_asks(node_id follower, const peer::replica_fetch& fetch, instant now);
-  // The read for this follower is over, successful or not.
-  effects follower_read(node_id follower, instant now);
+  // The read for this follower is over. `sent` is nullopt if it has failed.
+  effects follower_read(node_id follower, const std::optional<sent_batches>& sent, instant now);
   // A follower has records on disk.
   effects follower_reports(node_id follower, const peer::replica_progress& progress, instant now);
   // Newer state from the controller about the partition, or the incarnations of its replicas.
@@ -347,6 +357,7 @@ private:
   // Acknowledges committed markers, and passes the participant's messages on.
   void tell_coordinators(effects& out);
   void wake(effects& out, parked_fetch fetch);
+  [[nodiscard]] std::optional<node_id> read_replica(const fetch_input& input) const;
   effects append(const produce_input& input, timestamp wall);
   effects restore(const produce_input& input, timestamp wall);
   effects repeat(const produce_input& input, const producer_batch& original);
@@ -398,6 +409,7 @@ private:
   leader_settings settings_;
   std::optional<error> failure_;
   bool ended_ = false;
+  bool takes_restored_ = true;
   std::vector<epoch_begin> lineage_; // ends with this epoch
   in_sync_set in_sync_;
   follower_fetches followers_;

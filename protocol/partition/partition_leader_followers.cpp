@@ -53,6 +53,7 @@ effects partition_leader::follower_asks(node_id follower, const peer::replica_fe
     return out;
   }
   if (fetch.removed) {
+    followers_.drop(follower);
     answer_removed(out, follower, fetch);
     return out;
   }
@@ -62,17 +63,24 @@ effects partition_leader::follower_asks(node_id follower, const peer::replica_fe
       refuse_follower(out, follower, fetch, ec::unknown_leader_epoch);
     return out;
   }
-  if (auto diverged = divergence(fetch)) return {tell_follower{follower, *diverged, fetch.from < log_start_}};
+  if (auto diverged = divergence(fetch)) {
+    followers_.drop(follower);
+    return {tell_follower{follower, *diverged, fetch.from < log_start_}};
+  }
   in_sync_.matched(follower);
-  followers_.park(follower, fetch);
+  auto parked = fetch;
+  // Each fetch of a replica that a move adds is paced by both nodes.
+  if (contains(in_sync_.committed().state.adding, follower)) parked.window_bytes = 0;
+  followers_.park(follower, parked);
   feed(out);
   consider(out);
   return out;
 }
 
-effects partition_leader::follower_read(node_id follower, instant now) {
+effects partition_leader::follower_read(node_id follower, const std::optional<sent_batches>& sent,
+                                        instant now) {
   now_ = now;
-  followers_.read_ended(follower);
+  followers_.read_ended(follower, sent);
   effects out;
   feed(out);
   return out;
@@ -89,11 +97,24 @@ effects partition_leader::follower_reports(node_id follower, const peer::replica
   in_sync_.begins_at(follower, progress.log_start);
   in_sync_.compacted(follower, progress.compacted_end);
   in_sync_.confirms(follower, progress.round);
+  followers_.reported(follower, progress.durable_end, progress.has_consumers);
   if (first && !waiting_offsets_.empty()) ask_to_confirm(out, follower);
   advance(out);
   feed(out);
   consider(out);
   return out;
+}
+
+std::optional<node_id> partition_leader::read_replica(const fetch_input& input) const {
+  if (input.nearby.empty() || !serves() || input.from < wanted_start_ || input.from > high_watermark_)
+    return std::nullopt;
+  for (const auto node : input.nearby) {
+    const auto found = in_sync_.followers().find(node);
+    if (found == in_sync_.followers().end() || !contains(in_sync_.committed().state.isr, node)) continue;
+    const auto& known = found->second;
+    if (known.reported && known.log_start <= input.from && input.from <= known.durable_end) return node;
+  }
+  return std::nullopt;
 }
 
 offset partition_leader::removable() const {
@@ -106,6 +127,7 @@ effects partition_leader::learn(const committed_partition& committed, instant no
   if (ended_) return out;
   in_sync_.learn(committed.state, committed.lives, now);
   in_sync_.set_full_disks(committed.full);
+  followers_.keep_only(in_sync_.committed().state.replicas);
   if (!in_sync_.outstanding()) ask_again_.reset(); // what a refusal was for is known by now
   advance(out);
   feed(out);
@@ -165,7 +187,7 @@ void partition_leader::confirm_epoch(effects& out) {
   if (waiting_offsets_.empty() || (now_ < repeat_round_ && !(wants_round && in_sync_.confirmed(round_))))
     return;
   if (wants_round) ++round_;
-  repeat_round_ = now_ + confirm_retry;
+  repeat_round_ = now_ + confirm_retry + 4 * settings_.round_trip;
   for (auto& [follower, known] : in_sync_.followers())
     ask_to_confirm(out, follower);
 }
@@ -181,7 +203,7 @@ void partition_leader::feed(effects& out) {
       out.push_back(read_for_follower{due.follower, due.fetch, written_end_,
                                       std::min<size_t>(due.fetch.bytes_max, settings_.follower_bytes_max),
                                       high_watermark_, wanted_start_, cleaned_by_all(), compactable_end(),
-                                      may_use_reserve});
+                                      may_use_reserve, due.fetch.window_bytes > 0, last_stable()});
       continue;
     }
     peer::replica_data news;
@@ -194,6 +216,9 @@ void partition_leader::feed(effects& out) {
     news.log_start = wanted_start_;
     news.cleaned_by_all = cleaned_by_all();
     news.last_stable = compactable_end();
+    news.fetch_number = due.fetch.number;
+    news.stays_parked = due.fetch.window_bytes > 0;
+    news.consumer_stable = last_stable();
     out.push_back(tell_follower{due.follower, news});
   }
 }

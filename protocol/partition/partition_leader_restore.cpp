@@ -2,6 +2,7 @@
 #include "protocol/partition/partition_leader.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/probes.hpp"
 
 namespace pessoa::protocol {
 
@@ -11,6 +12,10 @@ effects partition_leader::restore(const produce_input& input, timestamp wall) {
   PESSOA_ASSERT(input.level == acks::all && !header.idempotent());
   if (auto checked = check_epoch(input.known_epoch); !checked) return refuse(checked.error());
   if (failure_) return refuse(*failure_);
+  if (!takes_restored_) {
+    PESSOA_PROBE("late_restore_refused");
+    return refuse({ec::denied, joined(to_string(key_), " is not being restored")});
+  }
   const bool repeated = header.next_offset() <= log_end_;
   if (repeated && header.next_offset() <= high_watermark_)
     return {answer_produce{input.id, produced{header.base_offset, no_timestamp, log_start_, true}}};

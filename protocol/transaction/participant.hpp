@@ -45,7 +45,8 @@ public:
     bool aborts_unknown = false; // the coordinator has lost the transaction that the last marker ends
   };
 
-  participant(partition_key key, leader_epoch epoch) : key_(key), epoch_(epoch) {}
+  participant(partition_key key, leader_epoch epoch, duration round_trip = {})
+      : key_(key), epoch_(epoch), round_trip_(round_trip) {}
 
   // -- writes ---
   // Error: invalid_producer_epoch, if a marker or an open transaction has a higher one.
@@ -101,6 +102,7 @@ private:
 
   partition_key key_;
   leader_epoch epoch_;
+  duration round_trip_; // between two sites
   std::map<producer_id, grant_wait> held_;
   std::map<producer_id, peer::write_origin> authorized_; // by the last grant, until the marker
   std::map<std::pair<producer_id, int64_t>, std::vector<transaction_marker>>

@@ -17,6 +17,7 @@ struct transaction_settings {
   duration timeout_max = std::chrono::hours{1};
   duration id_expiry = std::chrono::hours{7 * 24};
   size_t ids_max = 100'000; // of one coordinator
+  duration round_trip{0};   // between two sites
 };
 
 struct init_transactions {

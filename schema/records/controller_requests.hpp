@@ -22,6 +22,7 @@ struct create_topic_request {
   std::vector<partition_assignment> assignment = {}; // instead of the two numbers; it is pinned
   uint64_t restore_source = 0;            // not 0: begins a restore, or finds it begun (restore_mark)
   std::vector<topic_origin> origins = {}; // of a restore; they need feature level 3
+  bool mirror = false;                    // likewise
   friend bool operator==(const create_topic_request&, const create_topic_request&) = default;
 };
 

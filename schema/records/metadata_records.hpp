@@ -38,6 +38,8 @@ struct node_registered {
   std::map<std::string, std::string> kafka_listeners =
       {};                                       // HOST:PORT by name; `kafka` is the one called "default"
   security_mode security = security_mode::none; // at its start; none: it has no secret
+  uint32_t round_trip_ms = 0;                   // its --round-trip
+  std::string leader_rack = {};                 // its --leader-rack
   friend bool operator==(const node_registered&, const node_registered&) = default;
 };
 
@@ -60,9 +62,12 @@ inline constexpr size_t topic_origins_max = 4;
 // Of a topic that a restore has created.
 struct restore_mark {
   uint64_t source = 0;  // identifies the topic's content in the backup; 0: the topic was not restored
-  bool running = false; // clients are refused
+  bool running = false; // producers are refused, and so are consumers unless it is a mirror
   // The topic that was saved, then the one from which that was restored, and so on. Empty unless the backup was a cut.
   std::vector<topic_origin> origins = {};
+  bool mirror = false; // the source is a topic of another cluster
+
+  [[nodiscard]] bool refuses_consumers() const { return running && !mirror; }
   friend bool operator==(const restore_mark&, const restore_mark&) = default;
 };
 

@@ -121,8 +121,8 @@ struct controller_answered {
 
 // -- replication of partitions ---
 
-// A follower fetches the records behind its log. The leader keeps the request until it has an answer; a new
-// one replaces it.
+// A follower fetches the records behind its log. The leader keeps the request until it has an answer, and with a
+// window also after that; a new one replaces it.
 struct replica_fetch {
   partition_key key;
   leader_epoch epoch;      // that the follower follows
@@ -133,6 +133,9 @@ struct replica_fetch {
   uint32_t bytes_max = 1 << 20;
   offset told_start{0}; // the log start that the follower knows; no_offset from earlier releases
   bool removed = false; // the sender is no replica any more, and only asks whether the leader has its records
+  int64_t number = 0;   // repeated by the answers; 0 from earlier releases
+  uint32_t window_bytes =
+      0; // the leader may send so much beyond the reported durable end; 0: one answer only
   friend bool operator==(const replica_fetch&, const replica_fetch&) = default;
 };
 // The leader's answer.
@@ -149,6 +152,10 @@ struct replica_data {
   offset purged_end{0};           // tombstones below it may be missing from the leader's log
   offset last_stable = no_offset; // no_offset from earlier releases, which have no transactions
   bool may_use_reserve = false; // the leader accepts no more records, and needs this follower to commit these
+  int64_t fetch_number = 0;     // 0 from earlier releases
+  bool stays_parked = false;    // more answers to that fetch follow, from the end of these batches on
+  // The limit of read_committed. Unlike `last_stable`, a backup does not hold it back. no_offset from earlier releases.
+  offset consumer_stable = no_offset;
   friend bool operator==(const replica_data&, const replica_data&) = default;
 };
 // The follower's log differs from the leader's: they agree at most up to `end` of `last_epoch`.
@@ -182,6 +189,7 @@ struct replica_progress {
   offset log_start{0}; // on its disk; no_offset from earlier releases
   int64_t round = 0;   // of the newest replica_confirm that it has heard; no_round from earlier releases
   offset compacted_end = no_offset; // of its log; no_offset from earlier releases
+  bool has_consumers = false;       // it wants each new high watermark at once
   friend bool operator==(const replica_progress&, const replica_progress&) = default;
 };
 inline constexpr int64_t no_round = -1;

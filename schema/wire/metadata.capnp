@@ -53,6 +53,8 @@ struct NodeRegistered {
   starts @11 :UInt64;
   kafkaListeners @12 :List(Client.Setting);  # name and HOST:PORT
   security @13 :Client.SecurityMode;
+  roundTripMs @14 :UInt32;
+  leaderRack @15 :Text;
 }
 struct Assignment { replicas @0 :List(Int32); }
 struct TopicCreated {
@@ -64,6 +66,7 @@ struct TopicCreated {
   restoreSource @5 :UInt64;
   restoring @6 :Bool;
   origins @7 :List(Client.TopicOrigin);
+  mirror @8 :Bool;
 }
 struct TopicDeleted {
   topic @0 :Client.Uuid;

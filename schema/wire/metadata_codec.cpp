@@ -81,6 +81,8 @@ struct writer {
     b.setPageCacheLost(r.page_cache_lost);
     b.setFeatureLevel(r.feature_level);
     b.setStarts(r.starts);
+    b.setRoundTripMs(r.round_trip_ms);
+    if (!r.leader_rack.empty()) b.setLeaderRack(text(r.leader_rack));
     b.setSecurity(static_cast<SecurityMode>(r.security));
     if (!r.kafka_listeners.empty())
       fill_pairs(r.kafka_listeners, b.initKafkaListeners(static_cast<unsigned>(r.kafka_listeners.size())));
@@ -89,6 +91,7 @@ struct writer {
     auto b = out.initTopicCreated();
     b.setRestoreSource(r.restore.source);
     b.setRestoring(r.restore.running);
+    b.setMirror(r.restore.mirror);
     if (const auto& origins = r.restore.origins; !origins.empty())
       write_origins(origins, b.initOrigins(static_cast<unsigned>(origins.size())));
     write(r.topic, b.initTopic());
@@ -249,7 +252,7 @@ result<metadata_record> read_topic_created(TopicCreated::Reader in) {
   r.wanted_replicas = in.getWantedReplicas();
   auto origins = read_origins(in.getOrigins());
   if (!origins) return out_of_range("origin list");
-  r.restore = {in.getRestoreSource(), in.getRestoring(), std::move(*origins)};
+  r.restore = {in.getRestoreSource(), in.getRestoring(), std::move(*origins), in.getMirror()};
   PESSOA_TRY(r.config, read_config(in.getConfig()));
   PESSOA_TRY(r.partitions, read_assignments(in.getPartitions()));
   return metadata_record{std::move(r)};
@@ -302,11 +305,11 @@ result<metadata_record> read_partitions_added(PartitionsAdded::Reader in) {
 result<metadata_record> read_node_registered(NodeRegistered::Reader in) {
   PESSOA_TRY(auto listeners, read_config(in.getKafkaListeners()));
   PESSOA_TRY(const auto security, read_security_mode(in.getSecurity()));
-  return metadata_record{
-      node_registered{node_id{in.getNode()}, read<directory_id>(in.getDirectory()), to_text(in.getRpc()),
-                      to_text(in.getPeer()), to_text(in.getKafka()), to_text(in.getHttp()),
-                      to_text(in.getRack()), to_text(in.getVersion()), in.getProcess(), in.getPageCacheLost(),
-                      in.getFeatureLevel(), in.getStarts(), std::move(listeners), security}};
+  return metadata_record{node_registered{
+      node_id{in.getNode()}, read<directory_id>(in.getDirectory()), to_text(in.getRpc()),
+      to_text(in.getPeer()), to_text(in.getKafka()), to_text(in.getHttp()), to_text(in.getRack()),
+      to_text(in.getVersion()), in.getProcess(), in.getPageCacheLost(), in.getFeatureLevel(), in.getStarts(),
+      std::move(listeners), security, in.getRoundTripMs(), to_text(in.getLeaderRack())}};
 }
 
 result<std::vector<voter>> read_voters(capnp::List<Voter>::Reader in) {

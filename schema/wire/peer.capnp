@@ -146,6 +146,7 @@ struct CreateTopic {
   assignment @5 :List(List(Int32));
   restoreSource @6 :UInt64;
   origins @7 :List(Client.TopicOrigin);
+  mirror @8 :Bool;
 }
 struct AlterTopic {
   name @0 :Text;
@@ -215,6 +216,8 @@ struct ReplicaFetch {
   bytesMax @6 :UInt32;
   toldStart @7 :Int64 = -1;        # -1: of a release that does not say it
   removed @8 :Bool;
+  number @9 :Int64;                # 0: of a release that does not number its fetches
+  windowBytes @10 :UInt32;         # 0: one answer only
 }
 struct ReplicaData {               # the batches stand behind the message
   key @0 :PartitionKey;
@@ -228,6 +231,9 @@ struct ReplicaData {               # the batches stand behind the message
   purgedEnd @8 :Int64;
   lastStable @9 :Int64 = -1;       # -1: of a release that does not say it
   mayUseReserve @10 :Bool;
+  fetchNumber @11 :Int64;          # 0: of a release that does not say it
+  staysParked @12 :Bool;
+  consumerStable @13 :Int64 = -1;  # -1: of a release whose followers serve no consumers
 }
 struct ReplicaDiverged {           # the last markers stand behind the message
   key @0 :PartitionKey;
@@ -247,6 +253,7 @@ struct ReplicaProgress {
   logStart @4 :Int64 = -1;         # -1: of a release that does not say it
   round @5 :Int64 = -1;            # -1: of a release that does not know ReplicaConfirm
   compactedEnd @6 :Int64 = -1;     # -1: of a release that does not say it
+  hasConsumers @7 :Bool;
 }
 struct ReplicaConfirm { key @0 :PartitionKey; epoch @1 :Int32; life @2 :Int64; round @3 :Int64; }
 

@@ -61,8 +61,10 @@ struct request_writer {
   AskController::What::Builder out;
 
   void operator()(const create_topic_request& r) {
-    auto& [name, partitions, replicas, config, validate_only, assignment, restore_source, origins] = r;
+    auto& [name, partitions, replicas, config, validate_only, assignment, restore_source, origins, mirror] =
+        r;
     auto b = out.initCreateTopic();
+    b.setMirror(mirror);
     if (!origins.empty()) write_origins(origins, b.initOrigins(length(origins)));
     b.setRestoreSource(restore_source);
     if (!assignment.empty()) write(assignment, b.initAssignment(length(assignment)));
@@ -325,7 +327,8 @@ struct message_writer {
     return b;
   }
   void operator()(const peer::replica_fetch& m) {
-    auto& [key, epoch, life, from, last_epoch, told, bytes_max, told_start, removed] = m;
+    auto& [key, epoch, life, from, last_epoch, told, bytes_max, told_start, removed, number, window_bytes] =
+        m;
     auto b = about(key, epoch, life, out.initReplicaFetch());
     b.setFrom(from.value());
     b.setLastEpoch(last_epoch.value());
@@ -333,10 +336,12 @@ struct message_writer {
     b.setBytesMax(bytes_max);
     b.setToldStart(told_start.value());
     b.setRemoved(removed);
+    b.setNumber(number);
+    b.setWindowBytes(window_bytes);
   }
   void operator()(const peer::replica_data& m) {
     auto& [key, epoch, life, from, its_batches, append_time, high_watermark, log_start, cleaned_by_all,
-           purged_end, last_stable, may_use_reserve] = m;
+           purged_end, last_stable, may_use_reserve, fetch_number, stays_parked, consumer_stable] = m;
     auto b = about(key, epoch, life, out.initReplicaData());
     b.setFrom(from.value());
     batches = its_batches;
@@ -347,6 +352,9 @@ struct message_writer {
     b.setPurgedEnd(purged_end.value());
     b.setLastStable(last_stable.value());
     b.setMayUseReserve(may_use_reserve);
+    b.setFetchNumber(fetch_number);
+    b.setStaysParked(stays_parked);
+    b.setConsumerStable(consumer_stable.value());
   }
   void operator()(const peer::replica_diverged& m) {
     auto& [key, epoch, life, last_epoch, end, log_start, last_markers, producers] = m;
@@ -364,9 +372,10 @@ struct message_writer {
     b.setIndex(index.value());
   }
   void operator()(const peer::replica_progress& m) {
-    auto& [key, epoch, life, durable_end, log_start, round, compacted_end] = m;
+    auto& [key, epoch, life, durable_end, log_start, round, compacted_end, has_consumers] = m;
     auto b = about(key, epoch, life, out.initReplicaProgress());
     b.setCompactedEnd(compacted_end.value());
+    b.setHasConsumers(has_consumers);
     b.setDurableEnd(durable_end.value());
     b.setLogStart(log_start.value());
     b.setRound(round);
@@ -437,7 +446,7 @@ result<controller_request> read_create_topic(CreateTopic::Reader in) {
   PESSOA_TRY(auto origins, read_origins(in.getOrigins()));
   return controller_request{create_topic_request{
       from_wire(in.getName()), in.getPartitions(), in.getReplicas(), std::move(config), in.getValidateOnly(),
-      std::move(assignment), in.getRestoreSource(), std::move(origins)}};
+      std::move(assignment), in.getRestoreSource(), std::move(origins), in.getMirror()}};
 }
 
 result<controller_request> read_move_partition(MovePartition::Reader in) {
@@ -580,17 +589,18 @@ result<peer::message> read_answered(ControllerAnswered::Reader in) {
 }
 
 peer::message read_fetch(ReplicaFetch::Reader in) {
-  return peer::replica_message{
-      peer::replica_fetch{read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()},
-                          offset{in.getFrom()}, leader_epoch{in.getLastEpoch()}, offset{in.getTold()},
-                          in.getBytesMax(), offset{in.getToldStart()}, in.getRemoved()}};
+  return peer::replica_message{peer::replica_fetch{
+      read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()}, offset{in.getFrom()},
+      leader_epoch{in.getLastEpoch()}, offset{in.getTold()}, in.getBytesMax(), offset{in.getToldStart()},
+      in.getRemoved(), in.getNumber(), in.getWindowBytes()}};
 }
 peer::message read_data(ReplicaData::Reader in, bytes batches) {
   return peer::replica_message{peer::replica_data{
       read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()}, offset{in.getFrom()},
       std::move(batches), timestamp{in.getAppendTime()}, offset{in.getHighWatermark()},
       offset{in.getLogStart()}, offset{in.getCleanedByAll()}, offset{in.getPurgedEnd()},
-      offset{in.getLastStable()}, in.getMayUseReserve()}};
+      offset{in.getLastStable()}, in.getMayUseReserve(), in.getFetchNumber(), in.getStaysParked(),
+      offset{in.getConsumerStable()}}};
 }
 peer::message read_diverged(ReplicaDiverged::Reader in, bytes last_markers) {
   const auto producers = in.getProducers();
@@ -605,9 +615,10 @@ peer::message read_refused(ReplicaRefused::Reader in) {
                                                      metadata_index{in.getIndex()}}};
 }
 peer::message read_progress(ReplicaProgress::Reader in) {
-  return peer::replica_message{peer::replica_progress{
-      read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()},
-      offset{in.getDurableEnd()}, offset{in.getLogStart()}, in.getRound(), offset{in.getCompactedEnd()}}};
+  return peer::replica_message{peer::replica_progress{read_key(in.getKey()), leader_epoch{in.getEpoch()},
+                                                      incarnation{in.getLife()}, offset{in.getDurableEnd()},
+                                                      offset{in.getLogStart()}, in.getRound(),
+                                                      offset{in.getCompactedEnd()}, in.getHasConsumers()}};
 }
 peer::message read_confirm(ReplicaConfirm::Reader in) {
   return peer::replica_message{peer::replica_confirm{read_key(in.getKey()), leader_epoch{in.getEpoch()},

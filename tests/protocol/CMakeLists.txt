@@ -44,7 +44,9 @@ pessoa_test(protocol
     reconciled_members_test.cpp
     reconnect_waits_test.cpp
     replication_model_test.cpp
+    follower_reads_test.cpp
     follower_rules_test.cpp
+    pipelining_test.cpp
     replication_rules_test.cpp
     stale_replicas_test.cpp
     transaction_crossings_test.cpp

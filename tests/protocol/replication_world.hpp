@@ -512,6 +512,7 @@ private:
     start.log_end = node.log.end();
     start.lineage = node.log.lineage();
     start.high_watermark = std::min(node.high_watermark, node.log.end());
+    start.settings.unsynced_bytes_max = 400; // a few batches, so that windows fill
     node.follower.emplace(std::move(start));
     perform(node, node.follower->begin(now));
   }
@@ -527,12 +528,13 @@ private:
     if (messages.size() > 12) messages.erase(messages.begin());
   }
 
+  using finished_reads = std::vector<std::pair<node_id, sent_batches>>;
   void perform(world_node& node, effects out) {
-    std::vector<node_id> read;
+    finished_reads read;
     for (auto& e : out)
       std::visit([&](auto& decided) { perform(node, decided, read); }, e);
-    for (auto follower : read)
-      if (node.leader) perform(node, node.leader->follower_read(follower, now));
+    for (const auto& [follower, sent] : read)
+      if (node.leader) perform(node, node.leader->follower_read(follower, sent, now));
     if (!node.leader) return;
     auto by_others = node.leader->removable();
     if (by_others > node.log.start && node.pending.empty()) {
@@ -542,14 +544,14 @@ private:
     }
     gone_below_ = std::max(gone_below_, std::min(by_others, node.log.start));
   }
-  void perform(world_node& node, append_batch& e, std::vector<node_id>&) {
+  void perform(world_node& node, append_batch& e, finished_reads&) {
     auto raw = batches_.at(e.id);
     stamp_batch(raw.data(), e.base, e.epoch);
     auto header = parse_batch_header(raw).value();
     node.pending.push_back({header, bytes::take(std::move(raw))});
     accepted_.insert(e.id);
   }
-  void perform(world_node&, answer_produce& e, std::vector<node_id>&) {
+  void perform(world_node&, answer_produce& e, finished_reads&) {
     acknowledged += e.outcome.ok();
     // The batches before were refused, or lost without an acknowledgement, so the producer begins anew.
     if (e.outcome.ok()) return;
@@ -558,16 +560,14 @@ private:
     ++client_epoch_;
     sequence_ = 0;
   }
-  void perform(world_node&, read_log&, std::vector<node_id>&) {}
-  void perform(world_node&, answer_fetch&, std::vector<node_id>&) {}
-  void perform(world_node&, tell_offsets&, std::vector<node_id>&) {}
-  void perform(world_node&, append_marker&, std::vector<node_id>&) {
+  void perform(world_node&, read_log&, finished_reads&) {}
+  void perform(world_node&, answer_fetch&, finished_reads&) {}
+  void perform(world_node&, tell_offsets&, finished_reads&) {}
+  void perform(world_node&, append_marker&, finished_reads&) { PESSOA_ASSERT(false, "no transactions"); }
+  void perform(world_node&, peer::transaction_message&, finished_reads&) {
     PESSOA_ASSERT(false, "no transactions");
   }
-  void perform(world_node&, peer::transaction_message&, std::vector<node_id>&) {
-    PESSOA_ASSERT(false, "no transactions");
-  }
-  void perform(world_node& node, read_for_follower& e, std::vector<node_id>& read) {
+  void perform(world_node& node, read_for_follower& e, finished_reads& read) {
     std::vector<uint8_t> data;
     for (auto o = e.fetch.from; o < e.limit && o < e.fetch.from + 2; ++o) {
       auto& batch = (o < node.log.end() ? node.log.at(o) : node.pending.at(o - node.log.end())).data;
@@ -581,13 +581,13 @@ private:
     answer.high_watermark = e.high_watermark;
     answer.log_start = e.log_start;
     answer.cleaned_by_all = e.cleaned_by_all;
+    answer.fetch_number = e.fetch.number;
+    answer.stays_parked = e.stays_parked;
+    read.emplace_back(e.to, sent_batches{std::min(e.limit, e.fetch.from + 2), answer.batches.size()});
     send(node, e.to, std::move(answer));
-    read.push_back(e.to);
   }
-  void perform(world_node& node, tell_follower& e, std::vector<node_id>&) {
-    send(node, e.to, std::move(e.what));
-  }
-  void perform(world_node& node, propose_in_sync& e, std::vector<node_id>&) {
+  void perform(world_node& node, tell_follower& e, finished_reads&) { send(node, e.to, std::move(e.what)); }
+  void perform(world_node& node, propose_in_sync& e, finished_reads&) {
     ++proposals;
     questions.push_back({node.id, node.life, std::move(e.request), false, std::nullopt});
   }

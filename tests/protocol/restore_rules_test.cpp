@@ -1,5 +1,6 @@
 #include "schema/internal_topics.hpp"
 #include "tests/protocol/moves_fixture.hpp"
+#include "tests/protocol/partition_fixture.hpp"
 
 using namespace pessoa;
 using namespace pessoa::protocol;
@@ -51,4 +52,32 @@ TEST_CASE("restore: a topic keeps origins that fit it", "[protocol][restore]") {
   CHECK(begin(wrong).refused.code == ec::invalid_argument);
   begin(origin);
   CHECK(cluster.image.find("orders")->restore.origins == std::vector{origin});
+}
+
+TEST_CASE("restore: a mirror continues only its own topic, and keeps its mark when it is promoted",
+          "[protocol][restore]") {
+  moves_fixture cluster{1};
+  const auto begin = [&](const std::string& name, uint64_t source, bool mirror) {
+    return cluster.operate(
+        create_topic_request{.name = name, .config = {}, .restore_source = source, .mirror = mirror});
+  };
+  begin("restored", 7, false);
+  CHECK(begin("restored", 7, true).refused.code == ec::topic_exists);
+  begin("orders", 7, true);
+  CHECK(begin("orders", 7, true).refused.code == ec::none);
+  CHECK(begin("orders", 8, true).refused.code == ec::topic_exists);
+  CHECK_FALSE(cluster.image.find("orders")->restore.refuses_consumers());
+  cluster.operate(alter_topic_request{.name = "orders", .config = {}, .restore_source = 7});
+  CHECK(cluster.image.find("orders")->restore == restore_mark{7, false, {}, true});
+}
+
+TEST_CASE_METHOD(partition_fixture,
+                 "restore: the leader refuses batches after the promotion, or after a producer's",
+                 "[protocol][restore]") {
+  CHECK(error_of(restore(0, plain_batch())) == ec::none);
+  SECTION("the promotion") { leader->end_restore(); }
+  SECTION("a producer's batch") { produce(plain_batch()); }
+  const auto end = leader->log_end();
+  CHECK(error_of(restore(end.value(), plain_batch())) == ec::denied);
+  CHECK(leader->log_end() == end);
 }

@@ -84,7 +84,7 @@ std::vector<metadata_record> one_of_each() {
 TEST_CASE("metadata codec: a restored topic keeps its origins", "[schema][metadata]") {
   const topic_origin origin{topic_id{{1}}, cut_id{{2}}, {offset{9}}, {offset{5}}};
   const metadata_record record =
-      topic_created{topic_id{{3}}, "restored", 3, {}, {{{node_id{1}}}}, {7, true, {origin}}};
+      topic_created{topic_id{{3}}, "restored", 3, {}, {{{node_id{1}}}}, {7, true, {origin}, true}};
   CHECK(wire::decode_metadata(wire::encode_metadata(record)).value() == record);
 }
 

@@ -18,6 +18,8 @@ bytes some_batches(size_t count) { return bytes::take(std::vector<uint8_t>(count
 std::vector<controller_request> one_of_each_request() {
   node_registered registration{
       node_id{4}, directory_id{topic.raw()}, "h:1", "h:2", "h:3", "h:4", "rack", "1.2.3", 77, true, 5, 12};
+  registration.round_trip_ms = 80;
+  registration.leader_rack = "east";
   return {
       create_topic_request{"orders",
                            12,
@@ -26,7 +28,8 @@ std::vector<controller_request> one_of_each_request() {
                            true,
                            {{{node_id{2}, node_id{1}}}},
                            98,
-                           {{key.topic, cut_id{{2}}, {offset{9}}, {offset{5}}}}},
+                           {{key.topic, cut_id{{2}}, {offset{9}}, {offset{5}}}},
+                           true},
       alter_topic_request{"orders",
                           24,
                           {{"retention.ms", ""}, {"segment.bytes", "1048576"}},
@@ -130,15 +133,16 @@ std::vector<peer::message> one_of_each_message() {
            {leader_epoch{3}, offset{71}, {{node_id{1}, directory_id{topic.raw()}, true, offset{70}}}},
            true}},
       peer::replica_fetch{key, leader_epoch{9}, incarnation{44}, offset{1000}, leader_epoch{8}, offset{900},
-                          4096, offset{5}, true},
+                          4096, offset{5}, true, 17, 1 << 22},
       peer::replica_data{key, leader_epoch{9}, incarnation{44}, offset{1000}, some_batches(5000),
                          timestamp{1'700'000'000'000}, offset{950}, offset{10}, offset{940}, offset{930},
-                         offset{945}, true},
+                         offset{945}, true, 17, true, offset{948}},
       peer::replica_diverged{key, leader_epoch{9}, incarnation{44}, leader_epoch{7}, offset{800}, offset{10},
                              some_batches(30), some_batches(70)},
       peer::replica_refused{key, leader_epoch{9}, incarnation{44}, ec::unknown_leader_epoch,
                             metadata_index{70}},
-      peer::replica_progress{key, leader_epoch{9}, incarnation{44}, offset{1001}, offset{10}, 6, offset{500}},
+      peer::replica_progress{key, leader_epoch{9}, incarnation{44}, offset{1001}, offset{10}, 6, offset{500},
+                             true},
       peer::replica_confirm{key, leader_epoch{9}, incarnation{44}, 7},
   };
   uint64_t id = 0;

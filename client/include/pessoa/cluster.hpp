@@ -84,6 +84,8 @@ struct topic_info {
   bool restoring = false;                    // it refuses clients until that restore has finished
   // The topic that it was restored from, then the origins of that one; four at most. Empty unless the backup was a cut.
   std::vector<topic_origin> origins = {};
+  // `pessoa mirror` has created it. While it is `restoring`, which lasts until its promotion, only producers are refused.
+  bool mirror = false;
 };
 
 class cluster {
