@@ -20,9 +20,11 @@ pessoa_library(pessoa_client PLANTED
     core/fetch_plan_invariants.cpp
     core/metadata_cache.cpp
     core/partition_queue.cpp
+    core/replica_choice.cpp
     core/work_plan.cpp
     error.cpp
     hand_out.cpp
+    mirror_access.cpp
     producer.cpp
     queue.cpp
     queue_admin.cpp

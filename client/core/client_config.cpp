@@ -271,8 +271,8 @@ const std::vector<row>& table() {
         "A name for this member that outlives its process: a new member with the same name replaces it."},
        kind::text},
       {{"client.rack", "text", "", "consumer",
-        "Where this member runs: it gets partitions with a replica in this rack where that keeps the "
-        "assignment balanced."},
+        "Where this consumer runs. It reads from a replica in this rack, and a group gives it partitions "
+        "that have one where that keeps the assignment balanced."},
        kind::text},
       {{"enable.auto.commit", "bool", "true", "consumer",
         "Commits processed records automatically; otherwise only commit() does."},

@@ -62,7 +62,7 @@ void fetch_plan::line_up(part& p) {
       where.erase(p.at);
   };
   bool may_ask = p.asked == 0 && !p.paused && !p.dead;
-  auto until = may_ask ? p.not_before : instant{};
+  auto until = may_ask ? p.not_before : p.silent_at;
   if (until != p.stands_until) {
     if (p.stands_until != instant{}) resting_.erase({p.stands_until, p.at});
     if (until != instant{}) resting_.emplace(until, p.at);
@@ -141,6 +141,9 @@ void fetch_plan::forget(part& p) {
     p.asked = 0;
     p.reserved = 0;
   }
+  p.silent_at = {};
+  asked_ends_.erase(std::exchange(p.asked_end, 0));
+  p.leader_end.reset();
   p.failure.reset();
   p.dead = p.wants_start = false;
   p.failures = 0;
@@ -190,14 +193,36 @@ uint64_t fetch_plan::generation(const topic_partition& at) const { return parts_
 
 // -- questions ---
 
-std::vector<fetch_plan::question> fetch_plan::questions(instant now) {
-  std::vector<question> out;
-  if (parts_.empty()) return out;
+void fetch_plan::wake_rested(instant now) {
   while (!resting_.empty() && resting_.begin()->first <= now) {
     auto& rested = parts_.at(*resting_.begin()->second);
+    if (rested.asked != 0) {
+      PESSOA_PROBE("reader_left_silent_follower");
+      answering(rested.asked);
+      rested.replica.follower_failed(now);
+    }
     rested.not_before = {};
     line_up(rested);
   }
+}
+
+void fetch_plan::ask_for_ends(instant now, std::vector<question>& out) {
+  for (const auto& at : std::exchange(ends_to_ask_, {})) {
+    const auto found = parts_.find(at);
+    if (found == parts_.end() || found->second.asked_end != 0) continue;
+    auto& p = found->second;
+    p.asked_end = next_id_++;
+    p.asked_end_at = now;
+    asked_ends_.emplace(p.asked_end, at);
+    out.push_back({p.asked_end, at, p.topic, place_to_find{at_end{}}});
+  }
+}
+
+std::vector<fetch_plan::question> fetch_plan::questions(instant now) {
+  std::vector<question> out;
+  if (parts_.empty()) return out;
+  wake_rested(now);
+  ask_for_ends(now, out);
   auto share = settings_.ahead_bytes_max / (2 * parts_.size());
   auto bytes_max = std::clamp(share, std::min(fetch_bytes_min, settings_.bytes_max), settings_.bytes_max);
   auto per_part = std::max(2 * bytes_max, settings_.ahead_bytes_max / parts_.size());
@@ -219,6 +244,7 @@ std::vector<fetch_plan::question> fetch_plan::questions(instant now) {
   while (places.next() != nullptr || fetches.next() != nullptr) {
     if (fetches.next() == nullptr || (places.next() != nullptr && places.comes_before(fetches))) {
       auto& p = parts_.at(*places.take());
+      p.asked_target = {};
       ask(p, p.place);
       continue;
     }
@@ -232,7 +258,10 @@ std::vector<fetch_plan::question> fetch_plan::questions(instant now) {
     if (!nothing_held && p.buffered + bytes_max > per_part) continue;
     p.reserved = bytes_max;
     reserved_ += bytes_max;
-    ask(p, ask_fetch{p.fetch_next, p.fetch_epoch, bytes_max, in_turns ? duration{} : settings_.wait});
+    const auto wait = in_turns ? duration{} : settings_.wait;
+    p.asked_target = settings_.has_rack ? p.replica.target(now) : fetch_target{};
+    if (p.asked_target.follower) p.silent_at = now + wait + replica_choice::silence_max;
+    ask(p, ask_fetch{p.fetch_next, p.fetch_epoch, bytes_max, wait, p.asked_target});
   }
   return out;
 }
@@ -245,7 +274,42 @@ fetch_plan::part* fetch_plan::answering(uint64_t id) {
   reserved_ -= p.reserved;
   p.reserved = 0;
   p.asked = 0;
+  p.silent_at = {};
   return &p;
+}
+
+fetch_plan::part* fetch_plan::answering_end(uint64_t id) {
+  const auto asked = asked_ends_.extract(id);
+  if (asked.empty()) return nullptr;
+  auto& p = parts_.at(asked.mapped());
+  p.asked_end = 0;
+  return &p;
+}
+
+void fetch_plan::compare_with_leader_end(part& p) {
+  p.at_end_as_of.reset();
+  if (!p.leader_end) return;
+  p.end = std::max(p.end, p.leader_end->offset);
+  if (p.fetch_next >= p.end) p.at_end_as_of = p.leader_end->as_of;
+}
+
+// A follower's high watermark may be stale. So when it has no more, the leader is asked, beside the next fetch.
+void fetch_plan::note_end(part& p, const fetched& answer, instant now) {
+  p.end = answer.readable_end;
+  if (!p.asked_target.follower)
+    p.leader_end = p.end >= 0 ? std::optional{known_end{p.end, p.asked_at}} : std::nullopt;
+  else if (tells_ends_ && p.fetch_next >= p.end && now - p.asked_end_at >= settings_.wait / 2)
+    ends_to_ask_.insert(*p.at);
+  compare_with_leader_end(p);
+}
+
+bool fetch_plan::part_arrived(uint64_t id, instant now) {
+  const auto found = asked_.find(id);
+  if (found == asked_.end()) return false;
+  auto& p = parts_.at(found->second);
+  if (p.asked_target.follower) p.silent_at = now + settings_.wait + replica_choice::silence_max;
+  line_up(p);
+  return true;
 }
 
 fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>& answer, instant now,
@@ -255,6 +319,13 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
   auto at = found->second;
   auto& p = *answering(id);
   lining_up after{*this, p};
+  // The leader will tell if there is more to it than this follower's state.
+  if (p.asked_target.follower
+      && (!answer.ok() || (!answer->batches.empty() && answer->next_offset <= p.fetch_next))) {
+    PESSOA_PROBE("reader_left_follower");
+    p.replica.follower_failed(now);
+    return {};
+  }
   if (!answer.ok()) {
     if (answer.error().code == ec::offset_out_of_range) {
       // If the start has moved since it was looked up, the reader still wants the start, whatever the reset policy.
@@ -281,21 +352,22 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
     return failed(p, at, answer.error(), now, random);
   }
   p.failures = 0;
-  p.wants_start = false;
   troubles_.clear();
-  p.end = answer->readable_end;
-  p.at_end_as_of.reset();
-  if (p.end >= 0 && std::max(p.fetch_next, answer->next_offset) >= p.end) p.at_end_as_of = p.asked_at;
-  bool forward = answer->next_offset > p.fetch_next;
+  const auto from = p.fetch_next;
+  const bool forward = answer->next_offset > from;
+  if (forward) p.fetch_next = answer->next_offset;
+  note_end(p, *answer, now);
+  if (p.asked_target.follower) {
+    p.replica.follower_answered();
+  } else if (answer->read_replica && answer->batches.empty() && !forward && p.asked_target.names_rack) {
+    p.replica.redirected(*answer->read_replica, now);
+    return {};
+  }
+  p.wants_start = false;
   if (answer->batches.empty()) {
-    if (forward) {
-      // Nothing but gaps (compaction): go on behind them, but only after what lies before has been handed
-      // out.
-      if (p.chunks.empty() && *p.position == p.fetch_next) p.position = answer->next_offset;
-      p.fetch_next = answer->next_offset;
-    } else {
-      nothing_new(p, now, random);
-    }
+    // Nothing but gaps (compaction): go on behind them, but only after what lies before has been handed out.
+    if (forward && p.chunks.empty() && *p.position == from) p.position = answer->next_offset;
+    if (!forward) nothing_new(p, now, random);
     return {};
   }
   if (!forward) {
@@ -305,8 +377,7 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
                   now, random);
   }
   p.empty = p.resets = 0;
-  chunk c{at, p.generation, p.fetch_next, answer->next_offset, answer->batches};
-  p.fetch_next = answer->next_offset;
+  chunk c{at, p.generation, from, answer->next_offset, answer->batches};
   p.fetch_epoch = answer->last_epoch;
   p.buffered += c.data.size();
   if (!p.paused) buffered_ += c.data.size();
@@ -316,6 +387,12 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
 
 fetch_plan::effect fetch_plan::place_answered(uint64_t id, const result<std::optional<int64_t>>& answer,
                                               instant now, random_source& random) {
+  if (auto* p = answering_end(id)) {
+    if (!answer.ok()) return {.refresh = judge(answer.error()) == next_step::refresh};
+    if (*answer) p->leader_end = known_end{**answer, p->asked_end_at};
+    compare_with_leader_end(*p);
+    return {};
+  }
   auto found = asked_.find(id);
   if (found == asked_.end()) return {};
   auto at = found->second;
@@ -332,12 +409,18 @@ fetch_plan::effect fetch_plan::place_answered(uint64_t id, const result<std::opt
 }
 
 fetch_plan::effect fetch_plan::not_asked(uint64_t id, const error& why, instant now, random_source& random) {
+  if (answering_end(id) != nullptr) return {};
   auto found = asked_.find(id);
   if (found == asked_.end()) return {};
   auto at = found->second;
   auto& p = *answering(id);
   lining_up after{*this, p};
-  troubles_.add(to_string(at) + ": " + to_string(why));
+  if (!p.asked_target.follower)
+    troubles_.add(to_string(at) + ": " + to_string(why));
+  else if (!p.replica.awaits_connection(now)) {
+    p.not_before = now; // no event follows, so the alarm has to
+    return {};
+  }
   p.not_before = now + settings_.backoff.pause(std::max(p.failures, 1u), random);
   return {};
 }
@@ -369,6 +452,7 @@ void fetch_plan::retry_now() {
 void fetch_plan::led_in(const topic_partition& at, int32_t epoch) {
   auto found = parts_.find(at);
   if (found == parts_.end() || std::exchange(found->second.leader_epoch, epoch) == epoch) return;
+  found->second.replica.leader_changed();
   found->second.failures = 0;
   found->second.not_before = {};
   line_up(found->second);
@@ -405,6 +489,7 @@ std::optional<chunk> fetch_plan::take() {
 
 result<partition_read> fetch_plan::take_from(const topic_partition& at) {
   auto& p = parts_.at(at);
+  tells_ends_ = true;
   partition_read out;
   if (!p.chunks.empty()) {
     const lining_up after{*this, p};

@@ -6,10 +6,12 @@
 // before a seek is dropped; what is fetched ahead is bounded by `ahead_bytes_max` (a batch larger than a
 // fetch comes whole all the same); partitions take turns; a paused one asks for nothing; one that has nothing
 // new is asked again only after a pause, whether the node waited or not. The cost of a step does not depend
-// on the number of partitions: those with work stand in queues.
+// on the number of partitions: those with work stand in queues. A follower's errors only lead back to the
+// leader, and only the leader is believed about a partition's end.
 #pragma once
 
 #include "client/core/client_config.hpp"
+#include "client/core/replica_choice.hpp"
 #include "client/core/retry.hpp"
 #include "pessoa/consumer.hpp"
 #include "schema/base/bytes.hpp"
@@ -31,6 +33,7 @@ struct fetch_settings {
   duration wait = std::chrono::milliseconds{500}; // of a fetch at the node, for new records
   offset_reset reset = offset_reset::end;
   backoff_policy backoff;
+  bool has_rack = false;
 };
 
 // The place to read from, given by the user or the reset policy.
@@ -47,8 +50,9 @@ struct fetched {
   int64_t high_watermark = -1;
   int64_t log_start = -1;
   int64_t next_offset = -1;
-  int32_t last_epoch = -1;   // leader epoch of the last batch in it
-  int64_t readable_end = -1; // the last stable offset of a committed fetch, else the high watermark
+  int32_t last_epoch = -1;             // leader epoch of the last batch in it
+  int64_t readable_end = -1;           // the last stable offset of a committed fetch, else the high watermark
+  std::optional<int32_t> read_replica; // the follower to read from; then there are no batches
 };
 
 // A piece of a partition that was fetched: whole batches, of which records below `from` are to be left out.
@@ -65,7 +69,7 @@ struct partition_read {
   std::optional<chunk> data;
   std::optional<int64_t> position; // behind `data`; none: still to be found
   int64_t end = -1;                // readable end, by the last answer; -1: unknown
-  // Nothing is left behind `data`: the partition had no more when a fetch was sent at this moment.
+  // Nothing is left behind `data`: the leader had no more when it was asked at this moment.
   std::optional<instant> at_end_as_of;
 };
 
@@ -94,6 +98,7 @@ public:
     int32_t epoch;
     size_t bytes_max;
     duration wait; // at the node; none where partitions take turns, or an empty one would hold up the next
+    fetch_target target = {};
   };
   struct question {
     uint64_t id = 0;
@@ -110,6 +115,8 @@ public:
   effect fetch_answered(uint64_t id, const result<fetched>& answer, instant now, random_source& random);
   effect place_answered(uint64_t id, const result<std::optional<int64_t>>& answer, instant now,
                         random_source& random);
+  // A part of a large batch has come, so the node is not silent. Returns whether the rest is still wanted.
+  bool part_arrived(uint64_t id, instant now);
   // It could not be asked at all.
   effect not_asked(uint64_t id, const error& why, instant now, random_source& random);
   // Asks again at once where a pause was on: connections or leaders have changed.
@@ -137,6 +144,10 @@ public:
   [[nodiscard]] std::optional<std::string> check_invariants() const;
 
 private:
+  struct known_end {
+    int64_t offset = -1;
+    instant as_of{};
+  };
   struct part {
     const topic_partition* at = nullptr; // its key in `parts_`
     topic_id topic;
@@ -152,6 +163,12 @@ private:
     instant asked_at{};
     int64_t end = -1;
     std::optional<instant> at_end_as_of;
+    replica_choice replica;
+    fetch_target asked_target;           // of the question under way
+    instant silent_at{};                 // of a fetch under way at a follower: then it is given up
+    std::optional<known_end> leader_end; // the newest readable end that the leader has told
+    uint64_t asked_end = 0;              // the question for it, under way beside a follower's fetches
+    instant asked_end_at{};
     size_t reserved = 0;
     uint32_t failures = 0;
     uint32_t empty = 0;  // answers without records since the last with some
@@ -181,6 +198,12 @@ private:
     ~lining_up() { plan.line_up(p); }
   };
   void settle_at(part& p, int64_t offset);
+  void wake_rested(instant now);
+  void ask_for_ends(instant now, std::vector<question>& out);
+  // The partition that has asked the leader for its end with this question, or nullptr.
+  part* answering_end(uint64_t id);
+  void note_end(part& p, const fetched& answer, instant now);
+  static void compare_with_leader_end(part& p);
   void nothing_new(part& p, instant now, random_source& random);
   effect failed(part& p, const topic_partition& at, const error& e, instant now, random_source& random);
   [[nodiscard]] place_to_find reset_place() const;
@@ -189,10 +212,13 @@ private:
   std::map<topic_partition, part> parts_;
   line to_find_;                                                 // may ask now where their place is
   line to_fetch_;                                                // may ask for records now, if there is room
-  std::set<std::pair<instant, const topic_partition*>> resting_; // may ask later
+  std::set<std::pair<instant, const topic_partition*>> resting_; // may ask later, or wait for a follower
   line filled_;                                                  // have records for poll()
   line failed_;                                                  // have an error for poll()
   std::map<uint64_t, topic_partition> asked_;
+  std::set<topic_partition> ends_to_ask_; // have reached the end that their follower knows
+  std::map<uint64_t, topic_partition> asked_ends_;
+  bool tells_ends_ = false; // take_from() is in use
   uint64_t next_id_ = 1;
   uint64_t next_generation_ = 1;
   size_t buffered_ = 0; // of partitions that are not paused, and of chunks taken

@@ -16,6 +16,8 @@ std::optional<std::string> fetch_plan::check_invariants() const {
       return name + "holds " + std::to_string(held) + " bytes, and counts " + std::to_string(p.buffered);
     if (!p.paused) buffered += held;
     reserved += p.reserved;
+    if (p.asked_end != 0 && !asked_ends_.contains(p.asked_end))
+      return name + "waits for an end that it has not asked for";
     if (p.asked == 0) {
       if (p.reserved != 0) return name + "has bytes reserved, and has not asked for any";
       continue;
@@ -61,6 +63,8 @@ std::optional<std::string> fetch_plan::wrong_line(const part& p) const {
   bool rests = may_ask && p.not_before != instant{};
   auto stands = [&](const line& where) { return where.count(p.at) != 0; };
   if (rests != (resting_.count({p.not_before, p.at}) != 0)) return "rests, or does not, against its state";
+  if ((p.asked != 0 && p.asked_target.follower) != resting_.contains({p.silent_at, p.at}))
+    return "waits for a follower without a limit, or has a limit and does not wait";
   if (stands(to_find_) != (may_ask && !rests && !p.position)) return "is in the wrong line for places";
   if (stands(to_fetch_) != (may_ask && !rests && p.position)) return "is in the wrong line for records";
   if (stands(filled_) != (!p.paused && !p.chunks.empty())) return "is in the wrong line of poll()";

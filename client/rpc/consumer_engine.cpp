@@ -19,7 +19,16 @@ fetch_settings settings_for_plan(const client_config& c) {
   s.wait = c.fetch_wait;
   s.reset = c.reset;
   s.backoff = {c.backoff, c.backoff_max};
+  s.has_rack = !c.rack.empty();
   return s;
+}
+
+// The engine connects to whichever node a topic's metadata names.
+result<std::shared_ptr<link>> link_to_follower(engine& cluster, const known_topic& topic, int32_t node) {
+  known_topic served;
+  served.info.name = topic.info.name;
+  served.info.partitions.emplace_back().leader = node;
+  return cluster.leader(link_role::consume, served, 0);
 }
 
 } // namespace
@@ -275,9 +284,12 @@ void consumer_engine::ask(const fetch_plan::question& q, by_link<call_ptr>& fetc
     changed();
     return;
   }
+  const auto* fetch = std::get_if<fetch_plan::ask_fetch>(&q.what);
+  const auto follower = fetch != nullptr ? fetch->target.follower : std::nullopt;
   auto got =
-      known ? cluster_->leader(link_role::consume, *known, q.at.partition)
-            : result<std::shared_ptr<link>>{ec::leader_not_available, "no metadata of topic " + q.at.topic};
+      !known ? result<std::shared_ptr<link>>{ec::leader_not_available, "no metadata of topic " + q.at.topic}
+      : follower ? link_to_follower(*cluster_, *known, *follower)
+                 : cluster_->leader(link_role::consume, *known, q.at.partition);
   if (!got.ok()) {
     auto why = got.error();
     if (auto& trouble = cluster_->metadata_trouble(); trouble && why.code == ec::leader_not_available)
@@ -305,8 +317,12 @@ void consumer_engine::ask(const fetch_plan::question& q, by_link<call_ptr>& fetc
                       }));
     return;
   }
-  fetches.add(at, std::make_shared<fetch_call>(fetch_call{
-                      q.id, at, q.topic, q.at.partition, std::get<fetch_plan::ask_fetch>(q.what), {}}));
+  auto call = std::make_shared<fetch_call>(fetch_call{q.id, at, q.topic, q.at.partition, *fetch, {}});
+  // Told the rack, a leader in it that has since become a follower would serve on, and pass for the leader.
+  if (const auto* node = cluster_->metadata().node(at->node());
+      !follower && node != nullptr && node->rack == config_.rack)
+    call->what.target.names_rack = false;
+  fetches.add(at, std::move(call));
 }
 
 void consumer_engine::follow_up(const fetch_plan::effect& effect) {

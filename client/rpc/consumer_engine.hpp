@@ -1,5 +1,5 @@
-// A consumer's two sides: the thread that polls takes records out of memory, the loop asks the leaders for
-// more.
+// A consumer's two sides: the thread that polls takes records out of memory, the loop asks the leaders, or
+// the followers that they name, for more.
 //
 // Nothing here blocks but wait_for_change(), which only consumer.cpp uses.
 #pragma once

@@ -1,6 +1,7 @@
 // Puts a consumer's fetches into requests, one for each node as far as they fit, and takes the answers.
 #include "client/rpc/consumer_engine.hpp"
 
+#include "client/rpc/wire_words.hpp"
 #include "schema/batch/record_batch.hpp"
 #include "schema/limits.hpp"
 #include "schema/wire/convert.hpp"
@@ -48,6 +49,7 @@ void consumer_engine::write_request(const fetch_call& call, wire::FetchRequest::
   out.setWaitMs(static_cast<uint32_t>(call.what.wait / std::chrono::milliseconds{1}));
   out.setCommitted(config_.read_committed);
   out.setPartAt(static_cast<int64_t>(call.parts.size()));
+  if (call.what.target.names_rack) out.setRack(text(config_.rack));
 }
 
 // While `call.parts` is not empty afterwards, the result says nothing.
@@ -73,6 +75,7 @@ result<fetched> consumer_engine::read_fetched(fetch_call& call, wire::Fetched::R
   out.log_start = in.getLogStart();
   out.next_offset = in.getNextOffset();
   out.last_epoch = last_epoch_in(out.batches);
+  if (in.getReadReplica() >= 0) out.read_replica = in.getReadReplica();
   return out;
 }
 
@@ -135,8 +138,12 @@ void consumer_engine::fetch_many(const std::shared_ptr<link>& at, std::span<cons
 
 void consumer_engine::take_outcome(const call_ptr& call, const result<fetched>& outcome,
                                    fetch_plan::effect& effect) {
-  if (outcome.ok() && !call->parts.empty()) return fetch_one(call);
-  std::lock_guard lock{mutex_};
+  std::unique_lock lock{mutex_};
+  if (outcome.ok() && !call->parts.empty()) {
+    if (!plan_.part_arrived(call->question, cluster_->now())) return;
+    lock.unlock();
+    return fetch_one(call);
+  }
   const auto more = plan_.fetch_answered(call->question, outcome, cluster_->now(), cluster_->random());
   effect.refresh |= more.refresh;
   effect.ready |= more.ready;

@@ -1,5 +1,6 @@
 // pessoa consume TOPIC...: prints records. Follows, unless -e, -n or an end in -o says where to stop.
 #include "tools/cli/records/consume.hpp"
+#include "schema/topic_config.hpp"
 #include "tools/cli/records/consume_plan.hpp"
 #include "tools/cli/records/growth_watch.hpp"
 #include "tools/cli/records/latest_records.hpp"
@@ -25,6 +26,19 @@ client::result<opened_topics> open_topics(const client::settings& settings,
   }
   PESSOA_TRY(auto reader, client::consumer::create(cluster, settings));
   return opened_topics{std::move(cluster), std::move(topics), std::move(reader)};
+}
+
+void set_reading_options(client::settings& settings, const consume_options& o) {
+  if (o.uncommitted) settings.set("isolation.level", "read_uncommitted").value();
+  if (o.rack) settings.set("client.rack", *o.rack).value();
+}
+
+void warn_of_unknown_rack(console& term, const client::cluster& cluster, const consume_options& o) {
+  if (!o.rack) return;
+  const auto described = cluster.info();
+  if (described && std::ranges::count(described->nodes, *o.rack, &client::node_info::rack) == 0)
+    term.warn("no node is in rack " + pessoa::quoted(*o.rack)
+              + ", so the leaders are read\n  try: 'pessoa cluster info' shows the racks");
 }
 
 namespace {
@@ -264,9 +278,10 @@ int consume_alone(console& term, const consume_options& o) {
   auto settings = settings_for(*to);
   settings.set("auto.offset.reset", "none").value(); // records that are gone are told, not skipped
   settings.set("max.poll.records", "10000").value();
-  if (o.uncommitted) settings.set("isolation.level", "read_uncommitted").value();
+  set_reading_options(settings, o);
   auto opened = open_topics(settings, o.topics);
   if (!opened) return fail(term, opened.error());
+  warn_of_unknown_rack(term, opened->cluster, o);
   const auto schemas = open_record_schemas(o.schemas, opened->cluster, term);
   if (!schemas) return fail(term, schemas.error());
 

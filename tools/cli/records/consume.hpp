@@ -24,6 +24,7 @@ struct consume_options {
   bool latest = false;
   bool uncommitted = false;
   std::optional<std::string> group;
+  std::optional<std::string> rack;
   print_options output;
   schema_flags schemas;
 };
@@ -39,6 +40,10 @@ struct opened_topics {
 };
 client::result<opened_topics> open_topics(const client::settings& settings,
                                           const std::vector<std::string>& names);
+
+// Sets what --uncommitted and --rack ask for.
+void set_reading_options(client::settings& settings, const consume_options& o);
+void warn_of_unknown_rack(console& term, const client::cluster& cluster, const consume_options& o);
 
 // -p,--partition, which may be repeated.
 void add_partitions(command app, std::vector<int64_t>& target);

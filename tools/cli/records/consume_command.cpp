@@ -50,6 +50,7 @@ int run_consume(console& term, const consume_arguments& typed) {
   }
   if (typed.from_beginning && typed.has_offset)
     return refuse("--from-beginning is -o start: give one of them");
+  if (o.rack && o.rack->empty()) return refuse("--rack names no rack");
   if (o.latest && o.group) return refuse("--latest cannot be used with -g: it has to read all partitions");
   if (auto chosen = choose_format(typed, o.output); !chosen) return refuse(chosen.error().message);
   if (const auto why = o.schemas.find_contradiction()) return refuse(*why);
@@ -97,6 +98,7 @@ void add_consume(command parent, invocation& inv) {
       "Read to the end, then print the newest record of each key that is not deleted ('%k\\t%v\\n')");
   app.add_flag("--uncommitted", o.uncommitted, "Also print the records of open and aborted transactions");
   app.add_text("-g,--group", o.group, "Join this consumer group, and resume from its committed offsets");
+  app.add_text("--rack", o.rack, "Read from replicas in this rack, where there are any");
   app.add_parsed(
       "-f,--format", typed->format, [](const std::string& t) { return output_format::parse(t); },
       "How to print a record, or json, jsonl or csv ('%v\\n')");

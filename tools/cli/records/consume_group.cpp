@@ -264,9 +264,10 @@ int consume_in_group(console& term, const consume_options& o) {
   for (auto& [key, value] : std::map<std::string, std::string>{
            {"group.id", *o.group}, {"auto.offset.reset", "earliest"}, {"max.poll.records", "10000"}})
     if (auto set = settings.set(key, value); !set) return fail(term, set.error());
-  if (o.uncommitted) settings.set("isolation.level", "read_uncommitted").value();
+  set_reading_options(settings, o);
   auto opened = open_topics(settings, o.topics);
   if (!opened) return fail(term, opened.error());
+  warn_of_unknown_rack(term, opened->cluster, o);
   const auto schemas = open_record_schemas(o.schemas, opened->cluster, term);
   if (!schemas) return fail(term, schemas.error());
 
