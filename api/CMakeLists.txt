@@ -15,6 +15,7 @@ pessoa_library(pessoa_api
     login.cpp
     moves.cpp
     read_locality.cpp
+    site_notes.cpp
     operator_requests.cpp
     produce_request.cpp
     queues.cpp

@@ -1,5 +1,6 @@
 #include "api/health.hpp"
 
+#include "api/site_notes.hpp"
 #include "protocol/metadata/metadata_image.hpp"
 #include "protocol/metadata/pending_copies.hpp"
 
@@ -237,6 +238,7 @@ health_verdict judge_health(const node_view& view) {
   add_losses(*routes, verdict.reasons);
   add_marks(*routes, verdict.reasons);
   add_notes(*routes, verdict.notes);
+  add_site_notes(*routes, verdict.notes);
   add_transactions(view, verdict.transaction_notes);
   verdict.transaction_notes.insert(verdict.transaction_notes.end(), view.queue_troubles.begin(),
                                    view.queue_troubles.end());

@@ -3,6 +3,7 @@
 
 #include "node/peer/form_cluster.hpp"
 #include "node/peer/join_cluster.hpp"
+#include "node/peer/site_limits.hpp"
 #include "schema/base/joined.hpp"
 
 #include <caf/logger.hpp>
@@ -11,13 +12,15 @@ namespace pessoa::node {
 
 duration running_node::listen_first() const {
   const bool chosen = settings_.peer_address_chosen || !settings_.join.empty();
-  return chosen ? settings_.new_wait : duration{0};
+  if (!chosen || settings_.new_wait == duration{0}) return duration{0};
+  return settings_.new_wait + 4 * settings_.round_trip; // a caller connects, also with TLS, and says hello
 }
 
 void running_node::join(std::function<void(result<void>)> on_ready) {
   join_request request;
   request.addresses = settings_.join;
   request.process = process_;
+  request.limits = peer_limits_for(settings_.round_trip);
   request.limits.security = security_of("peer", listener_security::admission::secret_holders);
   auto entered = [this, on_ready](result<cluster_entry> entry) {
     if (!entry) return on_ready(entry.error());

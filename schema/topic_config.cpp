@@ -139,6 +139,16 @@ row schema_ids(std::string_view setting, std::string_view about) {
           [](const topic_config& config) { return config.*Member ? (config.*Member)->text() : ""; }};
 }
 
+result<void> set_leader_rack(topic_config& config, std::string_view name, std::string_view text) {
+  constexpr size_t rack_bytes_max = 512; // as that of a node
+  const auto is_control = [](unsigned char c) { return c < ' ' || c == '\x7f'; };
+  if (text.size() > rack_bytes_max || std::ranges::any_of(text, is_control))
+    return error{ec::invalid_config, std::string{name} + '=' + quoted(text)
+                                         + " is not a rack: at most 512 bytes, without control characters"};
+  config.leader_rack = text;
+  return {};
+}
+
 // A key with one value, the only one that exists here. Refusing others is better than a setting without effect.
 template <const std::string_view& Value>
 row fixed(topic_config_key key) {
@@ -208,6 +218,14 @@ const std::vector<row>& rows() {
            .feature_level = feature_level_1}),
       schema_ids<&t::key_guard>(key_guard_setting, "the schema ids that keys may have (empty: any key); "
                                                    "`pessoa schema require --keys` maintains it"),
+      {{.name = "leader.rack",
+        .type = "text",
+        .about = "the rack whose replicas lead while they can (empty: the nodes' leader-rack)",
+        .kafka_type = k::string,
+        .broker_name = {},
+        .feature_level = feature_level_3},
+       set_leader_rack,
+       [](const topic_config& config) { return config.leader_rack; }},
       number<&t::max_compaction_lag_ms, 1, no_maximum>(
           {.name = "max.compaction.lag.ms",
            .type = "ms",

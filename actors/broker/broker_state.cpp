@@ -23,6 +23,7 @@ void broker_state::start(environment* env) {
   env_ = env;
   hosting_.emplace(env_->self, env_->opens_in_parallel, env_->clean_stop);
   disk_.emplace(env_->disk_reserve_bytes);
+  links_ = protocol::reachability_tracker{env_->round_trip};
   self->delayed_send(self, env_->upkeep_interval, upkeep_atom::value);
   // Not a whole interval: a node that is restarted daily would never scrub.
   self->delayed_send(self, std::min<duration>(env_->scrub_interval, std::chrono::minutes{10}),

@@ -41,6 +41,9 @@ consensus::consensus(environment* env, metadata_log opened,
   start.snapshot = std::move(opened.state.snapshot);
   start.log = std::move(opened.entries);
   start.seed = env_->random->next();
+  start.settings.ask_again += env_->round_trip;
+  start.settings.election_min += 4 * env_->round_trip;
+  start.settings.election_max += 4 * env_->round_trip;
   start.recovering = opened.recovering;
   start.voters_in = [](byte_view batch) { return voters_in(batch); };
   start.read_snapshot = [](bytes data) -> result<protocol::raft_snapshot> {

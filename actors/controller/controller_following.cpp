@@ -27,8 +27,8 @@ bool may_be_repeated(const controller_request& what) {
          || std::holds_alternative<describe_controller_request>(what);
 }
 
-duration patience_for(const controller_request& what) {
-  return std::holds_alternative<leave_request>(what) ? patience_of_leaving : patience;
+duration patience_for(const controller_request& what, duration round_trip) {
+  return std::holds_alternative<leave_request>(what) ? patience_of_leaving + 6 * round_trip : patience;
 }
 
 } // namespace
@@ -46,7 +46,8 @@ void controller_state::ask(const controller_command& command) {
     if (refused.code != ec::none && !deposed) return reply->answer(refused);
     reply->answer(outcome);
   };
-  waiting_.push_back({command.what, std::move(answer), std::nullopt, now() + patience_for(command.what)});
+  waiting_.push_back(
+      {command.what, std::move(answer), std::nullopt, now() + patience_for(command.what, env_->round_trip)});
   go_on();
 }
 
@@ -79,7 +80,7 @@ void controller_state::hear_request(const peer_identity& from, const peer::ask_c
   };
   if (waiting_.size() >= waiting_max)
     return answer({ec::overloaded, "too many metadata changes are pending"}, {});
-  waiting_.push_back({m.what, std::move(answer), from.node, now() + patience_for(m.what)});
+  waiting_.push_back({m.what, std::move(answer), from.node, now() + patience_for(m.what, env_->round_trip)});
   go_on();
 }
 

@@ -38,6 +38,7 @@ controller_state::records controller_state::change_voters() {
   if (!raft().may_change_voters()) return {};
   const auto lost = lost_nodes();
   protocol::voter_candidates candidates;
+  candidates.controller = env_->self;
   for (const auto& [id, node] : image_.nodes()) {
     auto end = raft().known_end(id);
     if (!node.fenced && leases_->is_alive(node) && end && *end >= raft().committed_end())

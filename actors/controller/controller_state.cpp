@@ -27,8 +27,8 @@ bool calls_for_a_look(const metadata_record& record, const protocol::metadata_im
 void controller_state::start(environment* env, metadata_log opened, cluster_created first) {
   env_ = env;
   first_ = std::move(first);
-  leases_.emplace(
-      protocol::lease_settings{env->self, env->process, env->replica_lag_max, env->node_lost_after});
+  leases_.emplace(protocol::lease_settings{env->self, env->process, env->replica_lag_max,
+                                           env->node_lost_after, env->round_trip});
   recovered_ = std::move(opened.records);
   recovered_end_ = opened.log->log_end();
   recovered_begin_ = recovered_end_ - static_cast<int64_t>(recovered_.size());

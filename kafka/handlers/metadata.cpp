@@ -52,10 +52,18 @@ metadata_question read(const exchange& x, const metadata_request& asked) {
   return out;
 }
 
+// A failover takes so much longer between sites.
+duration failover_distance(const api::front& to) {
+  const auto routes = to.routes();
+  const auto own = routes->nodes.find(to.self());
+  if (own == routes->nodes.end()) return duration{0};
+  return 6 * std::chrono::milliseconds{own->second.registration.round_trip_ms};
+}
+
 std::set<node_id> links_broken_within(const api::front& to, duration span) {
   std::set<node_id> out;
   for (auto& [node, at] : to.broken_links())
-    if (to.time().now() - at < span) out.insert(node);
+    if (to.time().now() - at < span + failover_distance(to)) out.insert(node);
   return out;
 }
 
@@ -235,7 +243,8 @@ kj::Promise<answer> metadata_handler::handle(exchange x, metadata_request asked)
           && x.sees_topic(*topic.name))
         missing.insert(*topic.name);
   }
-  if (missing.empty()) return answer_after_failover(x, q, x.to().time().now() + failover_wait_max);
+  if (missing.empty())
+    return answer_after_failover(x, q, x.to().time().now() + failover_wait_max + failover_distance(x.to()));
   return x.to()
       .create_topics(std::move(missing), x.deadline_in(patience_ms))
       .then([x, q = std::move(q)](api::creation_errors failed) mutable {

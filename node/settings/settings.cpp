@@ -194,6 +194,14 @@ const std::vector<row>& rows() {
        set_switch<&s::metrics_open>},
       {{"rack", "text", "", "", "The rack of this node; replicas of a partition are spread over racks."},
        set_text<&s::rack>},
+      {{"leader-rack", "text", "", "",
+        "The rack whose replicas lead, in topics without leader.rack. Set it alike on all nodes."},
+       set_text<&s::leader_rack>},
+      // Simulated nodes do not draw it one by one: a cluster with sites gives all the same.
+      {{"round-trip", "duration", "0ms to 250ms", "0ms",
+        "The longest round trip between two sites; waits for other nodes grow with it. Set it alike on all "
+        "nodes."},
+       set_duration<&s::round_trip, 0, 250>},
       {{"log-level", "word", "error, warning, info, debug", "info", "How much is logged to stderr."},
        set_log_level},
       {{"auto-create", "switch", "", "off", "Whether writing to an unknown topic creates it.", "off", "on"},

@@ -34,9 +34,10 @@ bool node_leases::is_lost(node_id node, instant now) const {
 }
 
 bool node_leases::has_lease(node_id node, instant now) const {
+  const auto lease = registration_lease + 6 * settings_.round_trip;
   auto found = links_.find(node);
-  if (found == links_.end()) return now - elected_ < registration_lease;
-  return found->second.up && now - std::max(elected_, found->second.since) < registration_lease;
+  if (found == links_.end()) return now - elected_ < lease;
+  return found->second.up && now - std::max(elected_, found->second.since) < lease;
 }
 
 std::set<node_id> node_leases::linked() const {

@@ -3,6 +3,7 @@
 // The measure is the sum of squared counts on three levels: the racks of each partition, the nodes of each topic, the nodes
 // of all topics. Every change lowers it on one level and raises none before that. Running moves count as done. So balancing
 // ends, and cannot flap. Pinned partitions, and those that are not fully in sync, are counted and left alone.
+// A topic's leader rack comes before all levels: each partition gets a replica there, and those replicas come first.
 // docs/internals/protocols/moves.md.
 #pragma once
 

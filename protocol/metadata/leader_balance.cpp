@@ -1,4 +1,5 @@
 #include "protocol/metadata/balance.hpp"
+#include "protocol/metadata/leader_rack.hpp"
 #include "protocol/metadata/partition_draft.hpp"
 #include "schema/probes.hpp"
 
@@ -25,12 +26,15 @@ public:
     }
     total_.resize(ids_.size());
     for (const auto& [id, topic] : image.topics())
-      add(topic);
+      add(topic, {image, topic.settings});
   }
 
   metadata_records run() {
     constexpr size_t hand_overs_max = 200; // in one proposal
     size_t made = 0;
+    for (auto& topic : topics_)
+      for (auto& partition : topic.movable)
+        if (made < hand_overs_max && return_to_rack(topic, partition)) ++made;
     for (auto& topic : topics_)
       while (made < hand_overs_max && improve_topic(topic))
         ++made;
@@ -39,8 +43,11 @@ public:
     metadata_records out;
     for (const auto& topic : topics_) {
       for (const auto& partition : topic.movable) {
-        if (partition.first == partition.replicas.front()) continue;
+        const auto& committed = topic.state->partitions[partition.index].replicas;
+        if (ids_[partition.first] == committed.front() && !partition.reordered) continue;
         partition_draft draft{*topic.state, partition.index, living_};
+        for (auto node = committed.rbegin(); partition.reordered && node != committed.rend(); ++node)
+          if (topic.leading.has(*node)) draft.prefer(*node);
         draft.prefer(ids_[partition.first]);
         PESSOA_PROBE("leader_balanced");
         out.emplace_back(draft.record());
@@ -54,31 +61,61 @@ private:
 
   struct partition_entry {
     size_t index;
-    std::vector<size_t> replicas; // as committed
+    std::vector<size_t> replicas; // those that may become the first
     size_t first;
+    bool bound = false;     // to the leader rack, which then has all of `replicas`
+    bool reordered = false; // the replicas in that rack move to the front
   };
   struct topic_entry {
     const topic_state* state;
     std::vector<int64_t> counts;
     std::vector<partition_entry> movable;
+    leader_rack_nodes leading;
   };
   // For each node, how a search has reached it: by a partition of a topic, or by a topic.
   struct hop {
     size_t from = none, by = none;
   };
 
-  void add(const topic_state& topic) {
-    auto& entry = topics_.emplace_back(topic_entry{&topic, std::vector<int64_t>(ids_.size()), {}});
+  void add(const topic_state& topic, const leader_rack_nodes& leading) {
+    auto& entry = topics_.emplace_back(topic_entry{&topic, std::vector<int64_t>(ids_.size()), {}, leading});
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const auto& now = topic.partitions[i];
       const auto first = numbers_.at(final_replicas(now).front());
       ++entry.counts[first];
       ++total_[first];
-      if (now.pinned || !now.target.empty() || now.isr.size() < now.replicas.size()) continue;
-      auto& partition = entry.movable.emplace_back(partition_entry{i, {}, first});
-      for (auto id : now.replicas)
-        partition.replicas.push_back(numbers_.at(id));
+      if (now.pinned || !now.target.empty()) continue;
+      partition_entry partition{i, {}, first};
+      for (auto id : now.isr)
+        if (leading.has(id) && takes_part_[numbers_.at(id)]) partition.replicas.push_back(numbers_.at(id));
+      const bool is_in_rack = leading.has(now.replicas.front());
+      partition.bound = is_in_rack || !partition.replicas.empty();
+      // A partition that is not fully in sync still goes to its rack: the one that it had before may be lost.
+      if (now.isr.size() < now.replicas.size() && (is_in_rack || !partition.bound)) continue;
+      if (!partition.bound)
+        for (auto id : now.replicas)
+          partition.replicas.push_back(numbers_.at(id));
+      entry.movable.push_back(std::move(partition));
     }
+  }
+
+  // Returns whether the list changes.
+  bool return_to_rack(topic_entry& topic, partition_entry& partition) {
+    const auto in_rack = [&](node_id node) { return topic.leading.has(node); };
+    if (!partition.bound
+        || std::ranges::is_partitioned(topic.state->partitions[partition.index].replicas, in_rack))
+      return false;
+    partition.reordered = true;
+    if (in_rack(ids_[partition.first])) return true;
+    const auto to = std::ranges::min(partition.replicas, {}, [&](size_t node) {
+      return std::pair{topic.counts[node], total_[node]};
+    });
+    for (auto* counts : {&topic.counts, &total_}) {
+      --(*counts)[partition.first];
+      ++(*counts)[to];
+    }
+    partition.first = to;
+    return true;
   }
 
   // The nodes that take part and have at least two more than another, the fullest first.

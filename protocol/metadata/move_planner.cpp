@@ -1,5 +1,6 @@
 #include "protocol/metadata/move_planner.hpp"
 
+#include "protocol/metadata/leader_rack.hpp"
 #include "protocol/metadata/maintenance_rules.hpp"
 #include "protocol/metadata/partition_draft.hpp"
 #include "schema/limits.hpp"
@@ -40,6 +41,7 @@ public:
     if (&topic != std::exchange(counted_, &topic)) {
       in_topic_.clear();
       count(topic, in_topic_);
+      leading_ = {image_, topic.settings};
     }
     const auto before = final_replicas(draft.state());
     adopt_old_step(draft);
@@ -64,6 +66,8 @@ public:
       list.push_back(*added);
       because(move_reason::repair);
     }
+    if (!own_size && list != final_replicas(now) && leading_.has(now.replicas.front()))
+      leading_.put_first(list);
     auto cannot_come = [&](node_id node) { return departs(node) && !contains(now.replicas, node); };
     if (std::ranges::any_of(list, cannot_come))
       draft.cancel_move();
@@ -162,12 +166,14 @@ private:
   }
 
   std::optional<node_id> best_receiver(const std::vector<node_id>& list, const node_state* replaced) {
+    const auto going = replaced != nullptr ? replaced->registration.node : node_id{-1};
+    const bool lacks_leader_rack = !leading_.has_any(list, going);
     auto rank = [&](node_id node) {
       const bool heir = replaced != nullptr && replaces(*image_.find_node(node), *replaced);
-      auto neighbours =
-          in_rack_of(node, list, replaced != nullptr ? replaced->registration.node : node_id{-1});
-      return std::tuple{!heir,           neighbours,  marks(node).low, marks(node).drained,
-                        in_topic_[node], total_[node]};
+      const bool opens_leader_rack = lacks_leader_rack && leading_.has(node);
+      return std::tuple{!heir,           !opens_leader_rack,  in_rack_of(node, list, going),
+                        marks(node).low, marks(node).drained, in_topic_[node],
+                        total_[node]};
     };
     std::optional<node_id> best;
     for (const auto& [id, node] : image_.nodes()) {
@@ -179,16 +185,19 @@ private:
 
   node_id most_dispensable(const std::vector<node_id>& list, const partition_state& now) {
     return std::ranges::max(list, {}, [&](node_id node) {
-      return std::tuple{
-          departs(node), !contains(now.isr, node), in_rack_of(node, list, node), in_topic_[node],
-          total_[node],  node != list.front()};
+      const bool alone_in_leader_rack = leading_.has(node) && !leading_.has_any(list, node);
+      return std::tuple{departs(node),         !contains(now.isr, node),
+                        !alone_in_leader_rack, in_rack_of(node, list, node),
+                        in_topic_[node],       total_[node],
+                        node != list.front()};
     });
   }
 
   const metadata_image& image_;
   const living_nodes& living_;
   replica_counts total_, in_topic_;
-  const topic_state* counted_ = nullptr; // the topic of `in_topic_`
+  const topic_state* counted_ = nullptr; // the topic of `in_topic_` and `leading_`
+  leader_rack_nodes leading_;
   size_t receivers_ = 0;
 };
 

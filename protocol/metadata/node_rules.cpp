@@ -42,7 +42,7 @@ result<void> check_registration(const node_registered& r, const metadata_image& 
   if (contains(image.removed_nodes(), r.node))
     return refusal(ec::node_removed, "node ", r.node,
                    " was removed from the cluster: join with an empty directory");
-  for (auto* text : {&r.rpc, &r.peer, &r.kafka, &r.http, &r.rack, &r.version}) {
+  for (auto* text : {&r.rpc, &r.peer, &r.kafka, &r.http, &r.rack, &r.leader_rack, &r.version}) {
     if (text->size() > node_address_bytes_max) {
       return refusal(ec::invalid_argument, "node ", r.node, " registers a text of ", text->size(),
                      " bytes, more than ", node_address_bytes_max);

@@ -1,5 +1,6 @@
 #include "protocol/metadata/placement.hpp"
 
+#include "protocol/metadata/leader_rack.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/limits.hpp"
 
@@ -14,6 +15,7 @@ struct place_for_replicas {
   node_id node;
   bool living = false;
   bool drained = false;
+  bool in_leader_rack = false;
   size_t rack = 0;                       // a node without a rack is one of its own
   size_t leads = 0, holds = 0;           // of all topics
   size_t leads_here = 0, holds_here = 0; // of this topic
@@ -24,7 +26,8 @@ struct place_for_replicas {
 
 class layout {
 public:
-  layout(const metadata_image& image, const std::vector<partition_state>& existing, size_t turn) {
+  layout(const metadata_image& image, const leader_rack_nodes& leading,
+         const std::vector<partition_state>& existing, size_t turn) {
     std::map<std::string, size_t> racks;
     for (auto& [id, node] : image.nodes()) {
       if (node.marks.leaving) continue;
@@ -32,8 +35,17 @@ public:
       auto rack = name.empty() ? image.nodes().size() + places_.size()
                                : racks.emplace(name, racks.size()).first->second;
       auto load = image.load(id);
-      places_.push_back(
-          {id, !node.fenced, node.marks.drained, rack, load.leaders, load.replicas, 0, 0, {}, {}});
+      places_.push_back({id,
+                         !node.fenced,
+                         node.marks.drained,
+                         leading.has(id),
+                         rack,
+                         load.leaders,
+                         load.replicas,
+                         0,
+                         0,
+                         {},
+                         {}});
     }
     std::rotate(places_.begin(), places_.begin() + static_cast<ptrdiff_t>(turn % places_.size()),
                 places_.end());
@@ -55,7 +67,8 @@ public:
 
   partition_assignment next(size_t replicas) {
     auto leader = best([](const place_for_replicas& place) {
-      return std::tuple{!place.living, place.drained, place.leads_here, place.leads, place.holds};
+      return std::tuple{!place.living,    place.drained, !place.in_leader_rack,
+                        place.leads_here, place.leads,   place.holds};
     });
     std::vector<size_t> chosen{leader};
     ++places_[leader].leads;
@@ -68,8 +81,9 @@ public:
           same_rack = same_rack || places_[other].rack == place.rack;
         }
         auto in_line = chosen.size() == 1 ? place.next_after[leader] : 0;
-        return std::tuple{
-            taken, !place.living, same_rack, in_line, place.follows[leader], place.holds_here, place.holds};
+        const bool opens_leader_rack = place.in_leader_rack && !same_rack;
+        return std::tuple{taken,   !place.living,         !opens_leader_rack, same_rack,
+                          in_line, place.follows[leader], place.holds_here,   place.holds};
       }));
       ++places_[chosen.back()].follows[leader];
       if (chosen.size() == 2) ++places_[chosen.back()].next_after[leader];
@@ -103,6 +117,7 @@ private:
       return std::ranges::count_if(
           replicas, [&](node_id node) { return node != from.node && place_of(node).rack == place.rack; });
     };
+    if (from.in_leader_rack && neighbours(from) == 0) return false;
     place_for_replicas* to = nullptr;
     auto counts = [](const place_for_replicas& place) { return std::pair{place.holds_here, place.holds}; };
     for (auto& place : places_) {
@@ -179,16 +194,20 @@ result<void> check_assignment(const std::vector<partition_assignment>& assignmen
   return check_room_on_nodes(assignment, image);
 }
 
-result<std::vector<partition_assignment>> place(const metadata_image& image, size_t replicas, size_t count,
-                                                size_t turn, const std::vector<partition_state>& existing) {
+result<std::vector<partition_assignment>> place(const metadata_image& image, const topic_config& settings,
+                                                size_t replicas, size_t count, size_t turn,
+                                                const std::vector<partition_state>& existing) {
   PESSOA_ASSERT(replicas >= 1 && replicas <= staying_nodes(image), replicas, image.nodes().size());
-  layout nodes{image, existing, turn};
+  const leader_rack_nodes leading{image, settings};
+  layout nodes{image, leading, existing, turn};
   if (!nodes.anybody()) return error{ec::not_enough_replicas, "no node is up that could lead a partition"};
   std::vector<partition_assignment> out;
   out.reserve(count);
   while (out.size() < count)
     out.push_back(nodes.next(replicas));
   if (!out.empty()) nodes.even_out(out);
+  for (auto& partition : out)
+    if (leading.has(partition.replicas.front())) leading.put_first(partition.replicas);
   PESSOA_CHECK(check_room_on_nodes(out, image));
   return out;
 }

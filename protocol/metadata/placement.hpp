@@ -1,5 +1,5 @@
 // Places replicas: partitions are spread evenly over the nodes, within a topic and over all topics, and the
-// replicas of one partition over racks. Only nodes that are up lead.
+// replicas of one partition over racks. Only nodes that are up lead, and those in the topic's leader rack before others.
 #pragma once
 
 #include "protocol/metadata/metadata_image.hpp"
@@ -17,9 +17,9 @@ result<void> check_assignment(const std::vector<partition_assignment>& assignmen
 
 // Room for `count` partitions more of a topic that has `existing` ones; `turn` decides between equals. Requires: replicas is
 // at least 1 and at most staying_nodes(). Errors: not_enough_replicas (no node is up), invalid_partitions (a node would hold more than it can).
-result<std::vector<partition_assignment>> place(const metadata_image& image, size_t replicas, size_t count,
-                                                size_t turn,
-                                                const std::vector<partition_state>& existing = {});
+result<std::vector<partition_assignment>> place(const metadata_image& image, const topic_config& settings,
+                                                size_t replicas, size_t count, size_t turn,
+                                                const std::vector<partition_state>& existing);
 
 // Below feature level 2: the node that takes one replica more of this partition, as place() would choose; nullopt: no living node is free.
 std::optional<node_id> place_one_more(const metadata_image& image, const partition_state& partition,

@@ -1,4 +1,5 @@
 #include "protocol/metadata/balance.hpp"
+#include "protocol/metadata/leader_rack.hpp"
 #include "protocol/metadata/partition_draft.hpp"
 #include "schema/limits.hpp"
 #include "schema/probes.hpp"
@@ -39,7 +40,7 @@ public:
     metadata_records out;
     for (const auto& topic : topics_)
       for (const auto& partition : topic.movable)
-        if (partition.changed) append(*topic.state, partition, out);
+        if (partition.changed) append(topic, partition, out);
     return out;
   }
 
@@ -60,6 +61,7 @@ private:
     const topic_state* state;
     std::vector<int64_t> counts;
     std::vector<partition_entry> movable;
+    leader_rack_nodes leading;
   };
   // The change of the measure on each level, halved.
   using gain = std::array<int64_t, 3>;
@@ -73,7 +75,8 @@ private:
   }
 
   void add(const topic_state& topic) {
-    auto& entry = topics_.emplace_back(topic_entry{&topic, std::vector<int64_t>(nodes_.size()), {}});
+    auto& entry = topics_.emplace_back(
+        topic_entry{&topic, std::vector<int64_t>(nodes_.size()), {}, {image_, topic.settings}});
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       std::vector<size_t> replicas;
       for (auto id : final_replicas(topic.partitions[i])) {
@@ -87,13 +90,20 @@ private:
 
   [[nodiscard]] gain gain_of(const topic_entry& topic, const partition_entry& partition, size_t from,
                              size_t to) const {
+    // It outweighs any spread over racks.
+    constexpr auto leader_rack_weight = static_cast<int64_t>(replicas_per_partition_max) + 1;
+    const auto weight = [&](size_t node) {
+      return topic.leading.has(nodes_[node].id) ? leader_rack_weight : 0;
+    };
     int64_t racks = 0;
+    auto leader_rack = weight(from) - weight(to);
     for (auto other : partition.replicas) {
       if (other == from) continue;
+      if (weight(other) > 0) leader_rack = 0;
       if (nodes_[other].rack == nodes_[to].rack) ++racks;
       if (nodes_[other].rack == nodes_[from].rack) --racks;
     }
-    return {racks, topic.counts[to] - topic.counts[from] + 1, total_[to] - total_[from] + 1};
+    return {leader_rack + racks, topic.counts[to] - topic.counts[from] + 1, total_[to] - total_[from] + 1};
   }
 
   [[nodiscard]] bool is_fullest(const std::vector<int64_t>& counts, size_t node) const {
@@ -148,12 +158,13 @@ private:
     return improved;
   }
 
-  void append(const topic_state& topic, const partition_entry& partition, metadata_records& out) const {
+  void append(const topic_entry& topic, const partition_entry& partition, metadata_records& out) const {
     std::vector<node_id> target;
     target.reserve(partition.replicas.size());
     for (auto node : partition.replicas)
       target.push_back(nodes_[node].id);
-    partition_draft draft{topic, partition.index, living_};
+    partition_draft draft{*topic.state, partition.index, living_};
+    if (topic.leading.has(draft.state().replicas.front())) topic.leading.put_first(target);
     draft.set_target(std::move(target), move_reason::balance);
     PESSOA_PROBE("replica_balanced");
     if (draft.changed()) out.emplace_back(draft.record());

@@ -134,9 +134,10 @@ result<void> check_replication_factor(int64_t replicas, const metadata_image& im
 
 // The operator's assignment if there is one, else the controller's.
 result<std::vector<partition_assignment>> assign(const std::vector<partition_assignment>& chosen,
-                                                 const metadata_image& image, size_t replicas, size_t count,
-                                                 size_t turn, const std::vector<partition_state>& existing) {
-  if (chosen.empty()) return place(image, replicas, count, turn, existing);
+                                                 const metadata_image& image, const topic_config& settings,
+                                                 size_t replicas, size_t count, size_t turn,
+                                                 const std::vector<partition_state>& existing) {
+  if (chosen.empty()) return place(image, settings, replicas, count, turn, existing);
   PESSOA_CHECK(check_level(feature_level_2, "replicas can be assigned", image));
   if (chosen.size() != count)
     return refusal(ec::invalid_replica_assignment, chosen.size(), " partitions are assigned, and ", count,
@@ -182,7 +183,7 @@ result<metadata_records> create_topic(const create_topic_request& request, const
   PESSOA_TRY(topic.settings, topic_config::from(config));
   PESSOA_CHECK(check_compaction_lags(topic.settings, {}));
   PESSOA_CHECK(check_always_synced(request.name, config, {}));
-  PESSOA_TRY(auto placed, assign(chosen, image, static_cast<size_t>(replicas),
+  PESSOA_TRY(auto placed, assign(chosen, image, topic.settings, static_cast<size_t>(replicas),
                                  static_cast<size_t>(partitions), random.below(image.nodes().size()), {}));
   if (!chosen.empty()) topic.wanted_replicas = static_cast<int16_t>(chosen.front().replicas.size());
   append_first_states(topic, placed);
@@ -249,7 +250,7 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
     if (want > have) {
       auto replicas = std::min(static_cast<size_t>(wanted_replicas), staying_nodes(image));
       PESSOA_TRY(auto placed,
-                 assign(request.assignment, image, replicas, want - have, have, topic->partitions));
+                 assign(request.assignment, image, settings, replicas, want - have, have, topic->partitions));
       topic_state larger{topic->id, topic->name, topic->wanted_replicas, {}, settings, topic->partitions};
       append_first_states(larger, placed);
       out.push_back(partitions_added{topic->id, std::move(placed)});

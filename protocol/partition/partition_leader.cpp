@@ -315,7 +315,7 @@ effects partition_leader::await_offsets(request_id id, instant deadline, instant
   if (serves() && in_sync_.confirmed(round_ + 1)) return {tell_offsets{id, {}}};
   if (deadline <= now || waiting_offsets_.size() >= settings_.parked_fetches_max)
     return {tell_offsets{id, not_serving()}};
-  if (cut_off()) deadline = std::min(deadline, now + cut_off_wait_max);
+  if (cut_off()) deadline = std::min(deadline, now + cut_off_wait_max + settings_.round_trip);
   waiting_offsets_.emplace(id, offsets_request{deadline, round_ + 1});
   effects out;
   confirm_epoch(out);
@@ -455,7 +455,7 @@ effects partition_leader::links_changed(const reachability& links, bool may_hand
     for (auto& fetch : parked_.take_all())
       read_or_nothing(out, fetch);
     for (auto& [id, request] : waiting_offsets_)
-      request.deadline = std::min(request.deadline, now + cut_off_wait_max);
+      request.deadline = std::min(request.deadline, now + cut_off_wait_max + settings_.round_trip);
   }
   consider(out);
   return out;

@@ -7,6 +7,35 @@
 
 namespace pessoa::protocol {
 
+namespace {
+
+// A node without a rack is one of its own.
+ptrdiff_t voters_beside(const voter& who, const std::vector<voter>& voters,
+                        const voter_candidates& candidates) {
+  const auto own = candidates.racks.find(who.node);
+  if (own == candidates.racks.end()) return 0;
+  return std::ranges::count_if(voters, [&](const voter& other) {
+    const auto its = candidates.racks.find(other.node);
+    return other.node != who.node && its != candidates.racks.end() && its->second == own->second;
+  });
+}
+
+// Nodes join site by site, and a lost site's vote has gone elsewhere when it returns.
+void spread_over_racks(std::vector<voter>& voters, std::vector<voter> newcomers,
+                       const voter_candidates& candidates) {
+  std::erase_if(newcomers,
+                [&](const voter& who) { return std::ranges::count(voters, who.node, &voter::node) > 0; });
+  if (newcomers.empty()) return;
+  const auto beside = [&](const voter& who) { return voters_beside(who, voters, candidates); };
+  const auto from = std::ranges::max_element(voters, {}, [&](const voter& who) {
+    return std::tuple{beside(who), who.node != candidates.controller, !contains(candidates.ready, who)};
+  });
+  const auto to = std::ranges::min(newcomers, {}, beside);
+  if (beside(to) < beside(*from)) *from = to;
+}
+
+} // namespace
+
 void complete_from(const metadata_image& image, voter_candidates& candidates) {
   size_t remaining = 0; // lost nodes aside
   for (const auto& [id, node] : image.nodes()) {
@@ -44,11 +73,8 @@ std::optional<std::vector<voter>> better_voters(const std::vector<voter>& now,
     std::erase_if(pool,
                   [&](const voter& who) { return std::ranges::count(next, who.node, &voter::node) > 0; });
     auto rank = [&](const voter& who) {
-      auto neighbours = std::ranges::count_if(next, [&](const voter& other) {
-        auto own = candidates.racks.find(who.node), its = candidates.racks.find(other.node);
-        return own != candidates.racks.end() && its != candidates.racks.end() && own->second == its->second;
-      });
-      return std::tuple{ready(who) == candidates.ready.end(), is_leaving(who), neighbours};
+      return std::tuple{ready(who) == candidates.ready.end(), is_leaving(who),
+                        voters_beside(who, next, candidates)};
     };
     while (next.size() < wanted && !pool.empty()) {
       auto best = std::ranges::min_element(pool, {}, rank);
@@ -63,12 +89,14 @@ std::optional<std::vector<voter>> better_voters(const std::vector<voter>& now,
   });
   std::erase_if(newcomers, is_leaving);
   fill(std::move(kept));
-  fill(std::move(newcomers));
+  fill(newcomers);
   // Those that should go are replaced as far as others are ready; the rest of them stay, so that the number is odd.
   fill(now);
   if (next.size() != wanted) return std::nullopt;
   auto stays = [&](const voter& who) { return contains(now, who); };
-  if (next.size() == now.size() && std::all_of(next.begin(), next.end(), stays)) return std::nullopt;
+  auto is_unchanged = [&] { return next.size() == now.size() && std::ranges::all_of(next, stays); };
+  if (is_unchanged()) spread_over_racks(next, std::move(newcomers), candidates);
+  if (is_unchanged()) return std::nullopt;
   auto lives = [&](const voter& who) { return ready(who) != candidates.ready.end(); };
   if (!is_majority(now, lives) || !is_majority(next, lives)) return std::nullopt;
   std::sort(next.begin(), next.end());

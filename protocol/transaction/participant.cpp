@@ -89,7 +89,8 @@ void participant::send(producer_id producer, peer::transaction_message::content 
 
 void participant::request_grant(const transaction_table& table, grant_wait& wait, instant now) {
   const auto& first = wait.writes.front();
-  wait.backoff = std::clamp(2 * wait.backoff, grant_backoff_min, grant_backoff_max);
+  wait.backoff =
+      std::clamp(2 * wait.backoff, grant_backoff_min + 3 * round_trip_, grant_backoff_max + 3 * round_trip_);
   wait.resend_at = now + wait.backoff;
   send(first.write.producer,
        peer::grant_request{first.write.epoch, first.write.adds, first.id, metadata_index{-1},
@@ -113,7 +114,7 @@ void participant::accept_grant(producer_id producer, const peer::grant_answer& g
   const bool granted = grant.refusal == ec::none;
   if (granted && grant.number <= last_number(table, producer)) {
     PESSOA_PROBE("stale_grant_ignored");
-    wait->second.resend_at = std::min(wait->second.resend_at, now + grant_backoff_min);
+    wait->second.resend_at = std::min(wait->second.resend_at, now + grant_backoff_min + 3 * round_trip_);
     return;
   }
   const auto epoch = wait->second.writes.front().write.epoch;

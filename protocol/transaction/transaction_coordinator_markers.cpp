@@ -102,7 +102,8 @@ void transaction_coordinator::send_markers(entry& of, const context& at) {
       send_markers_to(of, participant);
     }
   }
-  of.backoff = std::clamp(2 * of.backoff, marker_backoff_min, marker_backoff_max);
+  const auto least = std::min(marker_backoff_min + 3 * start_.settings.round_trip, marker_backoff_max);
+  of.backoff = std::clamp(2 * of.backoff, least, marker_backoff_max);
   of.resend_at = at.now + of.backoff;
   owing_.insert(record.id);
   if (topic_deleted) write_later(of, at.now);

@@ -72,6 +72,32 @@ TEST_CASE_METHOD(health_fixture,
   CHECK(why_not_ready(view) == reasons{"the controller receives no heartbeats from this node"});
 }
 
+TEST_CASE_METHOD(health_fixture, "health: the settings of sites get notes", "[api]") {
+  for (auto& [id, node] : routes.nodes) {
+    node.registration.rack = "west";
+    node.registration.leader_rack = "west";
+    node.registration.round_trip_ms = 80;
+  }
+  CHECK(verdict().notes.empty());
+  auto& third = routes.nodes[node_id{3}];
+  third.registration.round_trip_ms = 0;
+  third.registration.leader_rack = "";
+  CHECK(verdict().notes
+        == reasons{"the nodes differ in --round-trip (0ms on node 3; 80ms on nodes 1, 2): restart them with "
+                   "the same value",
+                   "the nodes differ in --leader-rack ('west' on nodes 1, 2; none on node 3): restart them "
+                   "with the same value"});
+  third.marks.lost = true;
+  CHECK(verdict().notes.empty());
+  for (auto& [id, node] : routes.nodes)
+    node.registration.leader_rack = "ea\nst";
+  CHECK(
+      verdict().notes
+      == reasons{
+          "no node is in the leader rack 'ea\\x0ast': start one with that --rack, or change --leader-rack"});
+  CHECK(verdict().reasons.empty());
+}
+
 TEST_CASE_METHOD(health_fixture, "health: a lost node on which nothing depends any more is only listed",
                  "[api]") {
   add_topic("log", led_by(2));

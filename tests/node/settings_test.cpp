@@ -65,6 +65,7 @@ TEST_CASE("settings: every default in the table is what an empty configuration m
 // A new setting is in the swarm by being declared: one that simulated nodes do not draw is a hole in it.
 TEST_CASE("settings: every number has the ends between which simulated nodes draw it", "[node][settings]") {
   for (auto& info : setting_table()) {
+    if (info.name == "round-trip") continue; // it is drawn with the sites, for all nodes
     bool number = info.type == "bytes" || info.type == "count" || info.type == "duration";
     INFO(info.name);
     CHECK((!number || (!info.tiny.empty() && !info.huge.empty())));
@@ -93,6 +94,12 @@ TEST_CASE("settings: a duration has a unit and a range", "[node][settings]") {
   CHECK(with("5 s")->settings.upkeep_interval == std::chrono::seconds{5});
   for (auto bad : {"5", "s", "-5s", "9ms", "2d", "99999999999999999999s", "4294967295d"})
     CHECK(with(bad).error().code == ec::invalid_argument);
+}
+
+TEST_CASE("settings: the round trip between sites is at most 250 ms", "[node][settings]") {
+  auto with = [](const char* text) { return load_settings({{{"data", "d"}, {"round-trip", text}}, {}, {}}); };
+  CHECK(with("250ms")->settings.round_trip == std::chrono::milliseconds{250});
+  CHECK_THAT(with("251ms").error().message, Contains("0ms to 250ms"));
 }
 
 TEST_CASE("settings: a flag wins over the environment, the environment over the file", "[node][settings]") {

@@ -23,6 +23,7 @@ pessoa_test(protocol
     idle_groups_test.cpp
     hosted_replicas_test.cpp
     in_sync_rules_test.cpp
+    leader_rack_test.cpp
     maintenance_rules_test.cpp
     metadata_image_test.cpp
     metadata_random_test.cpp

@@ -38,6 +38,19 @@ TEST_CASE_METHOD(tracker_fixture, "reachability: the controller has a moment to 
   CHECK_FALSE(tracker.any_link_down());
 }
 
+TEST_CASE_METHOD(tracker_fixture, "reachability: an election between sites has six round trips more",
+                 "[liveness]") {
+  tracker = reachability_tracker{100ms};
+  link(three, false);
+  controller = none;
+  CHECK_FALSE(pass(1099ms));
+  CHECK(pass(1ms));
+  CHECK(tracker.current() == reachability{{three}, true, false});
+  CHECK_FALSE(pass(499ms));
+  CHECK(pass(1ms));
+  CHECK(tracker.current().presumed_fenced);
+}
+
 TEST_CASE_METHOD(tracker_fixture, "reachability: a node is isolated when no controller follows the lost one",
                  "[liveness]") {
   link(three, false);

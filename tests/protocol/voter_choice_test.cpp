@@ -39,6 +39,20 @@ TEST_CASE("voters: the living are a majority of old and new", "[protocol][raft]"
   CHECK(better({1, 2, 3, 4, 5}, {3, 4, 5, 6}, {1, 2}) == chosen{voters_of({1, 3, 4, 5, 6})});
 }
 
+TEST_CASE("voters: they spread over racks, and the controller keeps its vote", "[protocol][raft]") {
+  voter_candidates candidates{voters_of({1, 2, 3, 4}), {}};
+  for (int id = 1; id <= 9; ++id)
+    candidates.racks[node_id{id}] = "site " + std::to_string((id - 1) / 2 % 3);
+  candidates.controller = node_id{1};
+  CHECK(better_voters(voters_of({1, 2, 3}), candidates) == std::nullopt); // two sites
+  candidates.ready = voters_of({1, 2, 3, 4, 5, 6});
+  CHECK(better_voters(voters_of({1, 2, 3}), candidates) == chosen{voters_of({1, 3, 5})});
+  CHECK(better_voters(voters_of({1, 3, 5}), candidates) == std::nullopt);
+  candidates.ready = voters_of({1, 2, 3, 4, 5, 6, 7, 8, 9});
+  CHECK(better_voters(voters_of({1, 2, 3, 5, 7}), candidates) == chosen{voters_of({1, 3, 4, 5, 7})});
+  CHECK(better_voters(voters_of({1, 3, 4, 5, 7}), candidates) == std::nullopt);
+}
+
 TEST_CASE("voters: the founder of an old log is known by its number alone", "[protocol][raft]") {
   CHECK(better_voters({{node_id{1}, {}}}, {voters_of({1, 2, 3}), {}}) == chosen{voters_of({1, 2, 3})});
 }

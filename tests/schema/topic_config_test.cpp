@@ -31,6 +31,7 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
                                               {"flush.messages", "1"},
                                               {"flush.ms", "1000"},
                                               {"key.schema.ids", ""},
+                                              {"leader.rack", ""},
                                               {"max.compaction.lag.ms", "9223372036854775807"},
                                               {"max.message.bytes", "1048588"},
                                               {"message.timestamp.after.max.ms", "3600000"},
@@ -52,7 +53,7 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
     names.emplace_back(key.name);
     CHECK_FALSE(key.type.empty());
     CHECK_FALSE(key.about.empty());
-    CHECK(key.broker_name.empty() == key.name.ends_with(".schema.ids"));
+    CHECK(key.broker_name.empty() == (key.name.ends_with(".schema.ids") || key.name == "leader.rack"));
   }
   CHECK(std::is_sorted(names.begin(), names.end()));
   CHECK(names.size() == entries.size());
@@ -84,6 +85,16 @@ TEST_CASE("topic config: a setting that older releases cannot read has a feature
     CHECK((key.feature_level == 0) == (oldest.count(key.name) == 1));
     CHECK(key.feature_level <= newest_feature_level);
   }
+}
+
+TEST_CASE("topic config: a leader rack is a short line of text", "[schema][config]") {
+  topic_config config;
+  CHECK(config.set("leader.rack", " eu-west 1 ").ok());
+  CHECK(config.leader_rack == "eu-west 1");
+  CHECK(*topic_config::from(config.entries()) == config);
+  for (const auto& wrong : {std::string(513, 'x'), std::string{"a\x1b[2J"}})
+    CHECK(config.set("leader.rack", wrong).error().code == ec::invalid_config);
+  CHECK(config.leader_rack == "eu-west 1");
 }
 
 TEST_CASE("topic config: what is set is held, shown and read back", "[schema][config]") {
