@@ -27,6 +27,7 @@ pessoa_library(pessoa_schema
     ids.cpp
     internal_topics.cpp
     kafka_topic_config.cpp
+    mirror_report.cpp
     base/murmur2.cpp
     records/producer_table.cpp
     records/queue_progress.cpp

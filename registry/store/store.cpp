@@ -16,7 +16,7 @@ namespace {
 using namespace std::chrono_literals;
 
 bool may_pass(const client::error& e) {
-  return e.code != ec::disk_full
+  return e.code != ec::disk_full && e.code != ec::topic_restoring
          && (e.retriable() || e.in_doubt() || e.code == ec::timed_out || e.code == ec::unknown_topic
              || e.code == ec::unknown_topic_id);
 }

@@ -26,7 +26,7 @@ client::error needs_upgrade() {
 }
 
 client::result<void> check_usable(const client::topic_info& topic) {
-  if (topic.restoring)
+  if (topic.restoring && !topic.mirror)
     return {ec::topic_restoring,
             joined("topic ", topic.name, " is being restored: let 'pessoa restore' finish")};
   if (topic.partitions.size() == 1) return {};
@@ -165,6 +165,9 @@ client::result<void> store_log::append(const std::string& record) {
   if (!producer_) {
     PESSOA_TRY(const auto topic, cluster_.topic(schemas_topic));
     if (!topic.config.contains(std::string{value_guard_setting})) return needs_upgrade();
+    if (topic.mirror && topic.restoring)
+      return {ec::topic_restoring,
+              "the schemas are a mirror: change them at its source, or after 'pessoa mirror promote'"};
     // A record that arrives twice counts once, so it needs no producer id.
     client::settings settings;
     PESSOA_CHECK(settings.set_all({{"acks", "all"},

@@ -101,6 +101,11 @@ private:
       if (before == recorded_.input_ids.end() || before->second == info.id || info.restore_source == 0)
         continue;
       const auto restores = restores_since(info, before->second);
+      if (!restores && !recorded_.names.empty() && info.mirror)
+        return with_remedy(ec::invalid_config,
+                           "topic " + name
+                               + " was copied by a mirror, so the application's state may not fit it",
+                           start_over());
       if (!restores && !recorded_.names.empty()) return misfit(name);
       restores_ = std::max(restores_, restores.value_or(0));
     }

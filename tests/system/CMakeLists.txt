@@ -10,6 +10,15 @@ foreach(file ${files})
   set_tests_properties(system.${file} PROPERTIES
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_PLAIN_CLIENT=$<TARGET_FILE:plain_client>;PYTHONDONTWRITEBYTECODE=1" TIMEOUT ${end_to_end_timeout})
 endforeach()
+# pycapnp is built for Debian's own Python.
+add_test(NAME system.mirror_metrics COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror_metrics_test.py)
+set_tests_properties(system.mirror_metrics PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
+  "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${CMAKE_SOURCE_DIR}/third_party/python")
+foreach(file mirror mirror_faults)
+  add_test(NAME system.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
+  set_tests_properties(system.${file} PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
+    "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
+endforeach()
 # Data and programs of earlier releases, where they are kept beside this project.
 set(released ${CMAKE_SOURCE_DIR}/../shared/released)
 find_program(PESSOA_ZSTD zstd)
@@ -34,3 +43,7 @@ set_tests_properties(system.monitoring system.reach PROPERTIES SKIP_RETURN_CODE 
 set_tests_properties(system.dev system.kafka system.tutorial PROPERTIES RESOURCE_LOCK default-ports)
 # For kafka_wire.py, which reads the definitions of Kafka's messages.
 set_property(TEST system.backup_queues system.queue system.queue_command system.queue_metrics APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
+# confluent_kafka is a package of Debian's own Python.
+add_test(NAME system.nearby COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/nearby_test.py)
+set_tests_properties(system.nearby PROPERTIES TIMEOUT ${end_to_end_timeout}
+  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")

@@ -76,7 +76,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_move.cpp
     txn/txn.cpp
     version.cpp
-  LINK pessoa_cli_backup pessoa_cli_reports pessoa_cli_schemas pessoa_cli_dev pessoa_node)
+  LINK pessoa_cli_backup pessoa_cli_mirror pessoa_cli_reports pessoa_cli_schemas pessoa_cli_dev pessoa_node)
 
 # `pessoa backup` and `pessoa restore`.
 pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
@@ -99,10 +99,49 @@ pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
     backup/queue_restore.cpp
     backup/report.cpp
     backup/restore.cpp
+    backup/restore_requests.cpp
     backup/saved_schemas.cpp
     backup/tombstone_samples.cpp
     backup/transfers.cpp
   LINK pessoa_cli_reports pessoa_registry)
+
+# The mirror's client of its source.
+pessoa_library(pessoa_cli_mirror_source
+  SOURCES
+    mirror/source/broker_connection.cpp
+    mirror/source/java_properties.cpp
+    mirror/source/source_brokers.cpp
+    mirror/source/source_cluster.cpp
+    mirror/source/source_errors.cpp
+    mirror/source/source_groups.cpp
+    mirror/source/source_logs.cpp
+    mirror/source/source_settings.cpp
+    mirror/source/source_socket.cpp
+    mirror/source/source_tls.cpp
+  LINK pessoa_cli_base
+  PRIVATE_LINK pessoa_kafka_codec pessoa_wire PkgConfig::openssl)
+
+# `pessoa mirror`.
+pessoa_library(pessoa_cli_mirror PRECOMPILED pessoa_cli_headers
+  SOURCES
+    mirror/broker_copier.cpp
+    mirror/copied_batches.cpp
+    mirror/copy_progress.cpp
+    mirror/group_copier.cpp
+    mirror/group_offsets.cpp
+    mirror/last_pass.cpp
+    mirror/mirror.cpp
+    mirror/mirror_context.cpp
+    mirror/partition_check.cpp
+    mirror/promote.cpp
+    mirror/record_copier.cpp
+    mirror/reporter.cpp
+    mirror/run.cpp
+    mirror/status_text.cpp
+    mirror/tail_comparison.cpp
+    mirror/topic_copier.cpp
+    mirror/topic_rules.cpp
+  LINK pessoa_cli_backup pessoa_cli_mirror_source)
 
 add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)

@@ -53,6 +53,7 @@ pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
     reports/compaction_catch_up.cpp
     reports/event_order.cpp
     reports/group_progress.cpp
+    reports/mirror_status.cpp
     reports/open_transactions.cpp
     reports/partition_choice.cpp
     reports/place_offsets.cpp

@@ -69,8 +69,11 @@ private:
   enum class stage : uint8_t { positions, records };
   static constexpr const char* unnamed_group_note = "the consumer group with an empty name is left out";
 
-  static std::string restoring_note(const std::string& topic) {
-    return "topic " + topic + " is being restored, and is left out";
+  [[nodiscard]] std::string restoring_note(const std::string& topic) const {
+    const auto found = cluster_.topic(topic);
+    return "topic " + topic
+           + (found && found->mirror ? " is a mirror that is not promoted" : " is being restored")
+           + ", and is left out";
   }
 
   static client::error hold_lost() {

@@ -91,7 +91,7 @@ client::result<bool> needs_schema_store(const client::cluster& cluster, const ba
     return true;
   }
   PESSOA_CHECK(present);
-  if (present->restoring || present->restore_source == saved.fingerprint()) return true;
+  if ((present->restoring && !present->mirror) || present->restore_source == saved.fingerprint()) return true;
   PESSOA_TRY(const auto compared, compare_stores(cluster, directory, saved));
   if (!compared.difference.empty())
     return with_hint({ec::topic_exists, "the cluster's schema store " + compared.difference

@@ -1,5 +1,6 @@
 #include "tools/common/program/command.hpp"
 
+#include "tools/cli/mirror/mirror.hpp"
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/schema/schema.hpp"
 
@@ -28,6 +29,7 @@ void add_commands(command root, invocation& inv) {
   add_node(root, inv);
   add_backup(root, inv);
   add_restore(root, inv);
+  add_mirror(root, inv);
   add_recover(root, inv);
   add_set_aside(root, inv);
   add_bench(root, inv);

@@ -1,0 +1,191 @@
+#include "tools/cli/mirror/topic_copier.hpp"
+
+#include "schema/internal_topics.hpp"
+#include "tools/cli/backup/backup_directory.hpp"
+#include "tools/cli/backup/report.hpp"
+#include "tools/common/reports/mirror_status.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+using setting_map = std::map<std::string, std::string>;
+
+class topic_copier {
+public:
+  topic_copier(mirror_context& mirror, missing_topics missing)
+      : mirror_(mirror), admin_(mirror.destination), missing_(missing) {}
+
+  client::result<topic_pass> run() {
+    PESSOA_TRY(present_, mirror_.look_at_destination());
+    for (const auto& [name, topic] : present_)
+      if (is_unpromoted_mirror(topic) && mirrors_cluster(topic, mirror_.source_id)
+          && mirror_.options.selection.has(name))
+        attach(topic);
+    PESSOA_TRY(out_.source, mirror_.source->metadata());
+    std::vector<const source_topic*> topics;
+    std::vector<std::string> names;
+    for (const auto& topic : out_.source.topics)
+      if (mirror_.options.selection.has(topic) && is_to_follow(topic)) {
+        topics.push_back(&topic);
+        names.push_back(topic.name);
+      }
+    if (topics.empty()) return std::move(out_);
+    PESSOA_TRY(const auto settings, mirror_.source->settings(names));
+    // Settings go by name, and those of a topic that was created again must not reach the old one's copy.
+    PESSOA_TRY(const auto later, mirror_.source->metadata(names));
+    for (size_t i = 0; i < topics.size(); ++i) {
+      const auto* again = find_source_topic(later, names[i]);
+      const auto done =
+          again != nullptr && again->id == topics[i]->id
+              ? follow(*topics[i], settings[i])
+              : client::error{ec::leader_not_available, "it was deleted at the source meanwhile"};
+      if (!done) note_problem(names[i], done.error());
+    }
+    return std::move(out_);
+  }
+
+private:
+  void note_problem(const std::string& name, client::error why) {
+    why.message = "topic " + name + ": " + reason_of(why);
+    why.last_causes.clear();
+    out_.problems.push_back(std::move(why));
+  }
+
+  bool is_to_follow(const source_topic& topic) {
+    const auto found = present_.find(topic.name);
+    if (topic.error) {
+      note_problem(topic.name, *topic.error);
+    } else if (topic.id.is_nil()) {
+      note_problem(topic.name,
+                   {ec::unsupported_version, "the source has no topic ids, which came with Kafka 2.8"});
+    } else if (found == present_.end()) {
+      if (missing_ == missing_topics::create) return true;
+      out_.missing.push_back(topic.name);
+    } else if (found->second.mirror && check_same_topic(found->second, mirror_.source_id, &topic)) {
+      if (found->second.restoring) return true;
+      out_.promoted.push_back(topic.name);
+    } else if (!found->second.restoring || !mirrors_cluster(found->second, mirror_.source_id)) {
+      // Otherwise its partitions report that it was created again.
+      note_problem(
+          topic.name,
+          with_hint({ec::topic_exists, "it exists in the destination, and is no mirror of the source's"},
+                    topic.name == schemas_topic
+                        ? "delete it if no record here needs its schemas, or give --no-schemas"
+                        : "a mirror never overwrites: delete the topic, or choose the others with --topic"));
+    }
+    return false;
+  }
+
+  client::result<void> follow(const source_topic& topic, const client::result<setting_map>& given) {
+    PESSOA_CHECK(given);
+    PESSOA_TRY(const auto settings, mirrored_settings(*given));
+    return present_.contains(topic.name) ? update(topic, settings) : create(topic, settings);
+  }
+
+  client::result<void> create(const source_topic& topic, setting_map settings) {
+    std::erase_if(settings, [](const auto& each) { return each.second.empty(); });
+    // Nodes of earlier releases would begin a plain restore. They do not know this setting, and refuse it.
+    settings.emplace(value_guard_setting, "");
+    const auto created = client::begin_mirror(
+        mirror_.destination,
+        {topic.name, static_cast<int32_t>(topic.partitions.size()), std::nullopt, settings},
+        mirror_fingerprint(mirror_.source_id, topic.id));
+    const bool is_too_old =
+        created ? !created->mirror
+                : created.error().code == ec::invalid_config
+                      && created.error().message.find(value_guard_setting) != std::string::npos;
+    if (is_too_old)
+      return with_hint({ec::unsupported_version, "a node of the destination runs a release without mirrors"},
+                       "upgrade all nodes");
+    PESSOA_CHECK(created);
+    // A copy that the user may not describe would look deleted.
+    PESSOA_CHECK(mirror_.destination.topic(topic.name));
+    mirror_.say("mirroring topic " + topic.name + " with " + counted(topic.partitions.size(), "partition"));
+    attach(*created);
+    return {};
+  }
+
+  client::result<void> update(const source_topic& topic, const setting_map& settings) {
+    const auto before = copying_partitions(topic.name);
+    // The changes go by name, so this look comes just before them.
+    PESSOA_TRY(const auto found, admin_.describe_topic(topic.name));
+    if (found.topic.id != present_.at(topic.name).id || !found.topic.restoring) return {};
+    client::topic_change change{topic.name, std::nullopt, settings};
+    std::erase_if(change.config, [&](const auto& each) {
+      const auto in_force = found.topic.config.find(each.first);
+      return in_force != found.topic.config.end() && in_force->second == each.second;
+    });
+    if (topic.partitions.size() > found.topic.partitions.size())
+      change.partitions = static_cast<int32_t>(topic.partitions.size());
+    if (change.partitions || !change.config.empty()) {
+      PESSOA_TRY(const auto changed, admin_.alter_topic(change));
+      attach(changed);
+    }
+    for (const auto& one : before)
+      if (one.copy->index < std::ssize(found.partitions))
+        PESSOA_CHECK(follow_bounds(one, found.partitions[static_cast<size_t>(one.copy->index)]));
+    return {};
+  }
+
+  struct known_bounds {
+    partition_copy_ptr copy;
+    int64_t start = 0, end = 0;
+  };
+
+  std::vector<known_bounds> copying_partitions(const std::string& name) {
+    std::vector<known_bounds> out;
+    const std::lock_guard lock{mirror_.mutex};
+    const auto found = mirror_.copies.find(name);
+    if (found == mirror_.copies.end()) return out;
+    for (const auto& copy : found->second)
+      if (const auto end = copy->progress.position().value_or(0); copy->is_copying())
+        out.push_back({copy, std::min(copy->source_start, end), end});
+    return out;
+  }
+
+  client::result<void> follow_bounds(const known_bounds& known, const client::partition_description& found) {
+    if (found.error) return {};
+    if (found.high_watermark < known.end) {
+      // The destination may have lost records, which no write shows while the source is idle.
+      const std::lock_guard lock{mirror_.mutex};
+      if (known.copy->is_copying()) known.copy->check_again();
+    } else if (found.log_start < known.start) {
+      PESSOA_CHECK(admin_.delete_records({known.copy->topic->info.name, known.copy->index}, known.start));
+    }
+    return {};
+  }
+
+  void attach(const client::topic_info& topic) {
+    if (topic.partitions.empty() || !is_unpromoted_mirror(topic)) return;
+    const std::lock_guard lock{mirror_.mutex};
+    auto& partitions = mirror_.copies[topic.name];
+    if (!partitions.empty() && partitions.front()->topic->info.id != topic.id) {
+      partitions.front()->topic->is_retired = true;
+      partitions.clear();
+    }
+    const client::topic_info named{topic.name, topic.id, -1, {}, {}, topic.restore_source};
+    const auto shared =
+        partitions.empty() ? std::make_shared<topic_copy>(topic_copy{named, {}}) : partitions.front()->topic;
+    if (const auto retention = delete_retention_of(topic.config)) shared->delete_retention_ms = retention;
+    while (partitions.size() < topic.partitions.size())
+      partitions.push_back(std::make_shared<partition_copy>(
+          partition_copy{shared,
+                         static_cast<int32_t>(partitions.size()),
+                         {topic.id, mirror_.options.from, mirror_time_ms()}}));
+  }
+
+  mirror_context& mirror_;
+  const client::admin admin_;
+  const missing_topics missing_;
+  std::map<std::string, client::topic_info> present_;
+  topic_pass out_;
+};
+
+} // namespace
+
+client::result<topic_pass> copy_topics(mirror_context& mirror, missing_topics missing) {
+  return topic_copier{mirror, missing}.run();
+}
+
+} // namespace pessoa::cli
