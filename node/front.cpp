@@ -394,6 +394,15 @@ kj::Promise<result<controller_outcome>> front::send_to_controller(controller_req
   using outcome = result<controller_outcome>;
   auto made =
       bridge<controller_outcome>(loop_, {ec::unknown_result, "the controller ended before it answered"});
+  // Leaders at other sites hear of new partitions later, and until then tell clients that there are none.
+  const auto* alter = std::get_if<alter_topic_request>(&request);
+  const bool adds_partitions =
+      std::holds_alternative<create_topic_request>(request) || (alter != nullptr && alter->partitions != -1);
+  const auto distance = node_.env != nullptr ? node_.env->round_trip : duration{0};
+  if (adds_partitions && distance > duration{0})
+    made.promise = made.promise.then([this, distance](outcome done) {
+      return after(distance).then([done = std::move(done)] { return done; });
+    });
   auto command = std::make_shared<actors::controller_command>();
   command->what = std::move(request);
   command->reply = made.reply;
