@@ -36,6 +36,11 @@ add_test(NAME "chaos: forming" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURC
 add_test(NAME "chaos: kubernetes" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_test.py) # Debian's has yaml
 set_tests_properties("chaos: forming" "chaos: kubernetes" PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)
+foreach(name "chaos: sites" "chaos: sites for ten minutes")
+  add_test(NAME ${name} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/distance_test.py)
+  set_tests_properties(${name} PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 1800 LABELS chaos)
+endforeach()
+set_property(TEST "chaos: sites for ten minutes" APPEND PROPERTY ENVIRONMENT PESSOA_CHAOS_SECONDS=600)
 add_executable(transfer ${CMAKE_SOURCE_DIR}/examples/transfer.cpp)
 target_link_libraries(transfer PRIVATE pessoa_client)
 add_test(NAME "chaos: bank" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/bank_test.py)
@@ -47,7 +52,8 @@ add_test(NAME "chaos: mixed judge" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_S
 set_tests_properties("chaos: mixed judge" PROPERTIES TIMEOUT 60 LABELS chaos)
 if(TARGET pessoa_python AND NOT PESSOA_SANITIZE) # an interpreter without the sanitizer's runtime cannot load the module
   add_test(NAME "chaos: mixed" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py)
-  set_tests_properties("chaos: mixed" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS "chaos;long"
+  add_test(NAME "chaos: mixed sites" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py --sites)
+  set_tests_properties("chaos: mixed" "chaos: mixed sites" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS "chaos;long"
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_BINARY_DIR}/python/package")
 endif()
 
@@ -73,4 +79,4 @@ pessoa_long_tests(
   "chaos: stale_disks offsets_removed" "chaos: fenced_disk" "chaos: scaling grow_and_shrink"
   "chaos: producers coordinator_behind" "chaos: full_disks filled_by_transaction" "chaos: full_disks last_byte"
   "chaos: full_disks group_reads" "chaos: producers abort_after_lost_answer" "chaos: producers abort_before_late_request"
-  "chaos: backup other_sizes")
+  "chaos: backup other_sizes" "chaos: sites for ten minutes")

@@ -11,6 +11,7 @@ import network
 import small_disks
 from cluster import Node
 from mixed_world import TOPICS, World
+from sites import SITES
 
 
 def some_nodes(world: World, choice: random.Random) -> list[Node]:
@@ -44,6 +45,22 @@ def cut(world: World, choice: random.Random) -> Iterator[list[Node]]:
         network.drop(node.place, source)
     yield [node]
     network.heal(node.place)
+
+
+@contextmanager
+def cut_site(world: World, choice: random.Random) -> Iterator[list[Node]]:
+    """Its nodes still reach each other, and in half of the cases the clients."""
+    inside = world.at(choice.choice(SITES))
+    with_clients = choice.random() < 0.5
+    for node in inside:
+        if with_clients:
+            network.drop(node.place, f"{network.PREFIX}1")
+        for other in world.cluster.others(*inside):
+            network.drop(node.place, other.place.host)
+            network.drop(other.place, node.place.host)
+    yield inside
+    for node in world.nodes:
+        network.heal(node.place)
 
 
 @contextmanager

@@ -122,10 +122,10 @@ def copier(common: Settings, _session: str) -> None:
 
 
 def main() -> None:
-    role, session, bootstrap, directory = sys.argv[1:]
+    role, session, bootstrap, directory, rack = sys.argv[1:]
     common = {"bootstrap.servers": bootstrap, "log_level": 2, "reconnect.backoff.max.ms": 1000, "security.protocol": "SASL_SSL",
               "sasl.mechanism": "SCRAM-SHA-256", "sasl.username": load.USER, "sasl.password": load.PASSWORD,
-              "ssl.ca.location": f"{directory}/authority.pem"}
+              "ssl.ca.location": f"{directory}/authority.pem", "client.rack": rack}
     try:
         {act.__name__: act for act in (idempotent, transactional, reader, copier)}[role](common, session)
     except KafkaException as failure:

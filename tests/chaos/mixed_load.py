@@ -1,6 +1,7 @@
 """What the clients of mixed_test.py share, whichever library they use: their pace, their records and their history.
 
-usage of a client: PROGRAM ROLE SESSION BOOTSTRAP DIRECTORY. The directory has the logins. SIGTERM ends the client in good order.
+usage of a client: PROGRAM ROLE SESSION BOOTSTRAP DIRECTORY RACK. The directory has the logins, and the rack may be empty.
+SIGTERM ends the client in good order.
 """
 from __future__ import annotations
 

@@ -86,8 +86,9 @@ def copier(cluster: Any, _session: str) -> None:
 
 
 def main() -> None:
-    role, session, bootstrap, directory = sys.argv[1:]
-    with pessoa.connect(bootstrap, settings={"bootstrap.wait.ms": 120_000}, settings_file=f"{directory}/app.profile") as cluster:
+    role, session, bootstrap, directory, rack = sys.argv[1:]
+    settings: dict[str, str | int] = {"bootstrap.wait.ms": 120_000, "client.rack": rack}
+    with pessoa.connect(bootstrap, settings=settings, settings_file=f"{directory}/app.profile") as cluster:
         try:
             {act.__name__: act for act in (idempotent, transactional, reader, copier)}[role](cluster, session)
         except pessoa.Error as error:

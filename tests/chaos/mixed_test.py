@@ -18,7 +18,7 @@ from typing import Any
 import network
 from cluster import Trouble
 from disks import expect
-from mixed_faults import FAULTS, OPERATIONS, delete_records
+from mixed_faults import FAULTS, OPERATIONS, cut_site, delete_records
 from mixed_judge import LEDGER, PLAIN, History, judge
 from mixed_world import COPIES, WRITTEN, Client, World
 
@@ -97,7 +97,8 @@ def conclude(world: World) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--without", nargs="+", default=[], choices=[fault.__name__ for fault in FAULTS], help="faults to leave out")
-    without = parser.parse_args().without
+    parser.add_argument("--sites", action="store_true", help="three racks, of which one leads; consumers read in the others")
+    options = parser.parse_args()
     if obstacle := network.enter("net"):
         print(f"chaos: mixed: skipped: {obstacle}")
         return 77
@@ -109,9 +110,12 @@ def main() -> int:
         root = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="pessoa-mixed-")))
         os.environ.update(HOME=str(root), TMPDIR=str(root), XDG_CONFIG_HOME=str(root / "config"))
         try:
-            world = World(root, nodes, cleanup)
+            world = World(root, nodes, cleanup, options.sites)
             world.await_progress()
-            faults = [fault for fault in FAULTS if fault.__name__ not in without]
+            faults = [fault for fault in FAULTS if fault.__name__ not in options.without]
+            if options.sites:
+                world.await_nearby_reads()
+                faults += [cut_site] * 3
             strike(world, faults, float(os.environ.get("PESSOA_CHAOS_SECONDS", "60")), choice)
             conclude(world)
         except (Trouble, subprocess.TimeoutExpired) as trouble:

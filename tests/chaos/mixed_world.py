@@ -8,16 +8,18 @@ import sys
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
 
 import pessoa
 
 import network
 import small_disks
-from cluster import DIES_WITH_US, PATIENCE, Cluster, Trouble, environment, until
+from cluster import DIES_WITH_US, PATIENCE, Cluster, Node, Trouble, environment, until
 from disks import expect
 from mixed_judge import COMPACTED, LEDGER, PLAIN, TRIMMED, Stored
 from mixed_load import NEEDS_NEW_PRODUCER, PARTITIONS, PASSWORD, USER
+from sites import SITES, counter_at
 
 LIBRARIES = {"native": sys.executable, "librdkafka": "/usr/bin/python3"}
 ROLES = ("idempotent", "transactional", "reader", "copier")
@@ -27,11 +29,12 @@ TOPICS = (*WRITTEN, *COPIES)
 ATTEMPT_SECONDS = 5  # for an operation during a fault
 NODE_FLAGS = ("--offsets-partitions", str(PARTITIONS), "--upkeep-interval", "1s", "--coordinator-log-records", "300",
               "--replica-lag-max", "3s", "--workers", "2")
+SITE_FLAGS = ("--round-trip", "80ms", "--leader-rack", SITES[0], "--metrics-open", "on")
 
 
 class Client:
-    def __init__(self, library: str, role: str, bootstrap: str, root: Path) -> None:
-        self.library, self.role, self.bootstrap, self.root = library, role, bootstrap, root
+    def __init__(self, library: str, role: str, bootstrap: str, root: Path, rack: str) -> None:
+        self.library, self.role, self.bootstrap, self.root, self.rack = library, role, bootstrap, root, rack
         self.name = f"{library}-{role}"
         self.history = root / f"{self.name}.history"
         self.is_transactional = role in ("transactional", "copier")
@@ -43,7 +46,7 @@ class Client:
         program = Path(__file__).with_name(f"mixed_{self.library}.py")
         with self.history.open("ab") as history, (self.root / f"{self.name}.log").open("ab") as log:
             return subprocess.Popen([*DIES_WITH_US, LIBRARIES[self.library], "-B", str(program), self.role, f"{self.name}-{self.sessions}",
-                                     self.bootstrap, str(self.root)], stdin=subprocess.DEVNULL, stdout=history, stderr=log,
+                                     self.bootstrap, str(self.root), self.rack], stdin=subprocess.DEVNULL, stdout=history, stderr=log,
                                     env=environment())
 
     def supervise(self) -> None:
@@ -68,10 +71,14 @@ class Client:
 
 
 class World:
-    def __init__(self, root: Path, nodes: int, cleanup: ExitStack) -> None:
+    def __init__(self, root: Path, nodes: int, cleanup: ExitStack, has_sites: bool) -> None:
         self.root = root
         login = ("--secret-file", str(root / "secret"))
-        self.cluster = Cluster(str(root), small_disks.mount(str(root), network.places(nodes), cleanup), [*NODE_FLAGS, *login])
+        places = small_disks.mount(str(root), network.places(nodes), cleanup)
+        if has_sites:
+            places = [replace(place, inside=(*place.inside, "env", f"PESSOA_RACK={SITES[index % len(SITES)]}"))
+                      for index, place in enumerate(places)]
+        self.cluster = Cluster(str(root), places, [*NODE_FLAGS, *(SITE_FLAGS if has_sites else ()), *login])
         cleanup.callback(self.cluster.close)
         self.cluster.login = login
         self.nodes = self.cluster.nodes
@@ -79,15 +86,25 @@ class World:
         self.trimmed: set[Stored] = set()  # what was read of TRIMMED before DeleteRecords could remove it
         self.removable: dict[int, int] = {}  # by partition, the offset up to which that is
         self.prepare()
-        for library in LIBRARIES:
+        for library, rack in zip(LIBRARIES, SITES[1:]):
             bootstrap = self.cluster.bootstrap if library == "native" else self.kafka_bootstrap
             for role in ROLES:
-                self.clients.append(Client(library, role, bootstrap, root))
+                self.clients.append(Client(library, role, bootstrap, root, rack if has_sites else ""))
                 cleanup.callback(self.clients[-1].kill)
 
     @property
     def kafka_bootstrap(self) -> str:
         return ",".join(node.address(3) for node in self.nodes)
+
+    def at(self, site: str) -> list[Node]:
+        return self.nodes[SITES.index(site)::len(SITES)]
+
+    def await_nearby_reads(self) -> None:
+        """Each library has a site of its own."""
+        def serves(site: str) -> bool:
+            return any(counter_at(node.address(2), "pessoa_follower_bytes_out_total") for node in self.at(site))
+
+        self.wait(lambda: all(map(serves, SITES[1:])), "both libraries read from followers")
 
     def prepare(self) -> None:
         for topic in TOPICS:

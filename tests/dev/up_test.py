@@ -44,6 +44,17 @@ class Up(unittest.TestCase):
         self.user.run("pessoa", "cluster", "health", "-e")
         self.down()
 
+    def test_sites_stay_until_they_are_changed(self):
+        nodes = self.user.pessoa("dev", "up", "--sites", "east,west,north", "--leader-rack", "west")["nodes"]
+        self.assertEqual([node["rack"] for node in nodes], ["east", "west", "north"])
+        self.user.run("pessoa", "produce", "orders", "--create", stdin="one\n")
+        self.assertIn("pessoa dev down", self.user.run("pessoa", "dev", "up", "--leader-rack", "north", status=2).stderr)
+        self.down()
+        self.user.pessoa("dev", "up", "--leader-rack", "north", "--round-trip", "10ms")
+        until(lambda: self.user.pessoa("topic", "describe", "orders")["partitions"][0]["leader"] == 3, "north leads")
+        self.assertEqual(self.user.pessoa("dev", "fault", "cut_off", "site west")["nodes"], [2])
+        self.down()
+
     def test_up_replaces_a_guardian_that_was_killed(self):
         node, = self.user.pessoa("dev", "up", "--faults")["nodes"]
         guardian, = set(self.user.processes()) - {node["pid"]}

@@ -15,6 +15,7 @@ pessoa_library(pessoa_cli_dev PRECOMPILED pessoa_cli_headers
     dev_fault.cpp
     dev_ports.cpp
     dev_run.cpp
+    dev_sites.cpp
     faults/fault.cpp
     faults/scenario.cpp
     faults/targets.cpp

@@ -9,6 +9,7 @@
 #include "tools/dev/cluster_lock.hpp"
 #include "tools/dev/console.hpp"
 #include "tools/dev/dev_ports.hpp"
+#include "tools/dev/dev_sites.hpp"
 #include "tools/dev/guardian/control_socket.hpp"
 #include "tools/dev/guardian/guardian.hpp"
 
@@ -29,6 +30,7 @@ struct dev_options {
   int64_t count = 0; // 0: not said
   int64_t id = 0;
   std::optional<int64_t> registry_port;
+  site_options spread;
   bool purge = false;
   bool secure = false;
   bool with_faults = false;
@@ -38,6 +40,16 @@ struct dev_options {
 
 std::string default_directory(console& term, const std::string& name) {
   return base_directory(term.env(), "XDG_DATA_HOME", ".local/share") + "/pessoa/" + name;
+}
+
+void show_sites(console& term, const dev_cluster& cluster) {
+  for (const auto& site : cluster.sites) {
+    std::vector<int> ids;
+    for (const auto& node : cluster.nodes)
+      if (cluster.site_of(node) == site) ids.push_back(node.id);
+    if (!ids.empty())
+      term.line("site " + site + (ids.size() == 1 ? ": node " : ": nodes ") + join(ids, ", "));
+  }
 }
 
 void show(console& term, const dev_cluster& cluster, bool as_json) {
@@ -58,6 +70,7 @@ void show(console& term, const dev_cluster& cluster, bool as_json) {
               node.at.kafka.value_or("off"), node.at.http.value_or("off"), cluster.data_of(node)});
   }
   term.write(text.text());
+  show_sites(term, cluster);
   if (guarded)
     for (auto& each : (*guarded)["faults"])
       term.line("fault " + print(each["id"]) + ": " + summary_of(each));
@@ -128,6 +141,8 @@ void next_steps(console& term, const dev_cluster& cluster) {
   term.say("  pessoa consume hello -e");
   if (!cluster.secret_file.empty()) term.say("  pessoa user create app --produce hello --for librdkafka");
   if (cluster.with_faults) term.say("  pessoa dev fault slow_disk \"leader hello/0\" --for 20s");
+  if (!cluster.sites.empty())
+    term.say("  pessoa dev fault cut_off \"site " + cluster.sites.front() + "\" --for 20s");
   term.say("  pessoa dev kill 1; pessoa dev start 1; pessoa dev down");
 }
 
@@ -203,6 +218,19 @@ result<void> start_and_select(console& term, const profile_store& store, dev_clu
   return started.keep();
 }
 
+// Nodes read their settings when they start.
+result<void> choose_sites(const site_options& options, dev_cluster& cluster) {
+  const auto before = cluster;
+  PESSOA_CHECK(spread_over_sites(options, cluster));
+  if ((cluster.sites == before.sites && cluster.settings == before.settings)
+      || (!any_node_runs(cluster) && !cluster.temporary))
+    return {};
+  return {ec::invalid_argument,
+          "cluster " + cluster.name + " runs with other --sites, --round-trip or --leader-rack: "
+              + (cluster.temporary ? "give them to 'pessoa dev run'"
+                                   : "'pessoa dev down', then this command again; the data stays")};
+}
+
 int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
   if (o.registry_port && !o.with_console)
     return term.refuse(exit_usage, "--registry-port needs a registry", "add --console");
@@ -231,6 +259,7 @@ int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
          "cluster " + name
              + " is open: 'pessoa dev down --purge' removes it, --name NAME starts a second one"});
   if (cluster.nodes.empty()) cluster.secret_file = o.secure ? directory + "/secret" : "";
+  if (auto spread = choose_sites(o.spread, cluster); !spread) return term.fail(spread.error());
   if (o.with_faults && !cluster.with_faults && (any_node_runs(cluster) || cluster.temporary))
     return term.refuse(exit_usage, "cluster " + name + " runs without --faults",
                        cluster.temporary ? "pessoa dev run --faults"
@@ -240,7 +269,7 @@ int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
   if (auto now = chosen.load(); now && now->directory == directory)
     cluster.nodes = now->nodes; // a guardian restarts nodes
   if (auto selected = store.selected(); selected != name) cluster.former = selected;
-  auto count = std::max(o.count, cluster.nodes.empty() ? nodes_by_default : int64_t{1});
+  auto count = std::max({o.count, std::ssize(cluster.sites), nodes_by_default});
   if (auto started = start_and_select(term, store, cluster, count); !started) {
     if (!any_node_runs(cluster)) end_guardian(cluster);
     return term.fail(started.error());
@@ -287,7 +316,7 @@ int down(console& term, const dev_options& o, const chosen_cluster& chosen) {
     if (auto killed = kill_node(node); !killed) return term.fail(killed.error());
   }
   end_guardian(*cluster);
-  if (!cluster->temporary && !o.purge && std::exchange(cluster->with_faults, false))
+  if (!cluster->temporary && !o.purge && cluster->sites.empty() && std::exchange(cluster->with_faults, false))
     if (auto saved = save_dev_cluster(store, *cluster); !saved) return term.fail(saved.error());
   if (store.selected() == name)
     if (auto selected = store.select(store.load(cluster->former) ? cluster->former : ""); !selected)
@@ -494,6 +523,7 @@ void add_dev(command root, invocation& inv) {
       [](const std::string& t) { return parse_integer(t, 0, UINT16_MAX, "a port"); },
       "The registry's port; 0 takes any (8081 if it is free)");
   start.add_flag("--faults", o->with_faults, "Allow faults of links and disks too ('pessoa dev fault')");
+  add_site_flags(start, o->spread);
   verb("status", "The nodes, their addresses, and the faults in force", status);
   add_node_verb(app, inv, "kill", "SIGKILL; returns when the process is gone", do_kill);
   add_node_verb(app, inv, "pause", "SIGSTOP", do_pause);

@@ -42,6 +42,7 @@ json dev_state(const dev_cluster& cluster) {
   if (cluster.with_faults) out["faults"] = true;
   if (cluster.temporary) out["temporary"] = true;
   if (!cluster.settings.empty()) out["settings"] = cluster.settings;
+  if (!cluster.sites.empty()) out["sites"] = cluster.sites;
   return out;
 }
 
@@ -136,6 +137,8 @@ result<dev_cluster> read_dev_state(const std::string& name, const json& dev) {
   if (auto settings = dev.find("settings"); settings != dev.end() && settings->is_object())
     for (auto& entry : settings->items())
       if (entry.value().is_string()) out.settings[entry.key()] = entry.value().get<std::string>();
+  for (const auto& site : dev.value("sites", json::array()))
+    if (site.is_string()) out.sites.push_back(site.get<std::string>());
   for (auto& entry : dev["nodes"]) {
     auto number = [&](const char* key) {
       auto at = entry.find(key);
@@ -187,6 +190,7 @@ json to_json(const dev_cluster& cluster) {
                      {"kafka", address_json(node.at.kafka)},
                      {"http", address_json(node.at.http)},
                      {"data", cluster.data_of(node)}});
+    if (!cluster.sites.empty()) nodes.back()["rack"] = cluster.site_of(node);
   }
   return {{"nodes", nodes}};
 }
@@ -250,6 +254,7 @@ result<launched_node> launch_node(const dev_cluster& cluster, const dev_node& no
   if (cluster.with_faults) replace_host(listens, "127.0.0.1", hidden_host);
   auto arguments = start_arguments(cluster.data_of(node), listens, join);
   if (cluster.with_faults) arguments.insert(arguments.end(), {"--advertise", "127.0.0.1"});
+  if (!cluster.sites.empty()) arguments.push_back("--rack=" + cluster.site_of(node));
   for (auto& [name, value] : cluster.settings) {
     if (auto given = std::ranges::find(arguments, "--" + name); name == "auto-create")
       given[1] = value;

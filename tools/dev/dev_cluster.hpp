@@ -54,7 +54,12 @@ struct dev_cluster {
   bool with_faults = false;     // its nodes have proxies and the preloaded library
   bool temporary = false;       // of `dev run`: its profile lies in its directory, and its ports are random
   std::map<std::string, std::string> settings = {}; // of every node
+  std::vector<std::string> sites = {};              // the nodes' racks, in turn
 
+  // Empty in a cluster without sites.
+  [[nodiscard]] std::string site_of(const dev_node& node) const {
+    return sites.empty() ? "" : sites[static_cast<size_t>(node.place() - 1) % sites.size()];
+  }
   [[nodiscard]] std::string folder_of(const dev_node& node) const {
     return directory + "/node-" + std::to_string(node.place());
   }
@@ -81,7 +86,7 @@ result<dev_cluster> read_dev_state(const std::string& name, const json& dev);
 result<dev_cluster> load_dev_cluster(const profile_store& store, const std::string& name);
 result<void> save_dev_cluster(const profile_store& store, const dev_cluster& cluster);
 
-// {"nodes":[{"id","state","pid","rpc","peer","kafka","http","data"}]}
+// {"nodes":[{"id","state","pid","rpc","peer","kafka","http","data"}]}; with sites, each also has "rack"
 json to_json(const dev_cluster& cluster);
 std::string_view state_name(const dev_node& node); // "up", "down", "paused"
 

@@ -95,7 +95,7 @@ void add_dev_faults(command dev, invocation& inv) {
       .required();
   add_key(strike, "TARGET", "who",
           "\"node ID\", \"leader TOPIC/PARTITION\", \"follower TOPIC/PARTITION\", controller, \"coordinator "
-          "GROUP\" or all");
+          "GROUP\", \"site NAME\" or all");
   add_key(strike, "--for", "for", "How long it lasts (until 'pessoa dev heal')");
   add_key(strike, "--to", "to", "cut_link, slow_link: the target at the other end");
   strike.add_flag("--one-way", o->one_way, "cut_link, slow_link: only from TARGET to the other end");

@@ -8,6 +8,7 @@
 #include "tools/common/program/values.hpp"
 #include "tools/dev/dev.hpp"
 #include "tools/dev/dev_ports.hpp"
+#include "tools/dev/dev_sites.hpp"
 #include "tools/dev/faults/timeline_player.hpp"
 #include "tools/dev/guardian/control_socket.hpp"
 #include "tools/dev/guardian/guardian.hpp"
@@ -36,6 +37,7 @@ struct run_options {
   bool chaos = false;
   std::optional<int64_t> seed;
   std::optional<std::string> scenario;
+  site_options spread;
   std::vector<std::string> command;
 };
 
@@ -280,7 +282,8 @@ result<dev_scenario> plan_of(console& term, const run_options& o) {
   if (o.scenario) {
     PESSOA_TRY(plan, read_scenario(*o.scenario));
   }
-  plan.nodes = o.count.value_or(o.chaos ? 3 : plan.nodes);
+  if (!o.spread.sites.empty()) plan.sites = o.spread.sites;
+  plan.nodes = std::max(o.count.value_or(o.chaos ? 3 : plan.nodes), std::ssize(plan.sites));
   for (auto& step : plan.steps)
     if (is_link_fault(step.what.kind) && plan.nodes == 1)
       return error{ec::invalid_argument,
@@ -301,6 +304,11 @@ int dev_run(console& term, const run_options& o) {
   if (o.seed && !o.chaos) return term.usage("--seed needs --chaos", "pessoa dev run");
   const auto plan = plan_of(term, o);
   if (!plan) return term.fail(plan.error());
+  auto cluster = temporary_cluster("");
+  cluster.with_faults = o.with_faults || o.chaos || o.scenario;
+  cluster.settings = plan->node_settings;
+  cluster.sites = plan->sites;
+  if (const auto spread = spread_over_sites(o.spread, cluster); !spread) return term.fail(spread.error());
   term.flush();
   pipe_ends alive;
   pipe_ends report;
@@ -316,9 +324,7 @@ int dev_run(console& term, const run_options& o) {
   auto told = json::parse(read_all(report.reading()), nullptr, false);
   ::close(report.reading());
   if (!told.is_object()) told = {{"error", "the process that supervises the cluster died"}};
-  auto cluster = temporary_cluster(told.value("directory", ""));
-  cluster.with_faults = o.with_faults || o.chaos || o.scenario;
-  cluster.settings = plan->node_settings;
+  cluster.directory = told.value("directory", "");
   const auto started = told.contains("error") ? error{ec::storage_failed, told.value("error", "")}
                                               : start_cluster(term.env(), cluster, *plan);
   const int status =
@@ -352,6 +358,7 @@ void add_dev_run(command dev, invocation& inv) {
       [](const std::string& t) { return parse_integer(t, 1, 100, "a number of nodes"); },
       "Number of nodes (1; with --chaos 3)");
   app.add_flag("--faults", o->with_faults, "Allow faults of links and disks too ('pessoa dev fault')");
+  add_site_flags(app, o->spread);
   app.add_flag("--chaos", o->chaos, "Strike one fault after another until CMD ends");
   app.add_parsed(
       "--seed", o->seed, [](const std::string& t) { return parse_integer(t, 0, INT64_MAX, "a seed"); },

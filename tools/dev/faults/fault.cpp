@@ -58,6 +58,7 @@ result<fault_target> read_target(const std::string& text) {
     return bad_fault("the target " + pessoa::quoted(text)
                      + " exists only in the simulator: signal your own program yourself");
   if (word == "coordinator" && !argument.empty()) return fault_target{coordinator, 0, argument};
+  if (word == "site" && !argument.empty()) return fault_target{site, 0, argument};
   const auto slash = argument.rfind('/'); // npos + 1 is 0: the whole argument is the number
   if (const auto number = parse_integer(argument.substr(slash + 1), 0, INT32_MAX, "a number")) {
     const bool has_topic = slash != std::string::npos;
@@ -68,7 +69,7 @@ result<fault_target> read_target(const std::string& text) {
   }
   return unknown_choice("target", text,
                         {"node ID", "leader TOPIC/PARTITION", "follower TOPIC/PARTITION", "controller",
-                         "coordinator GROUP", "all"});
+                         "coordinator GROUP", "site NAME", "all"});
 }
 
 result<void> read_option(const std::string& key, const json& value, fault& into) {
@@ -108,6 +109,7 @@ std::string text_of(const fault_target& who) {
     return fmt::format("{} {}/{}", who.is == leader ? "leader" : "follower", who.name, who.number);
   if (who.is == node) return fmt::format("node {}", who.number);
   if (who.is == coordinator) return "coordinator " + who.name;
+  if (who.is == site) return "site " + who.name;
   return who.is == all ? "all" : "controller";
 }
 

@@ -32,10 +32,10 @@ constexpr bool is_link_fault(fault_kind kind) {
 }
 
 struct fault_target {
-  enum class role : uint8_t { all, controller, node, coordinator, leader, follower };
+  enum class role : uint8_t { all, controller, node, coordinator, leader, follower, site };
   role is = role::all;
   int number = 0;        // of the node or partition
-  std::string name = {}; // of the topic or group
+  std::string name = {}; // of the topic, group or site
 
   [[nodiscard]] bool names_partition() const { return is == role::leader || is == role::follower; }
 };

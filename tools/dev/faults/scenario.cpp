@@ -6,6 +6,7 @@
 #include "schema/topic_config.hpp"
 #include "tools/common/program/files.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/dev/dev_sites.hpp"
 
 #include <fmt/format.h>
 #include <toml++/toml.h>
@@ -69,8 +70,25 @@ result<fault_step> read_timeline_step(const toml::node& value) {
   return step;
 }
 
+result<std::vector<std::string>> read_site_list(const toml::node& value) {
+  if (!value.is_array())
+    return bad_scenario(R"(sites is a list of names, such as ["east", "west", "north"])");
+  std::vector<std::string> names;
+  for (const auto& entry : *value.as_array())
+    names.push_back(entry.value_or(std::string{}));
+  auto sites = parse_site_names(join(names, ","));
+  if (!sites) return bad_scenario("sites: " + sites.error().message);
+  return sites;
+}
+
 result<void> read_cluster_table(const toml::node& value, dev_scenario& into) {
-  PESSOA_TRY(auto keys, flattened(value));
+  if (!value.is_table()) return bad_scenario("a table in braces is expected");
+  auto scalars = *value.as_table();
+  if (const auto* sites = scalars.get("sites")) {
+    PESSOA_TRY(into.sites, read_site_list(*sites));
+    scalars.erase("sites");
+  }
+  PESSOA_TRY(auto keys, flattened(scalars));
   for (auto& entry : keys.items()) {
     const auto& key = entry.key();
     auto* field = key == "nodes"        ? &into.nodes
@@ -80,9 +98,16 @@ result<void> read_cluster_table(const toml::node& value, dev_scenario& into) {
     if (field != nullptr) {
       PESSOA_TRY(*field, parse_integer(scalar_text(entry.value()), 1, key == "nodes" ? 100 : 1000,
                                        "a number of " + key));
+    } else if (key == "round_trip") {
+      const auto text = scalar_text(entry.value());
+      if (const auto valid = parse_round_trip(text); !valid)
+        return bad_scenario("round_trip: " + valid.error().message);
+      into.node_settings.try_emplace("round-trip", text);
     } else if (key != "seconds") { // the command decides how long the run is
-      return bad_scenario("for real processes: "
-                          + unknown_choice("key", key, {"nodes", "topics", "partitions", "seconds"}).message);
+      return bad_scenario(
+          "for real processes: "
+          + unknown_choice("key", key, {"nodes", "topics", "partitions", "seconds", "sites", "round_trip"})
+                .message);
     }
   }
   return {};
@@ -166,7 +191,8 @@ result<dev_scenario> read_scenario(const std::string& path) {
 }
 
 std::string scenario_text(const dev_scenario& scenario) {
-  auto out = "cluster = " + inline_table({{"nodes", scenario.nodes}}) + "\n";
+  const auto sites = scenario.sites.empty() ? json{} : json(scenario.sites);
+  auto out = "cluster = " + inline_table({{"nodes", scenario.nodes}, {"sites", sites}}) + "\n";
   if (!scenario.node_settings.empty()) out += "node = " + inline_table(scenario.node_settings) + "\n";
   out += "timeline = [\n";
   for (auto& step : scenario.steps) {

@@ -17,6 +17,7 @@ struct dev_scenario {
   int64_t nodes = 1;
   int64_t topics = 0, partitions = 3; // t1, t2, ... to create
   std::map<std::string, std::string> node_settings, topic_settings;
+  std::vector<std::string> sites;
   std::vector<fault_step> steps;    // in order of time
   std::vector<std::string> ignored; // keys that only the simulator can follow
 };

@@ -27,6 +27,7 @@ public:
 
   result<std::vector<dev_node>> nodes_of(const fault_target& who) {
     if (who.is == fault_target::role::all) return cluster_.nodes;
+    if (who.is == fault_target::role::site) return nodes_at(who.name);
     const auto id = who.is == fault_target::role::node ? result<int>{who.number}
                                                        : repeated([&] { return holder_of(who); });
     if (!id) return no_target("there is no " + text_of(who) + ": " + id.error().message);
@@ -41,6 +42,15 @@ public:
   }
 
 private:
+  [[nodiscard]] result<std::vector<dev_node>> nodes_at(const std::string& site) const {
+    auto out = cluster_.nodes;
+    std::erase_if(out, [&](const dev_node& node) { return cluster_.site_of(node) != site; });
+    if (!out.empty()) return out;
+    return no_target("there is no site " + pessoa::quoted(site) + ": "
+                     + (cluster_.sites.empty() ? "start the cluster with --sites east,west,north"
+                                               : "the sites are " + join(cluster_.sites, ", ")));
+  }
+
   template <class Ask>
   auto repeated(Ask ask) -> decltype(ask()) {
     const auto deadline = std::chrono::steady_clock::now() + role_timeout;

@@ -80,6 +80,7 @@ std::string guardian::shut_down() {
   if (const auto cluster = load()) {
     played.nodes = static_cast<int64_t>(cluster->nodes.size());
     played.node_settings = cluster->settings;
+    played.sites = cluster->sites;
   }
   return scenario_text(played);
 }

@@ -24,7 +24,8 @@ bool signal_for(fault_kind kind, const dev_node& node) {
 }
 
 fault_target as_struck(const fault_target& who, const std::vector<dev_node>& nodes) {
-  return who.is == fault_target::role::all ? who : fault_target{fault_target::role::node, nodes.front().id};
+  if (who.is == fault_target::role::all || who.is == fault_target::role::site) return who;
+  return {fault_target::role::node, nodes.front().id};
 }
 
 } // namespace
@@ -102,8 +103,10 @@ void injector::update_traffic() {
     const auto from = places_of(each.what.who, each.nodes), to = places_of(each.what.to, each.other_ends);
     const auto delay =
         each.what.kind == fault_kind::slow_link ? std::optional{each.what.delay} : std::nullopt;
-    rules.links.push_back({from, to, delay});
-    if (!each.what.one_way) rules.links.push_back({to, from, delay});
+    // Between a site and all others, its own nodes still reach each other.
+    const auto spared = to.empty() ? from : from.empty() ? to : std::set<int>{};
+    rules.links.push_back({from, to, delay, spared});
+    if (!each.what.one_way) rules.links.push_back({to, from, delay, spared});
   }
   nodes_.set_rules(std::move(rules));
 }

@@ -1,6 +1,7 @@
 #include "tools/dev/guardian/node_launcher.hpp"
 
 #include "tools/common/program/files.hpp"
+#include "tools/dev/dev_sites.hpp"
 
 #include <cerrno>
 #include <csignal>
@@ -48,6 +49,9 @@ result<environment> node_launcher::prepare_faults(const dev_cluster& cluster, de
     created->source_address = source_address_of(node.place());
     controls_[node.place()] = created;
   }
+  if (!cluster.sites.empty())
+    proxy_.set_distance(
+        {static_cast<int>(cluster.sites.size()), std::chrono::microseconds{round_trip_of(cluster)} / 2});
   PESSOA_CHECK(proxy_.open(node.place(), node.at, cluster.secret_file.empty()));
   auto variables = process_environment();
   variables[node_controls_variable] = path;

@@ -8,7 +8,13 @@ namespace pessoa::cli {
 
 namespace {
 
-constexpr size_t proxy_queue_bytes_max = 4 << 20; // of one direction; above it the sender has to wait
+// Of one direction; above it the sender has to wait. Bytes that are delayed count as in flight, at up to 1 MiB a millisecond.
+size_t proxy_queue_bytes_max(std::optional<std::chrono::microseconds> delay) {
+  constexpr int64_t buffered_mib = 4;
+  constexpr int64_t in_flight_mib_max = 64;
+  const int64_t in_flight_mib = delay ? *delay / std::chrono::milliseconds{1} : 0;
+  return static_cast<size_t>(buffered_mib + std::min(in_flight_mib, in_flight_mib_max)) << 20U;
+}
 
 void send_without_delay(int socket) {
   const int on = 1;
@@ -28,7 +34,8 @@ void proxied_connection::prepare(const traffic_rules& rules, std::vector<pollfd>
                                  clock::time_point& wake) const {
   for (const size_t at : {caller_side, node_side}) {
     const auto &own = sides_[at], &other = sides_[1 - at];
-    short events = !own.ended && own.queued_bytes < proxy_queue_bytes_max ? POLLIN : 0;
+    const bool has_room = own.queued_bytes < proxy_queue_bytes_max(rules.delay(own.place, other.place));
+    short events = !own.ended && has_room ? POLLIN : 0;
     const auto delay = rules.delay(other.place, own.place);
     if (delay && !own.socket) wake = clock::time_point{}; // to dial
     if (delay && !other.queue.empty()) {

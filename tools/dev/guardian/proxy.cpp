@@ -81,8 +81,14 @@ void proxy::close(int place) {
 
 void proxy::set_rules(traffic_rules rules) {
   std::lock_guard lock{mutex_};
+  rules.distance = rules_.distance;
   rules_ = std::move(rules);
   wake();
+}
+
+void proxy::set_distance(site_distance distance) {
+  const std::lock_guard lock{mutex_};
+  rules_.distance = distance;
 }
 
 void proxy::wake() const { ::eventfd_write(wake_.get(), 1); }
@@ -101,10 +107,11 @@ void proxy::run() {
       for (auto& each : ports)
         waits.push_back({each.socket.get(), POLLIN, 0});
     waits.push_back({wake_.get(), POLLIN, 0});
-    const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(due - clock::now()).count();
+    const std::chrono::nanoseconds left = std::max(due - clock::now(), clock::duration{0});
+    const timespec timeout{left / std::chrono::seconds{1}, (left % std::chrono::seconds{1}).count()};
 
     lock.unlock();
-    (void)::poll(waits.data(), waits.size(), static_cast<int>(std::max<int64_t>(timeout, 0)));
+    (void)::ppoll(waits.data(), waits.size(), &timeout, nullptr);
     eventfd_t wakes = 0;
     if (waits.back().revents != 0) ::eventfd_read(wake_.get(), &wakes);
     lock.lock();

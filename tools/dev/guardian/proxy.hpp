@@ -28,8 +28,9 @@ public:
   result<void> open(int place, node_addresses& at, bool is_plaintext);
   // The ports refuse connections, as those of a dead process do.
   void close(int place);
-  // They are in force when this returns.
+  // They are in force when this returns. The distance stays.
   void set_rules(traffic_rules rules);
+  void set_distance(site_distance distance);
 
 private:
   using watcher_factory = std::unique_ptr<ack_watcher> (*)();

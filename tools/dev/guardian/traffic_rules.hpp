@@ -13,6 +13,13 @@ namespace pessoa::cli {
 struct link_rule {
   std::set<int> from, to;                         // empty: every node
   std::optional<std::chrono::milliseconds> delay; // none: cut
+  std::set<int> spared = {};                      // the links among these stay as they are
+};
+
+// Places take the sites in turn.
+struct site_distance {
+  int sites = 1;
+  std::chrono::microseconds one_way{0};
 };
 
 struct ack_rule {
@@ -27,17 +34,19 @@ struct ack_rule {
 struct traffic_rules {
   std::vector<link_rule> links;
   std::vector<std::shared_ptr<ack_rule>> acks;
+  site_distance distance;
 
   // Of bytes from one node to another. None: the link is cut.
-  [[nodiscard]] std::optional<std::chrono::milliseconds> delay(int from, int to) const {
+  [[nodiscard]] std::optional<std::chrono::microseconds> delay(int from, int to) const {
     std::chrono::milliseconds longest{0};
     if (from == 0 || to == 0 || from == to) return longest;
     for (auto& rule : links) {
       if (!covers(rule.from, from) || !covers(rule.to, to)) continue;
+      if (rule.spared.contains(from) && rule.spared.contains(to)) continue;
       if (!rule.delay) return std::nullopt;
       longest = std::max(longest, *rule.delay);
     }
-    return longest;
+    return (from - to) % distance.sites == 0 ? longest : longest + distance.one_way;
   }
 
   // Whether an answer of `node` that acknowledges these topics is to be dropped; counts it if so.
