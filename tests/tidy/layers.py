@@ -25,7 +25,7 @@ SEES: dict[str, set[str]] = {
     "connect": {"schema", "client", "sql", "registry", "tools/common"},
     "tools/console": {"schema", "client", "streams", "sql", "registry", "node", "tools/common", "connect"},
     "tools/dev": {"schema", "client", "kafka", "node", "tools/common"},
-    "tools/cli": {"schema", "client", "streams", "sql", "registry", "node", "tools/common", "tools/dev"},
+    "tools/cli": {"schema", "client", "streams", "sql", "registry", "kafka", "node", "tools/common", "tools/dev"},
     "testkit": {"schema", "actors", "node", "client", "streams", "simulations"},
     "examples": {"client", "streams", "connect", "testkit", "schema"},
     "python": {"client"},
