@@ -69,6 +69,7 @@ pessoa_library(pessoa_kafka PLANTED
     handlers/fetch.cpp
     handlers/fetch_reads.cpp
     handlers/fetch_session.cpp
+    handlers/follower_refusals.cpp
     handlers/fetched_batches.cpp
     handlers/find_coordinator.cpp
     handlers/handler.cpp

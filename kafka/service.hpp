@@ -27,6 +27,7 @@ struct request_frame {
 };
 
 class fetch_session;
+class follower_refusals;
 class read_ahead;
 
 // One connection, as handlers see it. Only on its loop; lives as long as the connection or the last request on it.
@@ -40,6 +41,7 @@ struct caller {
   duration pause{0}; // set by serve_directly(): from now on the connection is not read for so long
   api::unacknowledged_batches batches = {};
   std::shared_ptr<read_ahead> ahead = nullptr;
+  std::shared_ptr<follower_refusals> refusals = nullptr;
 };
 
 struct answer {

@@ -4,6 +4,7 @@
 #include "kafka/handlers/fetch_reads.hpp"
 #include "kafka/handlers/fetch_session.hpp"
 #include "kafka/handlers/fetched_batches.hpp"
+#include "kafka/handlers/follower_refusals.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/leader_hints.hpp"
 #include "kafka/handlers/read_ahead.hpp"
@@ -154,20 +155,16 @@ void count(counters& to, const std::vector<partition_read>& reads, const encoded
   to.fetched_bytes_moved.fetch_add(all - in_place, std::memory_order_relaxed);
 }
 
-// The request's own deadline may come before the follower's answer does.
-void check_follower_positions(open_request& r) {
-  const auto routes = r.x.to().routes();
-  for (auto& read : r.reads->all()) {
-    if (!read.locality.in_rack || read.settled() || read.from <= read.got.high_watermark) continue;
-    const auto* route = routes->find_partition({read.topic, read.partition});
-    read.is_ahead_of_follower = route == nullptr || route->leader != r.x.to().self();
-    if (read.is_ahead_of_follower && r.x.to().time().now() >= r.bounds.deadline)
-      read.failed = error{ec::not_leader, "this follower does not know that offset as committed"};
-  }
+// Returns whether the response names a leader as the replica to read from.
+bool send_back_to_leaders(open_request& r) {
+  if (r.asked.rack_id.empty()) return false;
+  auto& refusals = r.x.from->refusals;
+  if (!refusals) refusals = std::make_shared<follower_refusals>();
+  return refusals->apply(r.x, r.reads->all());
 }
 
 answer finish(open_request& r) {
-  check_follower_positions(r);
+  const bool names_leader = send_back_to_leaders(r);
   fetch_response out;
   answer made;
   leader_hints hints{r.x};
@@ -187,8 +184,10 @@ answer finish(open_request& r) {
   size_t bytes = 0;
   for (const auto& read : reads)
     bytes += read.got.batches.size();
+  // The leader may name this follower again, and Java's client follows without a pause.
+  const bool pauses = r.reads->held_back() || (names_leader && bytes == 0);
   made.mute = std::max<duration>(r.x.to().charge(quota_kind::consume_bytes, bytes),
-                                 r.reads->held_back() ? held_back_pause : duration{0});
+                                 pauses ? held_back_pause : duration{0});
   out.throttle_time_ms = throttle_ms(made.mute);
   auto sent = reply(r.x, out);
   made.message = std::move(sent.message);

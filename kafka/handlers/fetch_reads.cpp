@@ -82,7 +82,19 @@ bool fetch_reads::done() const {
 }
 
 kj::Promise<void> fetch_reads::gather() {
-  return find_divergence().then([this] { return next_round(); });
+  return find_divergence().then([this] { return next_round(); }).then([this] {
+    return ask_again_if_ahead();
+  });
+}
+
+// The wait may end before a follower has answered. It may have caught up meanwhile; otherwise it refuses now.
+kj::Promise<void> fetch_reads::ask_again_if_ahead() {
+  if (!late_) return kj::READY_NOW;
+  std::vector<kj::Promise<void>> asked;
+  for (auto& p : all_)
+    if (p.is_ahead()) asked.push_back(ask(p, 0, false));
+  if (asked.empty()) return kj::READY_NOW;
+  return all_of(std::move(asked));
 }
 
 // -- where the client's log parts from ours ---

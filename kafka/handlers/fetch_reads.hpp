@@ -44,11 +44,11 @@ struct partition_read {
   bool read = false;   // room was handed out to it in this round
   // Set while `got` has only the offsets that the leader of this epoch has published, and no sizes.
   std::optional<leader_epoch> published_in;
-  bool is_ahead_of_follower =
-      false; // `from` lies above the high watermark that the follower on this node knows
 
   [[nodiscard]] bool redirected() const { return got.read_replica != node_id{-1}; }
   [[nodiscard]] bool settled() const { return failed || diverging || redirected(); }
+  // Above the high watermark that this node knows, which may be that of a follower.
+  [[nodiscard]] bool is_ahead() const { return locality.in_rack && !settled() && from > got.high_watermark; }
   [[nodiscard]] offset end() const { return committed ? got.stable_end() : got.high_watermark; }
   [[nodiscard]] bool has_data() const { return !settled() && from < end(); }
   // A command that reads from `from` on, and does not wait.
@@ -87,6 +87,7 @@ private:
   void drop_excess();
   kj::Promise<void> read_unmeasured(partition_read& which, size_t bytes_max, bool whole_batch);
   kj::Promise<void> ask_held_back_for_facts();
+  kj::Promise<void> ask_again_if_ahead();
   kj::Promise<void> ask(partition_read& which, size_t bytes_max, bool whole_batch);
   void take(partition_read& which, result<actors::fetched> outcome);
   kj::Promise<void> wait();

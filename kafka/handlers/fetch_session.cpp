@@ -143,7 +143,7 @@ bool fetch_session::update(partitions::iterator which, const partition_read& rea
     activate(which);
     return true;
   }
-  if (read.settled() || read.has_data() || read.is_ahead_of_follower)
+  if (read.settled() || read.has_data() || read.is_ahead())
     state.empty_responses = 0;
   else if (++state.empty_responses >= empty_responses_until_idle && state.turn != 0)
     make_idle(which, read);

@@ -22,6 +22,7 @@ pessoa_test(kafka CAF
     leader_hints_test.cpp
     list_offsets_test.cpp
     metadata_test.cpp
+    nearby_test.cpp
     operations_test.cpp
     produce_test.cpp
     producer_id_test.cpp
