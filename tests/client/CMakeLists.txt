@@ -8,6 +8,7 @@ pessoa_test(client
     core_test.cpp
     fetch_plan_test.cpp
     leader_test.cpp
+    nearby_reads_test.cpp
     partition_queue_test.cpp
     process_test.cpp
     round_trip_test.cpp

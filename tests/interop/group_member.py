@@ -1,7 +1,9 @@
 """A member of a group, for groups_test.py: prints what it has read, then commits. It ends when it is killed, or leaves on SIGTERM.
 
 usage: group_member.py kafka-python|sticky|confluent|confluent-consumer BROKER GROUP TOPIC [INSTANCE]
+The variable CLIENT_RACK is librdkafka's client.rack.
 """
+import os
 import signal
 import sys
 
@@ -48,7 +50,7 @@ def confluent(broker, group, topic, instance, **protocol):
     from confluent_kafka import Consumer, KafkaException
     protocol = protocol or {"session.timeout.ms": SESSION_MS, "heartbeat.interval.ms": 500}
     settings = {"bootstrap.servers": broker, "group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest",
-                "client.id": "confluent", **protocol}
+                "client.id": "confluent", "client.rack": os.environ.get("CLIENT_RACK", ""), **protocol}
     if instance:
         settings["group.instance.id"] = instance
     consumer = Consumer(settings)

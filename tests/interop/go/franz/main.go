@@ -1,6 +1,6 @@
 // franz-go as a member of a group: prints what it has read as "PARTITION OFFSET VALUE", then commits. It leaves on SIGTERM.
 //
-// usage: franz BROKER GROUP TOPIC classic|consumer
+// usage: [CLIENT_RACK=RACK] franz BROKER GROUP TOPIC classic|consumer
 package main
 
 import (
@@ -18,6 +18,7 @@ import (
 func main() {
 	options := []kgo.Opt{
 		kgo.SeedBrokers(strings.Split(os.Args[1], ",")...), kgo.ConsumerGroup(os.Args[2]), kgo.ConsumeTopics(os.Args[3]), kgo.ClientID("franz"),
+		kgo.Rack(os.Getenv("CLIENT_RACK")),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.SessionTimeout(6 * time.Second), kgo.HeartbeatInterval(500 * time.Millisecond),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, nil)),

@@ -1,6 +1,6 @@
 // sarama as a member of a group: prints what it has read as "PARTITION OFFSET VALUE", then commits. It leaves on SIGTERM.
 //
-// usage: sarama BROKER GROUP TOPIC
+// usage: [CLIENT_RACK=RACK] sarama BROKER GROUP TOPIC
 package main
 
 import (
@@ -42,6 +42,7 @@ func main() {
 	sarama.Logger = log.New(os.Stderr, "", log.LstdFlags)
 	config := sarama.NewConfig()
 	config.ClientID = "sarama"
+	config.RackID = os.Getenv("CLIENT_RACK")
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	config.Consumer.Offsets.AutoCommit.Enable = false
 	config.Consumer.Group.Session.Timeout = 6 * time.Second
