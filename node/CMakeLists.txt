@@ -105,6 +105,7 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     member_registry.cpp
     metrics/group_lag.cpp
     metrics/lag_reader.cpp
+    metrics/mirror_metrics.cpp
     metrics/queue_metrics.cpp
     metrics/storage_metrics.cpp
     node.cpp

@@ -12,12 +12,14 @@
 #include "node/http/http_server.hpp"
 #include "node/member_registry.hpp"
 #include "node/metrics/group_lag.hpp"
+#include "node/metrics/mirror_metrics.hpp"
 #include "node/metrics/queue_metrics.hpp"
 #include "node/node_view.hpp"
 #include "node/outbox.hpp"
 #include "node/peer/dispatch.hpp"
 #include "node/peer/join_cluster.hpp"
 #include "node/peer/peer_metrics.hpp"
+#include "node/peer/site_limits.hpp"
 #include "node/rpc/remote_nodes.hpp"
 #include "node/rpc/rpc_listener.hpp"
 #include "node/rpc/session.hpp"
@@ -202,6 +204,7 @@ result<void> running_node::open_stores() {
   env_.parked_fetches_max = settings_.parked_fetches_max;
   env_.replica_lag_max = settings_.replica_lag_max;
   env_.node_lost_after = settings_.node_lost_after;
+  env_.round_trip = env_.transactions.round_trip = settings_.round_trip;
   env_.balance = settings_.balance;
   env_.removed = [this] { read_pool_->post([this] { stop_clients([] {}); }); };
   env_.coordinator_log_records = settings_.coordinator_log_records;
@@ -434,6 +437,7 @@ result<void> running_node::start_actors() {
 
 void running_node::link_peers(bool lacks_addresses) {
   peer_links_setup setup;
+  setup.limits = peer_limits_for(settings_.round_trip);
   setup.limits.security = security_of("peer", listener_security::admission::secret_holders);
   setup.join_list = settings_.join;
   setup.lacks_addresses = lacks_addresses;
@@ -461,6 +465,8 @@ void running_node::register_self(std::function<void(result<void>)> on_ready) {
   registration.peer = peer_advertised_;
   registration.process = process_;
   registration.rack = settings_.rack;
+  registration.leader_rack = settings_.leader_rack;
+  registration.round_trip_ms = static_cast<uint32_t>(settings_.round_trip / std::chrono::milliseconds{1});
   registration.version = PESSOA_VERSION;
   registration.feature_level = seams_.feature_level;
   registration.starts = starts_;
@@ -574,6 +580,9 @@ void running_node::serve_http() {
     metric_handles_.insert(metric_handles_.end(), made.begin(), made.end());
   };
   keep(process_metrics(metrics_, *seams_.time, PESSOA_VERSION));
+  keep({metrics_.gauge("pessoa_node_info", "1, with the node's id and its rack as labels.",
+                       {{"node", std::to_string(env_.self.value())}, {"rack", settings_.rack}},
+                       [] { return 1; })});
   keep(budget_metrics(metrics_, "requests", budget_));
   keep(budget_metrics(metrics_, "replies", replies_));
   keep(rpc_listener_metrics(metrics_, *rpc_));
@@ -605,9 +614,11 @@ void running_node::serve_http() {
   auto internal = std::make_shared<front>(services_, *http_loop_, api::caller{}, nullptr);
   auto others = std::make_shared<remote_nodes>(*internal, services_.elsewhere, services_.cluster);
   auto groups = std::make_shared<group_lag>(lag_reader{internal, others}, metrics_);
+  auto mirrors = std::make_shared<mirror_metrics>(lag_reader{internal, others}, metrics_);
   auto queues = std::make_shared<queue_metrics>(lag_reader{std::move(internal), std::move(others)}, metrics_);
-  handlers.before_metrics = [groups = std::move(groups), queues = std::move(queues)] {
-    return kj::joinPromises(kj::arr(groups->look(), queues->look()));
+  handlers.before_metrics = [groups = std::move(groups), mirrors = std::move(mirrors),
+                             queues = std::move(queues)] {
+    return kj::joinPromises(kj::arr(groups->look(), mirrors->look(), queues->look()));
   };
   handlers.metrics = [this] { return metrics_.exposition(); };
   if (seams_.security) secure_http(handlers);

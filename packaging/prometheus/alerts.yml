@@ -140,3 +140,46 @@ groups:
         annotations:
           summary: "Records of {{ $labels.topic }} were removed before queue {{ $labels.queue }} finished them"
           description: "Retention and compaction do not wait for queues. Add workers, or keep the topic's records for longer."
+
+      # The series of mirrors move with the coordinator of the group __mirror. A source that restarts stops partitions briefly.
+      - alert: PessoaMirrorStopped
+        expr: max without (instance, state) (pessoa_mirror_partitions{state="stopped"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror of {{ $labels.topic }} has stopped in {{ $value }} of its partitions"
+          description: "The source is unreachable, went back or was recreated. 'pessoa mirror status' gives the reason."
+
+      # A partition that is stopped or incomplete never becomes stale, and one without any report has no age.
+      - alert: PessoaMirrorNotReporting
+        expr: >-
+          max without (instance, state) (pessoa_mirror_partitions{state="stale"}) > 0
+          or max without (instance) (pessoa_mirror_report_age_seconds) >= 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "No mirror reports on {{ $labels.topic }}"
+          description: "Start 'pessoa mirror run', or read its log. If the copy is no longer wanted, promote or delete it."
+
+      - alert: PessoaMirrorIncomplete
+        expr: max without (instance, state) (pessoa_mirror_partitions{state="incomplete"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.topic }} may lack records"
+          description: "The source removed records before they were copied. 'pessoa mirror status' gives the reason."
+
+      - alert: PessoaMirrorLagging
+        expr: max without (instance) (pessoa_mirror_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror of {{ $labels.topic }} is more than 5 minutes behind"
+          description: "If the source is lost now, so are these records. See 'pessoa mirror status'."
+
+      - alert: PessoaMirrorUnhealthy
+        expr: min without (instance) (pessoa_mirror_healthy) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A mirror is unhealthy, or has left out a selected topic"
+          description: "'pessoa mirror status' gives the reasons."

@@ -5,6 +5,7 @@ import unittest
 import urllib.request
 
 from console_world import ROOT, ConsoleWorld
+from mirrored_topics import MirroredTopic
 from world import PATIENCE
 
 
@@ -14,6 +15,7 @@ class Dashboard(ConsoleWorld):
         self.ok("produce", "orders", "--create", stdin=b"a\n")
         self.ok("group", "seek", "billing", "--topic", "orders", "--to", "start")
         self.ok("queue", "create", "mail", "--from", "orders")
+        MirroredTopic(self, node, "copy").report()
         with urllib.request.urlopen(f"http://{node.at['http']}/metrics", timeout=PATIENCE) as page:
             served = {name: set(re.findall(r'(\w+)="', labels)) | {"instance"}
                       for name, labels in re.findall(r"^(pessoa_\w+)(\S*) ", page.read().decode(), re.M)}

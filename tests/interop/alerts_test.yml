@@ -18,6 +18,13 @@ tests:
       - {series: 'pessoa_storage_disk_free_bytes{instance="a"}', values: 11+0x60}
       - {series: 'pessoa_storage_disk_total_bytes{instance="a"}', values: 100+0x60}
       - {series: 'pessoa_group_lag_seconds{instance="a", group="billing", topic="orders"}', values: 599+0x60}
+      - {series: 'pessoa_mirror_healthy{instance="a"}', values: 1+0x60}
+      - {series: 'pessoa_mirror_lag_seconds{instance="a", topic="orders"}', values: 299+0x60}
+      - {series: 'pessoa_mirror_report_age_seconds{instance="a", topic="orders"}', values: 59+0x60}
+      - {series: 'pessoa_mirror_partitions{instance="a", topic="orders", state="copying"}', values: 3+0x60}
+      - {series: 'pessoa_mirror_partitions{instance="a", topic="orders", state="incomplete"}', values: 0+0x60}
+      - {series: 'pessoa_mirror_partitions{instance="a", topic="orders", state="stale"}', values: 0+0x60}
+      - {series: 'pessoa_mirror_partitions{instance="a", topic="orders", state="stopped"}', values: 0+0x60}
     promql_expr_test:
       - {expr: "count_over_time(ALERTS[30m])", eval_time: 30m, exp_samples: []}
 
@@ -209,3 +216,67 @@ tests:
         exp_samples:
           - {labels: '{alertname="PessoaQueueRecordsDied"}', value: 1}
           - {labels: '{alertname="PessoaQueueLettersStuck"}', value: 1}
+
+  - name: a source restarts, and later stays away while the coordinator moves
+    interval: 30s
+    input_series:
+      - {series: 'pessoa_mirror_partitions{instance="a", topic="orders", state="stopped"}', values: 0 2 2 2 0+0x5 2 2 stale}
+      - {series: 'pessoa_mirror_partitions{instance="b", topic="orders", state="stopped"}', values: _x12 2+0x5}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[15m])', eval_time: 6m30s, exp_samples: []}
+    alert_rule_test:
+      - alertname: PessoaMirrorStopped
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, topic: orders}
+            exp_annotations:
+              summary: "The mirror of orders has stopped in 2 of its partitions"
+              description: "The source is unreachable, went back or was recreated. 'pessoa mirror status' gives the reason."
+
+  - name: a mirror dies, and its copy is promoted
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_mirror_healthy{instance="a"}', values: 1 0+0x14 stale}
+      - {series: 'pessoa_mirror_lag_seconds{instance="a", topic="orders"}', values: 0+60x15 stale}
+      - {series: 'pessoa_mirror_report_age_seconds{instance="a", topic="orders"}', values: 0+60x15 stale}
+      - {series: 'pessoa_mirror_partitions{instance="a", topic="orders", state="stale"}', values: 0 3+0x14 stale}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m30s, exp_samples: []}
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PessoaMirrorNotReporting"}', value: 1}
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="PessoaMirrorNotReporting"}', value: 1}
+          - {labels: '{alertname="PessoaMirrorLagging"}', value: 1}
+          - {labels: '{alertname="PessoaMirrorUnhealthy"}', value: 1}
+      - {expr: *firing, eval_time: 16m, exp_samples: []}
+
+  - name: a mirrored topic has never had a report
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_mirror_partitions{instance="a", topic="orders", state="stale"}', values: 3+0x5}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="PessoaMirrorNotReporting"}', value: 1}
+
+  - name: a copy is incomplete, and then its mirror dies
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_mirror_partitions{instance="a", topic="orders", state="incomplete"}', values: 1+0x9}
+      - {series: 'pessoa_mirror_partitions{instance="a", topic="orders", state="stale"}', values: 0+0x9}
+      - {series: 'pessoa_mirror_report_age_seconds{instance="a", topic="orders"}', values: 1+0x4 61+60x4}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 0m
+        exp_samples:
+          - {labels: '{alertname="PessoaMirrorIncomplete"}', value: 1}
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="PessoaMirrorIncomplete"}', value: 1}
+          - {labels: '{alertname="PessoaMirrorNotReporting"}', value: 1}

@@ -2,11 +2,12 @@
 import json
 import os
 import re
+import subprocess
 import time
 import unittest
 import urllib.request
 
-from world import PATIENCE, World
+from world import BINARY, PATIENCE, World
 
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "reference", "metrics.md")
 ALERTS = os.path.join(os.path.dirname(MANUAL), "..", "..", "packaging", "prometheus", "alerts.yml")
@@ -35,7 +36,12 @@ class Http(World):
             self.page(node, name)
 
     def test_the_manual_lists_every_metric(self):
+        source = self.start(self.path("source"))
+        self.ok("topic", "create", "copy")
         node = self.start()
+        mirror = self.enterContext(subprocess.Popen([BINARY, "mirror", "run", "--from", source.kafka], env=self.env))
+        self.addCleanup(mirror.kill)
+        node.until(lambda: "pessoa_mirror_lag_records" in self.page(node, "metrics"))
         self.ok("topic", "create", "orders")
         self.ok("group", "seek", "billing", "--topic", "orders", "--to", "start")  # a group's lag is shown once it has offsets
         self.ok("queue", "create", "mail", "--from", "orders")
