@@ -1,5 +1,6 @@
 // pessoa group list | describe GROUP | members GROUP | seek GROUP --to PLACE | delete GROUP [--topic T] --yes
 #include "tools/cli/group/group.hpp"
+#include "schema/mirror_report.hpp"
 #include "tools/cli/records/consume.hpp"
 #include "tools/common/program/table.hpp"
 
@@ -20,6 +21,7 @@ int list(console& term, const group_options& o) {
   if (!cluster) return fail(term, cluster.error());
   auto groups = client::admin{*cluster}.list_groups();
   if (!groups) return fail(term, groups.error());
+  std::erase_if(*groups, [](const auto& group) { return group.id == mirror_group; });
   json rows = json::array();
   table text{{"id", "state", "protocol"}};
   for (auto& group : *groups) {

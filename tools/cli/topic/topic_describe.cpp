@@ -22,6 +22,10 @@ void print_table(console& term, const client::topic_description& found) {
   term.line("id        " + found.topic.id);
   for (const auto& origin : found.topic.origins)
     term.line("origin    " + origin.id + ", restored from cut " + origin.cut);
+  if (found.topic.mirror)
+    term.line(found.topic.restoring
+                  ? "mirror    not promoted, so producers are refused; see 'pessoa mirror status'"
+                  : "mirror    promoted");
   term.line("replicas  " + std::to_string(replicas_of(found.topic)) + " of "
             + std::to_string(found.topic.wanted_replicas) + " wanted");
   term.line("");

@@ -3,6 +3,7 @@
 #include "tools/cli/topic/topic.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"
+#include "tools/common/reports/mirror_status.hpp"
 
 namespace pessoa::cli {
 
@@ -24,8 +25,8 @@ int list(console& term, const list_options& o) {
   table text{{"name", ">partitions", ">replicas", "id"}};
   for (auto& topic : *topics) {
     rows.push_back(topic_summary_as_json(topic));
-    text.row(
-        {topic.name, std::to_string(topic.partitions.size()), std::to_string(replicas_of(topic)), topic.id});
+    text.row({topic.name, std::to_string(topic.partitions.size()), std::to_string(replicas_of(topic)),
+              topic.id + (is_unpromoted_mirror(topic) ? "  mirror" : "")});
   }
   if (o.as_json)
     term.line(print(rows));

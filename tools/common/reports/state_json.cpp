@@ -93,11 +93,15 @@ size_t replicas_of(const client::topic_info& topic) {
   return most;
 }
 
+json mirror_mark_as_json(bool is_restoring) { return {{"promoted", !is_restoring}}; }
+
 json topic_summary_as_json(const client::topic_info& topic) {
-  return {{"name", topic.name},
-          {"id", topic.id},
-          {"partitions", topic.partitions.size()},
-          {"replicas", replicas_of(topic)}};
+  json out{{"name", topic.name},
+           {"id", topic.id},
+           {"partitions", topic.partitions.size()},
+           {"replicas", replicas_of(topic)}};
+  if (topic.mirror) out["mirror"] = mirror_mark_as_json(topic.restoring);
+  return out;
 }
 
 std::map<std::string, std::string> shown_config(const client::topic_description& found) {
@@ -126,12 +130,14 @@ json topic_as_json(const client::topic_description& found) {
   json origins = json::array();
   for (const auto& [id, cut, ends, stable_ends] : found.topic.origins)
     origins.push_back({{"id", id}, {"cut", cut}, {"ends", ends}, {"stableEnds", stable_ends}});
-  return {{"name", found.topic.name},
-          {"id", found.topic.id},
-          {"origins", origins},
-          {"config", config},
-          {"wantedReplicas", found.topic.wanted_replicas},
-          {"partitions", partitions}};
+  json out{{"name", found.topic.name},
+           {"id", found.topic.id},
+           {"origins", origins},
+           {"config", config},
+           {"wantedReplicas", found.topic.wanted_replicas},
+           {"partitions", partitions}};
+  if (found.topic.mirror) out["mirror"] = mirror_mark_as_json(found.topic.restoring);
+  return out;
 }
 
 json transaction_as_json(const client::transaction_info& transaction) {

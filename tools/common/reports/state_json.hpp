@@ -15,6 +15,8 @@ json moves_as_json(const client::move_report& report);
 
 // How many copies each partition has now; more may be wanted than there are nodes.
 size_t replicas_of(const client::topic_info& topic);
+// The field `mirror`, which only topics have that a mirror has created.
+json mirror_mark_as_json(bool is_restoring);
 json topic_summary_as_json(const client::topic_info& topic);
 // The settings in force, but compression.type as it was set, although every codec acts as "producer".
 std::map<std::string, std::string> shown_config(const client::topic_description& found);

@@ -1,4 +1,5 @@
 // groups, groups/G and groups/G/offsets.
+#include "schema/mirror_report.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/reports/group_progress.hpp"
 #include "tools/common/reports/seek_plan.hpp"
@@ -10,7 +11,8 @@ namespace pessoa::cli::web {
 namespace {
 
 reply list_groups(const call& c) {
-  PESSOA_TRY(const auto groups, c.admin().list_groups());
+  PESSOA_TRY(auto groups, c.admin().list_groups());
+  std::erase_if(groups, [](const auto& group) { return group.id == mirror_group; });
   auto list = json::array();
   std::ranges::transform(groups, std::back_inserter(list), group_summary_as_json);
   return json_response({{"groups", std::move(list)}});

@@ -1,6 +1,7 @@
 // POST topics/T/records. The whole body is checked before the first record is sent.
 #include "schema/base/joined.hpp"
 #include "tools/common/formats/record_input.hpp"
+#include "tools/common/reports/mirror_status.hpp"
 #include "tools/common/schemas/schema_options.hpp"
 #include "tools/common/schemas/text_encoder.hpp"
 #include "tools/console/api/routes.hpp"
@@ -209,7 +210,13 @@ reply produce_records(const call& c) {
   if (!warnings) return {warnings.error().code, without_flags(warnings.error().message)};
   if (count == 0)
     return {ec::invalid_argument, R"(the body has no record, such as {"key":"42","value":"paid"})"};
-  PESSOA_CHECK(c.caller->cluster.topic(c.name())); // a slip in the URL must not create a topic
+  PESSOA_TRY(const auto topic,
+             c.caller->cluster.topic(c.name())); // a slip in the URL must not create a topic
+  // The producer would wait for a promotion until its timeout, and might store the records long after the request.
+  if (is_unpromoted_mirror(topic))
+    return error_response(409, ec::topic_restoring,
+                          joined("topic ", pessoa::quoted(topic.name), " is a mirror, and takes no records"),
+                          "write to its source, or make it writable with 'pessoa mirror promote'");
   PESSOA_TRY(auto producer, c.caller->producer());
   const auto report = std::make_shared<delivery_report>(count);
   size_t next = 0;

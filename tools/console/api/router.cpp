@@ -63,6 +63,7 @@ router::router(console_settings settings, session_store& sessions, const std::sh
   add_subject_routes(routes_);
   add_group_routes(routes_);
   add_queue_routes(routes_);
+  add_mirror_route(routes_);
   add_application_routes(routes_);
   add_access_routes(routes_);
   if (dev) add_dev_routes(routes_, dev);

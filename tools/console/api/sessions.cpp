@@ -106,6 +106,8 @@ client::result<topic_rows> session::topics() {
     auto& row =
         rows.emplace_back(topic_row{topic.name, topic.id, topic.partitions.size(), replicas_of(topic)});
     row.is_internal = is_hidden_topic(topic.name) || holds_state(topic.name, compacted);
+    row.is_mirror = topic.mirror;
+    row.is_restoring = topic.restoring;
     for (const auto& partition : topic.partitions) {
       row.leaderless += partition.leader < 0 ? 1 : 0;
       row.under_replicated += partition.isr.size() < partition.replicas.size() ? 1 : 0;

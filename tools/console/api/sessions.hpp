@@ -17,6 +17,7 @@ struct topic_row {
   std::string name, id;
   size_t partitions = 0, replicas = 0, leaderless = 0, under_replicated = 0;
   bool is_internal = false; // the cluster, a stream application or a connector keeps its state there
+  bool is_mirror = false, is_restoring = false;
 };
 using topic_rows = std::shared_ptr<const std::vector<topic_row>>;
 

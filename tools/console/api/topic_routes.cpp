@@ -60,6 +60,7 @@ reply list_topics(const call& c) {
                     {"leaderless", topic.leaderless},
                     {"underReplicated", topic.under_replicated},
                     {"internal", topic.is_internal}});
+    if (topic.is_mirror) page.back()["mirror"] = mirror_mark_as_json(topic.is_restoring);
     if (sizes && topic.leaderless == 0 && std::chrono::steady_clock::now() < deadline && !*c.http.cancelled)
       add_sizes(page.back(), c.admin().describe_topic(topic.name));
   }

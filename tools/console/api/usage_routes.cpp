@@ -1,5 +1,6 @@
 // disk and topics/T/groups: answers that are gathered from every topic, or from every group.
 #include "pessoa/queue_admin.hpp"
+#include "schema/mirror_report.hpp"
 #include "tools/common/reports/group_progress.hpp"
 #include "tools/console/api/routes.hpp"
 
@@ -75,6 +76,7 @@ reply list_groups_of_topic(const call& c) {
   auto list = json::array(), queues = json::array();
   size_t unchecked = 0;
   for (const auto& listed : all) {
+    if (listed.id == mirror_group) continue;
     auto group = deadline.has_passed() ? client::result<client::group_description>{ec::timed_out, "not asked"}
                                        : c.admin().describe_group(listed.id);
     if (!group) {

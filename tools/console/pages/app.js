@@ -7,6 +7,7 @@ import {actorsPage} from './actors.js';
 import {connectorsPage, streamsPage, transactionsPage} from './applications.js';
 import {failoverPage} from './failover.js';
 import {groupPage, groupsPage} from './groups.js';
+import {mirrorPage, mirrorsPage} from './mirrors.js';
 import {movesPage} from './moves.js';
 import {overviewPage} from './overview.js';
 import {queryPage} from './query.js';
@@ -25,6 +26,7 @@ const SECTIONS = {
   transactions: {title: 'Transactions', page: transactionsPage},
   streams: {title: 'Streams', page: streamsPage},
   connectors: {title: 'Connectors', page: connectorsPage},
+  mirrors: {title: 'Mirrors', page: mirrorsPage, detail: mirrorPage},
   failover: {title: 'Failover', page: failoverPage, group: 'Cluster'},
   actors: {title: 'Supervision tree', page: actorsPage},
   moves: {title: 'Moves', page: movesPage},

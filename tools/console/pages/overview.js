@@ -3,6 +3,7 @@ import {get, path} from './api.js';
 import {h, update} from './dom.js';
 import {bytes, count, plural, sum} from './format.js';
 import {lineChart} from './line_chart.js';
+import {mirrorTroubles} from './mirrors.js';
 import {badge, card, commandLine, heading, link, live, notice, stat, stats, table} from './widgets.js';
 
 // By topic, highest first. Only topics that are in both samples count.
@@ -59,6 +60,7 @@ export function overviewPage({signal}) {
   let sample, rates, disk;
   const connectors = live(signal, async () =>
     connectorNotices((await get('connectors', {}, signal).catch(unlessDenied)).connectors ?? []), 10000);
+  const mirrors = live(signal, async () => mirrorTroubles(await get('mirrors', {}, signal).catch(unlessDenied)), 10000);
   // It asks every partition, and so less often than the rest.
   const diskNote = live(signal, async () => {
     disk = await get('disk', {}, signal);
@@ -66,7 +68,7 @@ export function overviewPage({signal}) {
       'Free space is in the metric ', h('code', 'pessoa_storage_disk_free_bytes'), '. ',
       disk.unmeasuredPartitions > 0 && h('b', `The sums lack ${plural(disk.unmeasuredPartitions, 'partition')}.`));
   }, 15000);
-  for (const box of [connectors, diskNote]) box.classList.add('optional');
+  for (const box of [connectors, mirrors, diskNote]) box.classList.add('optional');
   const busiest = live(signal, async () => {
     const next = {...await get('throughput', {}, signal), time: performance.now()};
     if (sample) chart.add(sum((rates = ratesBetween(sample, next)).map(topic => topic.rate)));
@@ -88,7 +90,7 @@ export function overviewPage({signal}) {
         `${sample ? `of ${plural(sample.partitions + sample.internalPartitions, 'partition')}; ` : ''}${count(health.leaderless)} without a leader`,
         health.leaderless ? 'bad' : health.underReplicated ? 'warn' : ''))];
   }, 1000);
-  return [heading('Overview', identity), connectors, summary,
+  return [heading('Overview', identity), connectors, mirrors, summary,
     h('div.columns', card('Records per second', coverage, chart), card('Busiest topics', null, busiest)),
     nodes, diskNote, commandLine('pessoa cluster health && pessoa cluster info')];
 }

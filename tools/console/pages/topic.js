@@ -3,9 +3,10 @@ import {get, path, send} from './api.js';
 import {h} from './dom.js';
 import {BY_OFFSETS, bytes, count, pessoa, placeOf, plural, recordCount, sum} from './format.js';
 import {consumersTab} from './groups.js';
+import {mirrorNotice} from './mirrors.js';
 import {importRecords, produceRecord} from './produce.js';
 import {recordsTab} from './records.js';
-import {numberOrNothing, pager, skipOf} from './topics.js';
+import {isMirrored, numberOrNothing, pager, skipOf} from './topics.js';
 import {badge, button, card, confirmDeletion, field, formDialog, heading, input, link, live, stat, stats, table, toast} from './widgets.js';
 
 const PAGE_SIZE = 100;
@@ -130,7 +131,8 @@ export function topicPage(page) {
     const topic = await loadTopic();
     if (tab === 'records' && !records) holder.append(records = recordsTab(page, topic));
     records?.setTopic(topic);
-    return [topicStats(topic), tabs(), details?.(page, topic, summary.refresh)];
+    const mirror = isMirrored(topic) && await mirrorNotice(name, page.signal);
+    return [mirror, topicStats(topic), tabs(), details?.(page, topic, summary.refresh)];
   }, 3000);
   const produced = () => {
     summary.refresh();

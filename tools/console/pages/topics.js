@@ -35,6 +35,8 @@ function createTopic() {
   });
 }
 
+export const isMirrored = topic => topic.mirror?.promoted === false;
+
 const replicationBadge = topic => topic.leaderless ? badge(`${topic.leaderless} without a leader`, 'bad')
   : topic.underReplicated ? badge(`${topic.underReplicated} under-replicated`, 'warn') : badge('in sync');
 
@@ -54,7 +56,8 @@ export function topicsPage(page) {
   };
   const size = (name, format) => [topic => format(sizes.get(topic.id)?.[name]), topic => sizes.get(topic.id)?.[name]];
   const columns = {
-    'Name': topic => [link(path`topics/${topic.name}`, topic.name), topic.internal && badge('internal')],
+    'Name': topic => [link(path`topics/${topic.name}`, topic.name), topic.internal && badge('internal'),
+      isMirrored(topic) && badge('mirror', 'info')],
     'Replication': [replicationBadge, topic => -(topic.leaderless * 1e6 + topic.underReplicated)],
     '>Partitions': topic => count(topic.partitions),
     '>Replicas': topic => count(topic.replicas),

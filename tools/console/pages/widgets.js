@@ -11,6 +11,7 @@ const ICONS = {
   transactions: 'M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM8 12.5l3 3 5-6',
   streams: 'M3 6h4c5 0 4 6 9 6h5M3 18h4c5 0 4-6 9-6M18 9l3 3-3 3',
   connectors: 'M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4',
+  mirrors: 'M12 3v18M8 7v10H3zM16 7v10h5z',
   failover: 'M13 3L5 14h6l-1 7 8-11h-6z',
   actors: 'M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4',
   moves: 'M4 8h15M15 4l4 4-4 4M20 16H5M9 12l-4 4 4 4',
