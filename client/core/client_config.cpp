@@ -131,7 +131,7 @@ const std::vector<row>& table() {
        kind::boolean},
       {{"linger.ms", "ms", "0", "producer",
         "How long a batch waits to fill; 0 sends at once while fewer than two batches of the partition are "
-        "in flight, else when they return; a steady stream is sent every 2 to 4 ms."},
+        "in flight, else when they return or it is 15 ms old; a steady stream is sent every 2 to 4 ms."},
        kind::ms,
        0,
        ms_max,

@@ -12,6 +12,8 @@ namespace {
 // With linger.ms = 0: as many unfilled batches may be on their way; the next one waits for an answer and
 // fills.
 constexpr size_t unfilled_in_flight_max = 2;
+// Or it leaves at this age, so that a distant cluster's round trip is not paid twice.
+constexpr duration unfilled_wait_max = std::chrono::milliseconds{15};
 
 // Sequences run from 0 to 2^31-1 and begin again.
 int32_t sequence_after(int32_t base, size_t count) {
@@ -65,7 +67,8 @@ partition_queue::wake partition_queue::append(const pessoa::record_view& record,
     return wake::yes;
   }
   if (closed || (opened && (settings_.linger > duration{0} || open_may_go(now)))) return wake::yes;
-  return wake::no;
+  const auto overdue = open_.created + unfilled_wait_max;
+  return now >= overdue && advanced_at_ < overdue && open_may_go(now) ? wake::yes : wake::no;
 }
 
 partition_queue::wake partition_queue::flush() {
@@ -83,7 +86,9 @@ bool partition_queue::open_must_go(instant now) const {
 bool partition_queue::open_may_go(instant now) const {
   if (open_must_go(now)) return true;
   return !open_.records.empty() && settings_.linger == duration{0}
-         && batches_.size() < unfilled_in_flight_max;
+         && batches_.size() < (now < open_.created + unfilled_wait_max
+                                   ? unfilled_in_flight_max
+                                   : std::max(window(), unfilled_in_flight_max));
 }
 
 size_t partition_queue::window() const {

@@ -280,9 +280,11 @@ std::optional<error> engine::judge_question(bool always, const error& e, const s
   }
   causes.add(e);
   auto step = judge(e);
-  // An error about the request itself is an answer, not a reason to ask again.
-  bool about_it =
-      e.code == ec::unknown_topic || e.code == ec::unknown_topic_id || e.code == ec::unknown_partition;
+  // An error about the request itself is an answer, not a reason to ask again. But a leader at another site may hear of a
+  // new topic later than this client has.
+  constexpr uint32_t attempts_with_unknown_id = 4;
+  bool about_it = e.code == ec::unknown_topic || e.code == ec::unknown_partition
+                  || (e.code == ec::unknown_topic_id && attempts >= attempts_with_unknown_id);
   if (step == next_step::give_up || step == next_step::end || about_it) return e;
   if (step == next_step::doubt && !always) {
     error why{ec::unknown_result, what + " may have been carried out: " + e.message};
