@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Apache Kafka's broker alone, of the version that -Dkafka names: the source of scripts/interop mirror_maker. -->
+  <!-- Apache Kafka's broker alone, of the version that -Dkafka names: the source of scripts/interop mirror and mirror_maker. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>pessoa</groupId>
   <artifactId>interop-broker</artifactId>
