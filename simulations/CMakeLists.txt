@@ -35,6 +35,7 @@ pessoa_library(pessoa_sim_core PLANTED PRECOMPILED pessoa_actor_headers
     world/process_loop.cpp
     world/program.cpp
     world/scheduling.cpp
+    world/sites.cpp
     world/story.cpp
     world/world.cpp
   LINK pessoa_sim_disk pessoa_node)
@@ -61,6 +62,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/reserve_check.cpp
     check/resources.cpp
     check/restore_checks.cpp
+    check/site_checks.cpp
     check/snapshot_check.cpp
     check/survival.cpp
     run/clients.cpp
@@ -103,6 +105,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/kafka_writer.cpp
     workload/log_copy.cpp
     workload/memory_connectors.cpp
+    workload/mirror_client.cpp
     workload/native_queue_worker.cpp
     workload/native_transactions.cpp
     workload/queue_clients.cpp

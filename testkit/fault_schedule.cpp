@@ -76,7 +76,8 @@ result<fault_schedule::machines> fault_schedule::find_machines(const target& who
     return machines{host->name(), {host->address()}};
   }
   PESSOA_TRY(const auto nodes, sim::resolve(scheduler_.world(), parsed));
-  machines out{nodes.size() == 1 ? nodes.front()->name() : "all nodes", {}};
+  const auto several = parsed.is == sim::target::kind::site ? who.text : "all nodes";
+  machines out{nodes.size() == 1 ? nodes.front()->name() : several, {}};
   for (const auto* each : nodes)
     out.addresses.push_back(each->on().address());
   return out;

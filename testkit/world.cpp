@@ -39,7 +39,7 @@ std::atomic<bool> world_exists{false}, world_marked_failed{false};
 
 struct world::state {
   state(const world_options& options, const std::vector<pessoa::node::node_settings>& nodes)
-      : series(options.seed.series()), steps(options), bootstrap(start_nodes(steps.world(), nodes)),
+      : series(options.seed.series()), steps(options), bootstrap(start_nodes(steps.world(), options, nodes)),
         test_disk(steps.world().random().disk),
         test(std::make_shared<incarnation>(steps, steps.world().add_machine(program_address(0)), test_disk,
                                            "the test")) {

@@ -18,6 +18,8 @@ constexpr int32_t lost_terms_max = 6; // in a row; votes are split now and then
 constexpr world_time looks_apart_max = 500 * millisecond;
 // Until then a leader without a majority has ended, and a silent node is known to be down (docs/internals/protocols/links.md).
 constexpr world_time deposed_max = 2 * second, silence_max = 3 * second;
+// Both consist of a lease or an election timeout, and a grace: --round-trip adds 4 and 6 of itself to them.
+constexpr int64_t round_trips_waited = 10;
 constexpr uint64_t room_min = 1 << 20; // for the record that says so
 
 std::string text(leader_epoch term) { return std::to_string(term.value()); }
@@ -135,7 +137,8 @@ void quorum_checks::look_for_deposed() {
       known.outlived.reset();
     else if (!known.outlived)
       known.outlived = world_.now();
-    else if (world_.now() - *known.outlived > deposed_max)
+    else if (world_.now() - *known.outlived
+             > deposed_max + round_trips_waited * node->settings().round_trip.count())
       return world_.fail("the_deposed_step_down",
                          "node " + node->on().address() + " still leads the metadata log in term "
                              + text(known.term) + ", and another one was elected since");
@@ -145,7 +148,9 @@ void quorum_checks::look_for_deposed() {
 void quorum_checks::look_for_silent(const protocol::metadata_image& image, world_time since,
                                     const node_place& of) {
   for (auto& [node, began] : silent_) {
-    if (world_.now() - std::max(began, since) < silence_max) continue;
+    if (world_.now() - std::max(began, since)
+        < silence_max + round_trips_waited * of.settings().round_trip.count())
+      continue;
     for (auto& [id, known] : image.nodes()) {
       auto at = parse_host_port(known.registration.rpc);
       if (known.fenced || !at.ok() || at->host != node->on().address()) continue;

@@ -11,6 +11,7 @@ inline constexpr std::string_view example_scenario = R"toml(# Save this as cut.t
 title = "a leader is cut off, then the controller dies"
 
 # Topics are named t1, t2, ... Clients work for `seconds` of virtual time.
+# For a cluster over three sites, add: sites = ["east", "west", "north"], round_trip = "80ms"
 cluster = { nodes = 5, seconds = 60, topics = 2, partitions = 3 }
 
 # Writers are idempotent, plain writers are not. With group_members = 2 there is a consumer group named g.
@@ -23,7 +24,7 @@ workload = { writers = 2, plain_writers = 0, readers = 2 }
 
 # at:         from the start of the load
 # do:         kill, stop, power, pause, cut_off, cut_link, slow_link, slow_disk, hung_disk, full_disk
-# who:        node 2, leader t1/0, follower t1/0, controller, coordinator g, all
+# who:        node 2, leader t1/0, follower t1/0, controller, coordinator g, site east, all
 # for, until: when that same node is healed. Without them, kill, stop and power restart it at once
 timeline = [
   { at = "10s", do = "cut_off", who = "leader t1/0", until = "30s" },

@@ -12,6 +12,7 @@
 #include "simulations/check/reserve_check.hpp"
 #include "simulations/check/resources.hpp"
 #include "simulations/check/restore_checks.hpp"
+#include "simulations/check/site_checks.hpp"
 #include "simulations/check/snapshot_check.hpp"
 #include "simulations/check/survival.hpp"
 #include "simulations/check/table_checks.hpp"
@@ -23,6 +24,8 @@
 #include "simulations/workload/compacted_topic.hpp"
 #include "simulations/workload/connect_application.hpp"
 #include "simulations/workload/group_churn.hpp"
+#include "simulations/workload/kafka_cluster.hpp"
+#include "simulations/workload/mirror_client.hpp"
 #include "simulations/workload/queue_history.hpp"
 #include "simulations/workload/stream_application.hpp"
 #include "simulations/workload/transaction_history.hpp"
@@ -41,7 +44,7 @@ const named_list& checkers() {
         {"the_removed_have_no_vote", "a node is removed only when it is no voter"},
         {"moves_end", "after the faults stop, all moves and removals end, and no replica is left behind"},
         {"balancing_ends",
-         "then the nodes' replicas and leaders differ by at most one, and no record is written"},
+         "then replicas and leaders differ by at most one, as far as racks allow, and no record is written"},
         {"one_cluster", "once a cluster has served, no node founds or serves another"},
         {"formed_before_serving",
          "no node serves before all founders have registered and the voters are complete"},
@@ -79,6 +82,11 @@ const named_list& checkers() {
         {backup_check::one_cut, backup_check::one_cut_about},
         {backup_check::readable, backup_check::readable_about},
         {backup_check::exclusive, backup_check::exclusive_about},
+        {mirror_client::check, mirror_client::about},
+        {kafka_cluster::positions, kafka_cluster::positions_about},
+        {site_checks::leaders, site_checks::leaders_about},
+        {site_checks::quiet, site_checks::quiet_about},
+        {site_checks::pipelines, site_checks::pipelines_about},
         {stream_application::exact, stream_application::exact_about},
         {stream_application::complete, stream_application::complete_about},
         {stream_application::keep_running, stream_application::keep_running_about},

@@ -87,6 +87,8 @@ std::optional<shrunk> shrink(const batch_options& options, uint64_t seed) {
     smaller.final_crash = false;
     best.keep(smaller, "without the crash before the last look");
   }
+  if (auto smaller = best.what(); std::exchange(smaller.sites.round_trip, 0) > 0)
+    best.keep(smaller, "without the round trip");
   auto settings = [&](const std::string& whose, auto member) {
     auto smaller = best.what();
     if (!std::exchange(smaller.*member, false)) return;
@@ -147,6 +149,9 @@ std::string to_toml(const scenario& what) {
                                   : fmt::format("nodes = {}, {}{}{}struck = {}, ", what.nodes,
                                                 given("joining", what.joining), given("older", what.older),
                                                 given("leaving", what.leaving), what.struck_max());
+  if (!what.sites.racks.empty())
+    of_nodes += fmt::format(R"(sites = ["{}"], round_trip = "{}", )", fmt::join(what.sites.racks, R"(", ")"),
+                            format_span(what.sites.round_trip));
   std::string workload;
   for (auto& clients : client_counts())
     workload += fmt::format("{}{} = {}", workload.empty() ? "" : ", ", clients.name, what.*clients.count);
@@ -174,7 +179,7 @@ std::string as_timeline(scenario what, const outcome& run) {
   const std::set<std::string> expressible{
       "kill",     "power",     "restart",   "early_stop",    "stop",       "pause",     "cut_off",
       "cut_link", "unheard",   "slow_link", "slow_disk",     "stuck_disk", "hung_disk", "full_disk",
-      "kill_all", "power_all", "hostile",   "below_reserve", "last_byte"};
+      "kill_all", "power_all", "hostile",   "below_reserve", "last_byte",  "site_cut"};
   const auto calm = what.calm_begins();
   what.all_faults = false;
   what.faults.clear();

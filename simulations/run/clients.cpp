@@ -221,6 +221,11 @@ void clients::work() {
     backups_.emplace(in, history_, transactions_->transactions());
     in.connect([this] { backups_->start(); });
   }
+  if (what_.mirrors > 0) {
+    auto& in = add("mirror");
+    mirrors_.emplace(in, history_, what_.topic);
+    in.connect([this] { mirrors_->start(); });
+  }
   if (streams_) streams_->start();
   if (connectors_) connectors_->start();
   if (what_.queue_workers > 0)
@@ -271,6 +276,7 @@ std::set<std::string> clients::features() const {
   for (const auto& [name, sent_at] : history_.served())
     if (name.starts_with("kafka") && sent_at > 0) out.insert("kafka_writers");
   if (backups_ && backups_->has_completed()) out.insert("backups");
+  if (mirrors_ && mirrors_->has_completed()) out.insert("mirrors");
   if (group_ && group_->has_committed()) out.insert("groups");
   if (streams_ && streams_->committed_records() > 0) out.insert("streams");
   if (connectors_ && connectors_->committed_records() > 0) out.insert("connectors");
@@ -289,6 +295,7 @@ void clients::stop() {
   if (group_) group_->settle();
   if (transactions_) transactions_->stop();
   if (backups_) backups_->stop();
+  if (mirrors_) mirrors_->stop();
   if (streams_) streams_->stop();
   if (connectors_) connectors_->stop();
   if (queue_) queue_->stop();
@@ -297,6 +304,7 @@ void clients::stop() {
 std::optional<std::string> clients::open() const {
   if (auto producer = transactions_ ? transactions_->open() : std::nullopt) return producer;
   if (backups_ && !backups_->finished()) return "no backup has completed since the faults";
+  if (auto mirror = mirrors_ ? mirrors_->open() : std::nullopt) return mirror;
   if (auto application = streams_ ? streams_->open() : std::nullopt) return application;
   if (auto moving = connectors_ ? connectors_->open() : std::nullopt) return moving;
   if (auto undrained = queue_ ? queue_->open() : std::nullopt) return undrained;
@@ -321,6 +329,7 @@ void clients::end() {
   for (auto& process : processes_)
     process->end();
   backups_.reset();
+  mirrors_.reset();
   if (queue_) queued_records_ = queue_->acknowledged_records();
   queue_.reset();
   if (transactions_) transactions_->end();

@@ -10,6 +10,7 @@
 #include "simulations/workload/connect_application.hpp"
 #include "simulations/workload/foreign_clients.hpp"
 #include "simulations/workload/group_churn.hpp"
+#include "simulations/workload/mirror_client.hpp"
 #include "simulations/workload/queue_clients.hpp"
 #include "simulations/workload/reader.hpp"
 #include "simulations/workload/stream_application.hpp"
@@ -93,6 +94,7 @@ private:
   std::vector<std::unique_ptr<compacted_topic>> compacted_;
   std::optional<transaction_clients> transactions_;
   std::optional<backup_client> backups_;
+  std::optional<mirror_client> mirrors_;
   std::optional<stream_application> streams_;
   std::optional<connect_application> connectors_;
   std::optional<queue_clients> queue_;

@@ -131,6 +131,8 @@ std::string to_string(const target& who) {
     return "controller";
   case target::kind::coordinator:
     return "coordinator " + who.name;
+  case target::kind::site:
+    return "site " + who.name;
   case target::kind::all:
     break;
   }
@@ -144,6 +146,7 @@ result<target> parse_target(std::string_view text) {
   auto role = text.substr(0, space);
   auto rest = space == std::string_view::npos ? "" : text.substr(space + 1);
   if (role == "coordinator" && !rest.empty()) return target{target::kind::coordinator, 0, std::string{rest}};
+  if (role == "site" && !rest.empty()) return target{target::kind::site, 0, std::string{rest}};
   if (auto id = node::parse_count(rest, 1, INT32_MAX); role == "node" && id)
     return target{target::kind::node, static_cast<int32_t>(*id)};
   auto slash = rest.find('/');
@@ -153,7 +156,7 @@ result<target> parse_target(std::string_view text) {
                     static_cast<int32_t>(*partition), std::string{rest.substr(0, slash)}};
   return invalid("unknown target " + pessoa::quoted(text)
                  + ". Valid are: node ID, leader TOPIC/PARTITION, follower TOPIC/PARTITION, controller, "
-                   "coordinator GROUP, all");
+                   "coordinator GROUP, site NAME, all");
 }
 
 // -- steps ---

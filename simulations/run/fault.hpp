@@ -42,12 +42,12 @@ constexpr bool is_between_nodes(fault_action action) {
          || action == fault_action::slow_link;
 }
 
-// A node, a role or all nodes. A role is resolved when the fault strikes.
+// A node, a role, the nodes of a site, or all nodes. A role is resolved when the fault strikes.
 struct target {
-  enum class kind : uint8_t { node, leader, follower, controller, coordinator, all };
+  enum class kind : uint8_t { node, leader, follower, controller, coordinator, site, all };
   kind is = kind::all;
   int32_t number = 0;          // of the node or partition
-  std::string name = {};       // of the topic or group
+  std::string name = {};       // of the topic, group or site
   node_place* drawn = nullptr; // a node that the seed chose; it may not have joined, and then has no id
 };
 // As it is written in a file: "leader t1/0".

@@ -47,6 +47,7 @@ const std::vector<fault_kind>& fault_kinds() {
       {"cut_link",
        "nothing gets through between two nodes of a cluster for a while, in one or both directions"},
       {"cut_off", "a node hears clients, and for a while no other node of its cluster"},
+      {"site_cut", "the nodes of one site hear clients and each other, and for a while no other node"},
       {"unheard", "a node hears the others of its cluster, and for a while they do not hear it", 0},
       {"stranger", "a node dies, and for a while one of another cluster has its address", 0},
       {"slow_link", "what two nodes of a cluster say to each other takes long for a while"},
@@ -123,7 +124,9 @@ std::string faults::why_none_struck() const {
   std::string lines;
   for (auto& [kind, choice] : choices_) {
     lines += "\n  " + kind;
-    if (!streams_.contains(kind))
+    if (kind == "site_cut" && world_.net().sites().racks.size() < 2)
+      lines += R"( needs sites: cluster = { nodes = 3, sites = ["east", "west", "north"] })";
+    else if (!streams_.contains(kind))
       lines += " needs more nodes: cluster = { nodes = 3 }";
     else if (switched_off_.contains(kind))
       lines += joined(" happens in ", choice.percent,
@@ -254,6 +257,12 @@ void faults::arrange_cluster(const scenario& what) {
     repeat(*random, "cut_off", 3, [this, random] {
       auto& alone = any_node(*random);
       apply({fault_action::cut_off, target_of(alone), between(*random, 100, 6000) * millisecond});
+      return true;
+    });
+  if (auto* random = on(what, "site_cut"); random != nullptr && what.sites.racks.size() > 1)
+    repeat(*random, "site_cut", 2, [this, random] {
+      const target site{target::kind::site, 0, any_node(*random).settings().rack};
+      apply({fault_action::cut_off, site, between(*random, 100, 8000) * millisecond});
       return true;
     });
   if (auto* random = on(what, "unheard"))

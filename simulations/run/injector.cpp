@@ -12,6 +12,13 @@ result<void> injector::apply(const fault& what) {
   PESSOA_TRY(auto ends, resolve(world_, what.to));
   if (is_between_nodes(what.action) && struck.size() == 1 && struck == ends)
     return error{ec::not_found, "both ends of the link are " + struck.front()->name()};
+  const bool of_site = what.who.is == target::kind::site;
+  // The nodes of a site still reach each other.
+  if (of_site && struck != ends)
+    std::erase_if(ends, [&](auto* end) { return std::ranges::count(struck, end) > 0; });
+  if (of_site && is_between_nodes(what.action) && ends.empty())
+    return error{ec::not_found, "both ends of the link are at " + to_string(what.who)};
+  if (of_site) applied_.push_back({world_.now() - began_, what});
   for (auto* node : struck) {
     switch (what.action) {
     case fault_action::kill:
@@ -70,7 +77,8 @@ void injector::pause(const fault& what, node_place& node) {
 void injector::impair_links(const fault& what, node_place& node, const nodes& others) {
   const bool slow = what.action == fault_action::slow_link;
   auto* other = others.size() == 1 && what.action != fault_action::cut_off ? others.front() : nullptr;
-  auto peer = other != nullptr ? other->name() : "the other nodes";
+  const auto several = what.to.is == target::kind::site ? to_string(what.to) : "the other nodes";
+  const auto peer = other != nullptr ? other->name() : several;
   auto direction = what.one_way ? " (one way)" : "";
   std::string healed;
   if (what.action == fault_action::cut_off) {
@@ -121,9 +129,11 @@ void injector::impair_disk(const fault& what, node_place& node) {
 void injector::report(const fault& what, node_place& node, const std::string& rest, node_place* other) {
   auto role = role_of(world_, node, what.who);
   world_.say_fault(node.name() + (role.empty() ? " " : ", " + role + ", ") + rest);
+  if (what.who.is == target::kind::site) return; // one step stands for all its nodes
   auto resolved = what;
   resolved.who = {target::kind::node, node.id().value()};
-  resolved.to = other != nullptr ? target{target::kind::node, other->id().value()} : target{};
+  if (what.to.is != target::kind::site)
+    resolved.to = other != nullptr ? target{target::kind::node, other->id().value()} : target{};
   // A timeline cannot name a node that has not joined.
   if (resolved.who.number > 0 && resolved.to.number >= 0)
     applied_.push_back({world_.now() - began_, resolved});

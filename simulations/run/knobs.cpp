@@ -32,8 +32,9 @@ void knobs::note(const std::string& owner, const std::map<std::string, std::stri
     line += (line.empty() ? "" : " ") + name + "=" + value;
 }
 
-node::node_settings knobs::of_node(const std::string& address, const std::string& join) {
+node::node_settings knobs::of_node(const std::string& address, const std::string& join, size_t index) {
   auto flags = node_flags(address, join);
+  what_.sites.add_flags(index, flags);
   for (auto& info : node::setting_table()) {
     if (info.tiny.empty()) continue;
     // Counters in offsets have to outlast the run, and a partition refuses transactional producers beyond its limit.
@@ -62,6 +63,8 @@ std::map<std::string, std::string> knobs::of_client(const std::string& name, con
   seeded_random random{seed_ ^ uint64_t{crc32c(as_bytes(name))} << 32};
   if (!what_.timeline || what_.draw_clients)
     out.emplace("compression.type", codecs[random.below(std::size(codecs))]);
+  if (auto rack = what_.sites.rack_of_client(seed_, name); !rack.empty())
+    out.emplace("client.rack", std::move(rack));
   for (auto& [setting, value] : what_.client)
     out[setting] = value;
   note(name, out);

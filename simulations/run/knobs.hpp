@@ -19,7 +19,9 @@ public:
   knobs(const scenario& what, uint64_t seed) : what_(what), seed_(seed) {}
 
   // A node at `address`, with all its listeners. It begins the cluster, or joins the one of the node at `join`.
-  [[nodiscard]] node::node_settings of_node(const std::string& address, const std::string& join = {});
+  // `index` counts the nodes from 0, and decides its rack.
+  [[nodiscard]] node::node_settings of_node(const std::string& address, const std::string& join = {},
+                                            size_t index = 0);
   // Of the client of that name, which finds its node at `bootstrap`.
   [[nodiscard]] std::map<std::string, std::string> of_client(const std::string& name,
                                                              const std::string& bootstrap);

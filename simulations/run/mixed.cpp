@@ -42,6 +42,19 @@ void mix_cluster(const mixed_draws& draws, scenario& into) {
   into.joining = draws.count("joining", 20);
 }
 
+void mix_sites(const mixed_draws& draws, scenario& into) {
+  if (into.nodes < 3 || !draws.has("racks", 65)) return;
+  auto& racks = into.sites.racks = {"east", "west", "north"};
+  if (draws.has("two_racks", 20)) racks.pop_back();
+  constexpr int32_t round_trips_ms[] = {0, 0, 0, 5, 20, 80, 80, 80, 150, 250};
+  const auto chosen = draws.number("round_trip", 0, static_cast<int32_t>(std::size(round_trips_ms)) - 1);
+  into.sites.round_trip = round_trips_ms[chosen] * millisecond;
+  // The tiny timeouts of clients are shorter than a few such round trips.
+  if (into.sites.round_trip > 20 * millisecond) into.draw_clients = false;
+  if (draws.has("leader-rack", 40)) into.node["leader-rack"] = "east";
+  if (draws.has("leader.rack", 25)) into.topic["leader.rack"] = "west";
+}
+
 void mix_workload(const mixed_draws& draws, scenario& into) {
   into.writers = into.readers = 1;
   into.plain_writers = draws.count("plain_writers", 20);
@@ -53,6 +66,7 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
   into.stream_workers = draws.count("stream_workers", 15, 2);
   into.connect_workers = draws.count("connect_workers", 15, 2);
   into.queue_workers = draws.count("queue_workers", 33, 2);
+  into.mirrors = draws.count("mirrors", 20);
   if (draws.has("transactions", 60)) {
     into.transactors = draws.count("transactors", 60);
     into.kafka_old_transactors = draws.count("kafka_old_transactors", 60, 4);
@@ -74,8 +88,8 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
 // Kills, full disks and lost answers are the most frequent, because most recovery code runs after them.
 int32_t mixed_percent(const std::string& kind) {
   if (kind == "kill") return 60;
-  constexpr std::string_view frequent[] = {"below_reserve", "last_byte", "replica_damage", "client_cut",
-                                           "pause"};
+  constexpr std::string_view frequent[] = {"below_reserve", "last_byte", "replica_damage",
+                                           "client_cut",    "pause",     "site_cut"};
   return std::ranges::count(frequent, std::string_view{kind}) > 0 ? 25 : 12;
 }
 
@@ -131,6 +145,7 @@ scenario concrete_scenario(const scenario& what, uint64_t seed) {
   mix_workload(draws, out);
   mix_faults(draws, out);
   mix_settings(draws, out);
+  mix_sites(draws, out);
   return out;
 }
 

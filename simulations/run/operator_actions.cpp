@@ -22,15 +22,22 @@ void shuffle_all(std::vector<T>& items, random_source& random) {
     std::swap(items[i - 1], items[random.below(i)]);
 }
 
+// Racks come before counts: replicas are even within each rack only, and leaders only without a leader rack.
 std::optional<std::string> imbalance(const actors::routing_snapshot& routes) {
-  for (auto count : {&protocol::node_load::replicas, &protocol::node_load::leaders}) {
-    auto [least, most] =
-        std::ranges::minmax_element(routes.nodes, {}, [&](auto& entry) { return entry.second.load.*count; });
-    if (most->second.load.*count > least->second.load.*count + 1)
-      return joined("node ", most->first, " has ", most->second.load.*count,
-                    count == &protocol::node_load::replicas ? " replicas" : " leaders", ", and node ",
-                    least->first, " has ", least->second.load.*count);
-  }
+  const bool has_leader_rack =
+      std::ranges::any_of(routes.nodes,
+                          [](auto& node) { return !node.second.registration.leader_rack.empty(); })
+      || std::ranges::any_of(routes.topics,
+                             [](auto& topic) { return !topic.second->config.leader_rack.empty(); });
+  for (const auto& [id, node] : routes.nodes)
+    for (const auto& [other_id, other] : routes.nodes) {
+      if (node.registration.rack == other.registration.rack && node.load.replicas > other.load.replicas + 1)
+        return joined("node ", id, " has ", node.load.replicas, " replicas, and node ", other_id, " has ",
+                      other.load.replicas);
+      if (!has_leader_rack && node.load.leaders > other.load.leaders + 1)
+        return joined("node ", id, " has ", node.load.leaders, " leaders, and node ", other_id, " has ",
+                      other.load.leaders);
+    }
   return std::nullopt;
 }
 

@@ -10,6 +10,7 @@
 #include "simulations/check/recreation_check.hpp"
 #include "simulations/check/reserve_check.hpp"
 #include "simulations/check/resources.hpp"
+#include "simulations/check/site_checks.hpp"
 #include "simulations/check/survival.hpp"
 #include "simulations/run/clients.hpp"
 #include "simulations/run/faults.hpp"
@@ -120,9 +121,10 @@ void run::keep_alive(node_place& node) {
 void run::add_nodes() {
   for (int32_t i = 1; i <= what_.nodes; ++i) {
     auto& machine = world_.add_machine("10.0.0." + std::to_string(i));
-    auto settings = knobs_.of_node(machine.address(), i == 1 ? "" : "10.0.0.1");
+    auto settings = knobs_.of_node(machine.address(), i == 1 ? "" : "10.0.0.1", world_.nodes().size());
     world_.add_node(machine, std::move(settings), sim_disk_options::draw(world_.random().disk));
   }
+  world_.net().set_sites(what_.sites, world_.addresses());
   // Acknowledged from memory, a record is on no disk yet. The answers to clients must still be true.
   const bool synced_later = what_.topic.count("flush.messages") > 0;
   auto damage_of = [this, synced_later](const partition_key& key) {
@@ -206,6 +208,9 @@ void run::work() {
   faults_->provoke = [this] { clients_.change_names(); };
   together_->happened = [this](moment what, const node_place& where) { faults_->happened(what, where); };
   if (what_.operators > 0 || what_.leaving > 0) operator_.emplace(world_, what_).begin(calm_begins);
+  const bool undisturbed =
+      !what_.wants_faults() && what_.operators + what_.leaving + what_.joining + what_.older == 0;
+  if (undisturbed && !what_.sites.racks.empty()) site_checks::watch_calm(world_, calm_begins);
   world_.run_until(calm_begins);
 }
 
@@ -231,7 +236,9 @@ void run::come_to_rest() {
   for (auto& [node, check] : full_disk_checks_)
     check.calm();
   if (what_.nodes > 1 || what_.expect.recovery_within) restart_what_failed();
+  const site_checks::pipeline_watch pipelines{world_};
   world_.run_until(load_began_ + what_.seconds * second);
+  pipelines.judge();
   await_elections();
   await_clients([this] { return clients_.stalled(); });
   clients_.stop();
@@ -321,6 +328,10 @@ void run::rest() {
   await_repairs();
   if (operator_) operator_->check_settled();
   if (what_.nodes > 1 && !world_.failed()) become_whole("the_cluster_heals", "after the work was over");
+  if (!what_.sites.racks.empty()) {
+    site_checks::await_leaders(world_);
+    site_checks::watch_calm(world_, world_.now() + 5 * second);
+  }
   if (!world_.failed()) resources::watch_rest(world_, resources_, busy_after_clients());
   if (!world_.failed() && what_.backups > 0) backup_client::await_end_of_holds(world_);
   // Only what was acknowledged in the last moment may be on no disk (flush.ms).
@@ -402,6 +413,8 @@ std::set<std::string> run::features(const outcome& of) const {
     out.insert(kind);
   if (of.probes.contains("segments_compacted")) out.insert("compaction");
   if (of.probes.contains("segment_removed_by_retention")) out.insert("retention");
+  if (of.probes.contains("follower_served_read")) out.insert("follower_reads");
+  if (what_.sites.round_trip > 0) out.insert("round_trip");
   return out;
 }
 

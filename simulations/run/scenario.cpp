@@ -201,6 +201,27 @@ result<void> read_expectations(std::string_view file, const toml::node& value, e
   return {};
 }
 
+// After the numbers of `cluster`.
+result<void> read_sites(std::string_view file, const toml::table& cluster, scenario& into) {
+  if (const auto* given = cluster.get("sites")) {
+    const auto* list = given->as_array();
+    if (list == nullptr || !list->is_homogeneous(toml::node_type::string))
+      return wrong(file, given->source(), R"(sites is a list of names, such as ["east", "west", "north"])");
+    for (const auto& name : *list)
+      into.sites.racks.push_back(name.value_or(std::string{}));
+  }
+  if (const auto* given = cluster.get("round_trip")) {
+    const auto span = parse_span("round_trip", text_of(*given).value_or(""));
+    if (!span) return wrong(file, given->source(), span.error().message);
+    into.sites.round_trip = *span;
+  }
+  if (into.founders > 0 && !into.sites.racks.empty())
+    return wrong(file, cluster.source(), "a scenario with founders has no sites");
+  if (const auto why = into.sites.objection(static_cast<size_t>(into.nodes)))
+    return wrong(file, cluster.source(), *why);
+  return {};
+}
+
 // The defaults that depend on which keys a file has.
 void set_defaults(const toml::table& all, scenario& into) {
   auto* drawn = all["fault"].as_array();
@@ -231,6 +252,7 @@ const std::vector<client_count>& client_counts() {
       {"group_stale_committers", &scenario::group_stale_committers, 100},
       {"group_newer_members", &scenario::group_newer_members, 100},
       {"queue_workers", &scenario::queue_workers, 20},
+      {"mirrors", &scenario::mirrors, 1},
       {"backups", &scenario::backups, 1},
       {"kafka_old_transactors", &scenario::kafka_old_transactors, 20},
       {"kafka_transactors", &scenario::kafka_transactors, 20},
@@ -279,7 +301,9 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
                                  {"struck", 1, nodes_max, into(out.struck)},
                                  {"seconds", 4, seconds_max, into(out.seconds)},
                                  {"topics", 1, 1000, into(out.topics)},
-                                 {"partitions", 1, 1000, into(out.partitions)}}));
+                                 {"partitions", 1, 1000, into(out.partitions)}},
+                                {"sites", "round_trip"}));
+      PESSOA_CHECK(read_sites(name, *value.as_table(), out));
     } else if (key == "workload") {
       std::vector<number> known{{"directories", 1, directories_max, into(out.directories)},
                                 {"first_directory", 0, directories_max - 1, into(out.first_directory)}};
@@ -324,6 +348,9 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
   if (out.mixed && parsed.table().size() > (parsed.table().contains("title") ? 2u : 1u))
     return wrong(name, parsed.table().source(),
                  "a mixed scenario draws everything: beside mixed there may be a title only");
+  if (!out.sites.racks.empty() && out.node.contains("rack"))
+    return wrong(name, parsed.table().source(),
+                 "the sites of 'cluster' set each node's rack: remove it from 'node'");
   if (out.joining >= out.nodes)
     return wrong(name, parsed.table().source(),
                  "the first node of a cluster joins nobody: joining is less than nodes");

@@ -5,6 +5,7 @@
 #include "schema/base/result.hpp"
 #include "simulations/run/fault.hpp"
 #include "simulations/run/fault_kinds.hpp"
+#include "simulations/world/sites.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -46,6 +47,7 @@ struct scenario {
   int32_t leaving = 0;  // of them, those that are removed while clients work
   int32_t founders = 0; // of them, those in the --join list of all; not 0: only forming is simulated
   int32_t struck = 0;   // nodes that may be in trouble at a time; 0: as many as leave a majority
+  site_layout sites;
   int32_t topics = 2, partitions = 3;
   int32_t writers = 2, plain_writers = 1, readers = 2; // plain: without idempotence
   int32_t administrators = 0, churning_topics = 0; // clients that change topics, and topics that come and go
@@ -64,6 +66,7 @@ struct scenario {
   // Transactional producers: ours, and Kafka's with the old protocol and with version 2.
   int32_t transactors = 0, kafka_old_transactors = 0, kafka_transactors = 0;
   int32_t backups = 0;         // a client that backs up their topics
+  int32_t mirrors = 0;         // a client that fills, reads and promotes mirrors
   int32_t stream_workers = 0;  // of one application, with topics of its own
   int32_t connect_workers = 0; // each with a source and two sinks
   int32_t queue_workers = 0;   // of one queue, with a topic and a writer of its own

@@ -94,10 +94,23 @@ std::string current_roles(world& in, const node_place& node) {
   return roles;
 }
 
+result<std::vector<node_place*>> nodes_at_site(world& in, const std::string& rack) {
+  std::vector<node_place*> found;
+  std::set<std::string_view> racks;
+  for (auto& node : in.nodes()) {
+    if (node.settings().rack == rack) found.push_back(&node);
+    if (!node.settings().rack.empty()) racks.insert(node.settings().rack);
+  }
+  if (!found.empty()) return found;
+  if (racks.empty()) return missing("the cluster has no sites; name them in its 'sites'");
+  return missing(unknown_name("site", rack, {racks.begin(), racks.end()}));
+}
+
 } // namespace
 
 result<std::vector<node_place*>> resolve(world& in, const target& who) {
   if (who.drawn != nullptr) return std::vector{who.drawn};
+  if (who.is == target::kind::site) return nodes_at_site(in, who.name);
   std::vector<node_place*> all;
   for (auto& node : in.nodes())
     all.push_back(&node);
@@ -121,6 +134,8 @@ std::string role_of(world& in, const node_place& node, const target& who) {
     return "controller";
   case target::kind::coordinator:
     return "coordinator of " + who.name;
+  case target::kind::site:
+    return "at site " + who.name;
   case target::kind::node:
   case target::kind::all:
     break;

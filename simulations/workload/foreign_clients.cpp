@@ -13,6 +13,9 @@ T pick(random_source& random, std::initializer_list<T> from) {
   return *(from.begin() + static_cast<ptrdiff_t>(random.below(from.size())));
 }
 
+// The end of a transaction waits for several commits in a row, each of which crosses the distance between the sites.
+world_time commit_time(world& of) { return 6 * of.net().sites().round_trip; }
+
 } // namespace
 
 foreign_clients::foreign_clients(world& of, history& past, std::vector<std::string> topics,
@@ -37,7 +40,7 @@ kafka_session_options draw_kafka_session(world& of, std::vector<std::string> top
   for (auto& node : of.nodes())
     out.nodes.push_back({node.on().address(), 9092});
   out.connect_timeout = pick(knobs, {200, 1000, 10'000}) * millisecond;
-  out.request_timeout = pick(knobs, {500, 2000, 30'000}) * millisecond;
+  out.request_timeout = pick(knobs, {500, 2000, 30'000}) * millisecond + commit_time(of);
   out.backoff_mean = pick(knobs, {20, 100, 300}) * millisecond;
   out.metadata_age = pick(knobs, {2, 10, 60}) * second;
   return out;
@@ -53,7 +56,7 @@ kafka_writer_options foreign_clients::draw_writer() {
   // With acks=1 a record may be lost in an election, and the expected records would be unknown.
   bool alone = world_.nodes().size() == 1;
   out.acks = out.queue.idempotent || !alone ? int16_t{-1} : pick<int16_t>(knobs, {-1, -1, 1});
-  out.timeout_ms = pick(knobs, {500, 2000, 30'000});
+  out.timeout_ms = pick(knobs, {500, 2000, 30'000}) + static_cast<int32_t>(commit_time(world_) / millisecond);
   out.delivery_timeout = pick(knobs, {20, 35, 60}) * second;
   out.together = chance(knobs, 50);
   out.codec = pick(knobs, {compression::none, compression::none, compression::lz4, compression::zstd,

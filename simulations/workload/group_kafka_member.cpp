@@ -485,7 +485,7 @@ void group_kafka_member::read_on() {
                  [this] { program_.run(fetch_from(0).then([this] { read_on(); })); });
 }
 
-// One leader after the other.
+// One node after the other.
 kj::Promise<void> group_kafka_member::fetch_from(size_t index) {
   if (index == records_.sessions().size()) return kj::READY_NOW;
   auto& to = *records_.sessions()[index];
@@ -496,9 +496,9 @@ kj::Promise<void> group_kafka_member::fetch_from(size_t index) {
   asked.session_epoch = -1;
   auto from = std::make_shared<std::map<topic_part, int64_t>>();
   for (auto& [at, known] : parts_) {
-    auto* leader = records_.leader_of(place_of(at));
-    if (leader == nullptr) records_.refresh();
-    if (leader != &to || known.next < 0) continue;
+    const auto* replica = records_.replica_of(place_of(at));
+    if (replica == nullptr) records_.refresh();
+    if (replica != &to || known.next < 0) continue;
     auto& partition =
         topic_in(asked.topics, at.first, &kafka::fetch_request::topic::topic).partitions.emplace_back();
     partition.partition = at.second;

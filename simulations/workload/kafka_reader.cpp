@@ -152,6 +152,9 @@ void kafka_reader::take_offsets(kafka_session& by, const kafka::list_offsets_res
         fail("high_watermark_stays", at,
              "it ends at " + std::to_string(told.offset) + ", and a reader was at "
                  + std::to_string(from.end_floor));
+      // Like seekToEnd(). The consumer keeps its follower, which may not know that end yet.
+      if (timestamp == the_end && cluster_.names_rack() && !catching_up_ && chance(random(), 30))
+        from.next = std::max(from.next, told.offset);
     }
 }
 
@@ -166,11 +169,12 @@ kafka::fetch_request kafka_reader::question(kafka_session& to, size_t& partition
   out.isolation_level = options_.isolation;
   for (auto& [at, from] : positions_) {
     if (catching_up_ && from.at_end) continue; // its answer would wait for more, and the others with it
-    auto* leader = cluster_.leader_of(at);
-    if (dropped(at) || leader != &to || from.next < 0) {
-      if (leader == nullptr) cluster_.refresh();
+    const auto* replica = cluster_.replica_of(at);
+    if (dropped(at) || replica != &to || from.next < 0) {
+      if (replica == nullptr) cluster_.refresh();
       continue;
     }
+    from.at_follower = replica != cluster_.leader_of(at);
     auto& topic = topic_in(out.topics, at.topic, &kafka::fetch_request::topic::topic);
     auto& partition = topic.partitions.emplace_back();
     partition.partition = at.partition;
@@ -178,7 +182,8 @@ kafka::fetch_request kafka_reader::question(kafka_session& to, size_t& partition
     partition.partition_max_bytes = options_.partition_bytes_max;
     from.floor = history_.start_of(at);
     if (version >= first_with_epochs) partition.current_leader_epoch = cluster_.view().leader_of(at)->epoch;
-    if (version >= first_with_last_epoch) partition.last_fetched_epoch = from.epoch;
+    // The real consumers send none, and one that does is served by the leader.
+    if (version >= first_with_last_epoch && !cluster_.names_rack()) partition.last_fetched_epoch = from.epoch;
     ++partitions;
   }
   return out;
@@ -246,7 +251,7 @@ void kafka_reader::take_partition(const place& at, position& from,
   // Records given to a reader are committed: no leader's log parts from it.
   if (got.diverging_epoch.epoch >= 0)
     return fail("offsets_hold", at, "a reader is told that what it read is not in the log");
-  if (got.high_watermark < from.furthest)
+  if (got.high_watermark < from.furthest && !from.at_follower)
     return fail("high_watermark_stays", at,
                 "the high watermark is " + std::to_string(got.high_watermark) + ", and a reader was at "
                     + std::to_string(from.furthest));
@@ -259,7 +264,9 @@ void kafka_reader::take_partition(const place& at, position& from,
     if (program_.of().failed()) return;
     rest = rest.subspan(header->size());
   }
-  from.at_end = from.at_end || from.next >= got.high_watermark;
+  // Only the leader knows the end, and it tells it also when it names a follower.
+  if (from.next >= got.high_watermark && !from.at_follower) from.at_end = true;
+  if (from.next >= got.high_watermark && catching_up_) cluster_.return_to_leader(at);
   from.refused_there = 0;
   if (got.log_start_offset >= 0) history_.start_told(at, got.log_start_offset, from.floor);
 }

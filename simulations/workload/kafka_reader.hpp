@@ -34,18 +34,19 @@ private:
     int32_t epoch = -1;   // of the last batch read
     int64_t furthest = 0; // the end that it has seen
     bool at_end = false;
-    int64_t start = -1;    // it was told last
-    int refused_there = 0; // how often in a row that was then out of range
-    int16_t error = 0;     // that the last answer had
-    int64_t end_floor = 0; // the furthest that any reader had come before the request
-    int64_t floor = 0;     // the largest start that was reported to any client before the request
-    int64_t told_end = -1; // the last high watermark in a response
+    bool at_follower = false; // the last fetch went to one
+    int64_t start = -1;       // it was told last
+    int refused_there = 0;    // how often in a row that was then out of range
+    int16_t error = 0;        // that the last answer had
+    int64_t end_floor = 0;    // the furthest that any reader had come before the request
+    int64_t floor = 0;        // the largest start that was reported to any client before the request
+    int64_t told_end = -1;    // the last high watermark in a response
     std::optional<world_time> omitted_since; // from responses, although other readers were beyond that
   };
 
   void ask_next();
   void rest(world_time span);
-  // Each node in turn, about what it leads.
+  // Each node in turn, about what it serves.
   kj::Promise<void> ask_each(std::function<kj::Promise<void>(kafka_session&)> question, size_t from = 0);
   kj::Promise<void> find(kafka_session& at, int64_t timestamp);
   kj::Promise<void> fetch(kafka_session& at);

@@ -276,8 +276,8 @@ void kafka_committed_reader::fetch(const place& at, int64_t from) {
     const auto pause = around(random, (failed ? 200 : 60) * millisecond);
     program_.after(pause, [this, at, next = chance(random, 1) ? 0 : next] { fetch(at, next); });
   };
-  auto* leader = cluster_.leader_of(at);
-  if (leader == nullptr) return go_on(from, true);
+  auto* replica = cluster_.replica_of(at);
+  if (replica == nullptr) return go_on(from, true);
   kafka::fetch_request request;
   request.max_wait_ms = 100;
   request.min_bytes = 1;
@@ -288,7 +288,7 @@ void kafka_committed_reader::fetch(const place& at, int64_t from) {
   partition.partition = at.partition;
   partition.fetch_offset = from;
   partition.partition_max_bytes = chance(random, 30) ? 1000 : 100'000;
-  program_.run(cluster_.fetch(*leader, request)
+  program_.run(cluster_.fetch(*replica, request)
                    .then([this, at, from, go_on](const result<kafka::fetch_response>& got) {
                      if (!got || error_number_in(*got) != 0) return go_on(from, true);
                      go_on(take(at, from, got->topics.at(0).partitions.at(0)), false);

@@ -106,8 +106,9 @@ void queue_owner::read_logs(std::map<place, int64_t>::iterator log) {
     cluster_.refresh();
     look_later(joined(log->first.topic, "[", log->first.partition, "] cannot be read"));
   };
-  auto* leader = cluster_.leader_of(log->first);
-  if (leader == nullptr) return unread();
+  auto* replica = cluster_.replica_of(log->first);
+  if (replica == nullptr) return unread();
+  const bool at_leader = replica == cluster_.leader_of(log->first);
   kafka::fetch_request request;
   auto& topic = request.topics.emplace_back();
   topic.topic = log->first.topic;
@@ -115,13 +116,16 @@ void queue_owner::read_logs(std::map<place, int64_t>::iterator log) {
   partition.partition = log->first.partition;
   partition.fetch_offset = log->second;
   partition.partition_max_bytes = 1'000'000;
-  program_.run(
-      cluster_.fetch(*leader, request).then([this, log, unread](const result<kafka::fetch_response>& got) {
-        if (!got || got->error_code != 0) return unread();
-        const auto& told = got->topics.at(0).partitions.at(0);
-        if (!take_log(log->first, told)) return unread();
-        read_logs(log->second < told.high_watermark ? log : std::next(log));
-      }));
+  program_.run(cluster_.fetch(*replica, request)
+                   .then([this, log, unread, at_leader](const result<kafka::fetch_response>& got) {
+                     if (!got || got->error_code != 0) return unread();
+                     const auto& told = got->topics.at(0).partitions.at(0);
+                     if (told.preferred_read_replica < 0 && !take_log(log->first, told)) return unread();
+                     if (log->second < told.high_watermark) return read_logs(log);
+                     // Only the leader knows the end.
+                     cluster_.return_to_leader(log->first);
+                     read_logs(at_leader ? std::next(log) : log);
+                   }));
 }
 
 // Whether the reading goes on.

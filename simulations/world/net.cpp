@@ -134,11 +134,19 @@ result<std::shared_ptr<listening_socket>> sim_net::listen(const std::string& add
   return std::shared_ptr<listening_socket>{std::move(made)};
 }
 
+void sim_net::set_sites(site_layout sites, const std::vector<std::string>& nodes) {
+  sites_ = std::move(sites);
+  for (size_t from = 0; from < nodes.size(); ++from)
+    for (size_t to = 0; to < nodes.size(); ++to)
+      if (sites_.rack_of(from) != sites_.rack_of(to)) distant_.emplace(nodes[from], nodes[to]);
+}
+
 world_time sim_net::arrival(const std::string& from, const std::string& to, world_time earliest) {
   auto mean = options_.latency_mean;
   if (auto slow = slow_.find({from, to}); slow != slow_.end() && slow->second.until > time_.now())
     mean = std::max(mean, slow->second.latency_mean);
-  auto when = std::max(earliest, time_.now() + 1000 + around(random_.network, mean));
+  const auto distance = sites_.round_trip > 0 && distant_.contains({from, to}) ? sites_.round_trip / 2 : 0;
+  auto when = std::max(earliest, time_.now() + 1000 + distance + around(random_.network, mean));
   if (auto blocked = blocked_.find({from, to}); blocked != blocked_.end() && blocked->second > when)
     when = blocked->second + around(random_.network, options_.latency_mean);
   return when;

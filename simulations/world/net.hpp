@@ -8,6 +8,7 @@
 
 #include "schema/seams/io_loop.hpp"
 #include "simulations/world/process_loop.hpp"
+#include "simulations/world/sites.hpp"
 #include "simulations/world/streams.hpp"
 #include "simulations/world/trace.hpp"
 
@@ -48,6 +49,10 @@ public:
   void set_power(const std::string& address, bool on);
   // For a process that dies without running its destructors: its peers hear a reset.
   void reset_all_of(const process_loop& loop);
+
+  // `nodes`: their addresses, in the order in which they take the racks.
+  void set_sites(site_layout sites, const std::vector<std::string>& nodes);
+  [[nodiscard]] const site_layout& sites() const { return sites_; }
 
   // -- faults. Directions are (from, to) by address ---
   net_options& options() { return options_; }
@@ -103,6 +108,8 @@ private:
   trace& trace_;
   net_options options_;
   net_counters counters_;
+  site_layout sites_;
+  std::set<std::pair<std::string, std::string>> distant_; // nodes of different racks
   struct slowness {
     world_time latency_mean = 0, until = 0;
   };

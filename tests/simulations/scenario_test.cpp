@@ -41,7 +41,8 @@ fault = [ { kind = "kill" }, { kind = "power", percent = 100, after = "election"
 
 TEST_CASE("scenario: a shrunk scenario reads back as it is", "[scenario]") {
   auto nodes = GENERATE("", "cluster = { nodes = 3, struck = 2, older = 1 }\n",
-                        "cluster = { nodes = 3, joining = 2 }\n");
+                        "cluster = { nodes = 3, joining = 2 }\n",
+                        "cluster = { nodes = 3, sites = ['a', 'b'], round_trip = '80ms' }\n");
   auto read = parse_scenario(
       "s", std::string{"title = \"t\"\n"} + nodes
                + "workload = { group_kafka_members = 4, compacted_topics = 2 }\n"
@@ -51,6 +52,8 @@ TEST_CASE("scenario: a shrunk scenario reads back as it is", "[scenario]") {
   REQUIRE(again.ok());
   for (auto& clients : client_counts())
     CHECK((*again).*clients.count == (*read).*clients.count);
+  CHECK(again->sites.racks == read->sites.racks);
+  CHECK(again->sites.round_trip == read->sites.round_trip);
   CHECK(to_toml(*again) == to_toml(*read));
 }
 

@@ -109,6 +109,18 @@ class Story(unittest.TestCase):
         self.assertEqual(re.findall(r"(\S+)  node 2 starts", run.stderr), ["6.000"])
         self.assertEqual(re.findall(r"(\S+)  node 3 has disk space", run.stderr), ["4.000"])
 
+    def test_a_site_is_cut_off_and_its_leaders_return(self):
+        run = self.play('cluster = { nodes = 4, seconds = 14, topics = 1, sites = ["east", "west", "north"], round_trip = "80ms" }\n'
+                        'node = { leader-rack = "east" }\n'
+                        'timeline = [ { at = "2s", do = "cut_off", who = "site east", for = "5s" } ]', "--story")
+        east = re.findall(r"node (\d), at site east, is cut off", run.stderr)
+        self.assertEqual(len(east), 2, run.stderr)
+        self.assertNotRegex(run.stderr, r"links? down between node [{0}] and nodes? [^\n]*[{0}]".format("".join(east)))
+        leaders = re.findall(r"node (\d) leads t1/0", run.stderr[run.stderr.index("is cut off"):])
+        self.assertNotIn(leaders[0], east, run.stderr)
+        self.assertIn(leaders[-1], east, run.stderr)
+        self.assertIn("follower_served_read", json.loads(run.stdout)["probes"])
+
     def test_the_coordinator_of_a_group_is_a_target(self):
         step = 'at = "6s", do = "kill", who = "coordinator g", for = "2s"'
         run = self.play(small(step, workload=", group_members = 2"), "--story")
@@ -116,7 +128,8 @@ class Story(unittest.TestCase):
 
     def test_a_step_without_a_target_fails_the_run(self):
         for who, reason in [("leader t9/0", "Valid are: t1"), ("follower t1/2", "the last partition of t1 is 1"),
-                            ("node 4", "the nodes of the cluster are"), ("coordinator g", "no consumer group")]:
+                            ("node 4", "the nodes of the cluster are"), ("coordinator g", "no consumer group"),
+                            ("site east", "the cluster has no sites")]:
             with self.subTest(who=who):
                 run = self.play(small(f'at = "0s", do = "kill", who = "{who}"'), status=1)
                 self.assertEqual(json.loads(run.stdout)["reason"], "steps_find_targets")

@@ -90,7 +90,13 @@ TEST_CASE("scenario: keys in the wrong place are explained", "[scenario]") {
       {R"(timeline = [ { at = "1s", do = "cut_off", who = "all", for = "1s" } ])", "needs other nodes"},
       {"expect = { lost = 0 }",
        "Valid are: write_pause_max, recovery_within, acknowledged_min, failed_max, doubled_max"},
-      {"cluster = { brokers = 3 }", "Valid are: nodes, joining"},
+      {"cluster = { brokers = 3 }", "Valid are: sites, round_trip, nodes, joining"},
+      {"cluster = { nodes = 3, sites = 3 }", "sites is a list of names"},
+      {R"(cluster = { sites = ["a", "b"] })", "2 sites need at least as many nodes"},
+      {R"(cluster = { nodes = 3, sites = ["a", "b c"] })", "the name of a site has"},
+      {R"(cluster = { nodes = 3, round_trip = "80ms" })", "name at least two in sites"},
+      {R"(cluster = { nodes = 3, sites = ["a", "b"], round_trip = "1s" })", "from 0ms to 250ms"},
+      {"cluster = { sites = ['a'] }\nnode = { rack = 'b' }", "remove it from 'node'"},
       {R"(topic = { retention.ms = 1, "retention.ms" = 2 })", "set twice"},
   }));
   auto read = parse_scenario("s", text);

@@ -37,6 +37,25 @@ struct scenario_file {
 
 } // namespace
 
+TEST_CASE("testkit: a write crosses the distance between sites, and survives the loss of one") {
+  world w{{.nodes = 4, .sites = {"east", "west", "north"}, .round_trip = 80ms}};
+  w.create_topic("t");
+  auto to = client::producer::create(connect_to(w)).value();
+  const auto send = [&] {
+    const auto began = w.now();
+    to.send("t", record{.value = "x"}).get().value();
+    return w.now() - began;
+  };
+  send();
+  const auto usual = send();
+  CHECK(usual >= 80ms);
+  CHECK(usual < 120ms);
+  w.strike(cut_off(site("east")), 20s);
+  CHECK(send() > 500ms);
+  CHECK(w.now() < 15s);
+  CHECK_THAT(w.story(), Catch::Contains("at site east, is cut off"));
+}
+
 TEST_CASE("testkit: faults hold up a writer") {
   const auto writer = program("writer"), first = leader("t", 0);
   CHECK(longest_send(kill(program("writer"))) < 100ms); // it starts again after the span

@@ -24,6 +24,8 @@ inline target follower(const std::string& topic, int32_t partition) {
 }
 inline target controller() { return {"controller"}; }
 inline target coordinator(const std::string& group) { return {"coordinator " + group}; }
+// All its nodes. They still reach each other when it is cut off.
+inline target site(const std::string& name) { return {"site " + name}; }
 inline target all_nodes() { return {"all"}; }
 inline target program(const std::string& name) { return {"program " + name}; }
 

@@ -32,6 +32,9 @@ struct world_options {
   std::map<std::string, std::string> node_settings = {}; // by the flags of `pessoa start`, without the dashes
   // Real time. A program that runs so long without a call of the client ends the test's process, with a message.
   std::chrono::milliseconds yield_timeout = std::chrono::seconds{10};
+  std::vector<std::string> sites = {}; // the nodes take them in turn, as their --rack
+  // Between nodes of different sites, at most 250 ms; also their --round-trip. Programs are near every node.
+  std::chrono::milliseconds round_trip{0};
 };
 
 struct program_options {
