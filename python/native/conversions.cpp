@@ -138,7 +138,7 @@ nb::object to_python(const client::topic_origin& origin) {
 
 nb::object to_python(const client::topic_info& topic) {
   return construct("Topic", topic.name, topic.id, topic.wanted_replicas, topic.partitions, topic.config,
-                   topic.restore_source, topic.restoring, topic.origins);
+                   topic.restore_source, topic.restoring, topic.origins, topic.mirror);
 }
 
 nb::object to_python(const client::partition_description& partition) {

@@ -145,6 +145,7 @@ class Topic:
     restore_source: int = 0  # identifies the backup that it was restored from; 0: none
     restoring: bool = False  # it refuses clients until that restore has finished
     origins: list[TopicOrigin] = field(default_factory=list)
+    mirror: bool = False  # `pessoa mirror` has created it; until its promotion it is `restoring`, and refuses only producers
 
 
 @dataclass(frozen=True)

@@ -1,11 +1,13 @@
 """Administration, and the agreement of the package's parts."""
 import ast
 import re
+import subprocess
 from pathlib import Path
 
 import pytest
 
 import pessoa
+from world import BINARY
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -20,7 +22,7 @@ def test_a_topic_is_created_changed_and_deleted(cluster, name):
     assert admin.create_topic(name, 5, exist_ok=True).id == made.id
     changed = admin.alter_topic(name, partitions=3, config={"retention.ms": ""})
     assert len(changed.partitions) == 3 and changed.config["retention.ms"] != "60000"
-    assert admin.describe_topic(name).chosen_config == {} and (changed.restoring, changed.origins) == (False, [])
+    assert admin.describe_topic(name).chosen_config == {} and (changed.restoring, changed.origins, changed.mirror) == (False, [], False)
     assert made.id in [topic.id for topic in admin.list_topics()]
     admin.delete_topic(name)
     with pytest.raises(pessoa.Error, match="unknown_topic"):
@@ -128,3 +130,20 @@ def test_the_stub_names_what_the_extension_has():
 def test_the_package_has_the_version_of_the_project():
     version = re.search(r"project\(pessoa VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
     assert f'\nversion = "{version}"\n' in (ROOT / "python/pyproject.toml").read_text()
+
+
+def test_a_mirror_is_marked_before_and_after_its_promotion(world, name, until):
+    source = world.start(world.path("source"))
+    world.ok("topic", "create", name)
+    destination = world.start()
+    with subprocess.Popen([BINARY, "mirror", "run", "--from", source.kafka], env=world.env) as mirror:
+        try:
+            until(lambda: world.run_command("mirror", "status").status == 0)
+        finally:
+            mirror.kill()
+    with pessoa.connect(destination.rpc) as cluster:
+        copy = cluster.admin().describe_topic(name).topic
+        assert (copy.mirror, copy.restoring) == (True, True)
+        world.ok("mirror", "promote", "--force")
+        copy = cluster.admin().describe_topic(name).topic
+        assert (copy.mirror, copy.restoring) == (True, False)

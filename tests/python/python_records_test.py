@@ -190,3 +190,20 @@ def test_offsets_are_found_for_partitions_that_are_not_assigned(cluster, name):
     assert consumer.offsets_at_time(both, 1500) == [1, None] and consumer.offset_at_time(both[0], 3001) is None
     consumer.assign(name)
     assert (consumer.assignment(), consumer.troubles(), consumer.in_group(), consumer.member_id()) == (both, [], False, "")
+
+
+def test_a_consumer_reads_from_the_replica_in_its_rack(world, name, until):
+    east = world.start(world.path("east"), "--peer-listen", "127.0.0.1:0", "--rack", "east")
+    west = world.start(world.path("west"), "--peer-listen", "127.0.0.1:0", "--rack", "west", "--join", east.at["peer"], new=False)
+    world.ok("cluster", "health", "-e")
+    with pessoa.connect(east.rpc) as cluster:
+        leader = cluster.admin().create_topic(name, 1, replicas=2).partitions[0].leader
+        follower, rack = (west, "west") if str(leader) == east.at["node"] else (east, "east")
+        with cluster.producer() as producer:
+            producer.send(name, "near").result()
+
+        def is_served_nearby():
+            with cluster.consumer(name, settings={"client.rack": rack}) as consumer:
+                assert [record.value for record in consumer.until_end()] == [b"near"]
+            return follower.metric("pessoa_follower_bytes_out_total") > 0
+        until(is_served_nearby)
