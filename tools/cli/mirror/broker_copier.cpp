@@ -27,6 +27,7 @@ void write_steps(mirror_context& mirror, const std::vector<copy_step>& steps) {
   writes.reserve(steps.size());
   for (const auto& step : steps)
     writes.push_back({step.copy->topic->info, step.copy->index, step.batches.requests});
+  const auto began_ms = mirror_time_ms();
   const auto outcomes = client::restore_partitions(mirror.destination, std::move(writes));
   for (size_t i = 0; i < steps.size(); ++i) {
     const auto& outcome = outcomes[i];
@@ -39,13 +40,22 @@ void write_steps(mirror_context& mirror, const std::vector<copy_step>& steps) {
     auto& copy = *steps[i].copy;
     if (!outcome) {
       if (!storable) copy.progress.stop(storable.error().message);
-      copy.fail({outcome.error().code, "the destination does not store it: " + reason_of(outcome.error())});
+      copy.fail({outcome.error().code, "the destination does not store it: " + reason_of(outcome.error())},
+                began_ms);
       continue;
     }
     copy.progress.moved_to(steps[i].batches.end);
     copy.succeed();
   }
 }
+
+// Its end waits for the write.
+struct running_write {
+  std::set<partition_copy_ptr> partitions;
+  std::future<void> done;
+
+  [[nodiscard]] bool has(const copy_step& step) const { return partitions.contains(step.copy); }
+};
 
 class broker_copier {
 public:
@@ -75,14 +85,18 @@ private:
       copied.push_back(answers ? read_answer((*answers)[i], request.items[i].from) : answers.error());
     const bool is_idle =
         answers && std::ranges::all_of(*answers, [](const auto& one) { return one.batches.empty(); });
-    if (writing_.valid()) writing_.get();
+    bool must_wait = !answers || is_idle;
+    for (size_t i = 0; i < steps.size(); ++i)
+      must_wait |= newer_.has(steps[i]) && (!copied[i] || !copied[i]->requests.empty());
+    older_ = {};
+    if (must_wait) newer_ = {};
 
     std::vector<copy_step> writes;
     const std::lock_guard lock{mirror_.mutex};
     for (size_t i = 0; i < steps.size(); ++i) {
-      if (!steps[i].is_current()) continue;
+      if (!steps[i].is_current() || newer_.has(steps[i])) continue;
       if (!answers) {
-        steps[i].copy->fail(answers.error());
+        steps[i].copy->fail(answers.error(), asked_ms);
       } else if (accept(*steps[i].copy, (*answers)[i], copied[i], asked_ms, is_idle)) {
         steps[i].batches = std::move(*copied[i]);
         writes.push_back(std::move(steps[i]));
@@ -90,13 +104,16 @@ private:
     }
     if (writes.empty()) return false;
     last_served_ = {writes.back().copy->topic->info.name, writes.back().copy->index};
-    writing_ = std::async(std::launch::async, write_steps, std::ref(mirror_), std::move(writes));
+    older_ = std::exchange(newer_, {});
+    for (const auto& step : writes)
+      newer_.partitions.insert(step.copy);
+    newer_.done = std::async(std::launch::async, write_steps, std::ref(mirror_), std::move(writes));
     return true;
   }
 
   // It begins behind the last partition that had batches, so that all get their turn.
   std::vector<copy_step> plan(source_fetch& request) {
-    constexpr int32_t parallel_writes = 4;
+    constexpr int32_t partitions_per_write = 2;
     std::vector<copy_step> steps;
     const std::lock_guard lock{mirror_.mutex};
     for (const auto& copy : mirror_.all_partitions())
@@ -109,7 +126,7 @@ private:
     for (const auto& step : steps)
       request.items.push_back(step.copy->next);
     request.partition_bytes_max =
-        request.bytes_max / std::clamp(static_cast<int32_t>(steps.size()), 1, parallel_writes);
+        request.bytes_max / std::clamp(static_cast<int32_t>(steps.size()), 1, partitions_per_write);
     return steps;
   }
 
@@ -121,7 +138,7 @@ private:
     return copy_batches(answer, from);
   }
 
-  // Whether there is something to write. No write is under way.
+  // Whether there is something to write. Requires: the partition is not being written.
   static bool accept(partition_copy& copy, const source_fetched& answer,
                      const client::result<copied_batches>& copied, int64_t asked_ms, bool is_idle) {
     const auto from = copy.next.from;
@@ -158,7 +175,7 @@ private:
   mirror_context& mirror_;
   const int32_t broker_;
   client::topic_partition last_served_;
-  std::future<void> writing_;
+  running_write older_, newer_; // of different partitions, so that the destination does not idle between two
 };
 
 } // namespace

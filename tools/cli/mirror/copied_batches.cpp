@@ -81,9 +81,22 @@ client::result<void> add_fetched(const source_fetched& fetched, restore_requests
   return {};
 }
 
+// Most answers are a request as they are, and need no copy.
+std::optional<copied_batches> as_one_request(const bytes& batches, int64_t from) {
+  const auto all = split_stored_batches(batches, restored_batches_max);
+  if (!all || all->empty() || all->front().header.base_offset != offset{from}) return std::nullopt;
+  const auto is_plain = [](const stored_batch& batch) {
+    return !batch.header.transactional() && !batch.header.control() && batch.header.record_count != 0;
+  };
+  if (batches.size() > overdraft_bytes_max || !std::ranges::all_of(*all, is_plain)) return std::nullopt;
+  const auto& last = all->back().header;
+  return copied_batches{{batches}, last.next_offset().value(), last.epoch.value()};
+}
+
 } // namespace
 
 client::result<copied_batches> copy_batches(const source_fetched& fetched, int64_t from) {
+  if (auto unchanged = as_one_request(fetched.batches, from)) return std::move(*unchanged);
   copied_batches out{{}, from};
   auto requests = requests_into(out);
   if (const auto added = add_fetched(fetched, requests, out); out.end == from) PESSOA_CHECK(added);

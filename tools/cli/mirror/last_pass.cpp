@@ -107,11 +107,13 @@ private:
              || (trusts_obstacles ? one.verdict.state : one.report->state) == mirror_state::copying;
     });
     if (troubled.empty()) return {};
-    return not_promoted(
-        summary_of(state_lines(troubled)),
-        joined("delete the copy, so that 'pessoa mirror run' makes a new one, or choose the other topics "
-               "with --topic; ",
-               force_hint));
+    const bool is_for_good = std::ranges::any_of(troubled, [](const mirrored_partition& one) {
+      return one.report && one.report->state != mirror_state::copying;
+    });
+    const auto* remedy = is_for_good ? "delete that copy, so that 'pessoa mirror run' makes a new one"
+                                     : "remove the cause and run the command again";
+    return not_promoted(summary_of(state_lines(troubled)),
+                        joined(remedy, ", or choose the other topics with --topic; ", force_hint));
   }
 
   // Its errors say what it waits for.

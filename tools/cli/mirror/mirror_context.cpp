@@ -30,8 +30,8 @@ void partition_copy::check_again() {
   check_at = std::chrono::steady_clock::now() + first_pause * (1U << std::min(failures++, doublings_max));
 }
 
-void partition_copy::fail(const client::error& why) {
-  if (why.code != ec::shutting_down) progress.obstruct(reason_of(why), mirror_time_ms());
+void partition_copy::fail(const client::error& why, int64_t since_ms) {
+  if (why.code != ec::shutting_down) progress.obstruct(reason_of(why), since_ms);
   check_again();
 }
 

@@ -50,7 +50,7 @@ struct partition_copy {
   [[nodiscard]] bool is_copying() const { return phase == copy_phase::copying && is_active(); }
   // After a pause that grows with each failure in a row.
   void check_again();
-  void fail(const client::error& why);
+  void fail(const client::error& why, int64_t since_ms = mirror_time_ms());
   void succeed();
 };
 using partition_copy_ptr = std::shared_ptr<partition_copy>;

@@ -26,7 +26,7 @@ void record_copier::keep_checking() {
   while (!mirror_.is_stopping) {
     const auto taken = take_unchecked();
     if (taken.empty()) {
-      mirror_.wait(lock, pause, [] { return false; });
+      mirror_.changed.wait_for(lock, pause);
       continue;
     }
     lock.unlock();

@@ -83,14 +83,14 @@ void keep_copying_groups(mirror_context& mirror) {
   }
 }
 
-void copy_until_stopped(mirror_context& mirror, lasting_problems& topic_problems) {
+// Error: that of the last report.
+client::result<void> copy_until_stopped(mirror_context& mirror, lasting_problems& topic_problems) {
   {
     const record_copier records{mirror};
     const std::jthread groups{[&] { keep_copying_groups(mirror); }};
     keep_copying_topics(mirror, topic_problems);
   }
-  if (const auto done = publish_reports(mirror); !done)
-    mirror.warn("the last report is not stored: " + reason_of(done.error()));
+  return publish_reports(mirror);
 }
 
 int run_mirror(console& term, const mirror_options& options) {
@@ -109,18 +109,19 @@ int run_mirror(console& term, const mirror_options& options) {
 
   const interrupts signals;
   mirror.say("mirroring " + options.from + "; 'pessoa mirror status' shows the lag");
-  auto copying = std::async(std::launch::async, [&] { copy_until_stopped(mirror, problems); });
+  auto copying = std::async(std::launch::async, [&] { return copy_until_stopped(mirror, problems); });
   while (signals.wait_for(std::chrono::hours{1})) {
   }
   mirror.stop();
   mirror.source->interrupt();
   // Nothing is lost with the calls that this breaks off.
   if (copying.wait_for(ending_max) == std::future_status::timeout) mirror.destination.close();
-  copying.get();
+  const auto reported = copying.get();
+  if (!reported) term.warn("the destination has not stored the last report: " + reason_of(reported.error()));
   auto status = own_status(mirror);
   std::erase_if(status.partitions, [](const mirrored_partition& one) { return !one.report; });
   print_mirror_status(term, status, options.as_json);
-  return status.is_healthy() ? exit_ok : exit_unhealthy;
+  return reported && status.is_healthy() ? exit_ok : exit_unhealthy;
 }
 
 } // namespace

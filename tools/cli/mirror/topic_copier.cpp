@@ -84,6 +84,7 @@ private:
   }
 
   client::result<void> create(const source_topic& topic, setting_map settings) {
+    if (unanswered_) return *unanswered_;
     std::erase_if(settings, [](const auto& each) { return each.second.empty(); });
     // Nodes of earlier releases would begin a plain restore. They do not know this setting, and refuse it.
     settings.emplace(value_guard_setting, "");
@@ -95,9 +96,12 @@ private:
         created ? !created->mirror
                 : created.error().code == ec::invalid_config
                       && created.error().message.find(value_guard_setting) != std::string::npos;
+    // An earlier node has passed the request on without the flag, to a controller that knows the setting.
+    if (is_too_old && created && created->restoring) PESSOA_CHECK(admin_.delete_topic(topic.name));
     if (is_too_old)
       return with_hint({ec::unsupported_version, "a node of the destination runs a release without mirrors"},
                        "upgrade all nodes");
+    if (!created && created.error().code == ec::timed_out) unanswered_ = created.error();
     PESSOA_CHECK(created);
     // A copy that the user may not describe would look deleted.
     PESSOA_CHECK(mirror_.destination.topic(topic.name));
@@ -179,6 +183,7 @@ private:
   const client::admin admin_;
   const missing_topics missing_;
   std::map<std::string, client::topic_info> present_;
+  std::optional<client::error> unanswered_; // each further creation would wait as long, as with a full disk
   topic_pass out_;
 };
 
