@@ -1,6 +1,6 @@
 // Consumers that read from a follower: the leader's redirect, and the follower's limits.
 #include "protocol/partition/follower_reads.hpp"
-#include "tests/protocol/follower_fixture.hpp"
+#include "tests/protocol/partition_follower_fixture.hpp"
 #include "tests/protocol/replicated_fixture.hpp"
 
 using namespace pessoa;
@@ -34,7 +34,7 @@ struct redirecting_leader : replicated_fixture {
 };
 
 // It is in sync, and offsets 0 and 1 are committed.
-struct serving_follower : follower_fixture {
+struct serving_follower : partition_follower_fixture {
   serving_follower() {
     in_sync = true;
     begin(2, {{leader_epoch{5}, offset{0}}});

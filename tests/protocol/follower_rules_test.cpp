@@ -1,11 +1,11 @@
 // The rules of a follower, step by step.
-#include "tests/protocol/follower_fixture.hpp"
+#include "tests/protocol/partition_follower_fixture.hpp"
 
 using namespace pessoa;
 using namespace pessoa::protocol;
 using namespace std::chrono_literals;
 
-TEST_CASE_METHOD(follower_fixture, "follower: fetches on while it syncs, and reports each sync",
+TEST_CASE_METHOD(partition_follower_fixture, "follower: fetches on while it syncs, and reports each sync",
                  "[protocol][replication]") {
   begin(0, {});
   CHECK(said<peer::replica_fetch>().told == no_offset);
@@ -18,7 +18,7 @@ TEST_CASE_METHOD(follower_fixture, "follower: fetches on while it syncs, and rep
   CHECK(said<peer::replica_progress>().durable_end == offset{1});
 }
 
-TEST_CASE_METHOD(follower_fixture, "follower: reports nothing before its log was found to match",
+TEST_CASE_METHOD(partition_follower_fixture, "follower: reports nothing before its log was found to match",
                  "[protocol][replication]") {
   begin(3, {{leader_epoch{2}, offset{0}}});
   REQUIRE(last.size() == 1);
@@ -28,7 +28,7 @@ TEST_CASE_METHOD(follower_fixture, "follower: reports nothing before its log was
   CHECK(said<peer::replica_progress>().durable_end == offset{3});
 }
 
-TEST_CASE_METHOD(follower_fixture,
+TEST_CASE_METHOD(partition_follower_fixture,
                  "follower: cuts its log where the histories part, and never below what is committed",
                  "[protocol][replication]") {
   std::vector<epoch_begin> lineage{{leader_epoch{1}, offset{0}}, {leader_epoch{3}, offset{6}}};
@@ -43,7 +43,7 @@ TEST_CASE_METHOD(follower_fixture,
   CHECK_FALSE(follower->next_deadline());
 }
 
-TEST_CASE_METHOD(follower_fixture,
+TEST_CASE_METHOD(partition_follower_fixture,
                  "follower: where records are acknowledged before they are synced, committed ones may go",
                  "[protocol][replication][flush]") {
   in_sync = true;
@@ -56,7 +56,8 @@ TEST_CASE_METHOD(follower_fixture,
   CHECK(said<peer::replica_fetch>().from == offset{5});
 }
 
-TEST_CASE_METHOD(follower_fixture, "follower: a log that ends before the leader's begins is begun anew there",
+TEST_CASE_METHOD(partition_follower_fixture,
+                 "follower: a log that ends before the leader's begins is begun anew there",
                  "[protocol][replication]") {
   begin(9, {{leader_epoch{1}, offset{0}}}, 9);
   diverged(1, 40, 30);
@@ -69,7 +70,8 @@ TEST_CASE_METHOD(follower_fixture, "follower: a log that ends before the leader'
   CHECK(last.empty());
 }
 
-TEST_CASE_METHOD(follower_fixture, "follower: says where its log begins when the old records are gone",
+TEST_CASE_METHOD(partition_follower_fixture,
+                 "follower: says where its log begins when the old records are gone",
                  "[protocol][replication]") {
   begin(3, {{leader_epoch{1}, offset{0}}}, 3);
   peer::replica_data news;
@@ -92,7 +94,8 @@ TEST_CASE_METHOD(follower_fixture, "follower: says where its log begins when the
   CHECK(said<peer::replica_progress>().log_start == offset{2});
 }
 
-TEST_CASE_METHOD(follower_fixture, "follower: a refusal is followed by a pause, and newer metadata ends it",
+TEST_CASE_METHOD(partition_follower_fixture,
+                 "follower: a refusal is followed by a pause, and newer metadata ends it",
                  "[protocol][replication]") {
   begin(0, {});
   peer::replica_refused refused;
@@ -106,7 +109,7 @@ TEST_CASE_METHOD(follower_fixture, "follower: a refusal is followed by a pause, 
   CHECK(said<peer::replica_fetch>().from == offset{0});
 }
 
-TEST_CASE_METHOD(follower_fixture, "follower: in sync it waits without a clock, else it asks again",
+TEST_CASE_METHOD(partition_follower_fixture, "follower: in sync it waits without a clock, else it asks again",
                  "[protocol][replication]") {
   begin(0, {});
   note(follower->learn(true, now));
@@ -125,7 +128,7 @@ TEST_CASE_METHOD(follower_fixture, "follower: in sync it waits without a clock, 
   CHECK(said<peer::replica_fetch>().from == offset{0});
 }
 
-TEST_CASE_METHOD(follower_fixture, "follower: a damaged batch is not written, and asked for again",
+TEST_CASE_METHOD(partition_follower_fixture, "follower: a damaged batch is not written, and asked for again",
                  "[protocol][replication]") {
   begin(0, {});
   auto bad = batch(0, 4);
@@ -139,7 +142,7 @@ TEST_CASE_METHOD(follower_fixture, "follower: a damaged batch is not written, an
 }
 
 // A leader that is just ending takes messages with it.
-TEST_CASE_METHOD(follower_fixture, "follower: a first fetch without an answer is soon sent again",
+TEST_CASE_METHOD(partition_follower_fixture, "follower: a first fetch without an answer is soon sent again",
                  "[protocol][replication]") {
   begin(0, {});
   CHECK(*follower->next_deadline() == now + 200ms);
@@ -151,7 +154,7 @@ TEST_CASE_METHOD(follower_fixture, "follower: a first fetch without an answer is
   CHECK(*follower->next_deadline() == now + 10s);
 }
 
-TEST_CASE_METHOD(follower_fixture,
+TEST_CASE_METHOD(partition_follower_fixture,
                  "follower: outside the in-sync set it sets committed records aside, and a member stops",
                  "[protocol][replication]") {
   follower_start start{.epoch = leader_epoch{5},
@@ -174,7 +177,8 @@ TEST_CASE_METHOD(follower_fixture,
   }
 }
 
-TEST_CASE_METHOD(follower_fixture, "follower: a log that ends below a removed tombstone must be copied anew",
+TEST_CASE_METHOD(partition_follower_fixture,
+                 "follower: a log that ends below a removed tombstone must be copied anew",
                  "[protocol][replication]") {
   auto data_at = [](int64_t from, int64_t purged_end) {
     peer::replica_data data{{}, leader_epoch{5}, incarnation{20}, offset{from}, bytes::take(batch(from, 1))};

@@ -1,5 +1,5 @@
 // A follower's fetch that stays parked at the leader, from both sides.
-#include "tests/protocol/follower_fixture.hpp"
+#include "tests/protocol/partition_follower_fixture.hpp"
 #include "tests/protocol/replicated_fixture.hpp"
 
 using namespace pessoa;
@@ -35,7 +35,7 @@ struct pipelining_leader : replicated_fixture {
   }
 };
 
-struct pipelining_follower : follower_fixture {
+struct pipelining_follower : partition_follower_fixture {
   pipelining_follower() {
     in_sync = true;
     begin(0, {});

@@ -6,7 +6,7 @@
 namespace pessoa::protocol {
 
 // Follows node 1 in epoch 5.
-struct follower_fixture {
+struct partition_follower_fixture {
   std::optional<partition_follower> follower;
   follower_effects last;
   instant now{};
