@@ -70,7 +70,7 @@ constexpr error_info table[] = {
   {ec::node_needed, "node_needed", 44, c::request, "'pessoa cluster info' lists the nodes and their marks"},
   {ec::node_removed, "node_removed", 56, c::environment, "empty the data directory; with --join it becomes a new node"},
   {ec::cluster_exists, "cluster_exists", 42, c::environment, "start this node with --join, or give a separate cluster another port with --peer-listen"},
-  {ec::topic_restoring, "topic_restoring", 5, c::retriable, "wait for 'pessoa restore', or run it again if it was interrupted"},
+  {ec::topic_restoring, "topic_restoring", 5, c::retriable, "wait for 'pessoa restore', or run it again if it was interrupted; a mirror needs 'pessoa mirror promote'"},
   {ec::producer_fenced, "producer_fenced", 90, c::fatal, "close this producer; give each running instance a transactional.id of its own"},
   {ec::invalid_transaction_state, "invalid_transaction_state", 48, c::request, "begin a transaction, send, then commit or abort it"},
   {ec::transaction_aborted, "transaction_aborted", 120, c::request, "nothing of it is visible: repeat it in a new transaction"},
