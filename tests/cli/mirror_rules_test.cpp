@@ -2,7 +2,7 @@
 #include "schema/batch/marker.hpp"
 #include "schema/batch/stored_batches.hpp"
 #include "tools/cli/mirror/copy_progress.hpp"
-#include "tools/cli/mirror/group_offsets.hpp"
+#include "tools/cli/mirror/group_objections.hpp"
 #include "tools/cli/mirror/tail_comparison.hpp"
 #include "tools/cli/mirror/topic_rules.hpp"
 
@@ -230,7 +230,7 @@ TEST_CASE("mirror: removed offsets are a loss once the copy has begun", "[cli][m
   progress.moved_to(50);
   progress.saw_start(60);
   CHECK(progress.state() == mirror_state::copying);
-  progress.fetched(true, std::nullopt, 0);
+  progress.fetched({.has_batches = true}, std::nullopt, 0);
   progress.saw_start(50);
   CHECK_FALSE(progress.awaits_report());
   progress.saw_start(51);
@@ -239,18 +239,99 @@ TEST_CASE("mirror: removed offsets are a loss once the copy has begun", "[cli][m
   CHECK(progress_after(std::nullopt, 1).state() == mirror_state::incomplete);
 }
 
-TEST_CASE("mirror: a compacted copy is incomplete after half of delete.retention.ms", "[cli][mirror]") {
-  const auto state_after = [](int64_t behind_ms, std::optional<int64_t> retention_ms,
-                              bool has_batches = true) {
-    auto progress = progress_after(report_of_a_begun_copy(), 10, 1000 + behind_ms);
-    progress.fetched(has_batches, retention_ms, 1000 + behind_ms);
+TEST_CASE("mirror: holes are offsets with neither a record nor a marker", "[cli][mirror]") {
+  source_log log;
+  const auto has_holes = [&](int64_t from) { return copy_batches(log.fetch(from, 10), from)->has_holes; };
+  log.write(3);
+  CHECK_FALSE(has_holes(0));
+  SECTION("an aborted transaction") {
+    log.write(3, 1);
+    log.finish(1, false);
+    CHECK_FALSE(has_holes(0));
+  }
+  SECTION("between batches") {
+    ++log.end;
+    log.write(3);
+    CHECK(has_holes(0));
+    CHECK(has_holes(3));
+    CHECK_FALSE(has_holes(4));
+  }
+  SECTION("inside a batch") {
+    log.batches.back().data[batch_header_size - 1] = 2;
+    seal_batch(log.batches.back().data);
+    CHECK(has_holes(0));
+  }
+}
+
+TEST_CASE("mirror: a hole makes a compacted copy incomplete after half of delete.retention.ms",
+          "[cli][mirror]") {
+  const auto state_after = [](int64_t behind_ms, std::optional<int64_t> retention_ms, bool has_holes = true,
+                              int64_t position = 10) {
+    auto progress = progress_after(report_of_a_begun_copy(), position, 1000 + behind_ms);
+    progress.fetched({true, has_holes}, retention_ms, 1000 + behind_ms);
     return progress.state();
   };
   CHECK(state_after(99'999, 200'000) == mirror_state::copying);
   CHECK(state_after(100'000, 200'000) == mirror_state::incomplete);
-  CHECK(state_after(59'999, 0) == mirror_state::copying);
+  CHECK(state_after(500, 1000) == mirror_state::incomplete);
   CHECK(state_after(1'000'000, std::nullopt) == mirror_state::copying);
   CHECK(state_after(1'000'000, 0, false) == mirror_state::copying);
+  CHECK(state_after(1'000'000, 0, true, 0) == mirror_state::copying);
+}
+
+TEST_CASE("mirror: polling and a first copy are not behind, whatever delete.retention.ms is",
+          "[cli][mirror]") {
+  auto progress = progress_after(std::nullopt, 0);
+  int64_t now_ms = 0;
+  const auto state_after = [&](int answers, int64_t pause_ms, bool is_drained) {
+    for (int i = 0; i < answers; ++i) {
+      progress.fetched({true, true, is_drained}, 0, now_ms += pause_ms);
+      progress.moved_to(now_ms);
+    }
+    return progress.state();
+  };
+  CHECK(state_after(60, 1000, false) == mirror_state::copying);
+  SECTION("a long first copy") { CHECK(state_after(1, 1000, false) == mirror_state::incomplete); }
+  SECTION("it keeps up, and then pauses") {
+    CHECK(state_after(200, 600, true) == mirror_state::copying);
+    CHECK(state_after(1, 2000, true) == mirror_state::incomplete);
+  }
+  SECTION("an interrupted first copy") {
+    progress = progress_after(std::nullopt, 0);
+    CHECK(state_after(2, 5000, false) == mirror_state::incomplete);
+  }
+}
+
+TEST_CASE("mirror: records have expired by the age or the size that the settings allow", "[cli][mirror]") {
+  CHECK(are_expired({{"retention.ms", "1000"}}, 1000, 0));
+  CHECK_FALSE(are_expired({{"retention.ms", "1000"}}, 999, 1 << 30));
+  CHECK_FALSE(are_expired({{"retention.ms", "1000"}, {"cleanup.policy", "compact"}}, 5000, 0));
+  CHECK(are_expired({{"retention.ms", "-1"}, {"retention.bytes", "500"}}, 0, 500));
+  CHECK_FALSE(are_expired({{"retention.ms", "-1"}, {"retention.bytes", "500"}}, 5000, 499));
+}
+
+TEST_CASE("mirror: a promotion objects to groups that would not resume exactly", "[cli][mirror]") {
+  const client::topic_partition at{"orders", 0};
+  const auto verdict = [&](const group_outcome& group, bool is_kept = false) -> std::string {
+    const auto found = objection_to(group, {{at, 10, 20}}, is_kept);
+    if (!found) return "goes on";
+    return found->may_pass ? "waits" : "refuses";
+  };
+  const auto group_at = [&](int64_t position) {
+    return group_outcome{.name = "g", .offsets = {{{at, position, ""}, 100}}};
+  };
+  CHECK(verdict(group_at(9)) == "goes on");
+  CHECK(verdict(group_at(10)) == "refuses");
+  CHECK(verdict(group_at(10), true) == "goes on");
+  CHECK(verdict(group_at(20)) == "goes on");
+  CHECK(verdict({.name = "g", .is_ahead = true}) == "refuses");
+  CHECK(verdict({.name = "g", .is_ahead = true}, true) == "goes on");
+  CHECK(verdict({.name = "g", .runs_here = true, .is_ahead = true}) == "goes on");
+  CHECK(verdict({.name = "g", .runs_at_source = true}) == "waits");
+  CHECK(verdict({.name = "g", .runs_at_source = true}, true) == "goes on");
+  CHECK(verdict({.name = "g", .is_unstable = true}, true) == "waits");
+  CHECK(verdict({.name = "g", .problem = client::error{ec::timed_out, ""}}, true) == "waits");
+  CHECK(verdict({.name = "g", .problem = client::error{ec::invalid_argument, ""}}) == "refuses");
 }
 
 TEST_CASE("mirror: obstacles pass, lasting suspicions stop, and no report undoes a state", "[cli][mirror]") {
@@ -313,6 +394,10 @@ TEST_CASE("mirror: settings are those in force, but for the destination's own", 
   CHECK(mirrored_settings({{"cleanup.policy", ""}, {"retention.ms", "5"}}).value()
         == settings{{"cleanup.policy", "delete"}, {"retention.ms", "-1"}});
   CHECK_FALSE(mirrored_settings({{"cleanup.policy", "delete"}}).ok());
+  for (const auto& [given, taken] : settings{{"14", "16384"}, {"16385", "16385"}})
+    CHECK(mirrored_settings({{"cleanup.policy", "delete"}, {"retention.ms", "5"}, {"segment.bytes", given}})
+              ->at("segment.bytes")
+          == taken);
 }
 
 TEST_CASE("mirror: the brokers' topics are never selected, and the schemas always", "[cli][mirror]") {

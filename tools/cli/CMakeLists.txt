@@ -128,8 +128,10 @@ pessoa_library(pessoa_cli_mirror PRECOMPILED pessoa_cli_headers
     mirror/copied_batches.cpp
     mirror/copy_progress.cpp
     mirror/group_copier.cpp
+    mirror/group_objections.cpp
     mirror/group_offsets.cpp
     mirror/last_pass.cpp
+    mirror/log_comparison.cpp
     mirror/mirror.cpp
     mirror/mirror_context.cpp
     mirror/partition_check.cpp

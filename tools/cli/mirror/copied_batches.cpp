@@ -45,6 +45,10 @@ result<stored_batch> first_source_batch(byte_view batches, int64_t position) {
   return stored_batch{header, data};
 }
 
+bool lacks_records(const batch_header& batch) {
+  return !batch.control() && batch.record_count < batch.next_offset().value() - batch.base_offset.value();
+}
+
 restore_requests requests_into(copied_batches& out) {
   return {out.end, 0, [&out](bytes request, int64_t /*end*/) {
             out.requests.push_back(std::move(request));
@@ -75,6 +79,7 @@ client::result<void> add_fetched(const source_fetched& fetched, restore_requests
     const auto next = batch.header.next_offset().value();
     if (next <= out.end) continue;
     if (is_committed) PESSOA_CHECK(add_committed(requests, batch, offset{out.end}));
+    out.has_holes |= batch.header.base_offset.value() > out.end || lacks_records(batch.header);
     out.end = next;
     out.last_epoch = batch.header.epoch.value();
   }
@@ -90,7 +95,10 @@ std::optional<copied_batches> as_one_request(const bytes& batches, int64_t from)
   };
   if (batches.size() > overdraft_bytes_max || !std::ranges::all_of(*all, is_plain)) return std::nullopt;
   const auto& last = all->back().header;
-  return copied_batches{{batches}, last.next_offset().value(), last.epoch.value()};
+  return copied_batches{{batches},
+                        last.next_offset().value(),
+                        last.epoch.value(),
+                        std::ranges::any_of(*all, lacks_records, &stored_batch::header)};
 }
 
 } // namespace

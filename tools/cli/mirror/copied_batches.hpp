@@ -10,6 +10,7 @@ struct copied_batches {
   std::vector<bytes> requests; // from the offset that was fetched; none if the answer has nothing new
   int64_t end = 0;
   int32_t last_epoch = -1; // the source's, of the batch that ends there
+  bool has_holes = false;  // some offsets have neither a record nor a marker, as after compaction
 };
 
 // Ends before a batch that cannot be stored, unless that is the first. Errors: corrupt_message, which another fetch may not

@@ -71,18 +71,29 @@ void copy_progress::saw_start(int64_t start) {
                                              " before they were copied"));
 }
 
-void copy_progress::fetched(bool has_batches, std::optional<int64_t> delete_retention_ms, int64_t now_ms) {
-  constexpr int64_t behind_ms_min = 60'000;
-  const auto behind_ms = now_ms - report_.caught_up_ms;
-  if (!report_.has_begun) {
-    report_.has_begun = has_batches || report_.source_end <= position_;
-    if (report_.has_begun) report_.caught_up_ms = now_ms;
-  } else if (has_batches && delete_retention_ms
-             && behind_ms >= std::max(behind_ms_min, *delete_retention_ms / 2)) {
+void copy_progress::fetched(fetch_outcome answer, std::optional<int64_t> delete_retention_ms,
+                            int64_t now_ms) {
+  constexpr int64_t polling_ms_max = 2000, first_copy_ms_min = 60'000;
+  // No tombstone is missed by a copy without keys.
+  const bool is_empty = !report_.has_begun || position_.value_or(0) == 0;
+  if (is_empty) first_copy_ms_ = now_ms;
+  is_first_copy_ = is_empty || (is_first_copy_ && now_ms - answered_ms_.value_or(0) < mirror_patience_ms);
+  const bool keeps_up = drained_ms_ && now_ms - *drained_ms_ < polling_ms_max;
+  const auto behind_ms = now_ms - std::max(report_.caught_up_ms, first_copy_ms_.value_or(0));
+  // The holes of a first copy are nearly always older than it, and those of a mirror that keeps up are gaps of its source.
+  if (answer.has_holes && delete_retention_ms && !keeps_up
+      && behind_ms >= std::max(is_first_copy_ ? first_copy_ms_min : 0, *delete_retention_ms / 2))
     degrade(mirror_state::incomplete,
             joined("it was ", behind_ms / 1000, " s behind, and delete.retention.ms is ",
                    *delete_retention_ms, ": compaction may have removed a tombstone before it was copied"));
+  answered_ms_ = now_ms;
+  if (answer.is_drained) {
+    drained_ms_ = now_ms;
+    is_first_copy_ = false;
   }
+  if (report_.has_begun) return;
+  report_.has_begun = answer.has_batches || report_.source_end <= position_;
+  if (report_.has_begun) report_.caught_up_ms = now_ms;
 }
 
 void copy_progress::suspect(std::string reason, int64_t now_ms) {

@@ -10,6 +10,12 @@ namespace pessoa::cli {
 // Obstacles and suspicions count when they have lasted so long, which a failover does not.
 inline constexpr int64_t mirror_patience_ms = 5000;
 
+struct fetch_outcome {
+  bool has_batches = false;
+  bool has_holes = false;
+  bool is_drained = false; // it reaches the source's last stable offset, where compaction ends too
+};
+
 class copy_progress {
 public:
   copy_progress(std::string copy_id, std::string source, int64_t now_ms)
@@ -32,7 +38,7 @@ public:
   // Requires: the position was read after it.
   void saw_start(int64_t start);
   // It has answered a fetch. `delete_retention_ms`: of a compacted topic.
-  void fetched(bool has_batches, std::optional<int64_t> delete_retention_ms, int64_t now_ms);
+  void fetched(fetch_outcome answer, std::optional<int64_t> delete_retention_ms, int64_t now_ms);
 
   // -- trouble ---
   void stop(std::string reason) { degrade(mirror_state::stopped, std::move(reason)); }
@@ -54,7 +60,10 @@ private:
   std::optional<mirror_state> reported_;
   bool has_adopted_ = false, has_seen_end_ = false;
   std::optional<int64_t> obstructed_ms_, suspected_ms_;
-  std::deque<seen_end> ends_; // that the position has not reached, ascending
+  // Of this mirror's answers: the last, the last that was drained, and the first that found the copy empty.
+  std::optional<int64_t> answered_ms_, drained_ms_, first_copy_ms_;
+  bool is_first_copy_ = false; // since then no answer was drained or late
+  std::deque<seen_end> ends_;  // that the position has not reached, ascending
 };
 
 } // namespace pessoa::cli

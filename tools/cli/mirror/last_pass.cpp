@@ -3,12 +3,11 @@
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
-#include "tools/cli/mirror/group_copier.hpp"
+#include "tools/cli/mirror/group_objections.hpp"
 #include "tools/cli/mirror/partition_check.hpp"
 #include "tools/cli/mirror/record_copier.hpp"
 #include "tools/cli/mirror/reporter.hpp"
 #include "tools/cli/mirror/status_text.hpp"
-#include "tools/cli/mirror/topic_copier.hpp"
 
 namespace pessoa::cli {
 
@@ -18,6 +17,8 @@ using partition_ends = std::map<client::topic_partition, int64_t>;
 using promotion_clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds stillness{2000}, look_interval{200};
+// A running mirror may be about to move a group back, which it does within this time.
+constexpr std::chrono::seconds refusal_delay{6};
 constexpr const char* force_hint = "'pessoa mirror promote --force' promotes the copies as they are";
 
 // The command ends with status 3 for this code.
@@ -72,27 +73,64 @@ private:
     }
     if (!pass.problems.empty()) {
       const auto& why = pass.problems.front();
-      return why.code == ec::topic_exists ? not_promoted(why.message, why.hint) : why;
+      return why.code == ec::topic_exists ? refuse(why.message, why.hint) : why;
     }
     if (pass.missing.empty()) return pass;
-    return not_promoted(
-        "the source has topics without a copy: " + summary_of(pass.missing),
-        "let 'pessoa mirror run' copy them, or choose the others with --topic or --no-schemas");
+    return refuse("the source has topics without a copy: " + summary_of(pass.missing),
+                  "let 'pessoa mirror run' copy them, or choose the others with --topic or --no-schemas");
   }
 
   client::result<void> catch_up() {
     const record_copier records{mirror_};
     for (;; std::this_thread::sleep_for(look_interval)) {
       PESSOA_CHECK(check_states());
+      remedy_ = "stop the source's producers and consumers, and run the command again, perhaps with a longer "
+                "--timeout";
+      is_refused_ = false;
       const auto done = try_to_complete();
       if (done) return check_states();
-      if (promotion_clock::now() < deadline_) continue;
-      return not_promoted(
-          reason_of(done.error()),
-          joined("stop the source's producers and consumers, and run the command again, perhaps with a "
-                 "longer --timeout; ",
-                 force_hint));
+      const auto now = promotion_clock::now();
+      if (!is_refused_) hopeful_at_ = now;
+      if (now < std::min(deadline_, hopeful_at_ + refusal_delay)) continue;
+      return not_promoted(reason_of(done.error()), joined(remedy_, "; ", force_hint));
     }
+  }
+
+  // For a cause that does not end by itself.
+  client::error refuse(const std::string& why, const std::string& remedy) {
+    is_refused_ = true;
+    remedy_ = remedy;
+    return not_promoted(why, remedy);
+  }
+
+  client::result<void> check_groups(const group_pass& pass, const std::vector<expired_offsets>& expired) {
+    std::vector<group_objection> objections;
+    for (const auto& group : pass.groups) {
+      const bool is_kept = std::ranges::count(mirror_.options.kept_groups, group.name) > 0;
+      if (auto found = objection_to(group, expired, is_kept)) objections.push_back(std::move(*found));
+    }
+    if (objections.empty()) return {};
+    std::ranges::stable_sort(objections, {}, &group_objection::may_pass);
+    std::vector<std::string> reasons;
+    reasons.reserve(objections.size());
+    for (const auto& one : objections)
+      reasons.push_back(one.reason);
+    is_refused_ = !objections.front().may_pass;
+    remedy_ = objections.front().remedy;
+    return {ec::timed_out, summary_of(reasons)};
+  }
+
+  void note_outcome(const group_pass& pass, const std::vector<expired_offsets>& expired) {
+    out_.notes.insert(out_.notes.end(), pass.notes.begin(), pass.notes.end());
+    for (const auto& group : pass.groups) {
+      if (group.problem)
+        out_.notes.push_back("not copied: " + group.problem->message);
+      else if (!group.runs_here)
+        ++out_.groups;
+    }
+    for (const auto& [at, start, end] : expired)
+      out_.notes.push_back(joined("the offsets ", start, " to ", end - 1, " of ", to_string(at),
+                                  " have expired, and are removed here but not yet at the source"));
   }
 
   client::result<void> check_states() {
@@ -120,19 +158,15 @@ private:
   client::result<void> try_to_complete() {
     PESSOA_CHECK(check_stillness());
     const auto copied = check_copied();
-    PESSOA_CHECK(follow_topics());
+    PESSOA_TRY(const auto topics, follow_topics());
     PESSOA_CHECK(copied);
     PESSOA_TRY(const auto groups, groups_.copy(true));
-    if (!groups.problems.empty()) return {ec::timed_out, summary_of(groups.problems)};
-    if (!groups.unstable.empty())
-      return {ec::timed_out,
-              "an open transaction at the source has offsets of " + summary_of(groups.unstable)};
+    PESSOA_CHECK(check_groups(groups, topics.expired));
     // Groups are copied only in partitions that are not being checked.
     PESSOA_CHECK(check_copied());
     PESSOA_CHECK(check_stillness());
     PESSOA_CHECK(publish_reports(mirror_));
-    out_.groups = groups.copied;
-    out_.notes.insert(out_.notes.end(), groups.notes.begin(), groups.notes.end());
+    note_outcome(groups, topics.expired);
     return {};
   }
 
@@ -227,6 +261,9 @@ private:
   promotion_clock::time_point still_since_ = began_;
   std::optional<client::topic_partition> last_grown_;
   uint64_t checks_ = 0; // of all partitions, at the last look
+  std::string remedy_;  // for the last look's error
+  bool is_refused_ = false;
+  promotion_clock::time_point hopeful_at_ = began_; // the last look that was not refused
 };
 
 } // namespace

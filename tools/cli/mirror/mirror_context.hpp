@@ -18,6 +18,8 @@ struct mirror_options {
   std::string from, from_config;
   topic_selection selection;
   bool as_json = false;
+  bool is_promotion = false;
+  std::vector<std::string> kept_groups;
 };
 
 [[nodiscard]] int64_t mirror_time_ms();

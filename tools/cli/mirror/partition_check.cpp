@@ -1,13 +1,11 @@
 #include "tools/cli/mirror/partition_check.hpp"
 
 #include "schema/base/joined.hpp"
-#include "tools/cli/mirror/tail_comparison.hpp"
+#include "tools/cli/mirror/log_comparison.hpp"
 
 namespace pessoa::cli {
 
 namespace {
-
-constexpr int32_t compared_bytes = 256 << 10;
 
 struct partition_survey {
   partition_copy_ptr copy;
@@ -73,8 +71,10 @@ private:
     const auto same = check_same_topic(survey.copy->topic->info, mirror_.source_id, topic);
     if (!same && same.error().code == ec::unknown_topic) survey.suspect(same.error().message);
     PESSOA_CHECK(same);
-    if (survey.copy->index >= std::ssize(topic->partitions))
-      return {ec::unknown_partition, "the source's topic lacks this partition"};
+    if (survey.copy->index >= std::ssize(topic->partitions)) {
+      survey.suspect("the source's topic lacks this partition, so the copy has to be deleted");
+      return {};
+    }
     survey.place = place_in(*topic, survey.copy->index);
     PESSOA_CHECK(given);
     PESSOA_TRY(const auto settings, mirrored_settings(*given));
@@ -130,7 +130,9 @@ private:
       return {};
     }
     lock.unlock();
-    PESSOA_TRY(const auto compared, compare(survey, end, is_compacted));
+    PESSOA_TRY(const auto compared,
+               compare_with_source(mirror_, copy.topic->info, survey.place,
+                                   std::max(survey.start, survey.source_start), end, is_compacted));
     if (!compared.differs_at) return begin_copying(survey, end, compared.last_epoch);
     PESSOA_CHECK(mirror_.look_at_destination());
     lock.lock();
@@ -138,27 +140,6 @@ private:
         joined("the source went back: it has other records than the copy at offset ", *compared.differs_at));
     copy.phase = copy_phase::unchecked;
     return {};
-  }
-
-  client::result<tail_comparison> compare(const partition_survey& survey, int64_t end,
-                                          bool is_compacted) const {
-    const auto read_copy = [&](int64_t from) -> client::result<copied_batches> {
-      PESSOA_TRY(auto read, access_.read(survey.copy->topic->info, survey.copy->index, from, compared_bytes));
-      source_fetched plain;
-      plain.batches = bytes::take(std::move(read.data));
-      return copy_batches(plain, from);
-    };
-    const auto read_source = [&](int64_t from) -> client::result<copied_batches> {
-      PESSOA_TRY(const auto answer, mirror_.source->fetch({.broker = survey.place.leader,
-                                                           .items = {{survey.place, from}},
-                                                           .wait_max = {},
-                                                           .bytes_max = compared_bytes,
-                                                           .partition_bytes_max = compared_bytes}));
-      if (const auto& failure = answer.front().error) return *failure;
-      return copy_batches(answer.front(), from);
-    };
-    return compare_tails(read_copy, read_source, std::max(survey.start, survey.source_start), end,
-                         is_compacted);
   }
 
   client::result<void> begin_copying(const partition_survey& survey, int64_t end, int32_t last_epoch) {

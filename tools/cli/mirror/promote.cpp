@@ -1,4 +1,4 @@
-// pessoa mirror promote --from HOST:PORT [--topic PATTERN] [--timeout DURATION], or --force
+// pessoa mirror promote --from HOST:PORT [--topic PATTERN] [--keep-group NAME] [--timeout DURATION], or --force
 #include "schema/base/joined.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 #include "tools/cli/backup/report.hpp"
@@ -91,7 +91,11 @@ void add_mirror_promote(command mirror, invocation& inv) {
       "Stop the source's producers and consumers first. It waits until the source has stood still for 2 s.\n"
       "The exit status is 3 if the copies cannot be completed, or if the source has grown afterwards.");
   auto o = std::make_shared<promote_options>();
+  o->is_promotion = true;
   add_mirror_options(app, *o);
+  app.add_texts("--keep-group", o->kept_groups,
+                "Accept this group although it is further here, has members at the source, or cannot be "
+                "copied; may be repeated");
   app.add_flag("--force", o->is_forced,
                "Promote the copies as they are, without the source: their lag is lost");
   app.add_parsed("--timeout", o->timeout, parse_duration,

@@ -1,6 +1,9 @@
 #include "tools/cli/mirror/reporter.hpp"
 
+#include "schema/base/joined.hpp"
 #include "tools/cli/mirror/status_text.hpp"
+
+#include <charconv>
 
 namespace pessoa::cli {
 
@@ -17,6 +20,18 @@ std::string left_out_of(const mirror_context& mirror) {
   return mirror.topics_left_out + (has_both ? "; " : "") + mirror.groups_left_out;
 }
 
+// Only mirrors read this field. A topic that is no longer compacted keeps its holes, which differ between the clusters.
+constexpr std::string_view compacted_field = " delete_retention=";
+
+std::optional<int64_t> reported_delete_retention(std::string_view metadata) {
+  const auto at = metadata.find(compacted_field);
+  if (at == std::string_view::npos) return std::nullopt;
+  metadata.remove_prefix(at + compacted_field.size());
+  int64_t out = 0;
+  std::from_chars(metadata.begin(), metadata.end(), out);
+  return out;
+}
+
 std::vector<due_report> adopt_reports(mirror_context& mirror,
                                       const std::vector<partition_copy_ptr>& partitions,
                                       const std::vector<client::group_offset>& offsets) {
@@ -29,11 +44,17 @@ std::vector<due_report> adopt_reports(mirror_context& mirror,
   for (const auto& copy : partitions) {
     if (copy->topic->is_retired) continue;
     const client::topic_partition at{copy->topic->info.name, copy->index};
-    copy->progress.adopt(parse_mirror_report(stored[at], copy->topic->info.id));
+    const auto earlier = parse_mirror_report(stored[at], copy->topic->info.id);
+    copy->progress.adopt(earlier);
+    auto& retention_ms = copy->topic->delete_retention_ms;
+    if (earlier && !retention_ms) retention_ms = reported_delete_retention(stored[at]);
     auto report = copy->progress.report(now_ms);
     if (copy->index == 0) report.left_out = left_out_of(mirror);
-    out.push_back(
-        {copy, report.state, {at, copy->progress.position().value_or(0), encode_mirror_report(report)}});
+    // A promotion tells its own problems to its user, and must not hide those of `mirror run`.
+    if (mirror.options.is_promotion && earlier) report.left_out = earlier->left_out;
+    const auto metadata =
+        encode_mirror_report(report) + (retention_ms ? joined(compacted_field, *retention_ms) : "");
+    out.push_back({copy, report.state, {at, copy->progress.position().value_or(0), metadata}});
   }
   return out;
 }

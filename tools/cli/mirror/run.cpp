@@ -73,8 +73,12 @@ void keep_copying_groups(mirror_context& mirror) {
     lock.unlock();
     const auto pass = groups.copy(false);
     std::vector<client::error> all;
-    for (const auto& text : pass ? pass->problems : std::vector{"group offsets: " + reason_of(pass.error())})
-      all.emplace_back(ec::timed_out, text);
+    if (pass) {
+      for (const auto& group : pass->groups)
+        if (group.problem) all.emplace_back(ec::timed_out, group.problem->message);
+    } else {
+      all.emplace_back(ec::timed_out, "group offsets: " + reason_of(pass.error()));
+    }
     problems.set(all);
     if (!pass) continue;
     for (const auto& note : pass->notes)

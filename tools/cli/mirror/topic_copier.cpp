@@ -1,8 +1,11 @@
 #include "tools/cli/mirror/topic_copier.hpp"
 
+#include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 #include "tools/cli/backup/report.hpp"
+#include "tools/cli/mirror/log_comparison.hpp"
+#include "tools/cli/mirror/partition_check.hpp"
 #include "tools/common/reports/mirror_status.hpp"
 
 namespace pessoa::cli {
@@ -42,6 +45,8 @@ public:
               : client::error{ec::leader_not_available, "it was deleted at the source meanwhile"};
       if (!done) note_problem(names[i], done.error());
     }
+    if (const auto same = check_promoted_schemas(); !same)
+      note_problem(std::string{schemas_topic}, same.error());
     return std::move(out_);
   }
 
@@ -50,6 +55,20 @@ private:
     why.message = "topic " + name + ": " + reason_of(why);
     why.last_causes.clear();
     out_.problems.push_back(std::move(why));
+  }
+
+  // After its promotion each cluster gives the next ids to schemas of its own.
+  client::result<void> check_promoted_schemas() {
+    const std::string name{schemas_topic};
+    const auto* store = find_source_topic(out_.source, name);
+    if (store == nullptr || store->partitions.empty() || std::ranges::count(out_.promoted, name) == 0)
+      return {};
+    PESSOA_TRY(const bool has_all, has_last_record(mirror_, present_.at(name), place_in(*store, 0)));
+    if (has_all) return {};
+    return with_hint({ec::topic_exists,
+                      "the source's schemas have changed since they were promoted here, so records "
+                      "may be decoded with the wrong schema"},
+                     "give --no-schemas if the remaining topics need none of the newer schemas");
   }
 
   bool is_to_follow(const source_topic& topic) {
@@ -126,14 +145,19 @@ private:
       PESSOA_TRY(const auto changed, admin_.alter_topic(change));
       attach(changed);
     }
-    for (const auto& one : before)
-      if (one.copy->index < std::ssize(found.partitions))
-        PESSOA_CHECK(follow_bounds(one, found.partitions[static_cast<size_t>(one.copy->index)]));
-    return {};
+    client::result<void> outcome;
+    for (const auto& one : before) {
+      if (one.copy->index >= std::ssize(found.partitions)) continue;
+      auto done = follow_bounds(one, found.partitions[static_cast<size_t>(one.copy->index)], settings);
+      if (!done && done.error().code != ec::topic_exists) return done;
+      if (outcome) outcome = std::move(done);
+    }
+    return outcome;
   }
 
   struct known_bounds {
     partition_copy_ptr copy;
+    source_place place;
     int64_t start = 0, end = 0;
   };
 
@@ -144,19 +168,43 @@ private:
     if (found == mirror_.copies.end()) return out;
     for (const auto& copy : found->second)
       if (const auto end = copy->progress.position().value_or(0); copy->is_copying())
-        out.push_back({copy, std::min(copy->source_start, end), end});
+        out.push_back({copy, copy->next.place, std::min(copy->source_start, end), end});
     return out;
   }
 
-  client::result<void> follow_bounds(const known_bounds& known, const client::partition_description& found) {
-    if (found.error) return {};
+  client::result<void> follow_bounds(const known_bounds& known, const client::partition_description& found,
+                                     const setting_map& settings) {
+    // Only a promotion has no later pass.
+    if (found.error) return missing_ == missing_topics::leave ? *found.error : client::result<void>{};
     if (found.high_watermark < known.end) {
       // The destination may have lost records, which no write shows while the source is idle.
       const std::lock_guard lock{mirror_.mutex};
       if (known.copy->is_copying()) known.copy->check_again();
     } else if (found.log_start < known.start) {
       PESSOA_CHECK(admin_.delete_records({known.copy->topic->info.name, known.copy->index}, known.start));
+    } else if (found.log_start > known.start) {
+      return check_early_start(known.place, found, settings);
     }
+    return {};
+  }
+
+  // Each cluster applies retention in its own time, so the copy may be the first to remove records.
+  client::result<void> check_early_start(const source_place& place,
+                                         const client::partition_description& found,
+                                         const setting_map& settings) {
+    const auto starts = mirror_.source->offsets({place}, source_bound::start);
+    PESSOA_TRY(const auto start, starts.front());
+    const auto time = last_time_between(mirror_, place, start, found.log_start);
+    // The source may have removed them just now.
+    if (!time) return {ec::leader_not_available, reason_of(time.error())};
+    const auto& time_ms = *time;
+    if (!time_ms) return {};
+    if (!are_expired(settings, mirror_time_ms() - std::max<int64_t>(*time_ms, 0), found.bytes))
+      return with_hint(
+          {ec::topic_exists, joined("the offsets ", start, " to ", found.log_start - 1, " of partition ",
+                                    place.index, " were removed here, and the source keeps them")},
+          "delete that copy, so that 'pessoa mirror run' makes a new one");
+    out_.expired.push_back({{place.topic, place.index}, start, found.log_start});
     return {};
   }
 

@@ -5,10 +5,18 @@
 
 namespace pessoa::cli {
 
+// Offsets that the source still has, but that have expired, and are gone in the copy.
+struct expired_offsets {
+  client::topic_partition at;
+  int64_t start = 0, end = 0;
+};
+
 struct topic_pass {
-  std::vector<client::error> problems; // of single topics, which their messages name
-  std::vector<std::string> missing;    // selected topics that were not created
-  std::vector<std::string> promoted;   // selected topics that were promoted before
+  std::vector<client::error>
+      problems; // of single topics, which their messages name; topic_exists: it needs the user
+  std::vector<std::string> missing;  // selected topics that were not created
+  std::vector<std::string> promoted; // selected topics that were promoted before
+  std::vector<expired_offsets> expired;
   source_metadata source;
 };
 

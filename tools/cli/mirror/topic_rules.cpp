@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 
 namespace pessoa::cli {
 
@@ -68,12 +69,19 @@ const source_topic* find_source_topic(const source_metadata& all, const std::str
 
 client::result<std::map<std::string, std::string>>
 mirrored_settings(const std::map<std::string, std::string>& source) {
-  constexpr int64_t message_bytes_min = 1024;
+  constexpr int64_t message_bytes_min = 1024, segment_bytes_min = 16 << 10;
   auto given = source;
   // Kafka had one setting for both before 3.6.
   if (const auto both = source.find("message.timestamp.difference.max.ms"); both != source.end())
     for (const auto* name : {"message.timestamp.after.max.ms", "message.timestamp.before.max.ms"})
       given.emplace(name, both->second);
+  // Kafka allowed smaller segments before 4.0.
+  if (const auto found = given.find("segment.bytes"); found != given.end()) {
+    auto& text = found->second;
+    int64_t size = segment_bytes_min;
+    std::from_chars(text.data(), text.data() + text.size(), size);
+    if (size < segment_bytes_min) text = std::to_string(segment_bytes_min);
+  }
   // The destination's defaults for these would remove records that the source keeps.
   for (const auto* name : {"cleanup.policy", "retention.ms"})
     if (!given.contains(name)) return {ec::invalid_config, joined("the source does not show its ", name)};
@@ -90,6 +98,14 @@ mirrored_settings(const std::map<std::string, std::string>& source) {
   std::erase_if(out,
                 [&](const auto& each) { return !given.contains(each.first) || !follows_source(each.first); });
   return out;
+}
+
+bool are_expired(const std::map<std::string, std::string>& settings, int64_t age_ms, uint64_t later_bytes) {
+  const auto config = topic_config::from(settings);
+  return config && config->removes()
+         && ((config->retention_ms >= 0 && age_ms >= config->retention_ms)
+             || (config->retention_bytes >= 0
+                 && later_bytes >= static_cast<uint64_t>(config->retention_bytes)));
 }
 
 std::optional<int64_t> delete_retention_of(const std::map<std::string, std::string>& settings) {

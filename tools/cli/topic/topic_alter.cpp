@@ -35,6 +35,8 @@ int alter(console& term, const alter_options& o) {
   if (o.partitions)
     term.say("  " + std::to_string(altered->partitions.size())
              + " partitions: from now on some keys go to other partitions than before");
+  if (o.partitions && altered->mirror && altered->restoring)
+    term.warn("this topic is a mirror: unless its source has as many partitions, the copy has to be deleted");
   if (o.replicas)
     term.say(
         "  " + std::to_string(*o.replicas)

@@ -66,7 +66,7 @@ function pagedTable(page, columns, rows, refresh) {
     (rows.length > PAGE_SIZE || skip > 0) && pager(skip, PAGE_SIZE, rows.length, goTo));
 }
 
-const leftOutNotice = ({leftOut}) => leftOut.length > 0 && notice('warn', 'Some selected topics have no copy', leftOut);
+const leftOutNotice = ({leftOut}) => leftOut.length > 0 && notice('warn', 'Some topics, settings or groups are not copied', leftOut);
 
 export function mirrorsPage(page) {
   const list = live(page.signal, async () => {

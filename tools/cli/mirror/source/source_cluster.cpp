@@ -102,8 +102,8 @@ source_cluster::settings(const std::vector<std::string>& topics) {
 client::result<std::vector<source_group>> source_cluster::groups() { return list_source_groups(*state_); }
 
 std::vector<client::result<source_group_offsets>>
-source_cluster::committed(const std::vector<std::string>& groups) {
-  return fetch_source_commits(*state_, groups);
+source_cluster::committed(const std::vector<std::string>& groups, bool require_stable) {
+  return fetch_source_commits(*state_, groups, require_stable);
 }
 
 void source_cluster::interrupt() { state_->interrupt(); }

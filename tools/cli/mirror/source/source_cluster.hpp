@@ -101,6 +101,7 @@ enum class source_bound : uint8_t { start, end, last_stable }; // `end` is the h
 struct source_group {
   std::string name;
   std::string protocol_type; // "consumer", "connect", "share", ...; empty: it only stores offsets
+  bool has_members = false;
 };
 
 struct source_commit {
@@ -146,8 +147,10 @@ public:
   // not describe are left out by the source, without a word.
   client::result<std::vector<source_group>> groups();
 
-  // For each group, in their order: its stable offsets of all topics. A group that does not exist has none.
-  std::vector<client::result<source_group_offsets>> committed(const std::vector<std::string>& groups);
+  // For each group, in their order: its committed offsets of all topics. A group that does not exist has none. Without
+  // `require_stable`, a partition with an offset in an open transaction has the commit before that.
+  std::vector<client::result<source_group_offsets>> committed(const std::vector<std::string>& groups,
+                                                              bool require_stable);
 
   // Ends the calls of all threads at once, and all later ones.
   void interrupt();

@@ -83,12 +83,13 @@ groups_by_coordinator(source_brokers& brokers, const std::vector<std::string>& g
 }
 
 client::result<void> fetch_commits_at(source_brokers& brokers, int32_t coordinator,
-                                      const std::vector<std::string>& groups, commits_by_group& out) {
+                                      const std::vector<std::string>& groups, bool require_stable,
+                                      commits_by_group& out) {
   PESSOA_TRY(const auto connection, brokers.borrow(coordinator, broker_use::others));
   const bool takes_many = connection->version(kafka::api_key::offset_fetch) >= first_offset_fetch_of_many;
   for (const auto& some : groups_by_request(groups, takes_many)) {
     kafka::offset_fetch_request request;
-    request.require_stable = true;
+    request.require_stable = require_stable;
     if (takes_many) {
       for (const auto& name : some) {
         auto& group = request.groups.emplace_back();
@@ -116,29 +117,33 @@ client::result<std::vector<source_group>> list_source_groups(source_brokers& bro
   for (const auto& topic : now.topics)
     if (std::ranges::any_of(topic.partitions, [](const auto& partition) { return partition.leader < 0; }))
       return source_error(ec::leader_not_available, "some groups of the source have no coordinator");
-  std::map<std::string, std::string> types;
+  std::map<std::string, source_group> found;
   for (const auto& [broker, address] : now.brokers) {
     PESSOA_TRY(const auto connection, brokers.borrow(broker, broker_use::others));
     PESSOA_TRY(const auto answer, connection->call<kafka::list_groups_response>(kafka::list_groups_request{},
                                                                                 brokers.deadline()));
     if (answer.error_code != 0) return source_refusal(answer.error_code, "the list of groups");
     for (const auto& group : answer.groups)
-      types[group.group_id] = group.protocol_type;
+      found[group.group_id] = {group.group_id, group.protocol_type,
+                               !group.group_state.empty() && group.group_state != "Empty"
+                                   && group.group_state != "Dead"};
   }
   std::vector<source_group> out;
-  for (const auto& [name, type] : types)
-    out.push_back({name, type});
+  out.reserve(found.size());
+  for (auto& [name, group] : found)
+    out.push_back(std::move(group));
   return out;
 }
 
 std::vector<client::result<source_group_offsets>>
-fetch_source_commits(source_brokers& brokers, const std::vector<std::string>& groups) {
+fetch_source_commits(source_brokers& brokers, const std::vector<std::string>& groups, bool require_stable) {
   if (groups.empty()) return {};
   commits_by_group found;
   const auto coordinators = groups_by_coordinator(brokers, groups, found);
   if (!coordinators) return {groups.size(), coordinators.error()};
   for (const auto& [coordinator, its_groups] : *coordinators)
-    if (const auto fetched = fetch_commits_at(brokers, coordinator, its_groups, found); !fetched)
+    if (const auto fetched = fetch_commits_at(brokers, coordinator, its_groups, require_stable, found);
+        !fetched)
       for (const auto& group : its_groups)
         found.emplace(group, fetched.error());
   std::vector<client::result<source_group_offsets>> out;

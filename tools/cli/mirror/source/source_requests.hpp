@@ -14,6 +14,6 @@ list_source_offsets(source_brokers& brokers, const std::vector<source_place>& pl
 // source_groups.cpp
 client::result<std::vector<source_group>> list_source_groups(source_brokers& brokers);
 std::vector<client::result<source_group_offsets>>
-fetch_source_commits(source_brokers& brokers, const std::vector<std::string>& groups);
+fetch_source_commits(source_brokers& brokers, const std::vector<std::string>& groups, bool require_stable);
 
 } // namespace pessoa::cli
