@@ -16,8 +16,9 @@ actors::read_locality locate_read(const actors::routing_snapshot& routes, node_i
   for (const auto id : partition->replicas) {
     const auto found = routes.nodes.find(id);
     if (found == routes.nodes.end() || found->second.registration.rack != rack) continue;
-    if (id == self) return {.in_rack = true};
     const auto& node = found->second;
+    // A drained node sends its consumers away before it stops, since some clients wait minutes for a dead follower.
+    if (id == self) return {.in_rack = !node.marks.drained};
     // If this node has no controller, the followers probably have none either, and would send the client back.
     if (node.linked && !node.marks.drained && !routes.links.isolated && has_listener(node.registration))
       out.nearby.push_back(id);

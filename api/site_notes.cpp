@@ -48,12 +48,26 @@ void add_empty_racks(const actors::routing_snapshot& routes, std::vector<std::st
                          ": change the setting with 'pessoa topic alter'"));
 }
 
+void add_majority_rack(const actors::routing_snapshot& routes, std::vector<std::string>& notes) {
+  std::map<std::string, size_t> votes;
+  for (const auto& [id, node] : routes.nodes)
+    if (const auto& rack = node.registration.rack; !rack.empty() && !node.marks.lost)
+      votes[rack] += static_cast<size_t>(std::ranges::count(routes.voters, id));
+  if (votes.size() < 2 || routes.voters.size() < 3) return;
+  for (const auto& [rack, count] : votes)
+    if (2 * count > routes.voters.size())
+      notes.push_back(
+          joined("rack ", pessoa::quoted(rack), " has ", count, " of the ", routes.voters.size(),
+                 " voters, so the cluster stops without it: it takes running nodes in three racks"));
+}
+
 } // namespace
 
 void add_site_notes(const actors::routing_snapshot& routes, std::vector<std::string>& notes) {
   add_difference(routes, "--round-trip", shown_round_trip, notes);
   add_difference(routes, "--leader-rack", shown_leader_rack, notes);
   add_empty_racks(routes, notes);
+  add_majority_rack(routes, notes);
 }
 
 } // namespace pessoa::api

@@ -109,7 +109,7 @@ public:
   answer_builder(const exchange& x, const metadata_question& q, const api::creation_errors& failed)
       : exchange_(x), q_(q), failed_(failed), routes_(x.to().routes()),
         brokers_(broker_addresses(x, *routes_)) {
-    if (q.omit_self) std::erase_if(brokers_, [&](auto& broker) { return broker.node == x.to().self(); });
+    if (q.omit_self) omit_own_side();
   }
 
   metadata_response build() {
@@ -139,6 +139,20 @@ public:
   }
 
 private:
+  // Without a majority, the nodes that this one still reaches are cut off with it, such as the others of its site.
+  // A client that was told of them would stay among them.
+  void omit_own_side() {
+    const auto is_linked = [&](node_id id) {
+      const auto found = routes_->nodes.find(id);
+      return found != routes_->nodes.end() && found->second.linked;
+    };
+    const auto is_near = [&](const broker_address& broker) { return is_linked(broker.node); };
+    std::erase_if(brokers_, [&](auto& broker) { return broker.node == exchange_.to().self(); });
+    if (2 * std::ranges::count_if(routes_->voters, is_linked) <= std::ssize(routes_->voters)
+        && !std::ranges::all_of(brokers_, is_near))
+      std::erase_if(brokers_, is_near);
+  }
+
   topic_entry find(const wanted& topic) {
     if (topic.name) {
       if (const auto denied = exchange_.denial_of(api::rights::see_topic, resource_kind::topic, *topic.name))
@@ -192,7 +206,7 @@ private:
     // A leader that is known and cannot be used: the client shall wait and ask again.
     bool closed = route.leader == exchange_.to().self() && (route.local == nullptr || q_.omit_self);
     auto leader = routes_->nodes.find(route.leader);
-    bool down = leader != routes_->nodes.end() && leader->second.fenced;
+    bool down = leader != routes_->nodes.end() && (leader->second.fenced || q_.omit_self);
     if (route.leader == node_id{-1} || closed || (down && !reachable(route.leader)))
       out.error_code = +number::leader_not_available;
     else if (!reachable(route.leader))

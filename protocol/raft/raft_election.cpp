@@ -6,7 +6,8 @@
 namespace pessoa::protocol {
 
 std::optional<instant> raft::draw_deadline(instant now) {
-  if (!may_stand()) return std::nullopt; // an observer never stands
+  // An observer never stands. But it forgets a silent leader, which may have stepped down with its link still up.
+  if (!may_stand()) return leader_ ? std::optional{now + settings_.election_max} : std::nullopt;
   auto spread = static_cast<uint64_t>((settings_.election_max - settings_.election_min).count());
   return now + settings_.election_min + duration{static_cast<int64_t>(random_.below(spread + 1))};
 }

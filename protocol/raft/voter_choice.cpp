@@ -34,6 +34,19 @@ void spread_over_racks(std::vector<voter>& voters, std::vector<voter> newcomers,
   if (beside(to) < beside(*from)) *from = to;
 }
 
+// Three voters can be in three racks, but five need a third one in some rack.
+bool has_racks_for_three_only(const metadata_image& image) {
+  std::map<std::string, size_t> sizes;
+  size_t places = 0;
+  for (const auto& [id, node] : image.nodes()) {
+    if (node.marks.lost || node.marks.leaving) continue;
+    const auto& rack = node.registration.rack;
+    const auto size = rack.empty() ? 1 : ++sizes[rack];
+    if (size <= 2) ++places;
+  }
+  return sizes.size() >= 3 && places < 5;
+}
+
 } // namespace
 
 void complete_from(const metadata_image& image, voter_candidates& candidates) {
@@ -45,7 +58,7 @@ void complete_from(const metadata_image& image, voter_candidates& candidates) {
     if (!released && !node.marks.lost) ++remaining;
     if (!node.registration.rack.empty()) candidates.racks[id] = node.registration.rack;
   }
-  if (remaining < 5) candidates.voters_max = 3;
+  if (remaining < 5 || has_racks_for_three_only(image)) candidates.voters_max = 3;
   if (!candidates.released.empty() && image.nodes().size() - candidates.released.size() < 3)
     candidates.voters_max = 1;
   std::ranges::stable_sort(candidates.ready, {}, [&](const voter& who) {

@@ -98,6 +98,17 @@ TEST_CASE_METHOD(health_fixture, "health: the settings of sites get notes", "[ap
   CHECK(verdict().reasons.empty());
 }
 
+TEST_CASE_METHOD(health_fixture, "health: a rack with the majority of the voters is named", "[api]") {
+  routes.voters = {node_id{1}, node_id{2}, node_id{3}};
+  for (auto& [id, node] : routes.nodes)
+    node.registration.rack = id == node_id{3} ? "west" : "east";
+  CHECK(verdict().notes
+        == reasons{"rack 'east' has 2 of the 3 voters, so the cluster stops without it: it takes running "
+                   "nodes in three racks"});
+  routes.nodes[node_id{2}].registration.rack = "north";
+  CHECK(verdict().notes.empty());
+}
+
 TEST_CASE_METHOD(health_fixture, "health: a lost node on which nothing depends any more is only listed",
                  "[api]") {
   add_topic("log", led_by(2));

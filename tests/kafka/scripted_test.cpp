@@ -245,6 +245,23 @@ TEST_CASE("kafka: a node that is cut off leaves itself out of the brokers, and t
   CHECK(t.get(metadata_request{}, 9).close.has_value());
 }
 
+TEST_CASE("kafka: a site that is cut off names none of its nodes to a client that is to leave", "[kafka]") {
+  stage t;
+  t.s->add_topic("t", 1, 4);
+  for (const int id : {2, 3, 4})
+    t.s->add_node(id, "10.0.0." + std::to_string(id) + ":9092");
+  t.s->table->voters = {node_id{1}, node_id{2}, node_id{3}};
+  t.s->table->nodes[node_id{1}].linked = t.s->table->nodes[node_id{4}].linked = true;
+  t.s->next_redirect = api::redirect::omit_self;
+  const auto told = t.ask(metadata_request{}, 9);
+  REQUIRE(told.brokers.size() == 2);
+  CHECK(told.brokers[1].node_id == 3);
+  CHECK(told.topics.at(0).partitions.at(0).error_code == 5);
+  t.s->table->nodes[node_id{2}].linked = true; // a majority, so node 4 may well be fine
+  t.s->next_redirect = api::redirect::omit_self;
+  CHECK(t.ask(metadata_request{}, 9).topics.at(0).partitions.at(0).leader_id == 4);
+}
+
 TEST_CASE("kafka: a partition of this node that is not open yet has no leader", "[kafka]") {
   stage t;
   auto& route = t.s->add_topic("t", 2);

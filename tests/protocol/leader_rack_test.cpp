@@ -1,6 +1,7 @@
 // Leaders gather in the leader rack, leave with it, and return.
 #include "protocol/metadata/leader_rack.hpp"
 
+#include "protocol/raft/voter_choice.hpp"
 #include "tests/protocol/moves_fixture.hpp"
 
 using namespace pessoa;
@@ -208,4 +209,18 @@ TEST_CASE("leader rack: random layouts converge, and then no record is written",
       CHECK(f.comes_first(topic, rack));
     }
   }
+}
+
+TEST_CASE("sites: there are five voters only if no site gets three of them", "[protocol][raft]") {
+  sites_fixture cluster{3};
+  const auto voters_max = [&] {
+    voter_candidates candidates;
+    complete_from(cluster.image, candidates);
+    return candidates.voters_max;
+  };
+  for (const auto id : {4, 7, 10, 13}) // all in the east
+    cluster.start(id);
+  CHECK(voters_max() == 3);
+  cluster.start(14);
+  CHECK(voters_max() == 5);
 }

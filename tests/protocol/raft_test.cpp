@@ -58,6 +58,22 @@ RAFT_TEST("a node that would have to cut committed entries ends") {
   CHECK(subject.log_end() == offset{1});
 }
 
+RAFT_TEST("an observer forgets a leader that is silent although its link is up") {
+  auto start = start_of();
+  start.self = voter_of(4);
+  protocol::raft observer{std::move(start), now};
+  observer.begin(now);
+  observer.peer_changed(node_id{2}, disk_of(2), true, now);
+  for (auto did = observer.step(node_id{2}, entry("a", 0, 1, -1), now); did.write;)
+    did = observer.persisted(now);
+  REQUIRE(observer.leader() == node_id{2});
+  now += raft_settings{}.election_max;
+  REQUIRE(observer.next_deadline() == now);
+  observer.tick(now);
+  CHECK_FALSE(observer.leader());
+  CHECK_FALSE(observer.next_deadline());
+}
+
 RAFT_TEST("a damaged batch does not enter the log") {
   auto whole = entry("a", 0, 1, -1);
   SECTION("its bytes") {

@@ -220,6 +220,7 @@ class Choosing(NearbyWorld):
 
         self.ok("node", "drain", "2")
         self.until(lambda: self.named() == -1, "the leader to serve")
+        self.until(lambda: fetch(self.west.kafka, 0)["error_code"] == 6, "the drained follower to refuse")
         self.ok("node", "undrain", "2")
         self.until(lambda: self.named() == 2, "a redirect")
 
