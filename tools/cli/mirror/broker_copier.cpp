@@ -118,10 +118,10 @@ private:
     const std::lock_guard lock{mirror_.mutex};
     for (const auto& copy : mirror_.all_partitions())
       if (copy->is_copying() && copy->next.place.leader == broker_) steps.push_back({copy, copy->checks});
-    std::ranges::rotate(
-        steps, std::ranges::find_if(steps, [this](const copy_step& step) {
-          return client::topic_partition{step.copy->topic->info.name, step.copy->index} > last_served_;
-        }));
+    const auto first = std::ranges::find_if(steps, [this](const copy_step& step) {
+      return client::topic_partition{step.copy->topic->info.name, step.copy->index} > last_served_;
+    });
+    std::rotate(steps.begin(), first, steps.end());
     request.broker = broker_;
     for (const auto& step : steps)
       request.items.push_back(step.copy->next);

@@ -157,7 +157,7 @@ std::vector<host_port> source_brokers::addresses_in_turn() {
   auto out = bootstrap_;
   for (const auto& [id, address] : brokers_)
     if (std::ranges::count(out, address) == 0) out.push_back(address);
-  std::ranges::rotate(out, std::ranges::find(out, informant_));
+  std::rotate(out.begin(), std::ranges::find(out, informant_), out.end());
   return out;
 }
 
