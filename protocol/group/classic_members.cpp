@@ -354,8 +354,9 @@ void classic_members::sync(request_id id, const sync_group& asked, const context
     return at.out.answer_proven(id, group_synced{why, {}, {}, {}});
   if (!is_current(members_.at(asked.who.member), asked.generation))
     return refuse(group_error::illegal_generation);
+  // Without a leader no protocol is chosen. The group may have turned classic since this member joined.
   if ((asked.protocol_type && *asked.protocol_type != header_.protocol_type)
-      || (asked.protocol && *asked.protocol != header_.protocol))
+      || (asked.protocol && !header_.leader.empty() && *asked.protocol != header_.protocol))
     return refuse(group_error::inconsistent_group_protocol);
   auto& who = members_.at(asked.who.member);
   renew(who, at.now);

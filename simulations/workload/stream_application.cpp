@@ -89,7 +89,9 @@ void stream_application::start_workers() {
     options.given.commit_interval = std::chrono::milliseconds{between(knobs, 100, 800)};
     options.given.memory_bytes = chance(knobs, 50) ? 16 << 10 : 4 << 20;
     options.given.log = std::move(log);
-    if (backlog_) options.steps_per_turn = 1;
+    // Between distant sites a commit outlasts its interval, so each turn waits for one.
+    if (backlog_)
+      options.steps_per_turn = 1 + static_cast<size_t>(world_.net().sites().round_trip / (50 * millisecond));
     // An input that is complete may be idle as soon as a fetch answer shows its end.
     if (backlog_ && chance(knobs, 50)) options.idle_after = {};
     if (!backlog_) options.idle_after = std::chrono::hours{1}; // a fault may stall the writer for long

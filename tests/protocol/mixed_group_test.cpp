@@ -274,6 +274,19 @@ TEST_CASE("mixed group: who stays behind goes back to the classic protocol", "[g
   CHECK(sum == 4);
 }
 
+TEST_CASE("mixed group: a member that syncs after the group has turned classic is told to join again",
+          "[groups]") {
+  mixed_world w;
+  auto& newer = w.reconciled();
+  w.settle();
+  const auto& older = w.classic(true);
+  w.settle();
+  newer.leave();
+  auto late = sync(older.epoch, older.id);
+  late.protocol = "cooperative-sticky";
+  CHECK(w.ask<p::group_synced>(late, older.connection).error == group_error::rebalance_in_progress);
+}
+
 TEST_CASE("mixed group: classic members whose part stays are not disturbed", "[groups]") {
   mixed_world w;
   auto &a = w.classic(), &b = w.classic();
