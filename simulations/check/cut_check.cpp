@@ -11,6 +11,8 @@ namespace {
 
 // Two leases for a link that fails in one direction, the time that is left to the controller, and a margin.
 constexpr world_time wait_max = 4 * second;
+// Between sites each of those leases grows by four, and the controller's time by six.
+constexpr int64_t round_trips_of_cut = 14;
 
 } // namespace
 
@@ -34,7 +36,7 @@ std::optional<std::string> cut_check::check(const protocol::partition_leader& le
     auto& seen = waits_[{leader.key(), member}];
     if (seen.epoch != leader.epoch() || seen.cut_until <= now) seen = {leader.epoch(), now};
     seen.cut_until = cut_until;
-    if (now - std::max(seen.since, resumed) > wait_max)
+    if (now - std::max(seen.since, resumed) > wait_max + round_trips_of_cut * world_.net().sites().round_trip)
       return joined(to_string(leader.key()), ": the link to node ", member,
                     " has been cut for seconds, and the leader still waits for it");
   }
