@@ -63,9 +63,9 @@ std::string awaited_by_removal(node_id node, const actors::routing_snapshot& rou
 
 void add_progress(move_status& move, const actors::partition_status& leader) {
   const auto bytes = static_cast<int64_t>(leader.bytes);
-  const auto records = leader.log_end - leader.log_start;
-  const auto copied =
-      std::clamp<int64_t>(leader.copied_end - leader.log_start, 0, std::max<int64_t>(records, 0));
+  const auto start = std::max(leader.log_start, leader.local_start); // evicted records are not copied
+  const auto records = leader.log_end - start;
+  const auto copied = std::clamp<int64_t>(leader.copied_end - start, 0, std::max<int64_t>(records, 0));
   const auto share = records > 0 ? static_cast<double>(copied) / static_cast<double>(records) : 0;
   move.bytes_copied = static_cast<int64_t>(static_cast<double>(bytes) * share);
   move.bytes_left =

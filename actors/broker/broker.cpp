@@ -18,6 +18,7 @@ broker_actor::behavior_type broker(broker_actor::stateful_pointer<broker_state> 
       [self](const ptr<replica_released>& m) { self->state.released(*m); },
       [self](const ptr<failure_reported>& m) { self->state.reported(*m); },
       [self](disk_atom) { self->state.check_disk(); },
+      [self](make_room_atom) { self->state.look_for_room(); },
       [self](poll_atom) { self->state.poll_disk(); },
       [self](scrub_atom) { self->state.scrub(); },
       [self](const ptr<peer_linked>& m) { self->state.on_peer_linked(m); },

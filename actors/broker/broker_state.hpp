@@ -12,6 +12,7 @@
 #include "actors/peer/peer_monitor.hpp"
 #include "protocol/hosting/disk_watch.hpp"
 #include "protocol/hosting/hosted_replicas.hpp"
+#include "protocol/hosting/room_watch.hpp"
 
 #include <map>
 #include <set>
@@ -50,6 +51,7 @@ struct broker_state {
   // -- the disk as a whole (broker_storage.cpp) ---
   void check_disk();
   void poll_disk();
+  void look_for_room();
   void scrub();
 
   // -- life ---
@@ -71,6 +73,7 @@ private:
   void remove_old_journal();
   void end_replica(const partition_key& key, bool remove, bool set_aside = false);
   void expire_set_aside();
+  void make_room(uint64_t shortage);
   void coordinate(const partition_leading& message, const protocol::topic_state& topic);
   // Tells transaction coordinators and their participants of the new routes.
   void announce_routes();
@@ -118,6 +121,7 @@ private:
   std::set<partition_key> postponed_; // could not be set aside: the next upkeep tries again
   std::optional<protocol::disk_watch> disk_;
   bool polls_disk_ = false;
+  protocol::room_watch room_;
   std::optional<partition_key> scrubbed_; // the last one of this round; none: the next round begins
   instant scrub_began_{};
 };

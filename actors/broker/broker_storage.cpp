@@ -8,11 +8,35 @@
 
 #include <caf/send.hpp>
 
+#include <mutex>
+
 namespace pessoa::actors {
 
 namespace {
 
 constexpr duration disk_poll_interval = std::chrono::milliseconds{500};
+constexpr duration room_poll_interval = std::chrono::milliseconds{200};
+
+// Collects the sizes of logs, from any thread. When the last has answered, the largest are told to make room.
+class room_round {
+public:
+  room_round(std::map<partition_key, replica_actor> replicas, uint64_t shortage)
+      : replicas_(std::move(replicas)), shortage_(shortage) {}
+
+  void answered(const partition_key& key, uint64_t bytes) {
+    const std::lock_guard lock{mutex_};
+    sizes_.push_back({key, bytes});
+    if (sizes_.size() < replicas_.size()) return;
+    for (const auto& chosen : protocol::logs_to_evict(std::move(sizes_), shortage_))
+      caf::anon_send(replicas_.at(chosen), make_room_atom::value);
+  }
+
+private:
+  const std::map<partition_key, replica_actor> replicas_;
+  const uint64_t shortage_;
+  std::mutex mutex_;
+  std::vector<protocol::log_size> sizes_;
+};
 
 } // namespace
 
@@ -44,6 +68,35 @@ void broker_state::check_disk() {
 void broker_state::poll_disk() {
   polls_disk_ = false;
   check_disk();
+}
+
+// Each commit measures the space, and so does each upkeep. Only evictions change it unseen.
+void broker_state::look_for_room() {
+  if (stopping_) return;
+  self->delayed_send(self, room_poll_interval, make_room_atom::value);
+  const auto space = env_->commits->space();
+  if (!space) return;
+  const protocol::disk_space disk{space->total_bytes, space->free_bytes, env_->disk_reserve_bytes,
+                                  env_->commits->refusing().has_value()};
+  if (const auto shortage = room_.check(disk, env_->time->now())) make_room(*shortage);
+  if (room_.is_short()) env_->commits->look_at_space();
+}
+
+void broker_state::make_room(uint64_t shortage) {
+  std::map<partition_key, replica_actor> replicas;
+  for (const auto& [key, local] : local_)
+    if (const auto* topic = image_.find(key.topic);
+        local.replica && topic != nullptr && topic->settings.evicts())
+      replicas.emplace(key, local.replica);
+  const auto round = std::make_shared<room_round>(replicas, shortage);
+  for (const auto& [key, replica] : replicas) {
+    auto query = std::make_shared<status_query>();
+    query->reply =
+        make_responder<partition_status>([round, of = key](const result<partition_status>& status) {
+          round->answered(of, status && !status->failed ? status->bytes : 0);
+        });
+    self->send(replica, std::move(query));
+  }
 }
 
 // One log at a time; its answer brings the next message.

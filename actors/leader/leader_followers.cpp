@@ -35,7 +35,22 @@ peer::replica_data answer_to(const protocol::read_for_follower& read, const pers
           read.may_use_reserve,
           asked.number,
           read.stays_parked,
-          read.consumer_stable};
+          read.consumer_stable,
+          read.local_start,
+          read.evicted_time};
+}
+
+// The log's starts may have moved since this was decided. Its log start is read last: if that is still below the local
+// start, then the time and the epochs are those of the evicted records.
+void describe_evicted(const persistence::partition_log& log, offset start, peer::replica_diverged& diverged) {
+  const auto time = log.evicted_time();
+  const auto lineage = log.lineage();
+  diverged.log_start = std::min(log.log_start(), start);
+  diverged.local_start = diverged.log_start < start ? start : offset{0};
+  if (diverged.log_start == start) return;
+  diverged.evicted_time = time;
+  for (const auto& begun : lineage)
+    if (begun.start < start) diverged.epochs.push_back({begun.epoch, begun.start});
 }
 
 protocol::sent_batches extent_of(const persistence::read_batches& data) {
@@ -92,6 +107,7 @@ void leader_state::perform(protocol::tell_offsets& told) {
 }
 
 void leader_state::perform(protocol::read_for_follower& read) {
+  if (read.local_start > offset{0}) read.evicted_time = log_->evicted_time();
   if (!protocol::contains(leader_->in_sync().committed().state.adding, read.to))
     return send_to_follower(read, false);
   auto& added =
@@ -161,22 +177,27 @@ void leader_state::read_for_follower(follower_read_admitted admitted) {
 void leader_state::perform(protocol::tell_follower& word) {
   const auto* diverged = std::get_if<peer::replica_diverged>(&word.what);
   if (diverged != nullptr && word.begins_anew) return send_with_producers(word.to, *diverged);
+  if (auto* news = std::get_if<peer::replica_data>(&word.what);
+      news != nullptr && news->local_start > offset{0})
+    news->evicted_time = log_->evicted_time();
   env_->peers->send(word.to, std::move(word.what));
 }
 
 void leader_state::send_with_producers(node_id follower, peer::replica_diverged diverged) {
   used_since_upkeep_ = files_open_ = true;
   env_->reads->post([log = log_, follower, diverged, env = env_, replica = replica_]() mutable {
+    auto begin = std::max(diverged.log_start, diverged.local_start);
     if (log->has_transactions()) {
       const auto start = log->start_with_markers();
       if (!start)
         return static_cast<void>(
             after_failed_read(start.error(), diverged.key, *env, replica)); // the follower asks again
       PESSOA_PROBE("last_markers_handed_over");
-      diverged.log_start = start->first;
+      begin = start->first;
       diverged.last_markers = bytes::take(start->second.encode());
     }
-    auto producers = log->producers().below(diverged.log_start);
+    describe_evicted(*log, begin, diverged);
+    auto producers = log->producers().below(begin);
     producers.crop(handed_over_producers_max);
     if (producers.size() > 0) {
       PESSOA_PROBE("producers_handed_over");

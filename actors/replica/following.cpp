@@ -27,6 +27,7 @@ protocol::follower_start start_of(const following_options& options) {
   start.leader = options.leader;
   start.life = options.life;
   start.log_start = log.log_start();
+  start.local_start = log.local_start();
   start.log_end = log.log_end();
   start.lineage = lineage_of(log);
   start.high_watermark = options.high_watermark;
@@ -38,6 +39,14 @@ protocol::follower_start start_of(const following_options& options) {
   start.removed = options.removed;
   start.settings.first_answer_max += 4 * options.env->round_trip;
   return start;
+}
+
+result<void> begin_log(persistence::partition_log& log, const protocol::begin_log_at& how) {
+  if (!how.evicted) return log.begin_anew(how.at, how.producers);
+  persistence::evicted_records evicted{how.evicted->log_start, how.evicted->max_time, {}};
+  for (const auto& begun : how.evicted->lineage)
+    evicted.lineage.push_back({begun.epoch, begun.start});
+  return log.begin_evicted(how.at, how.producers, evicted);
 }
 
 } // namespace
@@ -102,6 +111,13 @@ void following::upkeep() {
   carry_out(rules_.note_consumers(reader_.rules().has_consumers(options_.env->time->now())));
   carry_out(rules_.look_after());
   compact();
+}
+
+// The leader can evict only whole segments from this disk.
+void following::make_room() {
+  roll_due_ = true;
+  carry_out(rules_.look_after());
+  carry_out(rules_.ask_for_room(options_.env->time->now()));
 }
 
 void following::compact() {
@@ -180,6 +196,8 @@ void following::perform(const protocol::begin_log_at& e) {
 
 void following::perform(const protocol::move_log_start& e) { new_start_ = e.to; }
 
+void following::perform(const protocol::move_local_start& e) { eviction_ = e; }
+
 void following::perform(const protocol::complain& e) {
   options_.env->log->warn("replica", to_string(log().key()) + ": node "
                                          + std::to_string(rules_.leader().value())
@@ -214,6 +232,12 @@ void following::next_job() {
       return {};
     });
   }
+  if (const auto eviction = std::exchange(eviction_, std::nullopt))
+    return run(job::eviction, [how = *eviction](auto& log) -> result<void> {
+      PESSOA_CHECK(log.evict_before(how.to, how.max_time));
+      return {};
+    });
+  if (std::exchange(roll_due_, false)) return run(job::roll, [](auto& log) { return log.roll(); });
   if (compactor_.wants_to_be_alone())
     return run(job::compaction, [work = compactor_.work_alone()](auto&) { return work(); });
   if (!waiting_.empty() && purged_end_ > log().marks().purged_end())
@@ -230,8 +254,7 @@ void following::cut() {
     record_truncation(*options_.env, log().key(), e->to, log().log_end(), e->committed_end);
   run(job::cut, [how = *cut_, env = options_.env](auto& log) -> result<void> {
     auto* truncated = std::get_if<protocol::truncate_log>(&how);
-    if (auto* anew = std::get_if<protocol::begin_log_at>(&how))
-      return log.begin_anew(anew->at, anew->producers);
+    if (auto* anew = std::get_if<protocol::begin_log_at>(&how)) return begin_log(log, *anew);
     if (truncated->set_aside) PESSOA_CHECK(set_tail_aside(*env, log, truncated->to));
     return log.truncate(truncated->to);
   });
@@ -322,10 +345,12 @@ void following::other_done(job kind, const result<void>& outcome) {
   if (full) options_.env->keep_ballast(false); // removing records needs a little space
   if (kind == job::purged && full) return write_refused();
   if (kind == job::start) return carry_out(rules_.start_moved(log().log_start()));
+  if (kind == job::eviction) return carry_out(rules_.local_start_moved(log().local_start()));
   if (kind != job::cut) return next_job();
   if (full) return; // the next upkeep tries again
   cut_.reset();
-  carry_out(rules_.log_cut(log().log_start(), log().log_end(), lineage_of(log()), options_.env->time->now()));
+  carry_out(rules_.log_cut(log().log_start(), log().log_end(), lineage_of(log()), options_.env->time->now(),
+                           log().local_start()));
 }
 
 } // namespace pessoa::actors

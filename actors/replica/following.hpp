@@ -1,8 +1,9 @@
 // A replica's role as a follower: carries out the decisions of protocol::partition_follower on the borrowed
 // log.
 //
-// A log has one writer: batches that come while a job runs wait and form the next one. In this order: reporting a loss, cutting the log, its
-// start, new settings, compaction, batches, and rest. Dropping this object ends the role; the log is back when the last job is over.
+// A log has one writer: batches that come while a job runs wait and form the next one. In this order: reporting a loss, cutting the log, new
+// settings, its start and local start, a roll, compaction, batches, and rest. Dropping this object ends the role;
+// the log is back when the last job is over.
 #pragma once
 
 #include "actors/compaction/compactor.hpp"
@@ -52,6 +53,7 @@ public:
   void job_done(const log_job_done& done);
   void tick();
   void upkeep();
+  void make_room();
   void apply(const topic_config& config);
   void compact_again(); // after a pause
   void compacted(const compaction_done& done);
@@ -69,7 +71,7 @@ public:
   [[nodiscard]] std::optional<instant> next_deadline() const;
 
 private:
-  enum class job : uint8_t { none, write, cut, start, rest, compaction, loss, purged };
+  enum class job : uint8_t { none, write, cut, start, rest, compaction, loss, purged, eviction, roll };
 
   void compact();
   void carry_out(protocol::follower_effects effects);
@@ -79,6 +81,7 @@ private:
   void perform(const protocol::truncate_log& e);
   void perform(const protocol::begin_log_at& e);
   void perform(const protocol::move_log_start& e);
+  void perform(const protocol::move_local_start& e);
   void perform(const protocol::complain& e);
   void perform(const protocol::stop_following& e);
 
@@ -108,6 +111,7 @@ private:
   std::vector<persistence::frame_input> waiting_;
   std::optional<std::variant<protocol::truncate_log, protocol::begin_log_at>> cut_;
   std::optional<offset> new_start_;
+  std::optional<protocol::move_local_start> eviction_;
   std::optional<records_lost> loss_; // to be committed before the records go
   std::optional<error> stop_;        // becomes the failure after that
   offset purged_end_{0};             // to be saved before `waiting_` is written
@@ -115,6 +119,7 @@ private:
   bool used_since_upkeep_ = false;
   bool files_open_ = true; // as far as we know
   bool rest_due_ = false;
+  bool roll_due_ = false;
 };
 
 } // namespace pessoa::actors

@@ -39,7 +39,7 @@ offset log_verification::comparable_from(const persistence::partition_log& log) 
   const auto changed_end = std::max(log.compacted_end(), rewritten_end_);
   if (!by_key_) return changed_end;
   // Records beyond the range may have replaced values within it.
-  return end_ != no_offset && changed_end > end_ ? changed_end : log.log_start();
+  return end_ != no_offset && changed_end > end_ ? changed_end : log.local_start();
 }
 
 void log_verification::note_rewriting(const batch_header& header) {

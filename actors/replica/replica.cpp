@@ -15,6 +15,7 @@ replica_actor::behavior_type replica(replica_actor::stateful_pointer<replica_sta
       [self](const ptr<status_query>& m) { self->state.status(m); },
       [self](const ptr<settings_change>& m) { self->state.apply(m->config); },
       [self](upkeep_atom) { self->state.upkeep(); },
+      [self](make_room_atom) { self->state.make_room(); },
       [self](const ptr<peer_word>& m) { self->state.hear(m); },
       [self](const ptr<peer_linked>& m) { self->state.link_changed(*m); },
       [self](const ptr<fetch_command>& m) { self->state.fetch(m); },

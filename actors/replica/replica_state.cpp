@@ -302,6 +302,7 @@ void replica_state::status(const ptr<status_query>& query) {
   status.high_watermark = follows != nullptr ? follows->rules().high_watermark() : high_watermark_;
   if (auto* log = follows != nullptr ? &follows->log() : waits != nullptr ? waits->log.get() : nullptr) {
     status.log_start = log->log_start();
+    status.local_start = log->local_start();
     status.log_end = log->log_end();
     status.bytes = log->size_bytes();
     status.segments = log->segment_count();
@@ -369,6 +370,15 @@ void replica_state::upkeep() {
   auto* follows = std::get_if<following>(&life_);
   if (follows == nullptr) return;
   follows->upkeep();
+  look_after_follower();
+}
+
+void replica_state::make_room() {
+  if (auto* leads = std::get_if<leading>(&life_))
+    return static_cast<void>(self->send(leads->partition, make_room_atom::value));
+  auto* follows = std::get_if<following>(&life_);
+  if (follows == nullptr) return;
+  follows->make_room();
   look_after_follower();
 }
 

@@ -30,6 +30,7 @@ struct replica_state {
   void status(const ptr<status_query>& query);
   void apply(const topic_config& config);
   void upkeep();
+  void make_room();
   void hear(const ptr<peer_word>& word);
   void link_changed(const peer_linked& link);
   void fetch(const ptr<fetch_command>& command);

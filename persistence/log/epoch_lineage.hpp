@@ -2,7 +2,7 @@
 //
 // A value. A follower truncates its log by the answer to "where does epoch e end?"
 // (docs/internals/protocols/replication.md), so that is never guessed: the file that holds it is rebuilt from frames
-// when in doubt (failures S11).
+// when in doubt (failures S11), as far as they are not evicted.
 #pragma once
 
 #include "persistence/log/partition_log.hpp"

@@ -29,8 +29,8 @@ result<log_state> log_directory::read_state() const {
   return log_state::decode(data);
 }
 
-result<epoch_lineage> log_directory::read_epochs() const {
-  PESSOA_TRY(auto data, read_whole_file(env_, path_of("epochs"), small_file_bytes_max));
+result<epoch_lineage> log_directory::read_epochs(std::string_view name) const {
+  PESSOA_TRY(auto data, read_whole_file(env_, path_of(name), small_file_bytes_max));
   return epoch_lineage::decode(data);
 }
 

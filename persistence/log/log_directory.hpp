@@ -36,7 +36,7 @@ public:
 
   // Errors of reading: not_found, corrupt_data, unsupported_version, storage_failed.
   result<log_state> read_state() const;
-  result<epoch_lineage> read_epochs() const;
+  result<epoch_lineage> read_epochs(std::string_view name = "epochs") const;
   // The checkpoint of the last clean stop; nullopt if it is missing, damaged, or of another generation.
   result<std::optional<log_checkpoint>> read_checkpoint(uint32_t generation) const;
 

@@ -10,7 +10,7 @@ namespace pessoa::persistence {
 namespace {
 
 constexpr uint32_t small_file_magic = 0x46545350; // "PSTF"
-constexpr uint16_t state_version_compacted = 2, state_version_transactions = 3;
+constexpr uint16_t state_version_compacted = 2, state_version_transactions = 3, state_version_evicted = 4;
 constexpr size_t prefix_size = 8;
 constexpr size_t digits = 20;
 
@@ -58,10 +58,16 @@ result<file_reader> file_reader::open(byte_view data, file_kind kind, uint16_t n
   return file_reader{fields.subspan(prefix_size), version};
 }
 
+void log_state::evict(offset start, timestamp max_time) {
+  evicted_time = has_evicted() ? std::max(evicted_time, max_time) : max_time;
+  evicted_to = start;
+}
+
 std::vector<uint8_t> log_state::encode() const {
-  const uint16_t version = has_transactions() ? state_version_transactions
-                           : compacted        ? state_version_compacted
-                                              : 1;
+  const uint16_t version = evicted_to > offset{0} ? state_version_evicted
+                           : has_transactions()   ? state_version_transactions
+                           : compacted            ? state_version_compacted
+                                                  : 1;
   file_writer out{file_kind::state, version};
   out.put<int64_t>(log_start.value());
   out.put<uint32_t>(generation);
@@ -75,11 +81,15 @@ std::vector<uint8_t> log_state::encode() const {
     out.put<uint8_t>(compacted ? 1 : 0);
     out.put<int64_t>(transactions_from.value());
   }
+  if (version >= state_version_evicted) {
+    out.put<int64_t>(evicted_to.value());
+    out.put<int64_t>(evicted_time.value());
+  }
   return std::move(out).finish();
 }
 
 result<log_state> log_state::decode(byte_view data) {
-  PESSOA_TRY(auto in, file_reader::open(data, file_kind::state, state_version_transactions));
+  PESSOA_TRY(auto in, file_reader::open(data, file_kind::state, state_version_evicted));
   log_state state;
   state.log_start = offset{in.get<int64_t>()};
   state.generation = in.get<uint32_t>();
@@ -95,9 +105,14 @@ result<log_state> log_state::decode(byte_view data) {
     state.compacted = in.get<uint8_t>() != 0;
     state.transactions_from = offset{in.get<int64_t>()};
   }
+  if (in.version() >= state_version_evicted) {
+    state.evicted_to = offset{in.get<int64_t>()};
+    state.evicted_time = timestamp{in.get<int64_t>()};
+  }
   if (!in.at_end() || state.transactions_from.value() < 0 || state.log_start.value() < 0
       || state.log_start > offset_max || state.truncated_to.value() < 0 || truncating > 1
-      || state.compacted_to.value() < 0 || state.rewritten_to.value() < 0)
+      || state.compacted_to.value() < 0 || state.rewritten_to.value() < 0 || state.evicted_to.value() < 0
+      || state.evicted_to > offset_max)
     return error{ec::corrupt_data, "its fields are out of range"};
   return state;
 }

@@ -2,8 +2,9 @@
 //
 //   00000000000000000000.log      segment, named by its base offset      segment.hpp
 //   00000000000000000000.index    what is known about it                 segment_index.hpp
-//   state                         log start and truncations              log_state
+//   state                         both starts, and truncations           log_state
 //   epochs                        where each leadership epoch began      epoch_lineage.hpp
+//   epochs.stale                  the same, as it was on a full disk     log_sync.cpp
 //   checkpoint                    for a start after a clean stop         log_checkpoint
 //   00000000000000000000.producers  producers as of that offset          producer_snapshots.hpp
 //   00000000000000000000.txn      transactions at the segment's end      transaction_index.hpp
@@ -18,6 +19,7 @@
 #include "schema/base/endian.hpp"
 #include "schema/ids.hpp"
 
+#include <algorithm>
 #include <optional>
 
 namespace pessoa::persistence {
@@ -26,6 +28,7 @@ inline constexpr std::string_view segment_suffix = ".log";
 inline constexpr std::string_view index_suffix = ".index";
 inline constexpr std::string_view producers_suffix = ".producers";
 inline constexpr std::string_view transactions_suffix = ".txn";
+inline constexpr std::string_view stale_epochs_file = "epochs.stale"; // holds only below the local start
 inline constexpr std::string_view rewrite_folder =
     "compacted"; // new segments that have not replaced the old ones yet
 
@@ -103,7 +106,13 @@ struct log_state {
       0}; // a segment that begins below it may be another file than the one that the next was chained to
   // No frame below it is transactional. Once it is set, the file has version 3, which earlier releases refuse.
   offset transactions_from = offset_max;
+  // The records from the log start to here are in the bucket only. Once it is set, the file has version 4.
+  offset evicted_to{0};
+  timestamp evicted_time = no_timestamp; // none of them has a later time
 
+  [[nodiscard]] offset local_start() const { return std::max(log_start, evicted_to); }
+  [[nodiscard]] bool has_evicted() const { return evicted_to > log_start; }
+  void evict(offset start, timestamp max_time);
   [[nodiscard]] bool has_transactions() const { return transactions_from != offset_max; }
   [[nodiscard]] std::vector<uint8_t> encode() const;
   static result<log_state> decode(byte_view data);

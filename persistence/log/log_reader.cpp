@@ -108,7 +108,7 @@ void log_reader::keep_few_open(const location& used) {
 bool log_reader::is_empty_range(offset from, offset& limit) const {
   mutex_lock lock{log_.mutex};
   limit = std::min(limit, log_.log_end);
-  return from >= log_.state.log_start && from >= limit && from <= log_.log_end;
+  return from >= log_.state.local_start() && from >= limit && from <= log_.log_end;
 }
 
 result<log_reader::location> log_reader::locate(offset from) {
@@ -116,9 +116,9 @@ result<log_reader::location> log_reader::locate(offset from) {
   location at;
   {
     mutex_lock lock{log_.mutex};
-    if (from < log_.state.log_start || from > log_.log_end)
+    if (from < log_.state.local_start() || from > log_.log_end)
       return error{ec::offset_out_of_range, wanted() + " is not in "
-                                                + std::to_string(log_.state.log_start.value()) + " to "
+                                                + std::to_string(log_.state.local_start().value()) + " to "
                                                 + std::to_string(log_.log_end.value())};
     if (auto index = log_.segments.index_of(from))
       at = {log_.segments[*index].file, log_.segments[*index].facts, 0, *index + 1 == log_.segments.size()};
@@ -171,8 +171,8 @@ result<std::pair<offset, transaction_table>> log_reader::start_with_markers() {
   shared_lock files{log_.files_mutex};
   const auto state = log_.current_state();
   PESSOA_TRY(auto markers,
-             log_.transactions.last_markers_below(log_.current_segments(), state.log_start, state));
-  return std::pair{state.log_start, std::move(markers)};
+             log_.transactions.last_markers_below(log_.current_segments(), state.local_start(), state));
+  return std::pair{state.local_start(), std::move(markers)};
 }
 
 // Every checksum is verified. Damage behind the first batch ends the read, and the next one reports it.
@@ -262,6 +262,26 @@ result<stored_extent> log_reader::measure(offset from, offset limit) {
   return out;
 }
 
+result<uint64_t> log_reader::bytes_from(offset from) {
+  const shared_lock files{log_.files_mutex};
+  if (auto limit = offset_max; is_empty_range(from, limit)) return uint64_t{0};
+  PESSOA_TRY(const auto at, locate(from));
+  PESSOA_TRY(const auto file, at.file->file());
+  const auto pass = [from](const frame_view& view, uint64_t, byte_view) {
+    return view.next_offset() <= from;
+  };
+  const walk_start begin{at.position, std::nullopt, std::nullopt};
+  PESSOA_TRY(const auto walked,
+             walk_frames(*file, log_.directory.key(), begin, at.facts.size, walk_depth::heads, pass));
+  if (walked.defect != frame_defect::none) return damage_in(*at.file, walked.position, walked.defect);
+  keep_few_open(at);
+  uint64_t size = 0;
+  const mutex_lock lock{log_.mutex};
+  for (const auto& entry : log_.segments)
+    if (entry.base() >= at.file->base()) size += entry.facts.size;
+  return size - walked.position;
+}
+
 // -- by time ---
 
 result<std::optional<partition_log::time_position>> log_reader::offset_for_time(timestamp at, offset limit) {
@@ -271,7 +291,7 @@ result<std::optional<partition_log::time_position>> log_reader::offset_for_time(
   {
     mutex_lock lock{log_.mutex};
     segments = log_.segments;
-    start = log_.state.log_start;
+    start = log_.state.local_start();
     limit = std::min(limit, log_.log_end);
   }
   for (auto& entry : segments) {

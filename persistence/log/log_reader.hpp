@@ -16,6 +16,7 @@ public:
   result<std::vector<aborted_range>> find_aborted(offset from, offset end);
   result<std::pair<offset, transaction_table>> start_with_markers();
   result<stored_extent> measure(offset from, offset limit);
+  result<uint64_t> bytes_from(offset from);
   result<std::optional<partition_log::time_position>> offset_for_time(timestamp at, offset limit);
 
   // After frames were removed or moved within a segment, while the files are still locked exclusively.

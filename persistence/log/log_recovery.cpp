@@ -28,7 +28,8 @@ private:
   result<void> check_for_loss(const scan_result& scan, const journal_frames& journal,
                               const journal_tail& rest);
   result<void> load_epochs(const scan_result& scan);
-  result<void> rebuild_epochs();
+  result<void> load_evicted_epochs(result<epoch_lineage> saved, const scan_result& scan);
+  result<void> rebuild_epochs(epoch_lineage earlier = {}, offset from = offset{0});
   result<void> load_producers(offset end);
 
   void report_loss(const std::string& what) { directory_.report_loss(what, report_); }
@@ -79,7 +80,7 @@ result<void> log_recovery::load_state() {
 // -- segments ---
 
 result<void> log_recovery::find_segments(const std::vector<std::string>& names) {
-  auto& log_start = found_.state.log_start;
+  const auto local_start = found_.state.local_start();
   std::vector<offset> bases;
   bool had_content = false;
   for (auto& name : names) {
@@ -91,17 +92,17 @@ result<void> log_recovery::find_segments(const std::vector<std::string>& names) 
   if (!has_loss()) {
     PESSOA_CHECK(finish_removals(bases));
     if (bases.empty() && had_content) report_loss("all segments are missing");
-    if (!bases.empty() && bases.front() > log_start)
+    if (!bases.empty() && bases.front() > local_start)
       report_loss("the first segment begins at " + std::to_string(bases.front().value()) + ", the log at "
-                  + std::to_string(log_start.value()));
+                  + std::to_string(local_start.value()));
   } else if (!bases.empty()) {
-    log_start = bases.front(); // the state file is damaged
+    found_.state.log_start = bases.front(); // the state file is damaged
   }
   // A failed log stays as it is: no file is created.
   if (bases.empty() && has_loss()) return {};
   if (bases.empty()) {
     found_.is_new = true;
-    PESSOA_TRY(auto first, directory_.create_segment(log_start));
+    PESSOA_TRY(auto first, directory_.create_segment(local_start));
     found_.segments.push_back(std::move(first));
     return {};
   }
@@ -123,9 +124,9 @@ result<void> log_recovery::finish_removals(std::vector<offset>& bases) {
   }
   // An interrupted removal from the start, as far as a snapshot covers the producers. The repair removes the
   // rest later.
-  if (bases.size() < 2 || bases[1] > state.log_start) return {};
+  if (bases.size() < 2 || bases[1] > state.local_start()) return {};
   PESSOA_TRY(found_.durable_snapshot_end, producer_snapshots{env_, directory_.path()}.sync_newest());
-  while (bases.size() > 1 && bases[1] <= state.log_start && bases[1] <= found_.durable_snapshot_end) {
+  while (bases.size() > 1 && bases[1] <= state.local_start() && bases[1] <= found_.durable_snapshot_end) {
     PESSOA_CHECK(directory_.segment_at(bases.front())->remove());
     bases.erase(bases.begin());
   }
@@ -139,7 +140,7 @@ result<void> log_recovery::load_sealed_segments() {
   for (size_t i = segments.size() - 1; i-- > 0;) {
     auto next_base = segments[i + 1].base();
     PESSOA_TRY(auto whole, load_sealed(segments[i], next_base));
-    if (whole || next_base > found_.state.log_start || has_loss()) continue;
+    if (whole || next_base > found_.state.local_start() || has_loss()) continue;
     for (size_t gone = 0; gone <= i; ++gone)
       PESSOA_CHECK(segments[gone].file->remove());
     segments.drop_first(i + 1);
@@ -183,7 +184,7 @@ result<bool> log_recovery::load_sealed(segment_entry& sealed, offset next_base) 
     size = walked.position;
   }
   bool damaged = walked.position != size || sealed.facts.end != next_base;
-  if (damaged && next_base > found_.state.log_start) // records below the log start cannot be lost
+  if (damaged && next_base > found_.state.local_start()) // records below the local start cannot be lost
     report_loss(sealed.file->path() + " is damaged at byte " + std::to_string(walked.position) + " (offset "
                 + std::to_string(sealed.facts.end.value()) + "): " + to_string(walked.defect));
   else if (!damaged)
@@ -204,8 +205,8 @@ result<bool> log_recovery::load_checkpoint() {
   PESSOA_TRY(auto file, active.file->file());
   PESSOA_TRY(auto size, file->size());
   auto epochs = directory_.read_epochs();
-  bool empty_log = found_.segments.size() == 1 && size == 0;
-  if (size != checkpoint.active_size || checkpoint.log_end < found_.state.log_start
+  const bool empty_log = found_.segments.size() == 1 && size == 0 && !found_.state.has_evicted();
+  if (size != checkpoint.active_size || checkpoint.log_end < found_.state.local_start()
       || (!epochs.ok() && !empty_log))
     return false;
   if (epochs.ok()) found_.epochs = std::move(*epochs);
@@ -239,7 +240,7 @@ result<void> log_recovery::scan_active_segment(const journal_frames& journal) {
   PESSOA_CHECK(check_for_loss(scan, journal, rest));
   PESSOA_CHECK(load_epochs(scan));
   // A snapshot may cover frames that only the journal has. Beyond those it knows frames that are gone.
-  auto restorable_end = std::max(rest.end, found_.state.log_start);
+  auto restorable_end = std::max(rest.end, found_.state.local_start());
   if (found_.producers.from > restorable_end) PESSOA_CHECK(load_producers(restorable_end));
   if (!epochs_ascend(rest.frames, found_.epochs.last()))
     report_loss("the epochs of the journal's frames go back");
@@ -255,7 +256,7 @@ result<void> log_recovery::check_for_loss(const scan_result& scan, const journal
   // the loss, also if an earlier one reported it and was killed.
   PESSOA_TRY(auto checkpoint, directory_.read_checkpoint(found_.state.generation));
   if (checkpoint) durable_end = std::max(durable_end, checkpoint->log_end);
-  if (durable_end > rest.end && durable_end > found_.state.log_start)
+  if (durable_end > rest.end && durable_end > found_.state.local_start())
     report_loss(path + " ends at byte " + std::to_string(scan.end.position) + " (offset "
                 + std::to_string(found_.log_end.value()) + ": " + scan.stop_reason + "), but offset "
                 + std::to_string(durable_end.value()) + " was durable");
@@ -275,8 +276,9 @@ result<void> log_recovery::load_epochs(const scan_result& scan) {
   if (!saved.ok() && saved.error().code == ec::unsupported_version)
     return error{ec::unsupported_version,
                  directory_.log_name() + ": file 'epochs': " + saved.error().message};
+  if (found_.state.has_evicted()) return load_evicted_epochs(std::move(saved), scan);
   // Whether the scan covered the whole log: epochs below its start are never asked for.
-  bool all_scanned = scan.from <= std::max(found_.segments[0].base(), found_.state.log_start);
+  bool all_scanned = scan.from <= std::max(found_.segments[0].base(), found_.state.local_start());
   auto merged = saved.ok() ? *saved : epoch_lineage{};
   merged.truncate(scan.from);
   bool contradicts =
@@ -290,13 +292,41 @@ result<void> log_recovery::load_epochs(const scan_result& scan) {
   return {};
 }
 
-result<void> log_recovery::rebuild_epochs() {
+// Only the file knows the epochs of evicted records.
+result<void> log_recovery::load_evicted_epochs(result<epoch_lineage> saved, const scan_result& scan) {
+  const bool stale =
+      !saved && saved.error().code == ec::not_found && env_.exists(directory_.path_of(stale_epochs_file));
+  if (stale) saved = directory_.read_epochs(stale_epochs_file);
+  if (!saved) {
+    if (saved.error().code != ec::not_found && saved.error().code != ec::corrupt_data) return saved.error();
+    report_loss("file 'epochs', which the evicted records need: " + saved.error().message);
+    return {};
+  }
+  const auto local_start = found_.state.local_start();
+  if (stale) return rebuild_epochs(std::move(*saved), local_start);
+  const auto from = std::max(scan.from, local_start);
+  auto merged = *saved;
+  merged.truncate(from);
+  for (const auto& begun : scan.epochs) {
+    if (begun.start < from) continue;
+    if (begun.epoch < merged.last()) return rebuild_epochs(std::move(*saved), local_start);
+    merged.note(begun.epoch, begun.start);
+  }
+  found_.epochs_saved = *saved == merged;
+  found_.epochs = std::move(merged);
+  return {};
+}
+
+// Those below `from` are taken from `earlier`.
+result<void> log_recovery::rebuild_epochs(epoch_lineage earlier, offset from) {
   auto& epochs = found_.epochs;
-  epochs = {};
+  epochs = std::move(earlier);
+  epochs.truncate(from);
   found_.epochs_saved = false;
   for (auto& entry : found_.segments) {
     bool ascends = true;
     auto note = [&](const frame_view& view, uint64_t, byte_view) {
+      if (view.header.base < from) return true;
       ascends = view.header.epoch >= epochs.last();
       if (ascends) epochs.note(view.header.epoch, view.header.base);
       return ascends;

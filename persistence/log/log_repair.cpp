@@ -40,7 +40,7 @@ result<void> log_repair::restore_tail(unclean_tail tail, const journal_frames& j
     report_.frames_from_journal = tail.from_journal.size();
   }
   writer_.forget_written_frames();
-  if (log_.current_end() < state.log_start) PESSOA_CHECK(continue_at_log_start());
+  if (log_.current_end() < state.local_start()) PESSOA_CHECK(continue_at_local_start());
   return log_.producers.drop_snapshots_above(log_.current_end());
 }
 
@@ -145,13 +145,13 @@ result<void> log_repair::copy_to_new_segment(offset base, std::deque<unsynced_fr
   return env.remove_tree(folder);
 }
 
-// All records were removed. The new segment is created first, so that there always is one.
-result<void> log_repair::continue_at_log_start() {
-  const auto start = log_.current_state().log_start;
+// All records were removed or evicted. The new segment is created first, so that there always is one.
+result<void> log_repair::continue_at_local_start() {
+  const auto start = log_.current_state().local_start();
   {
     mutex_lock lock{log_.mutex};
     log_.log_end = log_.durable_end = log_.synced_end = start;
-    log_.epochs = {};
+    if (!log_.state.has_evicted()) log_.epochs = {};
     log_.epochs_saved = false;
   }
   writer_.reset_tail({});
@@ -220,7 +220,7 @@ result<void> log_repair::finish_truncation() {
 
 // Recovery needed the segments that an interrupted removal left, for the producer state.
 result<void> log_repair::finish_removal() {
-  const auto start = log_.current_state().log_start;
+  const auto start = log_.current_state().local_start();
   if (log_.current_segments().count_below(start) == 0) return {};
   PESSOA_CHECK(writer_.save_producers_for_removal(start));
   exclusive_lock files{log_.files_mutex};

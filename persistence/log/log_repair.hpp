@@ -25,7 +25,7 @@ private:
                            std::vector<frame_input>& to_append);
   result<void> check_space_for_copy(uint64_t size);
   result<void> copy_to_new_segment(offset base, std::deque<unsynced_frame> unsynced);
-  result<void> continue_at_log_start();
+  result<void> continue_at_local_start();
   result<void> sync_recovered(bool is_new);
   result<void> finish_truncation();
   result<void> finish_removal();

@@ -10,6 +10,14 @@ namespace {
 
 error log_is_closed() { return {ec::not_found, "the log was closed while it leaned on the journal"}; }
 
+// No segment has the epochs of evicted records, so their file stays under another name.
+result<void> withdraw_epoch_file(const log_directory& directory, const log_state& state) {
+  const auto path = directory.path_of("epochs");
+  if (!state.has_evicted()) return directory.env().remove_file(path);
+  if (!directory.env().exists(path)) return {};
+  return directory.env().rename(path, directory.path_of(stale_epochs_file));
+}
+
 } // namespace
 
 result<offset> sync_segments(shared_log& log) {
@@ -60,7 +68,7 @@ result<void> save_epochs_if_changed(shared_log& log) {
   if (!written && written.error().code == ec::disk_full) {
     // Removing needs no space. A start that finds no file reads the epochs from the segments.
     PESSOA_PROBE("epoch_file_removed");
-    PESSOA_CHECK(log.directory.env().remove_file(log.directory.path_of("epochs")));
+    PESSOA_CHECK(withdraw_epoch_file(log.directory, log.current_state()));
     return log.directory.sync();
   }
   PESSOA_CHECK(written);

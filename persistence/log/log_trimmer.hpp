@@ -1,5 +1,5 @@
-// Removes records from a log: truncation from the end, retention and DeleteRecords from the start. Called by
-// the log's writer; everything blocks. partition_log.hpp has the contracts.
+// Removes records from a log: truncation from the end, retention, DeleteRecords and eviction from the start.
+// Called by the log's writer; everything blocks. partition_log.hpp has the contracts.
 //
 // Each decision is one durable record in the file `state` before it is carried out. After a crash the next
 // start finishes it (failures R26).
@@ -18,6 +18,8 @@ public:
   result<void> truncate(offset to);
   result<uint64_t> remove_before(offset start);
   result<void> begin_anew(offset at, const producer_table& producers);
+  result<uint64_t> evict_before(offset start, timestamp max_time);
+  result<void> begin_evicted(offset at, const producer_table& producers, const evicted_records& evicted);
 
 private:
   struct cut_point {
@@ -28,8 +30,17 @@ private:
 
   result<cut_point> find_cut(const segment_list& segments, offset to) const;
   result<void> cut_files(offset to) PESSOA_REQUIRES(log_.sync_mutex, log_.files_mutex);
-  result<void> save_new_start(offset at, const producer_table& producers);
-  result<void> move_to_empty_segment(offset at, const producer_table& producers);
+  result<void> save_producers_for_cut(const segment_list& segments, offset end);
+  result<void> sync_for_eviction();
+  // Makes `next` the state, and deletes the segments below its local start. Returns their bytes.
+  result<uint64_t> move_start(const log_state& next);
+  [[nodiscard]] error refusal_to_begin(offset at) const;
+  result<log_state> save_new_start(offset at, const producer_table& producers);
+  result<log_state> save_evicted_start(log_state next, const producer_table& producers,
+                                       const epoch_lineage& epochs);
+  error undo_new_start(const error& why);
+  result<void> move_to_empty_segment(const log_state& next, const producer_table& producers,
+                                     epoch_lineage epochs);
   result<void> save_markers_for_removal(offset start);
 
   shared_log& log_;

@@ -12,7 +12,7 @@ result<void> verify_log(const shared_log& log, verify_cursor& cursor, uint64_t b
   segment_entry current;
   {
     mutex_lock lock{log.mutex};
-    cursor.next = std::max(cursor.next, log.state.log_start);
+    cursor.next = std::max(cursor.next, log.state.local_start());
     auto found = log.segments.first_ending_above(cursor.next);
     cursor.at_end = !found;
     if (cursor.at_end) return {};

@@ -41,6 +41,19 @@ result<std::unique_ptr<log_rewrite>> partition_log::rewrite(offset) {
   return error{ec::invalid_argument, "this log cannot be compacted"};
 }
 
+result<void> partition_log::begin_evicted(offset, const producer_table&, const evicted_records&) {
+  return error{ec::invalid_argument, "this log cannot have evicted records"};
+}
+
+result<uint64_t> partition_log::evict_before(offset, timestamp) {
+  return error{ec::invalid_argument, "this log cannot have evicted records"};
+}
+
+result<uint64_t> partition_log::bytes_from(offset from) const {
+  PESSOA_TRY(const auto extent, measure(from, log_end()));
+  return extent.bytes_left;
+}
+
 result<void> partition_log::note_compacted(offset) { return {}; }
 
 result<void> partition_log::verify(verify_cursor&, uint64_t, const batch_visitor&) const {

@@ -48,6 +48,13 @@ struct epoch_start {
   friend bool operator==(const epoch_start&, const epoch_start&) = default;
 };
 
+// The records from the log start to the local start, which only the bucket has.
+struct evicted_records {
+  offset log_start{0};
+  timestamp max_time = no_timestamp; // their largest record time, or a later one
+  std::vector<epoch_start> lineage;  // of the epochs that began below the local start
+};
+
 class page_cache;
 
 struct log_settings {
@@ -160,6 +167,10 @@ public:
   [[nodiscard]] virtual partition_key key() const = 0;
   [[nodiscard]] virtual const std::string& directory() const = 0;
   [[nodiscard]] virtual offset log_start() const = 0;
+  // The first offset on this disk; at least the log start. Reads below it give offset_out_of_range.
+  [[nodiscard]] virtual offset local_start() const { return log_start(); }
+  // No evicted record has a later time; no_timestamp while there is none.
+  [[nodiscard]] virtual timestamp evicted_time() const { return no_timestamp; }
   [[nodiscard]] virtual offset log_end() const = 0;     // one past the last record written
   [[nodiscard]] virtual offset durable_end() const = 0; // one past the last record known to be on disk
   // Counts truncations; a commit's answer carries it, and an answer of another generation is dropped
@@ -171,7 +182,7 @@ public:
   [[nodiscard]] virtual uint64_t size_bytes() const = 0;
   [[nodiscard]] virtual size_t segment_count() const = 0;
   [[nodiscard]] virtual std::optional<error> failed() const = 0;
-  // Below it each key has one record, or the records are gone.
+  // Below it each key has one record on this disk, or the records are gone.
   [[nodiscard]] virtual offset compacted_end() const { return log_start(); }
   // Whether it has ever had a transactional batch.
   [[nodiscard]] virtual bool has_transactions() const { return false; }
@@ -201,7 +212,7 @@ public:
   virtual std::shared_ptr<segment_sync> background_sync() { return nullptr; }
   // May be written while the disk is below the reserve (the metadata log: topics can still be deleted).
   [[nodiscard]] virtual bool may_use_reserve() const { return false; }
-  // Removes everything from `to` on. Requires: to >= log_start and a whole-batch boundary (else the whole
+  // Removes everything from `to` on. Requires: to >= local_start and a whole-batch boundary (else the whole
   // batch goes). Durable when it returns. Bumps generation. After disk_full nothing has changed.
   virtual result<void> truncate(offset to) = 0;
   // Removes all records, epochs and producers, and continues at `at`: for a follower that was away until no
@@ -210,6 +221,14 @@ public:
   // remove_before.
   // `producers`: those below `at`, with their last markers.
   virtual result<void> begin_anew(offset at, const producer_table& producers = {}) = 0;
+  // The same for a log whose records below `at` are in the bucket. A higher log start stays. A crash meanwhile leaves the
+  // old log, perhaps with that log start, or the new one; never another local start. Requires: evicted.log_start < at, and
+  // the records here from that start on are the bucket's.
+  virtual result<void> begin_evicted(offset at, const producer_table& producers,
+                                     const evicted_records& evicted);
+  // As remove_before(), for the local start: the log start and the epochs stay. An active segment that has records below
+  // `start` is closed, so that it can go later. `max_time`: as evicted_time(). Requires: `start` is where a batch begins.
+  virtual result<uint64_t> evict_before(offset start, timestamp max_time);
   // Retention and DeleteRecords: raises log_start (never beyond `start`), and unlinks whole segments below
   // it. The new start is durable before a file goes. Returns bytes freed.
   virtual result<uint64_t> remove_before(offset start) = 0;
@@ -252,14 +271,16 @@ public:
   virtual result<std::vector<aborted_range>> find_aborted(offset /*from*/, offset /*end*/) const {
     return std::vector<aborted_range>{};
   }
-  // The log start, and the last markers below it: for a replica that begins anew there.
+  // The local start, and the last markers below it: for a replica that begins anew there.
   virtual result<std::pair<offset, transaction_table>> start_with_markers() const {
-    return std::pair{log_start(), transaction_table{}};
+    return std::pair{local_start(), transaction_table{}};
   }
   // How much a read from there would find: batches with records, or, if there is none, the last batch without
   // any, behind which the reader goes on. Reads heads of frames only. Errors: those of read().
   virtual result<stored_extent> measure(offset from, offset limit) const = 0;
-  // The first record with time >= `at` below `limit`: its offset, time and epoch. nullopt when there is none.
+  // The size of the frames from the one that has `from` to the end of the log. Errors: those of read().
+  virtual result<uint64_t> bytes_from(offset from) const;
+  // The first local record with time >= `at` below `limit`: its offset, time and epoch. nullopt when there is none.
   struct time_position {
     offset at;
     timestamp time;

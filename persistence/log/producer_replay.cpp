@@ -13,7 +13,7 @@ namespace {
 result<void> replay_segment(const log_directory& directory, const segment_entry& entry,
                             const log_state& state, replayed_producers& producers, recovery_report& report) {
   // Transactions cannot be rebuilt over a gap.
-  const auto log_start = state.transactions_from < entry.facts.end ? no_offset : state.log_start;
+  const auto local_start = state.transactions_from < entry.facts.end ? no_offset : state.local_start();
   auto& facts = entry.facts;
   walk_start start{0, entry.base(), std::nullopt};
   if (auto indexed = entry.file->index().find(producers.from); indexed && indexed->kind == index_kind::frame)
@@ -39,13 +39,13 @@ result<void> replay_segment(const log_directory& directory, const segment_entry&
     PESSOA_TRY(whole, walk({0, entry.base(), std::nullopt}));
   }
   if (whole) return {};
-  // Damage below the log start is no loss, but it leaves a gap, as before the first segment.
-  if (facts.end <= log_start) {
+  // Damage below the local start is no loss, but it leaves a gap, as before the first segment.
+  if (facts.end <= local_start) {
     producers.table = {};
     return {};
   }
   // The same holds for the removed part of this segment, if the index knows where that ends.
-  auto kept = entry.file->index().find(log_start);
+  auto kept = entry.file->index().find(local_start);
   if (kept && kept->kind == index_kind::frame && kept->position >= walked.position) {
     producers.table = {};
     PESSOA_TRY(whole, walk({kept->position, kept->at, std::nullopt}));

@@ -51,6 +51,11 @@ result<void> segmented_log::open(bool clean_stop, const journal_frames& journal,
 
 // -- facts ---
 
+timestamp segmented_log::evicted_time() const {
+  const auto state = log_.current_state();
+  return state.has_evicted() ? state.evicted_time : no_timestamp;
+}
+
 offset segmented_log::durable_end() const {
   mutex_lock lock{log_.mutex};
   return log_.durable_end;
@@ -111,12 +116,13 @@ std::optional<offset> segmented_log::retention_start(timestamp now, offset limit
 
 offset segmented_log::compacted_end() const {
   const auto state = log_.current_state();
-  return std::max(state.compacted_to, state.log_start);
+  return std::max(state.compacted_to, state.local_start());
 }
 
 compaction_backlog segmented_log::backlog(offset limit, timestamp written_by) const {
   mutex_lock lock{log_.mutex};
-  return log_.segments.backlog(std::max(log_.state.compacted_to, log_.state.log_start), limit, written_by);
+  return log_.segments.backlog(std::max(log_.state.compacted_to, log_.state.local_start()), limit,
+                               written_by);
 }
 
 bool segmented_log::roll_due(timestamp now) const { return writer_.is_segment_too_old(now); }

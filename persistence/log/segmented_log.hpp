@@ -3,7 +3,7 @@
 //   shared_log                the state that threads share, and its locks
 //   recover_log, log_repair   read the directory at a start; make the log writable again
 //   log_writer, log_sync      append and roll; make the frames durable
-//   log_trimmer               truncation and retention
+//   log_trimmer               truncation, retention and eviction
 //   log_reader, verify_log    reading by offset and time; checking every byte
 //   begin_rewrite             compaction
 #pragma once
@@ -28,6 +28,8 @@ public:
   [[nodiscard]] partition_key key() const override { return log_.directory.key(); }
   [[nodiscard]] const std::string& directory() const override { return log_.directory.path(); }
   [[nodiscard]] offset log_start() const override { return log_.current_state().log_start; }
+  [[nodiscard]] offset local_start() const override { return log_.current_state().local_start(); }
+  [[nodiscard]] timestamp evicted_time() const override;
   [[nodiscard]] offset log_end() const override { return log_.current_end(); }
   [[nodiscard]] offset durable_end() const override;
   [[nodiscard]] uint64_t generation() const override { return log_.current_state().generation; }
@@ -64,6 +66,13 @@ public:
   result<void> begin_anew(offset at, const producer_table& producers) override {
     return trimmer_.begin_anew(at, producers);
   }
+  result<void> begin_evicted(offset at, const producer_table& producers,
+                             const evicted_records& evicted) override {
+    return trimmer_.begin_evicted(at, producers, evicted);
+  }
+  result<uint64_t> evict_before(offset start, timestamp max_time) override {
+    return trimmer_.evict_before(start, max_time);
+  }
   result<uint64_t> remove_before(offset start) override { return trimmer_.remove_before(start); }
   [[nodiscard]] std::optional<offset> retention_start(timestamp now, offset limit) const override;
 
@@ -87,6 +96,7 @@ public:
     return reader_.start_with_markers();
   }
   result<stored_extent> measure(offset from, offset limit) const override;
+  result<uint64_t> bytes_from(offset from) const override { return reader_.bytes_from(from); }
   result<std::optional<time_position>> offset_for_time(timestamp at, offset limit) const override;
   result<void> verify(verify_cursor& cursor, uint64_t bytes_max, const batch_visitor& visit) const override;
 

@@ -4,7 +4,7 @@
 // Only the writer changes `segments`, `state` and `log_end`, so a copy that it takes stays valid until it
 // changes them itself.
 //
-// Invariants: synced_end <= durable_end <= log_end; log_start <= log_end; all segments but the active one end
+// Invariants: synced_end <= durable_end <= log_end; local_start <= log_end; all segments but the active one end
 // at or below synced_end; the epoch file, if there is one, knows every epoch below synced_end.
 #pragma once
 

@@ -59,9 +59,9 @@ void follower_fetches::reported(node_id follower, offset durable_end, bool has_c
   f.forget_synced();
 }
 
-std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, offset written_end,
-                                                              offset high_watermark, offset cleaned_by_all,
-                                                              instant now) {
+std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, offset local_start,
+                                                              offset written_end, offset high_watermark,
+                                                              offset cleaned_by_all, instant now) {
   std::vector<due> out;
   for (auto& [node, f] : followers_) {
     if (!f.may_answer()) continue;
@@ -69,7 +69,8 @@ std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, 
     // A follower without an answer in this epoch waits to learn that its log matches.
     bool first = f.parked->told < offset{0};
     // Somebody waits for the removal. A follower that does not say what it knows learns it with the next data.
-    bool moved = f.parked->told_start != no_offset && f.parked->told_start < log_start;
+    const bool moved = (f.parked->told_start != no_offset && f.parked->told_start < log_start)
+                       || f.parked->told_local_start < local_start;
     // Without it, the follower of an idle partition would keep its tombstones.
     const bool cleaned = f.told_cleaned < cleaned_by_all;
     if (!data && !first && !moved && !cleaned) {
@@ -92,6 +93,7 @@ std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, 
     f.reads_for_parked = data;
     f.parked->told = high_watermark;
     f.parked->told_start = log_start;
+    f.parked->told_local_start = local_start;
   }
   return out;
 }

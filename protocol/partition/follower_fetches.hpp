@@ -1,7 +1,7 @@
 // The parked fetches of a partition's followers, one each. One without a window ends with its answer. One with a window
 // stays: it goes on behind each answer, as long as the follower has not that many bytes still to sync.
 //
-// A follower is answered when there is data for it, or when it does not know the present log start, how far all
+// A follower is answered when there is data for it, or when it does not know the present log start or local start, how far all
 // replicas have compacted, or the high watermark. The last may wait a moment, because the next data often carries it. A new fetch replaces the one before,
 // whose answer is lost or not wanted. One read at a time per follower, so that one that catches up does not
 // starve the others.
@@ -38,7 +38,7 @@ public:
   void drop(node_id follower);
   void keep_only(const std::vector<node_id>& replicas);
   // Takes those that are to be answered now. Of those with data a read is running from here on.
-  std::vector<due> take_due(offset log_start, offset written_end, offset high_watermark,
+  std::vector<due> take_due(offset log_start, offset local_start, offset written_end, offset high_watermark,
                             offset cleaned_by_all, instant now);
   // `sent` is nullopt if the read has failed, which ends its fetch.
   void read_ended(node_id follower, const std::optional<sent_batches>& sent);

@@ -70,8 +70,8 @@ read_effects follower_reads::fetch(const fetch_input& input, const follower_view
       && (input.known_epoch.value_or(replica.epoch()) != replica.epoch()
           || input.epoch_before > replica.epoch()))
     checked = refusal(joined("it follows in epoch ", replica.epoch()));
-  if (checked && input.from < replica.log_start())
-    checked = refusal(joined("its log begins at offset ", replica.log_start()));
+  if (checked && input.from < replica.local_start())
+    checked = refusal(joined("its log begins at offset ", replica.local_start()));
   if (!checked) return {answer_fetch{input.id, checked.error()}};
   last_fetch_ = view.now;
   auto out = update(view);
@@ -111,9 +111,9 @@ read_effects follower_reads::update(const follower_view& view) {
     return out;
   }
   if (!appended_) appended_.emplace(replica.log_end());
-  if (std::exchange(log_start_, replica.log_start()) != replica.log_start())
-    for (const auto& fetch : parked_.take_outside(log_start_, offset{std::numeric_limits<int64_t>::max()}))
-      out.emplace_back(answer_fetch{fetch.id, refusal(joined("its log begins at offset ", log_start_))});
+  if (std::exchange(local_start_, replica.local_start()) != replica.local_start())
+    for (const auto& fetch : parked_.take_outside(local_start_, offset{std::numeric_limits<int64_t>::max()}))
+      out.emplace_back(answer_fetch{fetch.id, refusal(joined("its log begins at offset ", local_start_))});
   if (std::exchange(high_watermark_, replica.high_watermark()) != replica.high_watermark()) {
     // Below the counted batches, every advance may be the one that a fetch waits for.
     const auto committed = position(high_watermark_);

@@ -67,7 +67,7 @@ private:
   size_t parked_max_;
   parked_fetches parked_;
   std::optional<appended_bytes> appended_; // since the first fetch
-  offset log_start_{0};                    // at the last update()
+  offset local_start_{0};                  // at the last update()
   offset high_watermark_{0};               // likewise
   std::optional<lag> lag_;
   std::optional<instant> last_fetch_;

@@ -109,10 +109,11 @@ void in_sync_set::progressed(node_id node, offset durable_end, offset leader_end
   follower.then = now;
 }
 
-void in_sync_set::begins_at(node_id node, offset log_start) {
+void in_sync_set::begins_at(node_id node, offset log_start, offset local_start) {
   constexpr offset unsaid{std::numeric_limits<int64_t>::max()};
   auto& follower = followers_.at(node);
   follower.log_start = log_start == no_offset ? unsaid : std::max(follower.log_start, log_start);
+  follower.local_start = std::max(follower.local_start, local_start);
 }
 
 void in_sync_set::compacted(node_id node, offset end) {

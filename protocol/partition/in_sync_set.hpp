@@ -36,6 +36,7 @@ public:
     incarnation life;
     offset durable_end{0};   // reported in this epoch by this life
     offset log_start{0};     // likewise; the largest there is, if its release does not say
+    offset local_start{0};   // likewise; 0: it has not evicted any record
     int64_t round = 0;       // the newest that it has confirmed; the largest there is, if its release cannot
     bool fetched = false;    // its log was found to match in this epoch
     offset compacted_end{0}; // reported likewise; its durable end, if its release does not say
@@ -73,7 +74,7 @@ public:
   // be less.
   void progressed(node_id node, offset durable_end, offset leader_end, instant now);
   // After hear(): its log begins there, on its disk. no_offset: it cannot say.
-  void begins_at(node_id node, offset log_start);
+  void begins_at(node_id node, offset log_start, offset local_start = offset{0});
   // After progressed(): it has compacted its log up to there. no_offset: it cannot say.
   void compacted(node_id node, offset end);
   // After hear(): it followed this epoch when that round reached it.

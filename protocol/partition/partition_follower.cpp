@@ -55,14 +55,28 @@ result<received> cut_batches(const bytes& data, offset from, bool empty, leader_
   return out;
 }
 
+result<evicted_part> evicted_part_of(const peer::replica_diverged& diverged) {
+  evicted_part out{diverged.log_start, diverged.evicted_time, {}};
+  epoch_begin last{no_epoch, no_offset};
+  for (const auto& [epoch, start] : diverged.epochs) {
+    if (epoch <= last.epoch || epoch > diverged.epoch || start <= last.start || start >= diverged.local_start)
+      return error{ec::corrupt_message, joined("epoch ", epoch, " cannot have begun at offset ", start)};
+    last = {epoch, start};
+    out.lineage.push_back(last);
+  }
+  return out;
+}
+
 } // namespace
 
 partition_follower::partition_follower(follower_start start)
     : start_(std::move(start)), log_start_(start_.log_start), log_end_(start_.log_end),
-      durable_end_(start_.log_end), high_watermark_(std::clamp(start_.high_watermark, log_start_, log_end_)),
-      durable_start_(start_.log_start), lineage_(start_.lineage), retry_delay_(start_.settings.retry_min),
-      patience_(start_.settings.first_answer_max) {
-  PESSOA_ASSERT(offset{0} <= log_start_ && log_start_ <= log_end_, log_start_, log_end_);
+      durable_end_(start_.log_end),
+      high_watermark_(std::clamp(start_.high_watermark, std::max(log_start_, start_.local_start), log_end_)),
+      durable_start_(start_.log_start), local_start_(start_.local_start),
+      durable_local_start_(start_.local_start), lineage_(start_.lineage),
+      retry_delay_(start_.settings.retry_min), patience_(start_.settings.first_answer_max) {
+  PESSOA_ASSERT(offset{0} <= log_start_ && local_start() <= log_end_, log_start_, local_start_, log_end_);
 }
 
 follower_effects partition_follower::begin(instant now) {
@@ -84,6 +98,8 @@ void partition_follower::ask(follower_effects& out, instant now) {
   fetch.told = matched_ ? told_ : no_offset;
   fetch.bytes_max = start_.settings.fetch_bytes_max;
   fetch.told_start = leader_start_;
+  fetch.told_local_start = leader_local_start_;
+  fetch.wants_room = std::exchange(wants_room_, false);
   fetch.removed = start_.removed;
   fetch.number = fetch_number_;
   if (!start_.removed) fetch.window_bytes = static_cast<uint32_t>(start_.settings.unsynced_bytes_max);
@@ -99,7 +115,9 @@ void partition_follower::report(follower_effects& out) const {
   progress.durable_end = durable_end_;
   progress.log_start = durable_start_;
   progress.round = round_;
-  progress.compacted_end = start_.compacted_end;
+  // The bucket is never compacted, so tombstones have to stay while it alone has records.
+  if (durable_local_start_ > durable_start_) progress.local_start = durable_local_start_;
+  progress.compacted_end = progress.local_start > offset{0} ? offset{0} : start_.compacted_end;
   progress.has_consumers = has_consumers_;
   out.push_back(send_to_leader{start_.leader, progress});
 }
@@ -123,9 +141,18 @@ void partition_follower::learn_high_watermark() {
 // Never beyond what is committed and here.
 void partition_follower::follow_start(follower_effects& out) {
   auto start = std::min(leader_start_, high_watermark_);
-  if (start <= log_start_) return;
-  log_start_ = start;
-  out.push_back(move_log_start{start});
+  if (start > log_start_) {
+    log_start_ = start;
+    out.push_back(move_log_start{start});
+  }
+  follow_local_start(out);
+}
+
+// Never a part of the way: only where an object ends can this replica, once it leads, join the bucket to its disk.
+void partition_follower::follow_local_start(follower_effects& out) {
+  if (leader_local_start_ <= local_start() || leader_local_start_ > high_watermark_) return;
+  local_start_ = leader_local_start_;
+  out.push_back(move_local_start{local_start_, evicted_time_});
 }
 
 follower_effects partition_follower::stop(const std::string& why, offset lost_from, offset committed_end) {
@@ -160,10 +187,10 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
     return out;
   }
   // The deletion of a key that this log still has may be gone from the leader's.
-  if (data.purged_end > std::max(start_.purged_end, log_end_) && log_start_ < log_end_)
+  if (data.purged_end > std::max(start_.purged_end, log_end_) && local_start() < log_end_)
     return stop(joined("it ends at offset ", log_end_, ", and tombstones up to ", data.purged_end,
                        " have been removed since"));
-  auto got = cut_batches(data.batches, log_end_, log_start_ == log_end_, last_epoch(), start_.epoch);
+  auto got = cut_batches(data.batches, log_end_, local_start() == log_end_, last_epoch(), start_.epoch);
   if (!got.ok()) {
     retry_later(now);
     out.push_back(complain{got.error()});
@@ -194,6 +221,10 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
         write_batches{std::move(got->batches), data.append_time, start_.purged_end, data.may_use_reserve});
   }
   leader_start_ = std::max(leader_start_, data.log_start);
+  if (data.local_start > leader_local_start_) {
+    leader_local_start_ = data.local_start;
+    evicted_time_ = data.evicted_time;
+  }
   cleaned_by_all_ = std::max(cleaned_by_all_, data.cleaned_by_all);
   leader_stable_ =
       std::max(leader_stable_, data.last_stable == no_offset ? data.high_watermark : data.last_stable);
@@ -209,31 +240,47 @@ offset partition_follower::end_up_to(leader_epoch epoch) const {
   return log_end_;
 }
 
+bool partition_follower::is_covered(const peer::replica_diverged& diverged) const {
+  if (matched_ || log_end_ <= diverged.log_start) return true;
+  return diverged.last_epoch == last_epoch() && log_end_ <= diverged.end;
+}
+
+follower_effects partition_follower::begin_anew(const peer::replica_diverged& diverged) {
+  const auto at = std::max(diverged.log_start, diverged.local_start);
+  auto markers =
+      diverged.last_markers.empty() ? transaction_table{} : transaction_table::decode(diverged.last_markers);
+  if (!markers) return {complain{markers.error()}};
+  auto producers = diverged.producers.empty() ? producer_table{} : producer_table::decode(diverged.producers);
+  if (!producers) return {complain{producers.error()}};
+  producers->transactions() = markers->last_markers(at);
+  begin_log_at begin{at, std::move(*producers)};
+  if (at > diverged.log_start) {
+    auto evicted = evicted_part_of(diverged);
+    if (!evicted) return {complain{evicted.error()}};
+    begin.evicted = std::move(*evicted);
+  }
+  abandon_fetch();
+  cutting_ = true;
+  begun_at_ = at;
+  return {std::move(begin)};
+}
+
 follower_effects partition_follower::hear(const peer::replica_diverged& diverged, instant) {
   if (!means_this(diverged.epoch, diverged.life) || cutting_) return {};
-  if (diverged.log_start < begun_at_) return {}; // it speaks of the log that was here before
-  if (diverged.log_start > offset{INT64_MAX / 2})
-    return {complain{{ec::corrupt_message, joined("no log begins at offset ", diverged.log_start)}}};
-  if (diverged.log_start > log_end_) {
-    // The next record was removed from the leader's log, so all records here are below its start.
-    auto markers = diverged.last_markers.empty() ? transaction_table{}
-                                                 : transaction_table::decode(diverged.last_markers);
-    if (!markers) return {complain{markers.error()}};
-    auto producers =
-        diverged.producers.empty() ? producer_table{} : producer_table::decode(diverged.producers);
-    if (!producers) return {complain{producers.error()}};
-    producers->transactions() = markers->last_markers(diverged.log_start);
-    abandon_fetch();
-    cutting_ = true;
-    begun_at_ = diverged.log_start;
-    return {begin_log_at{diverged.log_start, std::move(*producers)}};
-  }
+  const auto begin = std::max(diverged.log_start, diverged.local_start);
+  if (begin < begun_at_) return {}; // it speaks of the log that was here before
+  if (begin > offset{INT64_MAX / 2} || diverged.log_start < offset{0})
+    return {
+        complain{{ec::corrupt_message, joined("no log begins at offset ",
+                                              diverged.log_start < offset{0} ? diverged.log_start : begin)}}};
+  // The next record has left the leader's disk. Records here that differ from the bucket's are set aside first.
+  if (begin > log_end_ && is_covered(diverged)) return begin_anew(diverged);
   if (matched_) return {}; // the answer to a fetch that was sent twice
   // Likewise: an answer names no newer epoch than its fetch did, and this log has been cut since.
   if (diverged.last_epoch > last_epoch()) return {};
   auto to = std::min(end_up_to(diverged.last_epoch), diverged.end);
   auto committed = std::max(high_watermark_, start_.committed_end);
-  if ((to < committed && start_.in_sync && !start_.syncs_later) || to < log_start_)
+  if ((to < committed && start_.in_sync && !start_.syncs_later) || to < local_start())
     return stop(joined("it would have to lose records from offset ", to, " on, and those below ", committed,
                        " are committed"),
                 std::max(to, log_start_), committed);
@@ -280,6 +327,15 @@ follower_effects partition_follower::note_consumers(bool present) {
   return out;
 }
 
+follower_effects partition_follower::ask_for_room(instant now) {
+  follower_effects out;
+  if (start_.removed) return out;
+  wants_room_ = true;
+  abandon_fetch();
+  ask(out, now);
+  return out;
+}
+
 // -- the log ---
 
 follower_effects partition_follower::synced(offset durable_end, instant now) {
@@ -304,6 +360,16 @@ follower_effects partition_follower::start_moved(offset log_start) {
   log_start_ = log_start;
   if (log_start > durable_start_) {
     durable_start_ = log_start;
+    report(out);
+  }
+  return out;
+}
+
+follower_effects partition_follower::local_start_moved(offset local_start) {
+  follower_effects out;
+  local_start_ = local_start;
+  if (local_start > durable_local_start_) {
+    durable_local_start_ = local_start;
     report(out);
   }
   return out;
@@ -334,12 +400,14 @@ follower_effects partition_follower::write_refused(offset log_end, std::vector<e
 }
 
 follower_effects partition_follower::log_cut(offset log_start, offset log_end,
-                                             std::vector<epoch_begin> lineage, instant now) {
+                                             std::vector<epoch_begin> lineage, instant now,
+                                             offset local_start) {
   PESSOA_ASSERT(cutting_);
   cutting_ = false;
   log_start_ = durable_start_ = log_start;
   log_end_ = durable_end_ = log_end;
-  high_watermark_ = std::clamp(high_watermark_, log_start_, log_end_);
+  local_start_ = durable_local_start_ = local_start;
+  high_watermark_ = std::clamp(high_watermark_, this->local_start(), log_end_);
   lineage_ = std::move(lineage);
   unsynced_.clear();
   unsynced_bytes_ = 0;
@@ -369,6 +437,8 @@ std::optional<instant> partition_follower::next_deadline() const {
 
 std::optional<std::string> partition_follower::check_invariants() const {
   if (log_start_ > log_end_) return joined("log start ", log_start_, " > log end ", log_end_);
+  if (local_start() > high_watermark_)
+    return joined("local start ", local_start(), " > high watermark ", high_watermark_);
   if (durable_end_ > log_end_) return joined("durable end ", durable_end_, " > log end ", log_end_);
   if (high_watermark_ > durable_end_)
     return joined("high watermark ", high_watermark_, " > durable end ", durable_end_);

@@ -12,7 +12,7 @@
 // truncates, because the leader may come from an older disk. A member of the set that would have to lose committed records
 // stops; unless the topic acknowledges before it syncs, which is to say that this may happen.
 //
-// Invariants: log_start <= log_end; high_watermark <= durable_end <= log_end; unsynced bytes are bounded.
+// Invariants: log_start <= local_start <= high_watermark; high_watermark <= durable_end <= log_end; unsynced bytes are bounded.
 // docs/internals/protocols/replication.md
 #pragma once
 
@@ -22,6 +22,7 @@
 #include "schema/records/producer_table.hpp"
 #include "schema/seams/clock.hpp"
 
+#include <algorithm>
 #include <deque>
 #include <optional>
 #include <string>
@@ -58,8 +59,9 @@ struct follower_start {
   bool syncs_later = false;
   offset committed_end{0}; // the high watermark that an earlier role or process has saved
   offset compacted_end{0};
-  offset purged_end{0}; // of this log; see replica_data
-  bool removed = false; // no replica any more: it only checks that the leader has its records
+  offset purged_end{0};  // of this log; see replica_data
+  bool removed = false;  // no replica any more: it only checks that the leader has its records
+  offset local_start{0}; // the records from the log start to here are in the bucket only
 };
 
 // -- effects ---
@@ -79,12 +81,22 @@ struct truncate_log { // then say log_cut()
   offset committed_end{0}; // above `to`: records go that were committed
   bool set_aside = false;  // the records are saved first
 };
+struct evicted_part { // of the leader's log
+  offset log_start{0};
+  timestamp max_time = no_timestamp;
+  std::vector<epoch_begin> lineage;
+};
 struct begin_log_at { // everything goes, and the log begins at this offset; then say log_cut()
   offset at{0};
-  producer_table producers = {}; // below it, with their last markers
+  producer_table producers = {};            // below it, with their last markers
+  std::optional<evicted_part> evicted = {}; // then `at` becomes the local start
 };
 struct move_log_start { // then say start_moved()
   offset to{0};
+};
+struct move_local_start { // then say local_start_moved()
+  offset to{0};
+  timestamp max_time = no_timestamp; // of the records below
 };
 struct complain { // log an invalid answer of the leader; it is asked again
   error why;
@@ -94,7 +106,7 @@ struct stop_following { // this log must not go on
   offset lost_from{0}, committed_end{0}; // committed records that the leader lacks, if any
 };
 using follower_effect = std::variant<send_to_leader, write_batches, truncate_log, begin_log_at,
-                                     move_log_start, complain, stop_following>;
+                                     move_log_start, move_local_start, complain, stop_following>;
 using follower_effects = std::vector<follower_effect>;
 
 class partition_follower {
@@ -116,15 +128,20 @@ public:
   follower_effects learn(bool in_sync, instant now);
   // Whether consumers read from this replica, which the leader is told.
   follower_effects note_consumers(bool present);
+  // This node's disk fills up. The leader is told with a new fetch, as soon as one may be sent.
+  follower_effects ask_for_room(instant now);
 
   // -- the log ---
   follower_effects synced(offset durable_end, instant now);
   // Batches from `log_end` on were not written and will not be (disk full).
   follower_effects write_refused(offset log_end, std::vector<epoch_begin> lineage, instant now);
-  follower_effects log_cut(offset log_start, offset log_end, std::vector<epoch_begin> lineage, instant now);
+  follower_effects log_cut(offset log_start, offset log_end, std::vector<epoch_begin> lineage, instant now,
+                           offset local_start = offset{0});
   // The log begins there, on its disk: as move_log_start said, or where it did before, if it could not (disk full).
   follower_effects start_moved(offset log_start);
-  // Tries again, after a pause, to move the start as far as the leader said.
+  // The same for move_local_start.
+  follower_effects local_start_moved(offset local_start);
+  // Tries again, after a pause, to move both starts as far as the leader said.
   follower_effects look_after();
   // The log is compacted up to there.
   follower_effects compacted(offset end);
@@ -137,6 +154,7 @@ public:
   [[nodiscard]] leader_epoch epoch() const { return start_.epoch; }
   [[nodiscard]] node_id leader() const { return start_.leader; }
   [[nodiscard]] offset log_start() const { return log_start_; }
+  [[nodiscard]] offset local_start() const { return std::max(local_start_, log_start_); }
   [[nodiscard]] offset log_end() const { return log_end_; } // handed to the log, durable or not
   [[nodiscard]] offset durable_end() const { return durable_end_; }
   // As far as this log holds it on disk.
@@ -174,6 +192,10 @@ private:
   void retry_later(instant now);
   void learn_high_watermark();
   void follow_start(follower_effects& out);
+  void follow_local_start(follower_effects& out);
+  // Whether the leader's log has all records that are here, or has removed them.
+  [[nodiscard]] bool is_covered(const peer::replica_diverged& diverged) const;
+  follower_effects begin_anew(const peer::replica_diverged& diverged);
   follower_effects stop(const std::string& why, offset lost_from = offset{0},
                         offset committed_end = offset{0});
 
@@ -181,17 +203,22 @@ private:
   offset log_start_{0}; // or where it will soon be
   offset log_end_{0}, durable_end_{0}, high_watermark_{0};
   offset durable_start_{0};
+  offset local_start_{0}; // or where it will soon be; the log start may have passed it
+  offset durable_local_start_{0};
   std::vector<epoch_begin> lineage_;
   offset told_ = no_offset; // the leader's high watermark as it said last
   offset leader_start_{0};  // where all logs are to begin, likewise
+  offset leader_local_start_{0};
+  timestamp evicted_time_ = no_timestamp; // of the records below that
   offset cleaned_by_all_{0};
   offset leader_stable_{0};
   offset consumer_stable_ = no_offset;
   int64_t fetch_number_ = 1;
   bool pipelined_ = false; // the leader keeps the fetch of that number parked
   bool has_consumers_ = false;
-  offset begun_at_{0}; // the leader's start, when this log had to begin anew
-  int64_t round_ = 0;  // of the newest replica_confirm
+  bool wants_room_ = false; // the next fetch says so
+  offset begun_at_{0};      // the leader's start, when this log had to begin anew
+  int64_t round_ = 0;       // of the newest replica_confirm
   bool matched_ = false;
   bool cutting_ = false; // the log is being cut, and nothing is asked until it is
   bool stopped_ = false;

@@ -24,8 +24,8 @@ constexpr duration cut_off_wait_max = std::chrono::milliseconds{250};
 
 partition_leader::partition_leader(leader_start start)
     : key_(start.key), epoch_(start.epoch), begin_(start.log_end), log_start_(start.log_start),
-      wanted_start_(start.log_start), log_end_(start.log_end),
-      high_watermark_(std::max(start.high_watermark, start.log_start)), written_end_(start.log_end),
+      wanted_start_(start.log_start), local_start_(start.local_start), log_end_(start.log_end),
+      high_watermark_(std::max(start.high_watermark, local_start())), written_end_(start.log_end),
       durable_end_(start.log_end), producers_(std::move(start.producers)),
       settings_(std::move(start.settings)), lineage_(std::move(start.lineage)),
       in_sync_(start.key, start.self, start.epoch, start.log_end, std::move(start.committed), start.now),
@@ -260,6 +260,8 @@ void partition_leader::read_or_nothing(effects& out, const parked_fetch& fetch) 
   const auto limit = fetch.committed ? last_stable() : high_watermark_;
   if (!serves()) {
     out.push_back(answer_fetch{id, not_serving()});
+  } else if (fetch.from < local_start_) {
+    out.push_back(read_evicted{id, high_watermark_, log_start_, last_stable()});
   } else if (fetch.from < limit) {
     out.push_back(
         read_log{id, fetch.from, limit, fetch.bytes_max, high_watermark_, log_start_, last_stable()});
@@ -293,7 +295,7 @@ effects partition_leader::fetch(const fetch_input& input, instant now) {
     out.push_back(answer_fetch{input.id, fetch_nothing{high_watermark_, log_start_, *replica}});
     return out;
   }
-  auto position = appended_.position(input.from);
+  const auto position = input.from < local_start_ ? std::nullopt : appended_.position(input.from);
   auto due = position ? *position + std::min(input.bytes_min, input.bytes_max) : 0;
   bool enough = serves() && due <= committed_position_;
   const parked_fetch waiting{input.id, input.from, input.bytes_max, due, input.deadline, input.committed};
@@ -438,6 +440,20 @@ effects partition_leader::start_moved(offset log_start) {
   for (auto& fetch : parked_.take_outside(log_start_, log_end_)) {
     out.push_back(answer_fetch{fetch.id, out_of_range(fetch.from)});
   }
+  return out;
+}
+
+effects partition_leader::local_start_moved(offset local_start, instant now) {
+  PESSOA_ASSERT(local_start <= high_watermark_, local_start, high_watermark_);
+  effects out;
+  if (local_start <= this->local_start()) return out;
+  now_ = std::max(now_, now);
+  local_start_ = local_start;
+  // A download takes its own time, so these wait for more bytes no longer.
+  if (serves())
+    for (const auto& fetch : parked_.take_outside(local_start_, log_end_))
+      read_or_nothing(out, fetch);
+  feed(out);
   return out;
 }
 

@@ -7,11 +7,11 @@
 // Does not: read or check the bytes of a batch (schema's validate_batch does, before), write (the commit
 // service does), follow (partition_follower does), say which replicas count (in_sync_set does).
 //
-// Invariants (check_invariants): log_start <= wanted_start <= high_watermark <= log_end; log_start and high_watermark never
-// move back within the epoch, log_end only by refused(); every append that was acknowledged to acks=all lies
-// below the high watermark, to acks=1 below the durable end; uncommitted batches fill the range between high
-// watermark and log end; no parked fetch is due; waiting requests are bounded by `parked_fetches_max` and
-// `waiting_bytes_max`.
+// Invariants (check_invariants): log_start <= wanted_start <= high_watermark <= log_end; local_start <= high_watermark;
+// both starts and high_watermark never move back within the epoch, log_end only by refused(); every append that was
+// acknowledged to acks=all lies below the high watermark, to acks=1 below the durable end; uncommitted batches fill the
+// range between high watermark and log end; no parked fetch is due; waiting requests are bounded by `parked_fetches_max`
+// and `waiting_bytes_max`.
 //
 // How a request goes through it, and the differences from Kafka: docs/internals/protocols/partition.md; messages
 // between replicas: docs/internals/protocols/replication.md.
@@ -33,9 +33,11 @@
 #include "schema/seams/clock.hpp"
 #include "schema/topic_config.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -68,6 +70,7 @@ struct leader_start {
   offset high_watermark{0};           // that this replica knew as a follower; 0 after a start
   committed_partition committed{};
   instant now{};
+  offset local_start{0}; // the records from the log start to here are in the bucket only
 };
 
 // -- inputs ---
@@ -141,6 +144,13 @@ struct read_log { // read [from, limit) and answer the fetch with it
   offset last_stable = no_offset;
 };
 
+struct read_evicted { // the fetch begins below the local start: answer it from the bucket
+  request_id id = 0;
+  offset high_watermark{0};
+  offset log_start{0};
+  offset last_stable{0};
+};
+
 struct fetch_nothing {
   offset high_watermark{0};
   offset log_start{0};
@@ -169,15 +179,17 @@ struct read_for_follower {
   offset log_start{0};
   offset cleaned_by_all{0};
   offset last_stable = no_offset;
-  bool may_use_reserve = false;       // as in peer::replica_data
-  bool stays_parked = false;          // likewise
-  offset consumer_stable = no_offset; // likewise
+  bool may_use_reserve = false;          // as in peer::replica_data
+  bool stays_parked = false;             // likewise
+  offset consumer_stable = no_offset;    // likewise
+  offset local_start{0};                 // likewise
+  timestamp evicted_time = no_timestamp; // likewise; the caller takes it from the log
 };
 
 struct tell_follower {
   node_id to;
   peer::replica_message what;
-  bool begins_anew = false; // at the log start, so it needs the producers and last markers below that
+  bool begins_anew = false; // at the local start, so it needs the producers and last markers below that
 };
 
 struct propose_in_sync { // ask the controller; then say proposal_answered()
@@ -186,7 +198,7 @@ struct propose_in_sync { // ask the controller; then say proposal_answered()
 
 using effect =
     std::variant<append_batch, answer_produce, read_log, answer_fetch, tell_offsets, read_for_follower,
-                 tell_follower, propose_in_sync, append_marker, peer::transaction_message>;
+                 tell_follower, propose_in_sync, append_marker, peer::transaction_message, read_evicted>;
 using effects = std::vector<effect>;
 
 // The committed part of a log at one moment.
@@ -208,7 +220,7 @@ public:
   // still happen), those of refused() and failed(). All but timed_out and unknown_result mean that nothing
   // was appended.
   effects produce(const produce_input& input, instant now, timestamp wall);
-  // Exactly one read_log or answer_fetch follows for `id`, unless it is forgotten before. Data is read when
+  // Exactly one read_log, read_evicted or answer_fetch follows for `id`, unless it is forgotten before. Data is read when
   // `bytes_min` of it lie between the batch of `from` and the high watermark, or the deadline comes;
   // `bytes_min` above `bytes_max` counts as `bytes_max`. If one of `nearby` can serve it, it is named at once. Errors: not_leader, fenced_leader_epoch,
   // unknown_leader_epoch, offset_out_of_range (below the log start, above the log end).
@@ -249,6 +261,9 @@ public:
   // This log has moved its start. Parked fetches below it are answered offset_out_of_range. Requires: log_start <=
   // high_watermark(). An older start than was told before changes nothing.
   effects start_moved(offset log_start);
+  // This log has evicted the records below this offset, and the followers are to do so too. Requires: local_start <=
+  // high_watermark(). An older one than was told before changes nothing.
+  effects local_start_moved(offset local_start, instant now);
   // This log is compacted up to there.
   void compacted(offset end) { compacted_end_ = end; }
 
@@ -257,6 +272,8 @@ public:
   // fetch has a window.
   // A follower whose log differs from this one is told so and gets no data.
   effects follower_asks(node_id follower, const peer::replica_fetch& fetch, instant now);
+  // True once after a follower has asked for room on its disk.
+  bool take_room_request() { return std::exchange(room_requested_, false); }
   // The read for this follower is over. `sent` is nullopt if it has failed.
   effects follower_read(node_id follower, const std::optional<sent_batches>& sent, instant now);
   // A follower has records on disk.
@@ -293,16 +310,18 @@ public:
   [[nodiscard]] leader_epoch epoch() const { return epoch_; }
   [[nodiscard]] offset begin() const { return begin_; } // where the epoch began to append
   [[nodiscard]] offset log_start() const { return log_start_; }
+  [[nodiscard]] offset local_start() const { return std::max(local_start_, log_start_); }
   // Every other member of the in-sync set has removed what is to go below this offset. 0 while the set is too small.
   [[nodiscard]] offset removable() const;
   [[nodiscard]] offset log_end() const { return log_end_; } // decided, durable or not
   [[nodiscard]] offset high_watermark() const { return high_watermark_; }
-  // The first offset of the oldest transaction without a committed marker; at most the high watermark.
+  [[nodiscard]] uint64_t committed_bytes() const { return committed_position_; } // in this epoch
+  // The first offset of the oldest transaction without a committed marker; from the local start to the high watermark.
   [[nodiscard]] offset last_stable() const;
   [[nodiscard]] const transaction_table& transactions() const { return producers_.transactions(); }
   [[nodiscard]] const producer_table& producers() const { return producers_; }
   [[nodiscard]] offset durable_end() const { return durable_end_; } // here
-  // Committed, and compacted on every replica: tombstones below it may go.
+  // Committed, and compacted on every replica: tombstones below it may go. 0 while a replica has evicted records.
   [[nodiscard]] offset cleaned_by_all() const;
   // Followers may compact below it. Like cleaned_by_all(), it is 0 during a backup's hold, which a follower may not know of yet.
   [[nodiscard]] offset compactable_end() const;
@@ -381,8 +400,13 @@ private:
   // replica could lead.
   [[nodiscard]] std::optional<instant> hand_over_deadline() const;
   void refuse_follower(effects& out, node_id to, const peer::replica_fetch& fetch, ec why) const;
-  // Where the logs part, if the follower's is no prefix of this one.
-  [[nodiscard]] std::optional<peer::replica_diverged> divergence(const peer::replica_fetch& fetch) const;
+  // Where the logs part, if the follower's is no prefix of this one, or ends below `start`.
+  [[nodiscard]] std::optional<peer::replica_diverged> divergence(const peer::replica_fetch& fetch,
+                                                                 offset start) const;
+  // As in peer::replica_data.
+  [[nodiscard]] offset local_start_to_tell() const {
+    return local_start_ > wanted_start_ ? local_start_ : offset{0};
+  }
   void answer_removed(effects& out, node_id to, const peer::replica_fetch& fetch) const;
   [[nodiscard]] error out_of_range(offset from) const;
   [[nodiscard]] error not_serving() const;
@@ -397,6 +421,7 @@ private:
   offset begin_{0};
   offset log_start_{0};
   offset wanted_start_{0}; // that the followers are told: this log's own, or a later one
+  offset local_start_{0};  // the log start may have passed it
   offset log_end_{0};
   offset high_watermark_{0};
   offset written_end_{0};      // here; at least the durable end
@@ -410,6 +435,7 @@ private:
   std::optional<error> failure_;
   bool ended_ = false;
   bool takes_restored_ = true;
+  bool room_requested_ = false;
   std::vector<epoch_begin> lineage_; // ends with this epoch
   in_sync_set in_sync_;
   follower_fetches followers_;

@@ -8,7 +8,8 @@
 namespace pessoa::protocol {
 
 offset partition_leader::cleaned_by_all() const {
-  if (settings_.config.held_for_backup) return offset{0};
+  // The bucket is never compacted, so it may hold the values that tombstones here delete.
+  if (settings_.config.held_for_backup || local_start_ > log_start_) return offset{0};
   return in_sync_.cleaned_by_all(std::min(high_watermark_, compacted_end_));
 }
 

@@ -26,20 +26,21 @@ void partition_leader::refuse_follower(effects& out, node_id to, const peer::rep
   out.push_back(tell_follower{to, refused});
 }
 
-std::optional<peer::replica_diverged> partition_leader::divergence(const peer::replica_fetch& fetch) const {
+std::optional<peer::replica_diverged> partition_leader::divergence(const peer::replica_fetch& fetch,
+                                                                   offset start) const {
   // By epoch and offset, never by offset alone: two logs of one length may hold different records.
   auto agreed = fetch.last_epoch < leader_epoch{0}
                     ? epoch_end{fetch.last_epoch, log_end_}
                     : end_of_epoch(lineage_, log_end_, std::min(fetch.last_epoch, epoch_));
-  if (fetch.from < log_start_ || agreed.epoch != fetch.last_epoch || fetch.from > agreed.end) {
+  if (fetch.from < start || agreed.epoch != fetch.last_epoch || fetch.from > agreed.end) {
     return peer::replica_diverged{key_, epoch_, fetch.life, agreed.epoch, agreed.end, log_start_};
   }
   return std::nullopt;
 }
 
-// Empty data tells a removed replica that all its records are on this disk, so that it may delete them.
+// Empty data tells a removed replica that all its records are on this disk or in the bucket, so that it may delete them.
 void partition_leader::answer_removed(effects& out, node_id to, const peer::replica_fetch& fetch) const {
-  if (auto diverged = divergence(fetch)) return out.push_back(tell_follower{to, *diverged});
+  if (auto diverged = divergence(fetch, log_start_)) return out.push_back(tell_follower{to, *diverged});
   if (fetch.from > durable_end_) return refuse_follower(out, to, fetch, ec::leader_not_available);
   out.push_back(
       tell_follower{to, peer::replica_data{key_, epoch_, fetch.life, fetch.from, {}, no_timestamp}});
@@ -63,9 +64,12 @@ effects partition_leader::follower_asks(node_id follower, const peer::replica_fe
       refuse_follower(out, follower, fetch, ec::unknown_leader_epoch);
     return out;
   }
-  if (auto diverged = divergence(fetch)) {
+  room_requested_ = room_requested_ || fetch.wants_room;
+  if (auto diverged = divergence(fetch, local_start())) {
     followers_.drop(follower);
-    return {tell_follower{follower, *diverged, fetch.from < log_start_}};
+    const bool begins_anew = fetch.from < local_start();
+    if (begins_anew && local_start_ > log_start_) diverged->local_start = local_start_;
+    return {tell_follower{follower, *diverged, begins_anew}};
   }
   in_sync_.matched(follower);
   auto parked = fetch;
@@ -94,7 +98,7 @@ effects partition_leader::follower_reports(node_id follower, const peer::replica
   const bool first = !in_sync_.followers().at(follower).reported;
   if (progress.durable_end > durable_end_) PESSOA_PROBE("follower_synced_first");
   in_sync_.progressed(follower, std::min(progress.durable_end, written_end_), durable_end_, now);
-  in_sync_.begins_at(follower, progress.log_start);
+  in_sync_.begins_at(follower, progress.log_start, progress.local_start);
   in_sync_.compacted(follower, progress.compacted_end);
   in_sync_.confirms(follower, progress.round);
   followers_.reported(follower, progress.durable_end, progress.has_consumers);
@@ -106,13 +110,16 @@ effects partition_leader::follower_reports(node_id follower, const peer::replica
 }
 
 std::optional<node_id> partition_leader::read_replica(const fetch_input& input) const {
-  if (input.nearby.empty() || !serves() || input.from < wanted_start_ || input.from > high_watermark_)
+  if (input.nearby.empty() || !serves() || input.from < std::max(wanted_start_, local_start_)
+      || input.from > high_watermark_)
     return std::nullopt;
   for (const auto node : input.nearby) {
     const auto found = in_sync_.followers().find(node);
     if (found == in_sync_.followers().end() || !contains(in_sync_.committed().state.isr, node)) continue;
     const auto& known = found->second;
-    if (known.reported && known.log_start <= input.from && input.from <= known.durable_end) return node;
+    if (known.reported && std::max(known.log_start, known.local_start) <= input.from
+        && input.from <= known.durable_end)
+      return node;
   }
   return std::nullopt;
 }
@@ -195,15 +202,16 @@ void partition_leader::confirm_epoch(effects& out) {
 void partition_leader::feed(effects& out) {
   if (ended_) return;
   confirm_epoch(out);
-  for (auto& due :
-       followers_.take_due(wanted_start_, written_end_, high_watermark_, cleaned_by_all(), now_)) {
+  for (auto& due : followers_.take_due(wanted_start_, local_start_to_tell(), written_end_, high_watermark_,
+                                       cleaned_by_all(), now_)) {
     if (due.data) {
       // check_disks() lets nothing more in, so this is bounded. Without these records nothing commits, and nothing is deleted.
       const bool may_use_reserve = due.fetch.from >= high_watermark_ && in_sync_.is_short_of_space();
       out.push_back(read_for_follower{due.follower, due.fetch, written_end_,
                                       std::min<size_t>(due.fetch.bytes_max, settings_.follower_bytes_max),
                                       high_watermark_, wanted_start_, cleaned_by_all(), compactable_end(),
-                                      may_use_reserve, due.fetch.window_bytes > 0, last_stable()});
+                                      may_use_reserve, due.fetch.window_bytes > 0, last_stable(),
+                                      local_start_to_tell()});
       continue;
     }
     peer::replica_data news;
@@ -219,6 +227,7 @@ void partition_leader::feed(effects& out) {
     news.fetch_number = due.fetch.number;
     news.stays_parked = due.fetch.window_bytes > 0;
     news.consumer_stable = last_stable();
+    news.local_start = local_start_to_tell();
     out.push_back(tell_follower{due.follower, news});
   }
 }

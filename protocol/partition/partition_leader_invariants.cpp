@@ -9,6 +9,8 @@ namespace pessoa::protocol {
 std::optional<std::string> partition_leader::check_invariants() const {
   if (log_start_ > wanted_start_ || wanted_start_ > high_watermark_)
     return joined("log start ", log_start_, ", wanted ", wanted_start_, ", high watermark ", high_watermark_);
+  if (local_start_ > high_watermark_)
+    return joined("local start ", local_start_, " > high watermark ", high_watermark_);
   if (high_watermark_ > log_end_) return joined("high watermark ", high_watermark_, " > log end ", log_end_);
   if (high_watermark_ > durable_end_)
     return joined("high watermark ", high_watermark_, " > durable end ", durable_end_);

@@ -20,10 +20,10 @@ size_t held_size(const produce_input& input) {
 offset partition_leader::last_stable() const {
   if (transactions().entries().empty()) return high_watermark_;
   // Markers of earlier epochs may not be committed yet, and this leader does not know which transactions they end.
-  if (!serves()) return log_start_;
+  if (!serves()) return local_start();
   auto stable = std::min(high_watermark_, transactions().oldest_open().value_or(high_watermark_));
   if (!closing_.empty()) stable = std::min(stable, closing_.begin()->first);
-  return std::max(stable, log_start_);
+  return std::max(stable, local_start());
 }
 
 // -- batches ---

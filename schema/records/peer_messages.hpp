@@ -136,6 +136,8 @@ struct replica_fetch {
   int64_t number = 0;   // repeated by the answers; 0 from earlier releases
   uint32_t window_bytes =
       0; // the leader may send so much beyond the reported durable end; 0: one answer only
+  offset told_local_start{0}; // the leader's local start that the follower knows
+  bool wants_room = false;    // the follower's disk fills up: the leader is to upload and evict at once
   friend bool operator==(const replica_fetch&, const replica_fetch&) = default;
 };
 // The leader's answer.
@@ -156,7 +158,14 @@ struct replica_data {
   bool stays_parked = false;    // more answers to that fetch follow, from the end of these batches on
   // The limit of read_committed. Unlike `last_stable`, a backup does not hold it back. no_offset from earlier releases.
   offset consumer_stable = no_offset;
+  offset local_start{0};                 // the records below it are in the bucket; 0: none is evicted
+  timestamp evicted_time = no_timestamp; // none of these has a later time
   friend bool operator==(const replica_data&, const replica_data&) = default;
+};
+struct epoch_start {
+  leader_epoch epoch;
+  offset start{0};
+  friend bool operator==(const epoch_start&, const epoch_start&) = default;
 };
 // The follower's log differs from the leader's: they agree at most up to `end` of `last_epoch`.
 struct replica_diverged {
@@ -168,6 +177,10 @@ struct replica_diverged {
   offset log_start{0};     // a log that ends below it begins anew here
   bytes last_markers = {}; // then: those below the log start, as a transaction_table; empty: none
   bytes producers = {};    // likewise, as a producer_table
+  // Not 0: a log that ends below it, and matches, begins anew here instead. The two tables are then those below it.
+  offset local_start{0};
+  timestamp evicted_time = no_timestamp; // as in replica_data
+  std::vector<epoch_start> epochs = {};  // that began below the local start
   friend bool operator==(const replica_diverged&, const replica_diverged&) = default;
 };
 // Not led here in that epoch (yet): ask again after a moment, or when newer metadata is applied.
@@ -190,6 +203,7 @@ struct replica_progress {
   int64_t round = 0;   // of the newest replica_confirm that it has heard; no_round from earlier releases
   offset compacted_end = no_offset; // of its log; no_offset from earlier releases
   bool has_consumers = false;       // it wants each new high watermark at once
+  offset local_start{0};            // on its disk; 0: it has no evicted records
   friend bool operator==(const replica_progress&, const replica_progress&) = default;
 };
 inline constexpr int64_t no_round = -1;

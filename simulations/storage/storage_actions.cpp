@@ -138,17 +138,9 @@ void storage_world::create(hosted& log) {
 
 // -- writing ---
 
-void storage_world::commit(hosted& log) {
-  auto& model = log.model;
-  bool broken = log.log->failed().has_value();
-  if (broken && random.below(10) != 0) return;
-  auto next = log.log->log_end();
-  if (!broken && next != model.end())
-    fail("the_log_ends_where_it_should",
-         name(log) + " at " + std::to_string(next.value()) + ", not " + std::to_string(model.end().value()));
+std::vector<model_batch> storage_world::draw_batches(log_model& model, offset next) {
   if (random.below(30) == 0) model.epoch = model.epoch + 1;
   std::vector<model_batch> sent;
-  std::vector<frame_input> frames;
   auto table = model.producers();
   auto count = 1 + random.below(3);
   for (uint64_t i = 0; i < count; ++i) {
@@ -177,9 +169,24 @@ void storage_world::commit(hosted& log) {
     auto head = parse_batch_header(data).value();
     table.apply(head, time.wall());
     sent.push_back({next, head.next_offset(), model.epoch, time.wall(), head, bytes::take(std::move(data))});
-    frames.push_back({sent.back().data, time.wall()});
     next = head.next_offset();
   }
+  return sent;
+}
+
+void storage_world::commit(hosted& log) {
+  auto& model = log.model;
+  bool broken = log.log->failed().has_value();
+  if (broken && random.below(10) != 0) return;
+  auto next = log.log->log_end();
+  if (!broken && next != model.end())
+    fail("the_log_ends_where_it_should",
+         name(log) + " at " + std::to_string(next.value()) + ", not " + std::to_string(model.end().value()));
+  const auto sent = draw_batches(model, next);
+  std::vector<frame_input> frames;
+  frames.reserve(sent.size());
+  for (const auto& batch : sent)
+    frames.push_back({batch.data, batch.time});
   if (!broken) model.batches.insert(model.batches.end(), sent.begin(), sent.end());
   log.busy = true;
   auto generation = log.log->generation();
@@ -225,15 +232,16 @@ void storage_world::answered(hosted& log, const std::vector<model_batch>& sent, 
 void storage_world::truncate(hosted& log) {
   auto& model = log.model;
   auto end = log.log->log_end();
-  if (end <= model.log_start) return;
-  auto span = static_cast<uint64_t>(end - model.log_start);
+  const auto start = std::max(model.local_start(), model.eviction_in_doubt);
+  if (end <= start) return;
+  auto span = static_cast<uint64_t>(end - start);
   auto back =
       1 + static_cast<int64_t>(random.below(random.below(2) == 0 ? span : std::min<uint64_t>(span, 5)));
   auto to = end - back;
   auto new_end = to;
   for (auto& b : model.batches)
     if (b.base <= to && to < b.next) new_end = b.base;
-  if (new_end < model.log_start) return;
+  if (new_end < start) return;
   auto generation = log.log->generation();
   model.truncated = true;
   model.acked_end = std::min(model.acked_end, new_end);
@@ -265,6 +273,44 @@ void storage_world::remove_before(hosted& log) {
   model.removed = true;
   if (log.log->log_start() != start) fail("the_log_begins_where_it_should", name(log));
   note(static_cast<uint64_t>(start.value()));
+}
+
+void storage_world::evict(hosted& log) {
+  if (evictions.below(4) == 0) return begin_evicted(log);
+  auto& model = log.model;
+  std::vector<offset> ends;
+  for (const auto& batch : model.batches)
+    if (batch.next > model.local_start() && batch.next <= model.acked_end) ends.push_back(batch.next);
+  if (ends.empty()) return;
+  const auto start = ends[evictions.below(ends.size())];
+  if (!log.log->evict_before(start, model.max_time_below(start))) {
+    model.eviction_in_doubt = start;
+    return;
+  }
+  ++outcome.evictions;
+  model.evicted_to = start;
+  model.removed = true;
+  check_local_start(log);
+  note(static_cast<uint64_t>(start.value()));
+}
+
+// As a follower does whose leader has evicted the next batches.
+void storage_world::begin_evicted(hosted& log) {
+  auto& model = log.model;
+  if (evictions.below(2) == 0) model.epoch = model.epoch + 1;
+  model.skipped = draw_batches(model, model.end());
+  auto of_leader = model;
+  of_leader.skip();
+  const auto at = of_leader.end();
+  if (!log.log->begin_evicted(at, of_leader.producers(),
+                              {model.log_start, of_leader.max_time_below(at), of_leader.lineage()})) {
+    if (!log.log->failed()) model.skipped.clear();
+    return;
+  }
+  ++outcome.new_beginnings;
+  model.skip();
+  check_local_start(log);
+  note(static_cast<uint64_t>(at.value()));
 }
 
 void storage_world::remove(hosted& log) {

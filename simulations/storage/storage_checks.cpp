@@ -2,6 +2,7 @@
 #include "persistence/commit/journal_format.hpp"
 #include "persistence/log/frame_walk.hpp"
 #include "persistence/log/log_files.hpp"
+#include "schema/base/joined.hpp"
 #include "simulations/storage/storage_world.hpp"
 
 namespace pessoa::sim {
@@ -80,6 +81,14 @@ void storage_world::check_recovered(hosted& log, const recovery_report& report) 
   if (start != model.log_start) model.removed = true;
   model.log_start = start;
   model.start_in_doubt.reset();
+  if (!model.skipped.empty() && end == model.skipped.back().next) model.skip();
+  model.skipped.clear();
+  if (const auto evicted = std::exchange(model.eviction_in_doubt, offset{0});
+      evicted > model.local_start() && evicted == log.log->local_start()) {
+    model.evicted_to = evicted;
+    model.removed = true;
+  }
+  check_local_start(log);
   if (end < model.acked_end)
     fail("what_was_acknowledged_is_there", name(log) + " ends at " + std::to_string(end.value())
                                                + ", acknowledged was "
@@ -111,6 +120,17 @@ void storage_world::check_recovered(hosted& log, const recovery_report& report) 
   model.acked_end = end;
 }
 
+void storage_world::check_local_start(hosted& log) {
+  const auto& model = log.model;
+  const auto start = model.local_start();
+  if (log.log->log_start() != model.log_start || log.log->local_start() != start)
+    fail("the_log_begins_where_it_should",
+         joined(name(log), " has the log start ", log.log->log_start(), " and the local start ",
+                log.log->local_start(), ", not ", model.log_start, " and ", start));
+  if (start > model.log_start && log.log->evicted_time() < model.max_time_below(start))
+    fail("a_time_is_found_where_it_is", name(log) + " has evicted a record that is younger than it says");
+}
+
 // Producers of removed records are still known. Only a truncation can make a log forget producers, of whom it
 // then has no batch: it is not cut back to what they did before.
 void storage_world::check_producers(hosted& log) {
@@ -123,7 +143,7 @@ void storage_world::check_producers(hosted& log) {
     auto* has = known.find(producer_id{id});
     auto* had = expected.find(producer_id{id});
     bool there = std::any_of(model.batches.begin(), model.batches.end(), [&](auto& b) {
-      return b.base >= log.log->log_start() && b.head.idempotent() && b.head.producer == producer_id{id};
+      return b.base >= log.log->local_start() && b.head.idempotent() && b.head.producer == producer_id{id};
     });
     if (has == nullptr && !there) continue;
     may_forget = has != nullptr && had != nullptr && has->count > 0 && had->count > 0
@@ -147,7 +167,7 @@ void storage_world::check_producers(hosted& log) {
 void storage_world::read_back(hosted& log, bool to_the_end) {
   auto& model = log.model;
   auto end = log.log->log_end();
-  auto at = model.log_start;
+  auto at = model.local_start();
   if (!to_the_end && end > at) at = at + static_cast<int64_t>(random.below(static_cast<uint64_t>(end - at)));
   size_t i = 0;
   while (i < model.batches.size() && model.batches[i].next <= at)

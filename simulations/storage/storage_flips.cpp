@@ -179,6 +179,7 @@ bool storage_world::start_flipped(flipped& flip) {
     flip.lost[i] = reported;
     flip.mended = flip.mended || (flip.owner == i && report.frames_from_journal > 0);
     auto end = (*opened)->log_end();
+    if (!log.model.skipped.empty() && (*opened)->local_start() > log.model.end()) log.model.skip();
     // A rotten last record of the journal looks like one that was never finished, and it may have been the one that a
     // deletion left; only here is a log made anew under the same key.
     bool undone = flip.owner == logs.size() && log.forgotten_at_round == outcome.journal_rounds;
@@ -188,14 +189,14 @@ bool storage_world::start_flipped(flipped& flip) {
     // durable.
     auto must = concerned ? std::min(log.model.acked_end, log.model.last_commit) : log.model.acked_end;
     // Removed may be what any of them says: the file that knows may be the one that is damaged.
-    auto kept = std::max({(*opened)->log_start(), log.model.log_start,
+    auto kept = std::max({(*opened)->local_start(), log.model.local_start(), log.model.eviction_in_doubt,
                           log.model.start_in_doubt.value_or(log.model.log_start)});
     for (auto& batch : log.model.batches) {
       if (flip.owner == i && batch.base != flip.hit && batch.base >= kept && batch.next <= must
           && !is_somewhere(log, batch))
         fail("what_is_whole_stays", name(log) + " at " + std::to_string(batch.base.value())
                                         + " is in no file any more, after a flip in " + flip.file);
-      if (batch.base < (*opened)->log_start() || batch.next > end) continue;
+      if (batch.base < (*opened)->local_start() || batch.next > end) continue;
       auto got = (*opened)->read(batch.base, end, 1);
       if (disk.is_cut()) return false;
       if (!got.ok() && got.error().code != ec::corrupt_data)

@@ -34,7 +34,7 @@ void storage_world::look_up(hosted& log) {
 
 void storage_world::find_a_time(hosted& log) {
   auto& batches = log.model.batches;
-  auto start = log.log->log_start();
+  auto start = log.log->local_start();
   auto limit =
       start + static_cast<int64_t>(lookups.below(static_cast<uint64_t>(log.log->log_end() - start) + 1));
   auto& near = batches[lookups.below(batches.size())];
@@ -51,7 +51,7 @@ void storage_world::find_a_time(hosted& log) {
 }
 
 void storage_world::ask_retention(hosted& log) {
-  auto start = log.log->log_start();
+  auto start = log.log->local_start();
   auto end = log.log->log_end();
   auto limit = start + static_cast<int64_t>(lookups.below(static_cast<uint64_t>(end - start) + 1));
   if (lookups.below(2) == 0) limit = end;

@@ -38,8 +38,8 @@ storage_outcome run_storage_seed(uint64_t seed) {
 
 storage_world::storage_world(uint64_t seed)
     : random(seed), disk_random(seed ^ 0x6469736bull), schedule(seed ^ 0x7363686564ull),
-      habits(seed ^ 0x6861626974ull), lookups(seed ^ 0x6c6f6f6bull), manner(draw_habit(habits)),
-      disk(disk_random, draw_disk(disk_random, manner)) {
+      habits(seed ^ 0x6861626974ull), lookups(seed ^ 0x6c6f6f6bull), evictions(seed ^ 0x6576696374ULL),
+      manner(draw_habit(habits)), disk(disk_random, draw_disk(disk_random, manner)) {
   settings.journal_from_logs = 1 + random.below(5);
   settings.journal_bytes_max = 3000 + random.below(40'000);
   settings.reserve_bytes = 2000;
@@ -52,6 +52,7 @@ storage_world::storage_world(uint64_t seed)
   with_flip = random.below(4) == 0;
   with_deletions = random.below(2) == 0;
   with_cuts_in_recovery = random.below(2) == 0;
+  with_evictions = evictions.below(4) == 0;
   logs.resize(1 + random.below(6));
   if (manner == habit::restless) {
     with_deletions = with_cuts_in_recovery = true;
@@ -209,6 +210,7 @@ void storage_world::remove_at_last() {
 }
 
 void storage_world::cut_something(hosted& log) {
+  if (with_evictions && evictions.below(2) == 0) return evict(log);
   switch (habits.below(6)) {
   case 0:
     return remove(log);
@@ -247,6 +249,7 @@ void storage_world::act() {
   }
   if (log.busy) return;
   if (manner == habit::failed_write_backs && habits.below(8) == 0) return log.log->release_files();
+  if (with_evictions && log.takes_changes() && evictions.below(10) == 0) return evict(log);
   auto choice = random.below(100);
   if (choice < 82) return commit(log);
   if (log.log->failed()) return;

@@ -96,11 +96,14 @@ struct storage_world {
   void open_again(hosted& log);
   [[nodiscard]] bool all_are_open() const;
   void create(hosted& log);
+  std::vector<model_batch> draw_batches(log_model& model, offset next);
   void commit(hosted& log);
   void answered(hosted& log, const std::vector<model_batch>& sent, persistence::commit_outcome done,
                 uint64_t generation);
   void truncate(hosted& log);
   void remove_before(hosted& log);
+  void evict(hosted& log);
+  void begin_evicted(hosted& log);
   void remove(hosted& log);
   [[nodiscard]] std::string path(const hosted& log) const;
   [[nodiscard]] std::string name(const hosted& log) const;
@@ -108,6 +111,7 @@ struct storage_world {
   // -- storage_checks.cpp ---
   void check_durable(hosted& log, const model_batch& batch);
   void check_recovered(hosted& log, const persistence::recovery_report& report);
+  void check_local_start(hosted& log);
   void check_producers(hosted& log);
   void read_back(hosted& log, bool to_the_end);
 
@@ -136,13 +140,14 @@ struct storage_world {
   // Apart from all else, so that a directory without a habit is what it would be without any.
   seeded_random habits;
   seeded_random lookups; // what is asked beside records, and the wall clock's jumps
+  seeded_random evictions;
   habit manner;
   sim_disk disk;
   stepped_clock time;
   persistence::commit_settings settings;
   persistence::log_settings log_options;
   bool with_errors = false, with_full_disk = false, with_flip = false, with_deletions = false,
-       with_cuts_in_recovery = false;
+       with_cuts_in_recovery = false, with_evictions = false;
 
   std::unique_ptr<persistence::data_directory> directory;
   std::unique_ptr<stepped_pool> pool;

@@ -112,6 +112,7 @@ struct cluster_fixture : test::deterministic_system {
               [](const ptr<replica_failed>&) { FAIL("unexpected"); },
               [](const ptr<replica_released>&) { FAIL("unexpected"); },
               [](disk_atom) {},
+              [](make_room_atom) {},
               [](const ptr<peer_linked>&) {},
               [](const ptr<worker_command>&) { FAIL("unexpected"); },
               [](const ptr<broker_leave>&) { FAIL("unexpected"); },

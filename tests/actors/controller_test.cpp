@@ -49,6 +49,7 @@ struct controller_fixture : test::deterministic_system {
           [](const ptr<replica_failed>&) { FAIL("unexpected"); },
           [](const ptr<replica_released>&) { FAIL("unexpected"); },
           [](disk_atom) {},
+          [](make_room_atom) {},
           [](const ptr<peer_linked>&) { FAIL("unexpected"); },
           [](const ptr<worker_command>&) { FAIL("unexpected"); },
           [](const ptr<broker_leave>&) { FAIL("unexpected"); },

@@ -58,6 +58,7 @@ struct coordinator_fixture : test::deterministic_system {
           [](const ptr<replica_failed>&) {},
           [](const ptr<replica_released>&) {},
           [](disk_atom) {},
+          [](make_room_atom) {},
           [](const ptr<peer_linked>&) {},
           [](const ptr<worker_command>&) {},
           [](const ptr<broker_leave>&) {},

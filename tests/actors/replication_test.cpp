@@ -103,6 +103,7 @@ struct cluster_fixture : test::deterministic_system {
           [this](const ptr<replica_failed>& m) { failures.push_back(*m); },
           [](const ptr<replica_released>&) { FAIL("unexpected"); },
           [](disk_atom) {},
+          [](make_room_atom) {},
           [](const ptr<peer_linked>&) { FAIL("unexpected"); },
           [](const ptr<worker_command>&) { FAIL("unexpected"); },
           [](const ptr<broker_leave>&) { FAIL("unexpected"); },

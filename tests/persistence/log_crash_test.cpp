@@ -34,6 +34,8 @@ TEST_CASE("crash: 300 seeds lose nothing that was acknowledged", "[persistence][
     sum.journal_rounds += one.journal_rounds;
     sum.truncations += one.truncations;
     sum.removals += one.removals;
+    sum.evictions += one.evictions;
+    sum.new_beginnings += one.new_beginnings;
     sum.deletions += one.deletions;
     sum.torn_tails += one.torn_tails;
     sum.frames_from_journal += one.frames_from_journal;
@@ -41,9 +43,10 @@ TEST_CASE("crash: 300 seeds lose nothing that was acknowledged", "[persistence][
   }
   // Seeds that met none of it would prove nothing.
   CHECK(sum.acknowledged > 10'000);
-  for (auto met : {sum.refused, sum.failed, sum.power_losses, sum.kills, sum.clean_stops,
-                   sum.crashes_in_recovery, sum.journal_rounds, sum.truncations, sum.removals, sum.deletions,
-                   sum.torn_tails, sum.frames_from_journal, sum.losses_reported})
+  for (auto met :
+       {sum.refused, sum.failed, sum.power_losses, sum.kills, sum.clean_stops, sum.crashes_in_recovery,
+        sum.journal_rounds, sum.truncations, sum.removals, sum.evictions, sum.new_beginnings, sum.deletions,
+        sum.torn_tails, sum.frames_from_journal, sum.losses_reported})
     CHECK(met > 5);
 }
 

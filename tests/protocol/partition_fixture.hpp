@@ -42,6 +42,7 @@ struct partition_fixture {
   std::map<request_id, result<produced>> produce_answers;
   std::map<request_id, result<fetch_nothing>> fetch_answers;
   std::map<request_id, read_log> reads;
+  std::map<request_id, read_evicted> evicted_reads;
   std::map<request_id, append_batch> appends;
   std::map<request_id, result<void>> offset_answers;
   std::vector<read_for_follower> follower_reads;
@@ -169,6 +170,10 @@ private:
     REQUIRE(reads.emplace(e.id, e).second);
     REQUIRE(e.from < e.limit);
     REQUIRE(e.limit <= leader->high_watermark()); // nothing uncommitted is read
+  }
+  void note_one(const read_evicted& e) {
+    REQUIRE_FALSE((fetch_answers.contains(e.id) || reads.contains(e.id)));
+    REQUIRE(evicted_reads.emplace(e.id, e).second);
   }
   void note_one(const answer_fetch& e) {
     REQUIRE_FALSE(reads.contains(e.id));

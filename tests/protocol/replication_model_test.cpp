@@ -37,6 +37,7 @@ enum step : uint8_t {
   fence,
   elect,
   retain,
+  evict,
   cut,
   steps
 };
@@ -229,7 +230,11 @@ private:
       return;
     }
     case retain:
-      if (node.leader) w.retain(node, node.log.start + static_cast<int64_t>(random_.below(3)));
+      if (node.leader) w.retain(node, node.log.log_start + static_cast<int64_t>(random_.below(3)));
+      return;
+    case evict:
+      for (auto& leader : w.nodes)
+        w.evict(leader, leader.log.start + static_cast<int64_t>(1 + random_.below(3)));
       return;
     case steps:
       return;
@@ -249,6 +254,7 @@ uint64_t walks(uint64_t usual) {
 
 void walk_all(int nodes, int min_in_sync, uint64_t count) {
   size_t acknowledged = 0, elections = 0, truncations = 0, restarts = 0, proposals = 0, removals = 0;
+  size_t evictions = 0, begun_at_local_start = 0;
   auto* only = std::getenv("PESSOA_WALK"); // one seed, to look at it
   for (uint64_t seed = only ? std::strtoull(only, nullptr, 10) : 1; seed <= count; ++seed) {
     walk one{seed, nodes, min_in_sync};
@@ -268,6 +274,8 @@ void walk_all(int nodes, int min_in_sync, uint64_t count) {
     restarts += one.world.restarts_of_log;
     proposals += one.world.proposals;
     removals += one.world.removals;
+    evictions += one.world.evictions;
+    begun_at_local_start += one.world.begun_at_local_start;
   }
   // The walks have met what they are meant to meet.
   INFO("acknowledged " << acknowledged << " elections " << elections << " truncations " << truncations
@@ -278,6 +286,8 @@ void walk_all(int nodes, int min_in_sync, uint64_t count) {
   CHECK(proposals > count / 4);
   CHECK(restarts > 0);
   CHECK(removals > count / 50);
+  CHECK(evictions > count / 50);
+  CHECK(begun_at_local_start > 0);
 }
 
 } // namespace

@@ -43,21 +43,30 @@ struct world_batch {
 };
 
 struct world_log {
-  offset start{0};
-  std::deque<world_batch> batches; // one record each; on disk
-  producer_table before;           // of what was removed from the start
+  offset start{0};                       // the local one
+  std::deque<world_batch> batches;       // one record each; on disk
+  producer_table before;                 // of what was removed from the start
+  offset log_start{0};                   // the records from here to `start` are evicted
+  std::vector<epoch_begin> earlier = {}; // the epochs of those
 
   [[nodiscard]] offset end() const { return start + static_cast<int64_t>(batches.size()); }
   [[nodiscard]] const world_batch& at(offset o) const { return batches[static_cast<size_t>(o - start)]; }
   void cut(offset to) { batches.resize(static_cast<size_t>(std::max<int64_t>(0, to - start))); }
   void remove_before(offset to) {
+    evict_before(to);
+    log_start = std::max(log_start, std::min(to, start));
+    if (log_start == start) earlier.clear();
+  }
+  void evict_before(offset to) {
+    earlier = lineage();
+    std::erase_if(earlier, [&](const epoch_begin& begun) { return begun.start >= std::max(to, start); });
     for (; start < to && !batches.empty(); ++start) {
       before.apply(batches.front().header, timestamp{1});
       batches.pop_front();
     }
   }
   [[nodiscard]] std::vector<epoch_begin> lineage() const {
-    std::vector<epoch_begin> out;
+    auto out = earlier;
     for (auto& b : batches)
       if (out.empty() || out.back().epoch != b.header.epoch)
         out.push_back({b.header.epoch, b.header.base_offset});
@@ -129,6 +138,7 @@ public:
   std::vector<world_question> questions;
   instant now{};
   size_t acknowledged = 0, elections = 0, truncations = 0, restarts_of_log = 0, proposals = 0, removals = 0;
+  size_t evictions = 0, begun_at_local_start = 0;
 
   [[nodiscard]] const std::string& broken() const { return broken_; }
   [[nodiscard]] const world_record& newest() const { return history.back(); }
@@ -178,17 +188,36 @@ public:
     if (auto* cut = std::get_if<truncate_log>(&how)) {
       ++truncations;
       node.log.cut(cut->to);
+    } else if (const auto& anew = std::get<begin_log_at>(how); anew.evicted) {
+      ++begun_at_local_start;
+      check_uploaded(node.log, anew.evicted->log_start);
+      node.log = {anew.at,
+                  {},
+                  anew.producers,
+                  std::max(node.log.log_start, anew.evicted->log_start),
+                  anew.evicted->lineage};
     } else {
       ++restarts_of_log;
-      node.log = {std::get<begin_log_at>(how).at, {}, {}};
+      node.log = {anew.at, {}, {}, anew.at};
     }
     if (node.follower)
-      perform(node, node.follower->log_cut(node.log.start, node.log.end(), node.log.lineage(), now));
+      perform(node, node.follower->log_cut(node.log.log_start, node.log.end(), node.log.lineage(), now,
+                                           node.log.start));
     return true;
   }
   bool retain(world_node& node, offset to) {
     if (!node.up || !node.leader || to > node.leader->high_watermark()) return false;
     perform(node, node.leader->remove_before(to, now));
+    return true;
+  }
+  // An object ends there, and the leader evicts up to it.
+  bool evict(world_node& node, offset to) {
+    if (!node.up || !node.leader || to <= node.log.start || to > node.leader->high_watermark()) return false;
+    check(); // it notes the committed records
+    ++evictions;
+    object_ends_.insert(to);
+    node.log.evict_before(to);
+    perform(node, node.leader->local_start_moved(to, now));
     return true;
   }
 
@@ -359,6 +388,8 @@ public:
                  : node.follower ? node.follower->cleaned_by_all()
                                  : offset{0});
       if (node.follower) note(node.follower->check_invariants());
+      if (node.log.start > node.log.log_start && !object_ends_.contains(node.log.start))
+        return fail("a local start where no object ends");
       if (!node.leader) continue;
       note(node.leader->check_invariants());
       auto mark = node.leader->high_watermark();
@@ -411,6 +442,12 @@ public:
   }
 
 private:
+  // Records that differ from the bucket's must be truncated, and so set aside, before the log begins anew.
+  void check_uploaded(const world_log& log, offset from) {
+    for (auto at = std::max(from, log.start); at < log.end(); ++at)
+      if (const auto known = committed_.find(at); known != committed_.end() && !(known->second == log.at(at)))
+        return fail(joined("the record at offset ", at, " is erased, and the bucket has another"));
+  }
   void check_held(offset by_all) {
     for (auto& node : nodes)
       if (node.log.end() < by_all && !node.lost_disk && restarts_of_log == 0)
@@ -492,7 +529,8 @@ private:
   void lead(world_node& node, const world_record& record) {
     leader_start start;
     start.epoch = record.state.epoch;
-    start.log_start = node.log.start;
+    start.log_start = node.log.log_start;
+    start.local_start = node.log.start;
     start.log_end = node.log.end();
     start.producers = node.log.producers();
     start.self = node.id;
@@ -508,7 +546,8 @@ private:
     start.leader = record.state.leader;
     start.life = node.life;
     start.in_sync = contains(record.state.isr, node.id);
-    start.log_start = node.log.start;
+    start.log_start = node.log.log_start;
+    start.local_start = node.log.start;
     start.log_end = node.log.end();
     start.lineage = node.log.lineage();
     start.high_watermark = std::min(node.high_watermark, node.log.end());
@@ -528,7 +567,7 @@ private:
     if (messages.size() > 12) messages.erase(messages.begin());
   }
 
-  using finished_reads = std::vector<std::pair<node_id, sent_batches>>;
+  using finished_reads = std::vector<std::pair<node_id, std::optional<sent_batches>>>;
   void perform(world_node& node, effects out) {
     finished_reads read;
     for (auto& e : out)
@@ -537,12 +576,12 @@ private:
       if (node.leader) perform(node, node.leader->follower_read(follower, sent, now));
     if (!node.leader) return;
     auto by_others = node.leader->removable();
-    if (by_others > node.log.start && node.pending.empty()) {
+    if (by_others > node.log.log_start && node.pending.empty()) {
       ++removals;
       node.log.remove_before(by_others);
-      perform(node, node.leader->start_moved(node.log.start));
+      perform(node, node.leader->start_moved(node.log.log_start));
     }
-    gone_below_ = std::max(gone_below_, std::min(by_others, node.log.start));
+    gone_below_ = std::max(gone_below_, std::min(by_others, node.log.log_start));
   }
   void perform(world_node& node, append_batch& e, finished_reads&) {
     auto raw = batches_.at(e.id);
@@ -561,6 +600,7 @@ private:
     sequence_ = 0;
   }
   void perform(world_node&, read_log&, finished_reads&) {}
+  void perform(world_node&, read_evicted&, finished_reads&) {}
   void perform(world_node&, answer_fetch&, finished_reads&) {}
   void perform(world_node&, tell_offsets&, finished_reads&) {}
   void perform(world_node&, append_marker&, finished_reads&) { PESSOA_ASSERT(false, "no transactions"); }
@@ -568,6 +608,11 @@ private:
     PESSOA_ASSERT(false, "no transactions");
   }
   void perform(world_node& node, read_for_follower& e, finished_reads& read) {
+    if (e.fetch.from < node.log.start) {
+      read.emplace_back(e.to, std::nullopt);
+      return send(node, e.to,
+                  peer::replica_refused{{}, e.fetch.epoch, e.fetch.life, ec::offset_out_of_range});
+    }
     std::vector<uint8_t> data;
     for (auto o = e.fetch.from; o < e.limit && o < e.fetch.from + 2; ++o) {
       auto& batch = (o < node.log.end() ? node.log.at(o) : node.pending.at(o - node.log.end())).data;
@@ -580,13 +625,22 @@ private:
     answer.batches = bytes::take(std::move(data));
     answer.high_watermark = e.high_watermark;
     answer.log_start = e.log_start;
+    answer.local_start = e.local_start;
     answer.cleaned_by_all = e.cleaned_by_all;
     answer.fetch_number = e.fetch.number;
     answer.stays_parked = e.stays_parked;
     read.emplace_back(e.to, sent_batches{std::min(e.limit, e.fetch.from + 2), answer.batches.size()});
     send(node, e.to, std::move(answer));
   }
-  void perform(world_node& node, tell_follower& e, finished_reads&) { send(node, e.to, std::move(e.what)); }
+  void perform(world_node& node, tell_follower& e, finished_reads&) {
+    if (auto* diverged = std::get_if<peer::replica_diverged>(&e.what);
+        diverged != nullptr && diverged->local_start > offset{0}) {
+      diverged->producers = bytes::take(node.log.producers().below(node.log.start).encode());
+      for (const auto& begun : node.log.earlier)
+        diverged->epochs.push_back({begun.epoch, begun.start});
+    }
+    send(node, e.to, std::move(e.what));
+  }
   void perform(world_node& node, propose_in_sync& e, finished_reads&) {
     ++proposals;
     questions.push_back({node.id, node.life, std::move(e.request), false, std::nullopt});
@@ -605,7 +659,11 @@ private:
   void perform(world_node& node, begin_log_at& e) { node.cutting = e; }
   void perform(world_node& node, move_log_start& e) {
     node.log.remove_before(e.to);
-    perform(node, node.follower->start_moved(node.log.start));
+    perform(node, node.follower->start_moved(node.log.log_start));
+  }
+  void perform(world_node& node, move_local_start& e) {
+    node.log.evict_before(e.to);
+    perform(node, node.follower->local_start_moved(node.log.start));
   }
   void perform(world_node&, complain& e) { fail("a follower complains: " + e.why.message); }
   void perform(world_node&, stop_following& e) { fail(e.why.message); }
@@ -614,6 +672,7 @@ private:
   std::map<offset, world_batch> committed_; // ghost: all that any leader ever showed as committed
   offset told_{0};                          // ghost: the highest that consumers have seen
   offset gone_below_{0};                    // ghost: what was said to be removed
+  std::set<offset> object_ends_;            // ghost: where leaders have evicted to
   int64_t next_life_ = 1;
   request_id next_id_ = 0;
   producer_epoch client_epoch_{0};

@@ -64,10 +64,10 @@ struct log_fixture {
     append(count, 1, std::max(log->last_epoch(), leader_epoch{0}));
     log->sync().value();
   }
-  // All that the log gives back, from its start.
+  // All that the log gives back, from its local start.
   std::vector<uint8_t> content(size_t bytes_max = 4096) const {
     std::vector<uint8_t> all;
-    for (auto at = log->log_start(); at < log->log_end();) {
+    for (auto at = log->local_start(); at < log->log_end();) {
       auto got = log->read(at, log->log_end(), bytes_max).value();
       REQUIRE(got.next > at);
       all.insert(all.end(), got.data.data(), got.data.data() + got.data.size());
