@@ -359,6 +359,7 @@ class Scenario:
     variables: tuple[str, ...] = ()  # settings of the nodes, as NAME=VALUE
     binary: str = BINARY  # of the nodes, at their first start
     own_disks: bool = False  # each node has a file system that the scenario can fill
+    bucket: bool = False  # a directory beside them
 
 
 def play(scenario: Scenario) -> int:
@@ -371,7 +372,8 @@ def play(scenario: Scenario) -> int:
         places = [replace(place, inside=("env", *scenario.variables)) for place in loopback_places(scenario.nodes)]
         if scenario.own_disks:
             places = small_disks.mount(root, places, mounts)
-        cluster = Cluster(root, places, ["--offsets-partitions", "3", "--upkeep-interval", "200ms"], scenario.binary)
+        bucket = ["--bucket", os.path.join(root, "bucket")] if scenario.bucket else []
+        cluster = Cluster(root, places, ["--offsets-partitions", "3", "--upkeep-interval", "200ms", *bucket], scenario.binary)
         try:
             run = Run(cluster)
             scenario.act(run)

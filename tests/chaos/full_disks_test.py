@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import json
+import shutil
 import sys
 import time
 
 from confluent_kafka import Consumer
 
-from disks import GROUP, TOPIC, Run, Scenario, expect, main
+from disks import GROUP, PARTITIONS, TOPIC, Run, Scenario, expect, main
 from kafka_clients import settings, transact, transactional_producer
 from small_disks import MIB, RESERVE, fill, make_room
 
@@ -87,7 +88,27 @@ def group_reads(run: Run) -> None:
     run.check_served()
 
 
-SCENARIOS = [Scenario(act, own_disks=True) for act in (filled_by_transaction, last_byte, group_reads)]
+def evicted(run: Run) -> None:
+    """With a bucket, disks that have lost their last byte make room by themselves, and then take several times that space."""
+    def write_bulk(mebibytes: int) -> None:
+        run.produce(TOPIC, [(number % PARTITIONS, None, f"{next(run.serial):065536}") for number in range(16 * mebibytes)])
+
+    write_bulk(40)
+    for node in run.nodes:
+        fill(node, 0)
+    run.say("all disks are full")
+    run.wait(lambda: all(shutil.disk_usage(node.data).free > 2 * RESERVE for node in run.nodes), "every disk has room")
+    run.await_health()
+    run.say("every disk has room")
+    write_bulk(120)
+    run.say("three times that room is written")
+    run.await_health()
+    run.check_served()
+    expect(run.verify()["ok"], "the replicas differ")
+
+
+SCENARIOS = [*(Scenario(act, own_disks=True) for act in (filled_by_transaction, last_byte, group_reads)),
+             Scenario(evicted, own_disks=True, bucket=True)]
 
 if __name__ == "__main__":
     sys.exit(main(SCENARIOS))
