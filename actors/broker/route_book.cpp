@@ -3,6 +3,8 @@
 #include "actors/route_handles.hpp"
 #include "schema/internal_topics.hpp"
 
+#include <algorithm>
+
 namespace pessoa::actors {
 
 namespace {
@@ -77,6 +79,9 @@ std::shared_ptr<const routing_snapshot> route_book::next(const protocol::metadat
 
   newest_.index = image.last();
   newest_.cluster = image.cluster();
+  newest_.archive = image.bucket().archive;
+  newest_.bucket = image.bucket();
+  note_history(image);
   newest_.feature_level = image.feature_level();
   newest_.controller = controller;
   newest_.recovery = image.recovery();
@@ -94,6 +99,21 @@ std::shared_ptr<const routing_snapshot> route_book::next(const protocol::metadat
         node_route{node.registration, node.life, node.fenced, node.left, id == self || linked_.count(id) > 0,
                    image.load(id),    node.marks};
   return std::make_shared<const routing_snapshot>(newest_);
+}
+
+void route_book::note_history(const protocol::metadata_image& image) {
+  auto has_no_bucket = [](const auto& node) { return node.second.registration.bucket == ""; };
+  if (!newest_.history && std::ranges::all_of(image.nodes(), has_no_bucket)) return;
+  if (!newest_.history || *newest_.history != image.history())
+    newest_.history = std::make_shared<const protocol::term_history>(image.history());
+  const auto& deleted = image.deleted_topics();
+  const auto& known = newest_.deleted_topics;
+  if (known && std::ranges::equal(*known, deleted, {}, {}, &topic_deleted::topic)) return;
+  std::vector<topic_id> ids;
+  ids.reserve(deleted.size());
+  for (const auto& each : deleted)
+    ids.push_back(each.topic);
+  newest_.deleted_topics = std::make_shared<const std::vector<topic_id>>(std::move(ids));
 }
 
 void route_book::make_anew(const sources& from, const topic_id& id) {

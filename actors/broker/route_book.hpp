@@ -44,6 +44,7 @@ private:
     node_id self;
   };
 
+  void note_history(const protocol::metadata_image& image);
   void make_anew(const sources& from, const topic_id& id);
   void patch(const sources& from, const topic_id& id, const std::vector<size_t>& partitions);
 

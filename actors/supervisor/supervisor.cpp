@@ -11,12 +11,19 @@ void supervisor_state::start(environment* env, supervised_actors children) {
   self->monitor(children_.broker);
   self->monitor(children_.controller);
   self->monitor(children_.gateway);
+  if (children_.bucket != nullptr) self->monitor(children_.bucket);
 }
 
 void supervisor_state::stop(const ptr<node_stop>& command) {
   PESSOA_ASSERT(phase_ == phase::running);
-  phase_ = phase::stopping_broker;
   stopped_ = command->reply;
+  if (children_.bucket == nullptr) return stop_broker();
+  phase_ = phase::stopping_bucket;
+  self->send(children_.bucket, retire_atom::value);
+}
+
+void supervisor_state::stop_broker() {
+  phase_ = phase::stopping_broker;
   auto reply = make_responder<bool>(
       [closed = logs_closed_](const result<bool>& clean) { *closed = clean.ok() && *clean; });
   self->send(children_.broker, std::make_shared<broker_stop>(broker_stop{std::move(reply)}));
@@ -32,7 +39,11 @@ void supervisor_state::stop_controller() {
 }
 
 void supervisor_state::on_down(const caf::down_msg& down) {
-  if (down.source == children_.broker) {
+  if (children_.bucket != nullptr && down.source == children_.bucket) {
+    if (down.reason || phase_ != phase::stopping_bucket)
+      return report_lost_child(*env_, "the bucket actor", down);
+    stop_broker();
+  } else if (down.source == children_.broker) {
     if (down.reason || phase_ != phase::stopping_broker) return report_lost_child(*env_, "the broker", down);
     stop_controller();
   } else if (down.source == children_.controller) {

@@ -1,4 +1,4 @@
-// The SUPERVISOR role: monitors broker, controller and gateway. If one of them ends before it was asked to, or with an
+// The SUPERVISOR role: monitors bucket, broker, controller and gateway. If one of them ends before it was asked to, or with an
 // error, the process ends and recovers from disk. An orderly stop ends them in this order, each after the `down` of the
 // one before, because the broker needs the controller until its last log is closed.
 #pragma once
@@ -14,6 +14,7 @@ struct supervised_actors {
   broker_actor broker;
   controller_actor controller;
   gateway_actor gateway;
+  bucket_actor bucket = {}; // null without --bucket
 };
 
 struct supervisor_state {
@@ -27,8 +28,15 @@ struct supervisor_state {
   void on_down(const caf::down_msg& down);
 
 private:
-  enum class phase : uint8_t { running, stopping_broker, stopping_controller, stopping_gateway };
+  enum class phase : uint8_t {
+    running,
+    stopping_bucket,
+    stopping_broker,
+    stopping_controller,
+    stopping_gateway
+  };
 
+  void stop_broker();
   void stop_controller();
 
   pointer self;

@@ -155,8 +155,17 @@ partition_decision replica_failed(const replica_failed_request& request, const m
   return committed(draft);
 }
 
-result<metadata_records> record_loss(const records_lost& loss, const metadata_image& image) {
+result<metadata_records> record_loss(const record_loss_request& request, const metadata_image& image) {
+  const auto& loss = request.loss;
   PESSOA_CHECK(find(loss.key, image));
+  if (request.epoch != no_epoch) {
+    PESSOA_CHECK(check_level(feature_level_3, "objects of a bucket can be abandoned", image));
+    const auto& now = *image.find(loss.key);
+    if (now.leader != request.leader || now.epoch != request.epoch)
+      return error{ec::fenced_leader_epoch, joined("node ", request.leader, " does not lead ",
+                                                   to_string(loss.key), " in epoch ", request.epoch)};
+    return metadata_records{loss};
+  }
   PESSOA_CHECK(check_level(feature_level_2, "a loss can be recorded", image));
   auto& known = image.losses();
   if (std::find(known.begin(), known.end(), loss) != known.end()) return metadata_records{};

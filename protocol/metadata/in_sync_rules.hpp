@@ -27,7 +27,8 @@ partition_decision change_in_sync(const change_in_sync_request& request, const m
 // unknown_topic_id, unknown_partition, fenced_leader_epoch (that life is over).
 partition_decision replica_failed(const replica_failed_request& request, const metadata_image& image);
 
-// No records for a loss that is known already. Errors: unknown_topic_id, unknown_partition, unsupported_version.
-result<metadata_records> record_loss(const records_lost& loss, const metadata_image& image);
+// No records for a loss that is known already, unless the request has an epoch: only a commit proves that the controller, and so
+// the leader, is not deposed. Errors: unknown_topic_id, unknown_partition, unsupported_version, fenced_leader_epoch.
+result<metadata_records> record_loss(const record_loss_request& request, const metadata_image& image);
 
 } // namespace pessoa::protocol

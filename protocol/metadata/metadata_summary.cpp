@@ -46,6 +46,7 @@ metadata_records metadata_image::summary() const {
   for (auto node : removed_nodes_)
     out.emplace_back(node_removed{node});
   if (move_settings_ != moves_configured{}) out.emplace_back(move_settings_);
+  if (!bucket_.archive.is_nil()) out.emplace_back(bucket_);
   for (auto& change : access()->as_changes())
     out.emplace_back(std::move(change));
   if (next_producer_id_ > producer_id{0})

@@ -93,7 +93,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(25)) {
+    switch (draw(26)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test", small(6)};
     case 1:
@@ -144,6 +144,8 @@ struct any_records : metadata_fixture {
       return any_access();
     case 23:
       return any_hold();
+    case 24:
+      return bucket_chosen{archive_id{raw_id(1 + small(2))}, "/bucket", archive_id{raw_id(1)}, draw(2) == 0};
     default:
       return any_change();
     }

@@ -1,0 +1,87 @@
+#include "actors/archive/bucket_founder.hpp"
+
+#include "protocol/archive/bucket_listing.hpp"
+#include "schema/feature_level.hpp"
+
+namespace pessoa::actors {
+
+void archive_founder::advance() {
+  const auto& routes = *context_->routes;
+  if (!running_ && !drawn_.is_nil() && routes.archive != replaces_) remove_unchosen();
+  if (!routes.archive.is_nil() || routes.index < committed_ || !attempts_.may_begin(context_->now())) return;
+  const bool may_begin = context_->registered() != nullptr && context_->is_controller()
+                         && routes.feature_level >= feature_level_3 && context_->other_buckets().empty();
+  if (may_begin) {
+    attempts_.begin();
+    begin([this](const result<metadata_index>& outcome) { attempts_.end(*context_, success_of(outcome)); });
+  } else if (!has_listed_ || attempts_.problem()) {
+    try_listing();
+  }
+}
+
+// So that a wrong address or key is named at the start.
+void archive_founder::try_listing() {
+  attempts_.begin();
+  context_->store().list("", "", 1,
+                         callbacks_.of<object_listing>([this](const result<object_listing>& listed) {
+                           has_listed_ = listed.ok();
+                           attempts_.end(*context_, success_of(listed));
+                         }));
+}
+
+void archive_founder::begin(std::function<void(result<metadata_index>)> done) {
+  PESSOA_ASSERT(!running_);
+  running_ = true;
+  done_ = std::move(done);
+  replaces_ = context_->routes->archive;
+  if (drawn_.is_nil()) drawn_ = archive_id{draw_uuid(*context_->env->random)};
+  const auto first = context_->make_catalog(drawn_);
+  const auto key = protocol::catalog_key(drawn_, first.position);
+  const auto content = bytes::take(protocol::encode_catalog(first));
+  context_->store().create(key, content,
+                           callbacks_.of<bool>([this, key, content](const result<bool>& created) {
+                             if (!created) return end(created.error());
+                             create_again(key, content);
+                           }));
+}
+
+void archive_founder::create_again(const std::string& key, const bytes& content) {
+  context_->store().create(key, content, callbacks_.of<bool>([this, key](const result<bool>& created) {
+    if (!created) return end(created.error());
+    if (!*created) return commit();
+    context_->store().remove(key, callbacks_.of<void>([this](const result<void>& /*removed*/) {
+      end(error{ec::invalid_config,
+                "the server overwrites objects in spite of 'If-None-Match: *', so two leaders could "
+                "destroy each other's records; use a server that has conditional writes"});
+    }));
+  }));
+}
+
+void archive_founder::commit() {
+  context_->ask_controller(
+      choose_bucket_request{drawn_, context_->store().name(), replaces_},
+      callbacks_.of<controller_outcome>([this](const result<controller_outcome>& outcome) {
+        if (!outcome)
+          return end(
+              error{outcome.error().code, "the new archive is not committed: " + outcome.error().message
+                                              + "; see 'pessoa cluster health'"});
+        committed_ = outcome->index;
+        end(outcome->index);
+      }));
+}
+
+void archive_founder::end(result<metadata_index> outcome) {
+  running_ = false;
+  std::exchange(done_, nullptr)(std::move(outcome));
+}
+
+// The cluster has another archive than the request expected, so that can no longer be committed. If this fails, the folder is stray.
+void archive_founder::remove_unchosen() {
+  const auto drawn = std::exchange(drawn_, {});
+  const auto& chosen = context_->routes->bucket;
+  if (drawn != chosen.archive && drawn != chosen.former)
+    protocol::remove_folder(context_->store(), protocol::catalog_folder(drawn),
+                            [](const result<uint64_t>& /*removed*/) {});
+}
+
+} // namespace pessoa::actors

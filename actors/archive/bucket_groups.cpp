@@ -1,0 +1,109 @@
+#include "actors/archive/bucket_groups.hpp"
+
+#include "actors/route_handles.hpp"
+#include "schema/base/crc32c.hpp"
+#include "schema/internal_topics.hpp"
+
+namespace pessoa::actors {
+
+group_saver::group_saver(const bucket_context& context, const catalog_keeper& catalogs,
+                         partition_id partition, const partition_route& route)
+    : context_(&context), catalogs_(&catalogs), callbacks_(context),
+      key_(protocol::groups_key(catalogs.archive(), partition)), epoch_(route.epoch),
+      coordinator_(route.coordinator) {}
+
+void group_saver::advance() {
+  const auto now = context_->now();
+  if (!catalogs_->watch().has_permit()) {
+    saved_checksum_.reset(); // another cluster may overwrite it meanwhile
+    return;
+  }
+  if (now < due_ || !attempts_.may_begin(now)) return;
+  attempts_.begin();
+  read_page("");
+}
+
+std::optional<error> group_saver::problem() const {
+  return catalogs_->watch().has_permit() ? attempts_.problem() : std::nullopt;
+}
+
+void group_saver::read_page(std::string from) {
+  auto command = std::make_shared<group_command>();
+  command->what = protocol::list_offsets{std::move(from)};
+  command->reply = make_responder<protocol::group_answer>(callbacks_.of<protocol::group_answer>(
+      [this](result<protocol::group_answer> answer) { on_page(std::move(answer)); }));
+  caf::anon_send(coordinator_->actor, std::move(command));
+}
+
+void group_saver::on_page(result<protocol::group_answer> answer) {
+  auto* page = answer ? std::get_if<protocol::offsets_listed>(&*answer) : nullptr;
+  if (page == nullptr) { // the coordinator loads or is deposed, which is no problem of the bucket
+    pages_ = {};
+    attempts_.end(*context_, {});
+    due_ = context_->now()
+           + std::min<duration>(context_->env->bucket->settings().interval, std::chrono::seconds{1});
+    return;
+  }
+  for (auto& entry : page->offsets)
+    if (context_->routes->find(entry.partition.topic) != nullptr)
+      pages_.push_back({std::move(entry.group), entry.partition, entry.next, std::move(entry.metadata)});
+  if (!page->next.empty()) return read_page(std::move(page->next));
+  on_read({no_timestamp, std::exchange(pages_, {})});
+}
+
+void group_saver::on_read(protocol::saved_groups content) {
+  const auto encoded = protocol::encode_saved_groups(content);
+  const auto checksum = crc32c(byte_view{encoded}.subspan(protocol::catalog_header_bytes));
+  if (checksum != saved_checksum_) return write(std::move(content), checksum);
+  if (context_->now() < check_due_) return end({});
+  // A late request of an earlier coordinator, or of this one, may have brought older offsets back.
+  auto compare = [this, content = std::move(content), checksum](const result<bytes>& header) mutable {
+    if (!header && header.error().code != ec::not_found) return end(header.error());
+    if (!header || !same_bytes(*header, saved_header_)) return write(std::move(content), checksum);
+    check_due_ = context_->now() + context_->check_interval();
+    end({});
+  };
+  context_->store().read(key_, 0, protocol::catalog_header_bytes, callbacks_.of<bytes>(std::move(compare)));
+}
+
+void group_saver::write(protocol::saved_groups content, uint32_t checksum) {
+  if (!catalogs_->watch().has_permit()) return attempts_.end(*context_, {});
+  content.written = context_->env->time->wall();
+  auto encoded = protocol::encode_saved_groups(content);
+  saved_header_.assign(encoded.begin(), encoded.begin() + protocol::catalog_header_bytes);
+  // Late requests are likely after a failover or a failure, so the next round checks.
+  const bool was_saved = std::exchange(saved_checksum_, std::nullopt).has_value();
+  check_due_ = context_->now() + (was_saved ? context_->check_interval() : duration{0});
+  context_->store().overwrite(key_, bytes::take(std::move(encoded)),
+                              callbacks_.of<void>([this, checksum](const result<void>& written) {
+                                if (written) saved_checksum_ = checksum;
+                                end(written);
+                              }));
+}
+
+void group_saver::end(const result<void>& outcome) {
+  attempts_.end(*context_, outcome);
+  if (outcome) due_ = context_->now() + context_->env->bucket->settings().interval;
+}
+
+void group_savers::advance() {
+  const auto* topic = context_->routes->find(offsets_topic);
+  if (topic == nullptr) return savers_.clear();
+  for (size_t i = 0; i < topic->partitions.size(); ++i) {
+    const partition_id partition{static_cast<int32_t>(i)};
+    const auto& route = topic->partitions[i];
+    if (const auto known = savers_.find(partition);
+        known != savers_.end() && (route.coordinator == nullptr || known->second.epoch() != route.epoch))
+      savers_.erase(known);
+    if (route.coordinator != nullptr)
+      savers_.try_emplace(partition, *context_, *catalogs_, partition, route).first->second.advance();
+  }
+}
+
+std::optional<error> group_savers::problem() const {
+  for (const auto& [partition, saver] : savers_)
+    if (auto problem = saver.problem()) return problem;
+  return std::nullopt;
+}
+
+} // namespace pessoa::actors

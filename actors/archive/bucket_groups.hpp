@@ -1,0 +1,54 @@
+// Saves the committed offsets of the groups that this node coordinates, one object for each partition of the offsets topic.
+#pragma once
+
+#include "actors/archive/bucket_catalogs.hpp"
+
+#include <map>
+
+namespace pessoa::actors {
+
+// For one epoch of one coordinator.
+class group_saver {
+public:
+  group_saver(const bucket_context& context, const catalog_keeper& catalogs, partition_id partition,
+              const partition_route& route);
+
+  void advance();
+  [[nodiscard]] leader_epoch epoch() const { return epoch_; }
+  [[nodiscard]] std::optional<error> problem() const;
+
+private:
+  void read_page(std::string from);
+  void on_page(result<protocol::group_answer> answer);
+  void on_read(protocol::saved_groups content);
+  void write(protocol::saved_groups content, uint32_t checksum);
+  void end(const result<void>& outcome);
+
+  const bucket_context* context_;
+  const catalog_keeper* catalogs_;
+  bucket_callbacks callbacks_;
+  std::string key_;
+  leader_epoch epoch_;
+  std::shared_ptr<const coordinator_handle> coordinator_;
+  bucket_attempts attempts_;
+  instant due_{}, check_due_{};
+  std::vector<protocol::saved_offset> pages_;
+  std::optional<uint32_t> saved_checksum_; // of the offsets alone
+  std::vector<uint8_t> saved_header_;
+};
+
+class group_savers {
+public:
+  group_savers(const bucket_context& context, const catalog_keeper& catalogs)
+      : context_(&context), catalogs_(&catalogs) {}
+
+  void advance();
+  [[nodiscard]] std::optional<error> problem() const;
+
+private:
+  const bucket_context* context_;
+  const catalog_keeper* catalogs_;
+  std::map<partition_id, group_saver> savers_;
+};
+
+} // namespace pessoa::actors

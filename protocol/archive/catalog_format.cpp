@@ -1,0 +1,122 @@
+#include "protocol/archive/catalog_format.hpp"
+
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/records/field_codec.hpp"
+
+#include <charconv>
+#include <iomanip>
+
+namespace pessoa::protocol {
+
+namespace {
+
+constexpr std::string_view catalog_magic = "PCAT", saved_groups_magic = "PGRP";
+constexpr uint8_t catalog_version = 1;
+constexpr size_t catalog_version_at = 4, catalog_crc_at = 5;
+constexpr int catalog_index_digits = 19, catalog_nonce_digits = 16;
+
+// The writer begins with the version.
+std::vector<uint8_t> seal_catalog_object(std::string_view magic, field_writer& fields) {
+  auto out = fields.finish();
+  std::array<uint8_t, sizeof(uint32_t)> crc{};
+  store_le(crc.data(), crc32c(byte_view{out}.subspan(1)));
+  out.insert(out.begin() + 1, crc.begin(), crc.end());
+  out.insert(out.begin(), magic.begin(), magic.end());
+  return out;
+}
+
+result<field_reader> open_catalog_object(std::string_view magic, std::string_view what, byte_view data) {
+  if (data.size() < catalog_header_bytes || !as_text(data).starts_with(magic))
+    return error{ec::corrupt_data, joined("it is no ", what)};
+  if (data[catalog_version_at] > catalog_version)
+    return error{ec::unsupported_version, joined("a later release has written this ", what, ": upgrade")};
+  const auto fields = data.subspan(catalog_header_bytes);
+  if (data[catalog_version_at] == 0 || load_le<uint32_t>(&data[catalog_crc_at]) != crc32c(fields))
+    return error{ec::corrupt_data, joined("the ", what, " contradicts its checksum")};
+  return field_reader{fields};
+}
+
+} // namespace
+
+std::string archive_folder(const archive_id& archive) { return to_string(archive) + "/"; }
+std::string catalog_folder(const archive_id& archive) { return archive_folder(archive) + "catalog/"; }
+std::string groups_folder(const archive_id& archive) { return archive_folder(archive) + "groups/"; }
+
+std::string catalog_key(const archive_id& archive, const log_position& position) {
+  return joined(catalog_folder(archive), std::setfill('0'), std::setw(catalog_index_digits),
+                position.index.value(), '-', std::hex, std::setw(catalog_nonce_digits), position.nonce);
+}
+
+std::optional<log_position> position_of_catalog(const archive_id& archive, std::string_view key) {
+  constexpr size_t name_size = catalog_index_digits + 1 + catalog_nonce_digits;
+  if (key.size() < name_size) return std::nullopt;
+  const auto name = key.substr(key.size() - name_size);
+  int64_t index = -1;
+  uint64_t nonce = 0;
+  std::from_chars(name.begin(), name.begin() + catalog_index_digits, index);
+  std::from_chars(name.end() - catalog_nonce_digits, name.end(), nonce, 16);
+  const log_position position{metadata_index{index}, nonce};
+  if (index < 0 || catalog_key(archive, position) != key) return std::nullopt;
+  return position;
+}
+
+std::string groups_key(const archive_id& archive, partition_id partition) {
+  return groups_folder(archive) + std::to_string(partition.value());
+}
+
+std::optional<partition_id> partition_of_groups(const archive_id& archive, std::string_view key) {
+  const auto name = key.substr(key.rfind('/') + 1);
+  int32_t number = -1;
+  std::from_chars(name.begin(), name.end(), number);
+  if (number < 0 || groups_key(archive, partition_id{number}) != key) return std::nullopt;
+  return partition_id{number};
+}
+
+std::vector<uint8_t> encode_catalog(const catalog& content) {
+  field_writer out{catalog_version};
+  out.put_all(topic_id{content.archive.raw()}, topic_id{content.cluster.raw()}, content.position.index,
+              content.position.nonce, content.written, content.topics.size());
+  for (const auto& [id, name, partitions, wanted_replicas, config, restoring, mirror] : content.topics)
+    out.put_all(id, name, partitions, wanted_replicas, config, restoring, mirror);
+  return seal_catalog_object(catalog_magic, out);
+}
+
+result<catalog> decode_catalog(byte_view data) {
+  PESSOA_TRY(auto in, open_catalog_object(catalog_magic, "catalog", data));
+  catalog out;
+  topic_id archive;
+  topic_id cluster;
+  in.get_all(archive, cluster, out.position.index, out.position.nonce, out.written);
+  out.archive = archive_id{archive.raw()};
+  out.cluster = cluster_id{cluster.raw()};
+  for (auto left = in.count(); in.good() && left > 0; --left) {
+    auto& [id, name, partitions, wanted_replicas, config, restoring, mirror] = out.topics.emplace_back();
+    in.get_all(id, name, partitions, wanted_replicas, config, restoring, mirror);
+  }
+  if (!in.ended()) return error{ec::corrupt_data, "the catalog is malformed"};
+  return out;
+}
+
+std::vector<uint8_t> encode_saved_groups(const saved_groups& content) {
+  field_writer out{catalog_version};
+  out.put_all(content.written, content.offsets.size());
+  for (const auto& [group, partition, next, metadata] : content.offsets)
+    out.put_all(group, partition, next, metadata);
+  return seal_catalog_object(saved_groups_magic, out);
+}
+
+result<saved_groups> decode_saved_groups(byte_view data) {
+  PESSOA_TRY(auto in, open_catalog_object(saved_groups_magic, "list of group offsets", data));
+  saved_groups out;
+  in.get(out.written);
+  for (auto left = in.count(); in.good() && left > 0; --left) {
+    auto& [group, partition, next, metadata] = out.offsets.emplace_back();
+    in.get_all(group, partition, next, metadata);
+  }
+  if (!in.ended()) return error{ec::corrupt_data, "the list of group offsets is malformed"};
+  return out;
+}
+
+} // namespace pessoa::protocol
