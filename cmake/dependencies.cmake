@@ -87,7 +87,7 @@ foreach(needed "libpq;libpq-dev" "libcurl;libcurl4-openssl-dev" "pugixml;libpugi
   list(GET needed 1 package)
   pkg_check_modules(${module} QUIET IMPORTED_TARGET ${module})
   if(NOT ${module}_FOUND)
-    message(FATAL_ERROR "Pessoa's connectors need ${module}. Run scripts/setup, or as root:\n  apt-get install ${package}")
+    message(FATAL_ERROR "Pessoa needs ${module}. Run scripts/setup, or as root:\n  apt-get install ${package}")
   endif()
 endforeach()
 

@@ -86,8 +86,8 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/s3/s3_sink.cpp
     connectors/s3/s3_source.cpp
     connectors/schema_conversion.cpp
-  LINK pessoa_connect_command pessoa_cli_http pessoa_pgoutput pessoa_cli_schemas
-  PRIVATE_LINK PkgConfig::libpq PkgConfig::pugixml PkgConfig::zlib PkgConfig::zstd)
+  LINK pessoa_connect_command pessoa_s3 pessoa_pgoutput pessoa_cli_schemas
+  PRIVATE_LINK PkgConfig::libpq PkgConfig::zlib PkgConfig::zstd)
 
 add_executable(pessoa-connect main.cpp)
 target_link_libraries(pessoa-connect PRIVATE -Wl,--as-needed pessoa_connectors)

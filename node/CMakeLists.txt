@@ -47,7 +47,9 @@ pessoa_library(pessoa_node_rpc
     rpc/actors.cpp
     rpc/admin.cpp
     rpc/backup_cut.cpp
+    rpc/bucket_restore.cpp
     rpc/bootstrap.cpp
+    rpc/bucket_calls.cpp
     rpc/call_rights.cpp
     rpc/consumer.cpp
     rpc/coordinator_route.cpp
@@ -103,6 +105,7 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     front_transactions.cpp
     log_stderr.cpp
     member_registry.cpp
+    metrics/bucket_metrics.cpp
     metrics/group_lag.cpp
     metrics/lag_reader.cpp
     metrics/mirror_metrics.cpp
@@ -120,6 +123,6 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     wiring_forming.cpp
     wiring_kafka.cpp
     wiring_security.cpp
-  LINK pessoa_node_settings pessoa_node_io pessoa_node_kafka pessoa_node_rpc pessoa_node_peer pessoa_actors
+  LINK pessoa_node_settings pessoa_node_io pessoa_node_kafka pessoa_node_rpc pessoa_node_peer pessoa_actors pessoa_stores
   PRIVATE_LINK spdlog::spdlog nlohmann_json::nlohmann_json)
 target_compile_definitions(pessoa_node PRIVATE PESSOA_VERSION="${PROJECT_VERSION}")

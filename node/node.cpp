@@ -2,6 +2,7 @@
 
 #include "node/log_stderr.hpp"
 #include "node/wiring.hpp"
+#include "persistence/bucket/open_store.hpp"
 #include "schema/seams/process_posix.hpp"
 #include "schema/seams/seams_posix.hpp"
 
@@ -109,6 +110,9 @@ ec run_node(const node_settings& settings) {
   seams.boot = machine_boot();
   seams.memory_bytes = usable_memory_bytes();
   seams.make_pool = make_thread_pool;
+  seams.make_store = [](const node_settings& given) {
+    return persistence::open_object_store(given.bucket, given.bucket_credentials);
+  };
   seams.direct_delivery = true;
   seams.fatal = [](const std::string& what) {
     // Not through the log, whose thread may not write it before the process ends.

@@ -1,5 +1,7 @@
 #include "node/wiring.hpp"
 
+#include "actors/archive/bucket.hpp"
+#include "actors/archive/node_bucket.hpp"
 #include "actors/broker/broker.hpp"
 #include "actors/controller/controller.hpp"
 #include "actors/controller/metadata_repair.hpp"
@@ -11,6 +13,7 @@
 #include "node/front.hpp"
 #include "node/http/http_server.hpp"
 #include "node/member_registry.hpp"
+#include "node/metrics/bucket_metrics.hpp"
 #include "node/metrics/group_lag.hpp"
 #include "node/metrics/mirror_metrics.hpp"
 #include "node/metrics/queue_metrics.hpp"
@@ -73,6 +76,7 @@ running_node::running_node(const node_settings& settings, node_seams seams)
 running_node::~running_node() {
   env_.direct.close();
   env_.follower_reads.close();
+  if (env_.bucket) env_.bucket->close();
   if (seams_.security) seams_.security->stop();
   // Listeners, actors, pending answers, loops: in this order.
   http_.reset();
@@ -112,6 +116,7 @@ result<std::unique_ptr<running_node>> running_node::start(const node_settings& s
 result<void> running_node::open() {
   began_ = seams_.time->now();
   read_before_ = bytes_read_so_far();
+  PESSOA_CHECK(open_bucket());
   PESSOA_CHECK(lock_directory());
   PESSOA_CHECK(bind());
   if (seams_.warns_if_open) warn_if_exposed();
@@ -123,6 +128,17 @@ result<void> running_node::open() {
   if (directory_->is_fresh()) return {}; // join() goes on
   PESSOA_CHECK(open_stores());
   return start_actors();
+}
+
+result<void> running_node::open_bucket() {
+  if (settings_.bucket.empty()) return {};
+  if (!seams_.make_store)
+    return error{ec::invalid_argument, "bucket: this simulated cluster has no object store"};
+  PESSOA_TRY(auto store, seams_.make_store(settings_));
+  env_.bucket = std::make_shared<actors::node_bucket>(
+      std::move(store), *seams_.time,
+      actors::bucket_settings{settings_.bucket_interval, settings_.bucket_memory_bytes});
+  return {};
 }
 
 // -- the data directory ---
@@ -394,9 +410,10 @@ result<void> running_node::start_actors() {
   env_.disk_refused = [broker = services_.broker] { caf::anon_send(broker, actors::disk_atom::value); };
   services_.controller = system_->spawn(actors::controller, &env_, box, first);
   services_.gateway = system_->spawn(actors::gateway, &env_, services_.controller);
-  services_.supervisor =
-      system_->spawn(actors::supervisor, &env_,
-                     actors::supervised_actors{services_.broker, services_.controller, services_.gateway});
+  if (env_.bucket) services_.bucket = system_->spawn(actors::bucket, &env_);
+  services_.supervisor = system_->spawn(
+      actors::supervisor, &env_,
+      actors::supervised_actors{services_.broker, services_.controller, services_.gateway, services_.bucket});
   // Before it first runs, so that a simulated crash does not leave it alive to see its children end.
   if (env_.born) env_.born(services_.supervisor.address());
   services_.elsewhere = std::make_shared<elsewhere_by_loop>(transport());
@@ -466,6 +483,7 @@ void running_node::register_self(std::function<void(result<void>)> on_ready) {
   registration.process = process_;
   registration.rack = settings_.rack;
   registration.leader_rack = settings_.leader_rack;
+  registration.bucket = env_.bucket ? env_.bucket->store().name() : "";
   registration.round_trip_ms = static_cast<uint32_t>(settings_.round_trip / std::chrono::milliseconds{1});
   registration.version = PESSOA_VERSION;
   registration.feature_level = seams_.feature_level;
@@ -599,6 +617,7 @@ void running_node::serve_http() {
   keep(page_cache_metrics(metrics_, page_cache_.get()));
   keep(peer_metrics(metrics_, *peers_));
   keep(health_metrics(metrics_, env_));
+  if (env_.bucket) keep(bucket_metrics(metrics_, env_));
   if (seams_.security)
     keep({metrics_.gauge("pessoa_tls_certificate_expiry_timestamp_seconds",
                          "When the certificate that clients are shown expires.", {},

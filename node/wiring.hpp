@@ -33,6 +33,10 @@
 #include <string>
 #include <vector>
 
+namespace pessoa {
+class object_store;
+} // namespace pessoa
+
 namespace pessoa::node {
 
 class http_server;
@@ -52,6 +56,8 @@ struct node_seams {
   std::string boot;                   // of the machine: another text each time it starts; empty: unknown
   uint64_t memory_bytes = 512u << 20; // that the node can use; 0: unknown
   std::function<std::unique_ptr<thread_pool>(size_t threads, std::string name)> make_pool;
+  // Called once in start(), if the settings name a bucket. An error stops the start.
+  std::function<result<std::unique_ptr<object_store>>(const node_settings&)> make_store;
   // The last word on the actor system's configuration (the simulator brings its own scheduler). May be empty.
   std::function<void(caf::actor_system_config&)> configure_actors;
   // Other threads may run actors too (actors/direct_delivery.hpp). Not with a scheduler that must see each step.
@@ -93,6 +99,7 @@ private:
   running_node(const node_settings& settings, node_seams seams);
 
   result<void> open();
+  result<void> open_bucket();
   result<void> lock_directory();
   result<void> bind();
   result<void> bind_peers();

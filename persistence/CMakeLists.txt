@@ -53,3 +53,14 @@ pessoa_library(pessoa_persistence PLANTED
     table/table.cpp
     table/table_head.cpp
   LINK pessoa_schema pessoa_leveldb)
+
+# The real object stores. Only a node's process has them; the simulator brings its own.
+pessoa_library(pessoa_stores
+  SOURCES
+    bucket/credentials_posix.cpp
+    bucket/directory_store_posix.cpp
+    bucket/open_store_posix.cpp
+    bucket/s3_store.cpp
+    bucket/threaded_store_posix.cpp
+  LINK pessoa_s3)
+target_compile_definitions(pessoa_stores PRIVATE PESSOA_VERSION="${PROJECT_VERSION}")

@@ -12,6 +12,7 @@ pessoa_library(pessoa_schema
     base/signature.cpp
     base/text.cpp
     base/units.cpp
+    bucket_address_posix.cpp
     batch/batch_filter.cpp
     batch/compression.cpp
     batch/compression_gzip.cpp
@@ -49,6 +50,19 @@ pessoa_library(pessoa_schema
   LINK Threads::Threads
   PRIVATE_LINK PkgConfig::zlib PkgConfig::snappy PkgConfig::zstd PkgConfig::lz4 PkgConfig::isal PkgConfig::openssl)
 set_source_files_properties(batch/compression_gzip.cpp PROPERTIES COMPILE_DEFINITIONS ZLIB_CONST)
+
+if(PROJECT_IS_TOP_LEVEL) # the client alone needs neither
+  # It loads libcurl when that is first needed, and so takes only its headers.
+  pessoa_library(pessoa_http
+    SOURCES http/http_transport_posix.cpp
+    LINK pessoa_schema
+    PRIVATE_LINK ${CMAKE_DL_LIBS})
+  target_include_directories(pessoa_http SYSTEM PRIVATE ${libcurl_INCLUDE_DIRS})
+  pessoa_library(pessoa_s3
+    SOURCES http/s3_messages.cpp
+    LINK pessoa_http
+    PRIVATE_LINK PkgConfig::pugixml)
+endif()
 
 set(CAPNPC_IMPORT_DIRS ${PROJECT_SOURCE_DIR})
 set(CAPNPC_OUTPUT_DIR ${PROJECT_BINARY_DIR}/generated)

@@ -5,6 +5,7 @@
 #include "node/settings/settings_values.hpp"
 #include "schema/base/text.hpp"
 #include "schema/base/units.hpp"
+#include "schema/bucket_address.hpp"
 #include "schema/topic_config.hpp"
 
 #include <filesystem>
@@ -113,6 +114,11 @@ result<void> set_page_cache(node_settings& s, std::string_view text) {
   s.page_cache_bytes.reset();
   if (text == "auto") return {};
   return set_bytes<&node_settings::page_cache_bytes, 0, 1ull << 40>(s, text);
+}
+result<void> set_bucket(node_settings& s, std::string_view text) {
+  if (!text.empty()) PESSOA_CHECK(parse_bucket_address(text));
+  s.bucket = std::string{text};
+  return {};
 }
 result<void> set_log_level(node_settings& s, std::string_view text) {
   auto word = lower_case(text);
@@ -335,6 +341,23 @@ const std::vector<row>& rows() {
       {{"producer-expiry", "duration", "3m to 3650d", "1d",
         "Time after which an idle idempotent producer is forgotten.", "3m", "3650d"},
        set_duration<&s::producer_expiry, 3 * minute_ms, 3650 * day_ms>},
+      // -- the bucket ---
+      {{"bucket", "s3://bucket/prefix or path",
+        "with optional ?endpoint=url&region=name&addressing=host&ca=path", "",
+        "Object storage to which committed records are copied, so that old ones can leave the disks. Set it "
+        "alike on all nodes."},
+       set_bucket},
+      {{"bucket-credentials", "path", "", "",
+        "A file in the form of AWS's credentials, read again when it changes; without one, the variables "
+        "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN count."},
+       set_text<&s::bucket_credentials>},
+      {{"bucket-interval", "duration", "100ms to 1d", "10m",
+        "Time after which a partition's new records are copied to the bucket, even if they are few.", "200ms",
+        "10m"},
+       set_duration<&s::bucket_interval, 100, day_ms>},
+      {{"bucket-memory", "bytes", "16MiB to 1TiB", "128MiB",
+        "Memory for the bucket: half for uploads, half for records that are read from it.", "16MiB", "1GiB"},
+       set_bytes<&s::bucket_memory_bytes, 16ull << 20, 1ull << 40>},
   };
   return table;
 }
@@ -379,6 +402,8 @@ bool is_service_link(std::string_view name, std::string_view value) {
 
 result<void> apply(loaded_settings& loaded, const row& r, std::string_view value, const std::string& source) {
   if (auto done = r.apply(loaded.settings, value); !done) {
+    // A bucket's address may have a credential in it by mistake.
+    if (r.info.name == "bucket") return error{ec::invalid_argument, source + ": " + done.error().message};
     std::string range = r.info.range.empty() ? std::string{} : " " + std::string{r.info.range};
     return error{ec::invalid_argument, source + " " + pessoa::quoted(value) + ": " + done.error().message
                                            + " (expected: " + std::string{r.info.type}
@@ -451,6 +476,21 @@ result<void> check_security(const node_settings& given) {
   return {};
 }
 
+result<void> check_bucket_directory(const node_settings& given) {
+  if (given.bucket.empty() || is_s3_address(given.bucket) || given.data.empty()) return {};
+  const auto resolved = [](const std::string& path) {
+    std::error_code trouble;
+    const auto whole = std::filesystem::absolute(path, trouble);
+    const auto real = std::filesystem::weakly_canonical(whole, trouble);
+    return ((trouble ? whole.lexically_normal() : real) / "").string();
+  };
+  const auto bucket = resolved(given.bucket), data = resolved(given.data);
+  if (!bucket.starts_with(data) && !data.starts_with(bucket)) return {};
+  return {ec::invalid_argument,
+          "the bucket and the data directory lie within one another: give the bucket a directory "
+          "of its own, which all nodes share"};
+}
+
 } // namespace
 
 const std::vector<setting_info>& setting_table() {
@@ -496,6 +536,9 @@ result<loaded_settings> load_settings(const settings_sources& sources) {
     return error{ec::invalid_argument,
                  "secret-file is empty: name a file, or leave the setting out for an open cluster"};
   PESSOA_CHECK(check_security(out));
+  PESSOA_CHECK(check_bucket_directory(out));
+  if (!out.bucket_credentials.empty() && !is_s3_address(out.bucket))
+    loaded.warnings.emplace_back("bucket-credentials is ignored, because bucket is no address with s3://");
   auto by_default = [&](const char* name) { return loaded.origin[name] == "default"; };
   if (by_default("listen")) out.listen.host = out.host;
   if (by_default("peer-listen")) out.peer_listen.host = out.host;

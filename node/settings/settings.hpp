@@ -111,6 +111,12 @@ struct node_settings {
   duration transaction_timeout_max = std::chrono::hours{1};
   uint32_t producers_max = 10'000;
   duration producer_expiry = std::chrono::hours{24};
+
+  // -- the bucket ---
+  std::string bucket;             // as parse_bucket_address() reads it, and has read it; empty: none
+  std::string bucket_credentials; // a path; empty: the AWS_* variables
+  duration bucket_interval = std::chrono::minutes{10};
+  uint64_t bucket_memory_bytes = 128ULL << 20U;
   friend bool operator==(const node_settings&, const node_settings&) = default;
 };
 

@@ -1,4 +1,4 @@
-"""Real servers on loopback, in directories of their own: PostgreSQL, MinIO and OpenSearch. Each dies with the test."""
+"""Real servers on loopback, in directories of their own: PostgreSQL, MinIO, SeaweedFS and OpenSearch. Each dies with the test."""
 import base64
 import hashlib
 import json
@@ -143,6 +143,22 @@ class Minio(Server, Bucket):
                     {"MINIO_ROOT_USER": self.USER, "MINIO_ROOT_PASSWORD": self.PASSWORD, "MINIO_UPDATE": "off", "MINIO_BROWSER": "off",
                      "MINIO_CALLHOME_ENABLE": "off", "MINIO_DOMAIN": "localhost"}, prefix=())
         self.await_ready(lambda: self.request("PUT", "")[0] in (200, 409))
+
+
+class Seaweed(Server, Bucket):
+    def __init__(self, on_exit):
+        super().__init__(on_exit)
+        ports = range(first := loopback_places(2)[0].port, first + 8)
+        self.url = f"http://127.0.0.1:{ports[0]}"
+        (self.root / "users.json").write_text(json.dumps({"identities": [
+            {"name": self.USER, "credentials": [{"accessKey": self.USER, "secretKey": self.PASSWORD}], "actions": ["Admin"]}]}))
+        names = [f"{part}.port{kind}" for part in ("s3", "master", "volume", "filer") for kind in ("", ".grpc")]
+        self.launch([os.environ["PESSOA_SEAWEED"], "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false",
+                     "-master.volumeSizeLimitMB=64", "-volume.minFreeSpace=0", "-s3", "-s3.config=users.json", "-s3.domainName=localhost",
+                     "-s3.port.iceberg=0", "-s3.localSocket=s3.socket", "-filer.localSocket=filer.socket",
+                     *(f"-{name}={port}" for name, port in zip(names, ports))], prefix=())
+        self.await_ready(lambda: self.request("PUT", "")[0] in (200, 409) and self.request("PUT", "ready")[0] == 200, 120)
+        self.request("DELETE", "ready")
 
 
 class Indexes:

@@ -1,4 +1,4 @@
-"""The part of S3 that the connectors use: signatures, listings, ranges, conditions, checksums and Object Lock."""
+"""The part of S3 that connectors and nodes use: signatures, listings, ranges, conditions, checksums and Object Lock."""
 import base64
 import hashlib
 import hmac
@@ -66,16 +66,17 @@ class S3StandIn(StandIn, Bucket):
 
     @staticmethod
     def list_objects(objects, query):
-        after = bytes.fromhex(query.get("continuation-token", "")).decode()
+        after = bytes.fromhex(query.get("continuation-token", "")).decode() or query.get("start-after", "")
+        page = min(int(query.get("max-keys", PAGE_KEYS)), PAGE_KEYS)
         keys = sorted(key for key in objects if key.startswith(query.get("prefix", "")) and key > after)
         encodes = query.get("encoding-type") == "url"
         parts = [f"<Contents><Key>{quote_plus(key, safe='/') if encodes else escape(key)}</Key><ETag>{objects[key].etag}</ETag>"
-                 f"<Size>{len(objects[key].body)}</Size></Contents>" for key in keys[:PAGE_KEYS]]
+                 f"<Size>{len(objects[key].body)}</Size></Contents>" for key in keys[:page]]
         if encodes:
             parts.append("<EncodingType>url</EncodingType>")
-        parts.append(f"<IsTruncated>{str(len(keys) > PAGE_KEYS).lower()}</IsTruncated>")
-        if len(keys) > PAGE_KEYS:
-            parts.append(f"<NextContinuationToken>{keys[PAGE_KEYS - 1].encode().hex()}</NextContinuationToken>")
+        parts.append(f"<IsTruncated>{str(len(keys) > page).lower()}</IsTruncated>")
+        if len(keys) > page:
+            parts.append(f"<NextContinuationToken>{keys[page - 1].encode().hex()}</NextContinuationToken>")
         return 200, f"<ListBucketResult>{''.join(parts)}</ListBucketResult>"
 
     def put_object(self, request, bucket, key):

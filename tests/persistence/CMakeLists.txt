@@ -8,6 +8,7 @@ pessoa_test(persistence
     journal_recovery_test.cpp
     log_cut_test.cpp
     log_disk_test.cpp
+    log_eviction_test.cpp
     log_loss_test.cpp
     log_read_test.cpp
     log_recovery_test.cpp
@@ -24,6 +25,11 @@ pessoa_test(persistence
     vote_file_test.cpp
   LINK pessoa_persistence pessoa_sim_disk)
 pessoa_compile_alone(log_rewrite_test.cpp)
+
+pessoa_test(stores
+  SOURCES
+    object_store_test.cpp
+  LINK pessoa_stores)
 
 # Links the library with planted bugs, so it is a program of its own.
 pessoa_test(storage_crash

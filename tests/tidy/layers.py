@@ -44,7 +44,7 @@ LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), 
 # Libraries that a single source wraps for each purpose; no other file includes them.
 WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "sql/evaluator/patterns.cpp"),
               "sqlite": ("tools/common/worker/record_query.cpp",), "libpq": ("connect/connectors/postgres/pg_connection.cpp",),
-              "curl": ("tools/common/http/http_transport.cpp",), "pg_query": ("sql/parser/parser.cpp",),
+              "curl": ("schema/http/http_transport_posix.cpp",), "pg_query": ("sql/parser/parser.cpp",),
               "boost": ("tools/console/http/request_parser.cpp", "sql/values/decimal.cpp"), "cctz": ("sql/text/time_zone.cpp",)}
 
 # Libraries a folder's files do not include themselves.

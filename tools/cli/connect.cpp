@@ -1,4 +1,4 @@
-// pessoa connect: runs pessoa-connect with the same arguments. A separate package, so that a node needs neither libpq nor libcurl.
+// pessoa connect: runs pessoa-connect with the same arguments. A separate package, so that a node does not need libpq.
 #include "tools/cli/command/sibling.hpp"
 
 namespace pessoa::cli {

@@ -50,6 +50,7 @@ target_compile_definitions(pessoa_cli_base PUBLIC PESSOA_VERSION="${PROJECT_VERS
 # What the commands and the HTTP API both report.
 pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
   SOURCES
+    reports/bucket_json.cpp
     reports/compaction_catch_up.cpp
     reports/event_order.cpp
     reports/group_progress.cpp
@@ -69,13 +70,6 @@ pessoa_library(pessoa_cli_stream_reports PRECOMPILED pessoa_cli_headers
   SOURCES reports/application_json.cpp
   LINK pessoa_cli_reports pessoa_streams)
 
-# It loads libcurl when that is first needed, and so takes only its headers.
-pessoa_library(pessoa_cli_http
-  SOURCES http/http_transport.cpp
-  LINK pessoa_cli_words pessoa_client
-  PRIVATE_LINK ${CMAKE_DL_LIBS})
-target_include_directories(pessoa_cli_http SYSTEM PRIVATE ${libcurl_INCLUDE_DIRS})
-
 # Decodes and encodes records, by the cluster's schemas or by another registry's.
 pessoa_library(pessoa_cli_schemas PRECOMPILED pessoa_cli_headers
   SOURCES
@@ -84,7 +78,7 @@ pessoa_library(pessoa_cli_schemas PRECOMPILED pessoa_cli_headers
     schemas/remote_registry.cpp
     schemas/schema_options.cpp
     schemas/text_encoder.cpp
-  LINK pessoa_cli_base pessoa_cli_http pessoa_registry)
+  LINK pessoa_cli_base pessoa_http pessoa_registry)
 
 # Runs SQL over a cluster's topics, for the command and the console.
 pessoa_library(pessoa_cli_query PRECOMPILED pessoa_cli_headers

@@ -1,8 +1,8 @@
 #include "connect/connectors/http/http_client.hpp"
 
+#include "client/worker/remedy.hpp"
 #include "connect/connectors/findings.hpp"
 #include "schema/base/crypto.hpp"
-#include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/base/text.hpp"
 
@@ -12,7 +12,7 @@ namespace pessoa::connect {
 
 namespace {
 
-constexpr size_t response_bytes_max = 32 << 20, quoted_bytes_max = 400;
+constexpr size_t response_bytes_max = 32 << 20;
 constexpr std::chrono::seconds request_time_max{600};
 
 bool is_control(char c) { return std::iscntrl(static_cast<unsigned char>(c)) != 0; }
@@ -25,7 +25,7 @@ result<void> check_header(const std::string& name, const std::string& value) {
 } // namespace
 
 result<void> check_url(const std::string& url) {
-  PESSOA_TRY(const auto parsed, cli::parse_http_url(url));
+  PESSOA_TRY(const auto parsed, parse_http_url(url));
   if (parsed.has_login)
     return {ec::invalid_config,
             R"(has a user or a password; give them as settings, such as password = { env = "NAME" })"};
@@ -58,19 +58,19 @@ result<http_response> http_client::send(const http_request& request) {
     PESSOA_CHECK(check_header(name, value));
   if (!request.user.empty() && request.aws_signature.empty())
     revealed_.insert(to_base64(request.user + ':' + request.password));
-  return transport_.send(request);
+  auto answer = transport_.send(request);
+  if (!answer) return with_remedy(answer.error());
+  return std::move(*answer);
 }
 
-// A server may repeat what it was sent.
-std::string http_client::describe(const http_response& answer) const {
-  constexpr std::string_view mask = "***";
-  auto body = answer.body.substr(0, 64 << 10);
-  for (const auto& text : revealed_)
-    for (auto at = body.find(text); at != body.npos; at = body.find(text, at + mask.size()))
-      body.replace(at, text.size(), mask);
-  if (body.size() > quoted_bytes_max) body.replace(quoted_bytes_max, body.npos, "...");
-  std::ranges::replace_if(body, is_control, ' ');
-  return joined("HTTP ", answer.status, body.empty() ? "" : ": ", body);
+result<void> http_client::reach(const std::string& url) {
+  const auto reached = transport_.reach(url);
+  if (!reached) return with_remedy(reached.error());
+  return {};
+}
+
+error http_client::with_remedy(const pessoa::error& failure) const {
+  return client::with_remedy(failure.code, failure.message, transport_.remedy_for(failure));
 }
 
 error http_client::failure(const std::string& what, const http_response& answer,

@@ -4,12 +4,9 @@
 #pragma once
 
 #include "pessoa/connect.hpp"
-#include "tools/common/http/http_transport.hpp"
+#include "schema/http/http_transport.hpp"
 
 namespace pessoa::connect {
-
-using cli::http_request;
-using cli::http_response;
 
 // Error: a sentence that goes on after the setting's name.
 result<void> check_url(const std::string& url);
@@ -24,16 +21,18 @@ public:
   result<std::string> reveal(const secret& hidden);
   result<http_response> send(const http_request& request);
   // Connects, with TLS if the URL says so, and sends nothing.
-  result<void> reach(const std::string& url) { return transport_.reach(url); }
+  result<void> reach(const std::string& url);
 
   // "HTTP 403: the beginning of its body"
-  [[nodiscard]] std::string describe(const http_response& answer) const;
+  [[nodiscard]] std::string describe(const http_response& answer) const { return answer.summary(revealed_); }
   // Unavailable if the status may pass, else blocked.
   [[nodiscard]] error failure(const std::string& what, const http_response& answer,
                               const std::string& remedy) const;
 
 private:
-  cli::http_transport transport_;
+  [[nodiscard]] error with_remedy(const pessoa::error& failure) const;
+
+  http_transport transport_;
   std::set<std::string> revealed_;
 };
 

@@ -2,17 +2,9 @@
 #pragma once
 
 #include "connect/connectors/http/http_client.hpp"
+#include "schema/http/s3_messages.hpp"
 
 namespace pessoa::connect {
-
-struct s3_object {
-  std::string key;
-  std::string etag;
-  int64_t size = 0;
-
-  // Servers differ in whether they quote it.
-  [[nodiscard]] bool has_etag(std::string_view other) const;
-};
 
 // The header of an object's metadata that has the chain's next offset.
 inline constexpr const char* next_offset_header = "x-amz-meta-next-offset";
@@ -42,9 +34,9 @@ public:
 
 private:
   http_client client_;
-  std::string region_, bucket_, bucket_url_;
+  std::string region_, bucket_, url_;
   std::optional<secret> access_key_, secret_key_, session_token_;
-  bool takes_checksums_ = true;
+  s3_endpoint endpoint_;
 };
 
 } // namespace pessoa::connect

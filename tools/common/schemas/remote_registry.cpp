@@ -3,8 +3,8 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/http/http_transport.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/http/http_transport.hpp"
 #include "tools/common/program/json.hpp"
 
 #include <deque>
@@ -132,11 +132,9 @@ private:
                          .headers = {{"Accept", "application/vnd.schemaregistry.v1+json, application/json"}},
                          .user = where_.user,
                          .password = where_.password});
-    if (!answer) {
-      auto why = answer.error();
-      why.message = "the registry at " + why.message;
-      return why;
-    }
+    if (!answer)
+      return client::with_remedy(answer.error().code, "the registry at " + answer.error().message,
+                                 transport_.remedy_for(answer.error()));
     if (!answer->succeeded()) return failure(*answer, what);
     auto parsed = parse_answer(answer->body);
     if (!parsed) return not_a_registry("something else than a schema for " + what);

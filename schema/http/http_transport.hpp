@@ -4,15 +4,17 @@
 // thirty libraries with it, so it is loaded at its first use and not at the program's start.
 #pragma once
 
-#include "pessoa/error.hpp"
+#include "schema/base/result.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 
-namespace pessoa::cli {
+namespace pessoa {
 
 struct http_request {
   std::string method;
@@ -20,7 +22,8 @@ struct http_request {
   std::vector<std::pair<std::string, std::string>> headers = {}; // without control characters
   std::optional<std::string_view> body = {};
   std::string user = {}, password = {};
-  std::string aws_signature = {}; // "aws:amz:REGION:s3": signs with the two above
+  std::string aws_signature = {};                    // "aws:amz:REGION:s3": signs with the two above
+  std::optional<std::chrono::seconds> time_max = {}; // instead of that of the options
 };
 
 struct http_response {
@@ -34,6 +37,8 @@ struct http_response {
   [[nodiscard]] std::string header(const std::string& name) const;
   // Of Retry-After, in seconds or as a date; zero without one.
   [[nodiscard]] std::chrono::seconds retry_after() const;
+  // "HTTP 403: the beginning of its body", without these secrets: a server may repeat what it was sent.
+  [[nodiscard]] std::string summary(const std::set<std::string>& secrets) const;
 };
 
 struct http_url {
@@ -41,7 +46,7 @@ struct http_url {
   bool has_login = false;
 };
 // Error: invalid_config, a sentence that goes on after the name of the URL's setting.
-client::result<http_url> parse_http_url(const std::string& url);
+result<http_url> parse_http_url(const std::string& url);
 
 struct http_options {
   std::string user_agent;
@@ -49,6 +54,7 @@ struct http_options {
   std::string ca_setting; // how users give that file, for remedies
   size_t response_bytes_max = 0;
   std::chrono::seconds request_time_max{};
+  const std::atomic<bool>* cancelled = nullptr; // once it is true, a request ends within a second
 };
 
 // Errors: disconnected (it may pass), invalid_config (the certificate is not trusted, or libcurl is missing).
@@ -56,19 +62,21 @@ class http_transport {
 public:
   explicit http_transport(http_options options) : options_(std::move(options)) {}
 
-  client::result<http_response> send(const http_request& request);
+  result<http_response> send(const http_request& request);
   // Connects, with TLS if the URL says so, and sends nothing.
-  client::result<void> reach(const std::string& url);
+  result<void> reach(const std::string& url);
+  // For an error of those two; empty if it may pass.
+  [[nodiscard]] std::string remedy_for(const error& failure) const;
 
 private:
   struct closer {
     void operator()(void* handle) const;
   };
-  client::result<void> prepare(const std::string& url);
-  client::result<void> perform(const std::string& url);
+  result<void> prepare(const std::string& url);
+  result<void> perform(const std::string& url);
 
   http_options options_;
   std::unique_ptr<void, closer> handle_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa

@@ -1,20 +1,20 @@
-#include "tools/common/http/http_transport.hpp"
+#include "schema/http/http_transport.hpp"
 
-#include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
-#include "tools/common/program/values.hpp"
 
 #include <curl/curl.h>
 
 #include <algorithm>
+#include <charconv>
 #include <dlfcn.h>
 
-namespace pessoa::cli {
+namespace pessoa {
 
 namespace {
 
 constexpr long connect_seconds = 10, silence_seconds = 30;
+constexpr size_t reserved_bytes_max = 32 << 20, summary_bytes_max = 400;
 
 class curl_library {
   void* handle_ = ::dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
@@ -71,16 +71,32 @@ std::string authority_of(const std::string& url) {
   return url_part(url, CURLUPART_HOST).value_or("?") + ':' + url_part(url, CURLUPART_PORT).value_or("?");
 }
 
+std::optional<int64_t> parse_header_number(std::string_view text) {
+  int64_t number = 0;
+  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (parsed.ec != std::errc{} || parsed.ptr != text.data() + text.size() || number < 0) return std::nullopt;
+  return number;
+}
+
 struct bounded_body {
-  std::string* text;
+  http_response* answer;
   size_t bytes_max;
 };
 
 size_t take_body(char* data, size_t /*size*/, size_t count, void* target) {
   const auto& body = *static_cast<bounded_body*>(target);
-  if (body.text->size() + count > body.bytes_max) return 0;
-  body.text->append(data, count);
+  auto& text = body.answer->body;
+  if (text.size() + count > body.bytes_max) return 0;
+  if (text.empty()) {
+    const auto announced = parse_header_number(body.answer->header("content-length")).value_or(0);
+    text.reserve(std::min({static_cast<size_t>(announced), body.bytes_max, reserved_bytes_max}));
+  }
+  text.append(data, count);
   return count;
+}
+
+int ask_whether_cancelled(void* cancelled, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  return *static_cast<const std::atomic<bool>*>(cancelled) ? 1 : 0;
 }
 
 size_t take_header(char* data, size_t /*size*/, size_t count, void* target) {
@@ -107,12 +123,25 @@ std::string http_response::header(const std::string& name) const {
 
 std::chrono::seconds http_response::retry_after() const {
   const auto text = header("retry-after");
-  const auto number = parse_integer(text, 0, INT64_MAX, "seconds");
+  const auto number = parse_header_number(text);
   const int64_t seconds = number ? *number : libcurl().getdate(text.c_str(), nullptr) - std::time(nullptr);
   return std::chrono::seconds{std::clamp<int64_t>(seconds, 0, 3600)};
 }
 
-client::result<http_url> parse_http_url(const std::string& url) {
+std::string http_response::summary(const std::set<std::string>& secrets) const {
+  constexpr std::string_view mask = "***";
+  auto shown = body.substr(0, 64 << 10);
+  for (const auto& text : secrets)
+    for (auto at = shown.find(text); !text.empty() && at != shown.npos;
+         at = shown.find(text, at + mask.size()))
+      shown.replace(at, text.size(), mask);
+  if (shown.size() > summary_bytes_max) shown.replace(summary_bytes_max, shown.npos, "...");
+  std::ranges::replace_if(
+      shown, [](char c) { return std::iscntrl(static_cast<unsigned char>(c)) != 0; }, ' ');
+  return joined("HTTP ", status, shown.empty() ? "" : ": ", shown);
+}
+
+result<http_url> parse_http_url(const std::string& url) {
   if (!libcurl().is_usable()) return {ec::invalid_config, "needs libcurl: install the package libcurl4"};
   const auto scheme = url_part(url, CURLUPART_SCHEME);
   if (scheme != "http" && scheme != "https")
@@ -122,13 +151,11 @@ client::result<http_url> parse_http_url(const std::string& url) {
 
 void http_transport::closer::operator()(void* handle) const { libcurl().easy_cleanup(handle); }
 
-client::result<void> http_transport::prepare(const std::string& url) {
+result<void> http_transport::prepare(const std::string& url) {
   const auto& curl = libcurl();
-  if (!curl.is_usable())
-    return client::with_remedy(ec::invalid_config, "libcurl cannot be loaded",
-                               "install the package libcurl4");
+  if (!curl.is_usable()) return {ec::invalid_config, "libcurl cannot be loaded"};
   if (!handle_) handle_.reset(curl.easy_init());
-  if (!handle_) return client::with_remedy(ec::disconnected, "libcurl cannot start", "");
+  if (!handle_) return {ec::disconnected, "libcurl cannot start"};
   auto* handle = handle_.get();
   curl.easy_reset(handle);
   curl.easy_setopt(handle, CURLOPT_URL, url.c_str());
@@ -144,10 +171,15 @@ client::result<void> http_transport::prepare(const std::string& url) {
     curl.easy_setopt(handle, CURLOPT_CAINFO, options_.ca_file.c_str());
     curl.easy_setopt(handle, CURLOPT_CAPATH, nullptr);
   }
+  if (options_.cancelled != nullptr) {
+    curl.easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, ask_whether_cancelled);
+    curl.easy_setopt(handle, CURLOPT_XFERINFODATA, options_.cancelled);
+    curl.easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
+  }
   return {};
 }
 
-client::result<void> http_transport::perform(const std::string& url) {
+result<void> http_transport::perform(const std::string& url) {
   const auto& curl = libcurl();
   char details[CURL_ERROR_SIZE] = {};
   curl.easy_setopt(handle_.get(), CURLOPT_ERRORBUFFER, details);
@@ -158,14 +190,17 @@ client::result<void> http_transport::perform(const std::string& url) {
                         code == CURLE_WRITE_ERROR ? "its answer is too large"
                         : details[0] != '\0'      ? details
                                                   : curl.easy_strerror(code));
-  if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
-    return client::with_remedy(ec::invalid_config, std::move(message),
-                               "use the name that the server's certificate has, and give its authority as "
-                                   + options_.ca_setting);
-  return client::with_remedy(ec::disconnected, std::move(message), "");
+  const bool is_untrusted = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE;
+  return {is_untrusted ? ec::invalid_config : ec::disconnected, std::move(message)};
 }
 
-client::result<void> http_transport::reach(const std::string& url) {
+std::string http_transport::remedy_for(const error& failure) const {
+  if (failure.code != ec::invalid_config) return {};
+  if (!libcurl().is_usable()) return "install the package libcurl4";
+  return "use the name that the server's certificate has, and give its authority as " + options_.ca_setting;
+}
+
+result<void> http_transport::reach(const std::string& url) {
   PESSOA_CHECK(prepare(url));
   libcurl().easy_setopt(handle_.get(), CURLOPT_CONNECT_ONLY, 1L);
   auto reached = perform(url);
@@ -173,7 +208,7 @@ client::result<void> http_transport::reach(const std::string& url) {
   return reached;
 }
 
-client::result<http_response> http_transport::send(const http_request& request) {
+result<http_response> http_transport::send(const http_request& request) {
   PESSOA_CHECK(prepare(request.url));
   const auto& curl = libcurl();
   auto* handle = handle_.get();
@@ -195,8 +230,10 @@ client::result<http_response> http_transport::send(const http_request& request) 
     if (!request.aws_signature.empty())
       curl.easy_setopt(handle, CURLOPT_AWS_SIGV4, request.aws_signature.c_str());
   }
+  if (request.time_max)
+    curl.easy_setopt(handle, CURLOPT_TIMEOUT, static_cast<long>(request.time_max->count()));
   http_response answer;
-  bounded_body body{&answer.body, options_.response_bytes_max};
+  bounded_body body{&answer, options_.response_bytes_max};
   curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, take_body);
   curl.easy_setopt(handle, CURLOPT_WRITEDATA, &body);
   curl.easy_setopt(handle, CURLOPT_HEADERFUNCTION, take_header);
@@ -206,4 +243,4 @@ client::result<http_response> http_transport::send(const http_request& request) 
   return answer;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa

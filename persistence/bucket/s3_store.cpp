@@ -1,0 +1,214 @@
+#include "persistence/bucket/s3_store.hpp"
+
+#include "persistence/bucket/credentials.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
+
+namespace pessoa::persistence {
+
+namespace {
+
+constexpr size_t s3_answer_bytes_max = size_t{2} << 30U; // an object may have one batch of any size
+
+struct s3_connection {
+  http_transport transport;
+  s3_endpoint endpoint;
+};
+
+struct s3_exchange {
+  std::string what; // "cannot read 's3://BUCKET/KEY'"
+  credentials_source::reading login;
+  http_response answer = {};
+};
+
+bytes shared_body(std::string body) {
+  const auto owner = std::make_shared<const std::string>(std::move(body));
+  return {owner, as_bytes(*owner)};
+}
+
+class s3_store final : public blocking_store {
+public:
+  s3_store(bucket_address address, std::unique_ptr<credentials_source> credentials)
+      : address_(std::move(address)), root_(address_.prefix.empty() ? "" : address_.prefix + '/'),
+        credentials_(std::move(credentials)) {}
+
+  [[nodiscard]] std::string name() const override { return address_.name(); }
+  // libcurl gives up first, and says more about it.
+  [[nodiscard]] std::chrono::milliseconds time_allowed(uint64_t size) const override {
+    return transfer_time_max(size) + std::chrono::seconds{2};
+  }
+  void cancel() override { cancelled_ = true; }
+
+  result<bool> create(const std::string& key, byte_view content) override {
+    auto call = put_call(key, content);
+    call.headers.emplace_back("If-None-Match", "*");
+    PESSOA_TRY(const auto sent, send("write", key, call, content.size()));
+    if (!sent.answer.succeeded() && sent.answer.status != 412) return failure(sent);
+    return sent.answer.succeeded();
+  }
+
+  result<void> overwrite(const std::string& key, byte_view content) override {
+    PESSOA_TRY(const auto sent, send("write", key, put_call(key, content), content.size()));
+    if (!sent.answer.succeeded()) return failure(sent);
+    return {};
+  }
+
+  result<bytes> read(const std::string& key, uint64_t position, uint64_t size) override {
+    constexpr uint64_t beyond_any_object = uint64_t{1} << 60U;
+    position = std::min(position, beyond_any_object);
+    size = std::min(size, beyond_any_object);
+    const s3_call call{"GET", root_ + key, {{"Range", joined("bytes=", position, '-', position + size - 1)}}};
+    PESSOA_TRY(auto sent, send("read", key, call, size));
+    auto& answer = sent.answer;
+    if (answer.status == 416) return bytes{};
+    if (lacks_key(answer)) return error{ec::not_found, path_of(key) + " does not exist"};
+    if (answer.status != 200 && answer.status != 206) return failure(sent);
+    const auto range = answer.header("content-range");
+    if (answer.status == 200 && range.empty()) { // the server has sent the whole object
+      if (position > 0 || answer.body.size() > size)
+        answer.body = answer.body.substr(std::min(position, answer.body.size()), size);
+    } else if (answer.body.size() > size
+               || !(range.empty() || range.starts_with(joined("bytes ", position, '-')))) {
+      return error{ec::disconnected,
+                   sent.what + ": the server has sent another range than the one asked for"};
+    }
+    return shared_body(std::move(answer.body));
+  }
+
+  result<object_listing> list(const std::string& prefix, const std::string& after, size_t keys_max) override {
+    constexpr int pages_max = 100; // a page may be empty, such as among deleted versions
+    object_listing out;
+    // Some servers refuse a start outside the prefix.
+    const bool starts_inside = !after.empty() && after.starts_with(prefix);
+    if (!starts_inside && after > prefix) return out;
+    std::string last = starts_inside ? root_ + after : "", token;
+    for (int page = 0; page < pages_max && !cancelled_; ++page) {
+      auto call = s3_list_call(root_ + prefix, token);
+      call.query["max-keys"] = std::to_string(keys_max);
+      if (starts_inside && token.empty()) call.query["start-after"] = root_ + after;
+      PESSOA_TRY(const auto sent, send("list", prefix, call, 0));
+      if (!sent.answer.succeeded()) return failure(sent);
+      const auto listing = read_s3_listing(sent.answer, token);
+      if (!listing)
+        return error{ec::invalid_config, sent.what + ": the answer is no listing of S3; check endpoint"};
+      for (const auto& object : listing->objects) {
+        if (!object.key.starts_with(root_ + prefix) || object.key <= last || object.size < 0)
+          return error{ec::invalid_config,
+                       sent.what + ": the listing is out of order; use a server with ordered listings"};
+        last = object.key;
+        if (object.key.ends_with('/')) continue; // a folder, as consoles make them
+        out.objects.push_back({object.key.substr(root_.size()), static_cast<uint64_t>(object.size)});
+      }
+      token = listing->token;
+      out.more = !token.empty() || out.objects.size() > keys_max;
+      if (out.objects.size() > keys_max) out.objects.resize(keys_max);
+      if (!out.objects.empty() || !out.more) return out;
+    }
+    return error{ec::timed_out, "cannot list " + path_of(prefix) + ": the server sends only empty pages"};
+  }
+
+  result<void> remove(const std::string& key) override {
+    PESSOA_TRY(const auto sent, send("delete", key, {"DELETE", root_ + key}, 0));
+    if (!sent.answer.succeeded() && !lacks_key(sent.answer)) return failure(sent);
+    return {};
+  }
+
+private:
+  [[nodiscard]] std::string path_of(const std::string& key) const {
+    return pessoa::quoted("s3://" + address_.bucket + '/' + root_ + key, 400);
+  }
+
+  [[nodiscard]] s3_call put_call(const std::string& key, byte_view content) const {
+    return {"PUT", root_ + key, {{"Content-Type", "application/octet-stream"}}, as_text(content)};
+  }
+
+  // A missing bucket, and a server that is not S3, answer 404 too.
+  [[nodiscard]] bool lacks_key(const http_response& answer) const {
+    return answer.status == 404 && read_s3_refusal(answer, address_.region).code == "NoSuchKey";
+  }
+
+  // The one that was used last, whose socket is most likely still open.
+  s3_connection take_connection() {
+    const std::lock_guard guard{mutex_};
+    if (idle_.empty())
+      return {http_transport{{"pessoa/" PESSOA_VERSION, address_.ca_file, "ca=FILE in the bucket's address",
+                              s3_answer_bytes_max, transfer_time_max(0), &cancelled_}},
+              {address_.endpoint, address_.bucket, address_.by_host, address_.region}};
+    auto taken = std::move(idle_.back());
+    idle_.pop_back();
+    return taken;
+  }
+
+  result<s3_exchange> send(const std::string& verb, const std::string& key, const s3_call& call,
+                           uint64_t size) {
+    s3_exchange out{"cannot " + verb + ' ' + path_of(key), credentials_->current()};
+    auto connection = take_connection();
+    const auto once = [&] {
+      auto request = connection.endpoint.request_for(call, out.login.credentials);
+      request.time_max = transfer_time_max(size);
+      return connection.transport.send(request);
+    };
+    auto answer = call.body ? connection.endpoint.put(once) : once();
+    const auto remedy = answer ? "" : connection.transport.remedy_for(answer.error());
+    {
+      const std::lock_guard guard{mutex_};
+      idle_.push_back(std::move(connection));
+    }
+    if (!answer)
+      return error{answer.error().code,
+                   joined(out.what, ": ", answer.error().message, remedy.empty() ? "" : "; ", remedy)};
+    out.answer = std::move(*answer);
+    return out;
+  }
+
+  [[nodiscard]] error failure(const s3_exchange& sent) const {
+    const auto& [login, problem] = sent.login;
+    auto refusal = read_s3_refusal(sent.answer, address_.region);
+    if (refusal.code.empty())
+      refusal.brief.body.clear(); // a page of another server may repeat the headers in any encoding
+    const auto message =
+        sent.what + ": " + refusal.brief.summary({login.access_key, login.secret_key, login.session_token});
+    const auto status = sent.answer.status;
+    if (!refusal.other_region.empty())
+      return {ec::invalid_config, message + "; the bucket is in another region: give region="
+                                      + refusal.other_region + " in its address"};
+    const bool is_about_token = refusal.code.find("Token") != std::string::npos;
+    if (is_about_token || (refusal.remedy.empty() && (status == 401 || status == 403)))
+      return {ec::denied,
+              message + "; check the credentials in " + credentials_->origin() + ", and their rights"
+                  + (problem.empty() ? "" : "; they are the earlier ones, because of " + problem)};
+    if (!refusal.remedy.empty()) return {ec::invalid_config, joined(message, "; ", refusal.remedy)};
+    // A conditional write gets NoSuchKey if a deletion overtakes it.
+    if (refusal.is_transient || sent.answer.may_pass() || refusal.code == "NoSuchKey")
+      return {ec::disconnected, message};
+    if (refusal.code == "NoSuchBucket")
+      return {ec::invalid_config, message + "; create the bucket, or correct its name"};
+    if (sent.answer.is_redirect())
+      return {ec::invalid_config,
+              message + "; redirects are not followed: give the final address as endpoint"};
+    return {ec::invalid_config, message + "; check endpoint, region and addressing in the bucket's address"};
+  }
+
+  const bucket_address address_; // with an endpoint and a region
+  const std::string root_;       // in front of every key
+  const std::unique_ptr<credentials_source> credentials_;
+  std::atomic<bool> cancelled_{false};
+  std::mutex mutex_;
+  std::vector<s3_connection> idle_;
+};
+
+} // namespace
+
+result<std::shared_ptr<blocking_store>> make_s3_store(bucket_address address, std::string credentials_file) {
+  PESSOA_TRY(auto credentials, credentials_source::open(std::move(credentials_file)));
+  if (address.region.empty()) {
+    PESSOA_TRY(address.region, default_s3_region());
+  }
+  if (address.endpoint.empty()) address.endpoint = s3_endpoint::amazon_url(address.region);
+  if (const auto valid = parse_http_url(address.endpoint); !valid)
+    return error{ec::invalid_argument, "the bucket's endpoint " + valid.error().message};
+  return std::shared_ptr<blocking_store>{
+      std::make_shared<s3_store>(std::move(address), std::move(credentials))};
+}
+
+} // namespace pessoa::persistence

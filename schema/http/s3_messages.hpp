@@ -1,0 +1,84 @@
+// The requests and answers of S3, for the nodes' bucket and for connectors. Nothing here sends.
+#pragma once
+
+#include "schema/http/http_transport.hpp"
+
+namespace pessoa {
+
+struct s3_credentials {
+  std::string access_key, secret_key;
+  std::string session_token = {}; // may be empty
+};
+
+struct s3_call {
+  std::string method;
+  std::string key; // empty: the bucket itself
+  std::vector<std::pair<std::string, std::string>> headers = {};
+  std::optional<std::string_view> body = {};
+  std::map<std::string, std::string> query = {};
+};
+
+// One bucket on one server. Not thread-safe.
+class s3_endpoint {
+public:
+  // `url` has no slash at its end. `by_host`: the bucket is named in the host, not in the path.
+  s3_endpoint(std::string url, const std::string& bucket, bool by_host, std::string region);
+  static std::string amazon_url(const std::string& region) {
+    return "https://s3." + region + ".amazonaws.com";
+  }
+
+  [[nodiscard]] const std::string& bucket_url() const { return bucket_url_; }
+  [[nodiscard]] const std::string& region() const { return region_; }
+
+  // Signed with SigV4, which covers the body, if there are credentials. It refers to the call's body.
+  [[nodiscard]] http_request request_for(s3_call call,
+                                         const std::optional<s3_credentials>& credentials) const;
+
+  // `send` makes the request of a PUT, and returns a result with its http_response. The request has a checksum, which buckets
+  // with Object Lock require. If the server refuses that, it is made again without one, and so are all later ones.
+  template <class Send>
+  auto put(const Send& send) -> decltype(send()) {
+    auto answer = send();
+    if (!answer || !takes_checksums_ || !may_refuse_checksum(*answer)) return answer;
+    takes_checksums_ = false;
+    auto without = send();
+    takes_checksums_ = !without || !(without->succeeded() || without->status == 412);
+    return takes_checksums_ ? answer : without;
+  }
+
+private:
+  static bool may_refuse_checksum(const http_response& answer);
+
+  std::string bucket_url_, region_;
+  bool takes_checksums_ = true;
+};
+
+// An answer with a status of failure.
+struct s3_refusal {
+  std::string code;          // "NoSuchKey"; may be empty
+  http_response brief;       // with "CODE: MESSAGE" as its body, if the server gave them
+  bool is_transient = false; // although its status does not say so
+  std::string other_region;  // where the bucket is, if that was the reason
+  std::string_view remedy;   // empty if the code and the status tell nothing special
+};
+s3_refusal read_s3_refusal(const http_response& answer, const std::string& region);
+
+struct s3_object {
+  std::string key;
+  std::string etag;
+  int64_t size = 0;
+
+  // Servers differ in whether they quote it.
+  [[nodiscard]] bool has_etag(std::string_view other) const;
+};
+
+struct s3_listing {
+  std::vector<s3_object> objects;
+  std::string token; // of the next page; empty at the end
+};
+// ListObjectsV2. `token` is empty for the first page.
+s3_call s3_list_call(const std::string& prefix, const std::string& token);
+// None if it is no listing, or if it does not lead beyond `token`, that of its call.
+std::optional<s3_listing> read_s3_listing(const http_response& answer, const std::string& token);
+
+} // namespace pessoa
