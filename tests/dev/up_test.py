@@ -3,7 +3,7 @@ import os
 import signal
 import unittest
 
-from user import User, until
+from user import PATIENCE, User, until
 
 
 class Up(unittest.TestCase):
@@ -33,6 +33,40 @@ class Up(unittest.TestCase):
         self.assertIn("fault 1: hung_disk all (node 1), until it is healed", self.user.run("pessoa", "dev", "status").stdout)
         self.down("--purge")
         self.assertFalse(os.path.exists(directory))
+
+    def test_records_move_to_its_bucket_and_come_back_after_an_outage(self):
+        def local_start():
+            return self.user.pessoa("topic", "describe", "orders")["partitions"][0].get("localStart", 0)
+
+        self.user.env["PESSOA_BUCKET_INTERVAL"] = "200ms"
+        self.user.env["PESSOA_UPKEEP_INTERVAL"] = "200ms"
+        self.user.pessoa("dev", "up")
+        self.user.run("pessoa", "topic", "create", "orders", "--config", "local.retention.ms=1", "--config", "segment.ms=100")
+        lines = "".join(f"{number}\n" for number in range(1000))
+        self.user.run("pessoa", "produce", "orders", stdin=lines)
+        until(local_start, "records are evicted")
+        self.assertIn("all nodes", self.user.run("pessoa", "dev", "fault", "bucket_down", "node 1", status=2).stderr)
+        first, second = (self.user.pessoa("dev", "fault", "bucket_down") for _ in range(2))
+        self.assertTrue(first["struck"])
+        self.user.pessoa("dev", "heal", str(second["id"]))
+        self.user.pessoa("dev", "restart", "1")
+        until(lambda: "the bucket" in self.user.run("pessoa", "cluster", "health", status=None).stdout, "health names it")
+        self.user.run("pessoa", "produce", "orders", stdin="last\n")
+        reader = self.user.start("pessoa", "consume", "orders", "-e")
+        self.user.pessoa("dev", "heal")
+        self.assertEqual(reader.communicate(timeout=PATIENCE)[0], lines + "last\n")
+        self.down("--purge")
+        self.assertEqual(os.listdir(self.user.path("home/.local/share/pessoa")), [])
+
+    def test_a_cluster_without_a_bucket_stays_so(self):
+        self.user.env["PESSOA_BUCKET"] = ""
+        self.user.pessoa("dev", "up")
+        self.down()
+        del self.user.env["PESSOA_BUCKET"]
+        self.user.pessoa("dev", "up")
+        self.assertIn("this cluster has none", self.user.run("pessoa", "dev", "fault", "bucket_down", status=2).stderr)
+        self.assertFalse(os.path.exists(self.user.path("home/.local/share/pessoa/dev/bucket")))
+        self.down()
 
     def test_links_of_a_secure_cluster_are_cut(self):
         self.user.pessoa("dev", "up", "-n", "3", "--faults", "--secure")

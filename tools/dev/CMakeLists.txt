@@ -11,6 +11,7 @@ pessoa_library(pessoa_cli_dev PRECOMPILED pessoa_cli_headers
   SOURCES
     console.cpp
     dev.cpp
+    dev_bucket.cpp
     dev_cluster.cpp
     dev_fault.cpp
     dev_ports.cpp

@@ -8,6 +8,7 @@
 #include "tools/common/program/values.hpp"
 #include "tools/dev/cluster_lock.hpp"
 #include "tools/dev/console.hpp"
+#include "tools/dev/dev_bucket.hpp"
 #include "tools/dev/dev_ports.hpp"
 #include "tools/dev/dev_sites.hpp"
 #include "tools/dev/guardian/control_socket.hpp"
@@ -259,6 +260,7 @@ int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
          "cluster " + name
              + " is open: 'pessoa dev down --purge' removes it, --name NAME starts a second one"});
   if (cluster.nodes.empty()) cluster.secret_file = o.secure ? directory + "/secret" : "";
+  if (cluster.nodes.empty()) cluster.with_bucket = takes_own_bucket(cluster, term.env());
   if (auto spread = choose_sites(o.spread, cluster); !spread) return term.fail(spread.error());
   if (o.with_faults && !cluster.with_faults && (any_node_runs(cluster) || cluster.temporary))
     return term.refuse(exit_usage, "cluster " + name + " runs without --faults",
@@ -268,6 +270,8 @@ int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
   cluster_lock lock{directory};
   if (auto now = chosen.load(); now && now->directory == directory)
     cluster.nodes = now->nodes; // a guardian restarts nodes
+  // A guardian that was killed has not ended its faults.
+  if (!ask_guardian(cluster.control_socket(), {{"command", "identify"}})) bring_bucket_up(cluster.bucket());
   if (auto selected = store.selected(); selected != name) cluster.former = selected;
   auto count = std::max({o.count, std::ssize(cluster.sites), nodes_by_default});
   if (auto started = start_and_select(term, store, cluster, count); !started) {
@@ -326,6 +330,7 @@ int down(console& term, const dev_options& o, const chosen_cluster& chosen) {
     std::error_code ignored;
     for (auto& node : cluster->nodes)
       std::filesystem::remove_all(cluster->folder_of(node), ignored);
+    if (cluster->with_bucket) std::filesystem::remove_all(cluster->bucket(), ignored);
     std::filesystem::remove(cluster->guardian_log(), ignored);
     std::filesystem::remove(cluster->directory + "/lock", ignored);
     if (!cluster->secret_file.empty()) std::filesystem::remove(cluster->directory + "/secret", ignored);

@@ -3,6 +3,7 @@
 #include "schema/topic_config.hpp"
 #include "tools/common/program/files.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/dev/dev_bucket.hpp"
 #include "tools/dev/guardian/control_socket.hpp"
 
 #include <algorithm>
@@ -40,6 +41,7 @@ json dev_state(const dev_cluster& cluster) {
   }
   json out{{"directory", cluster.directory}, {"former", cluster.former}, {"nodes", nodes}};
   if (cluster.with_faults) out["faults"] = true;
+  if (cluster.with_bucket) out["bucket"] = true;
   if (cluster.temporary) out["temporary"] = true;
   if (!cluster.settings.empty()) out["settings"] = cluster.settings;
   if (!cluster.sites.empty()) out["sites"] = cluster.sites;
@@ -133,6 +135,7 @@ result<dev_cluster> read_dev_state(const std::string& name, const json& dev) {
   out.directory = dev["directory"].get<std::string>();
   out.former = read_address(dev, "former").value_or("");
   out.with_faults = dev.value("faults", json{}) == true;
+  out.with_bucket = dev.value("bucket", json{}) == true;
   out.temporary = dev.value("temporary", json{}) == true;
   if (auto settings = dev.find("settings"); settings != dev.end() && settings->is_object())
     for (auto& entry : settings->items())
@@ -255,6 +258,7 @@ result<launched_node> launch_node(const dev_cluster& cluster, const dev_node& no
   auto arguments = start_arguments(cluster.data_of(node), listens, join);
   if (cluster.with_faults) arguments.insert(arguments.end(), {"--advertise", "127.0.0.1"});
   if (!cluster.sites.empty()) arguments.push_back("--rack=" + cluster.site_of(node));
+  add_bucket_arguments(cluster, variables, arguments);
   for (auto& [name, value] : cluster.settings) {
     if (auto given = std::ranges::find(arguments, "--" + name); name == "auto-create")
       given[1] = value;

@@ -1,7 +1,7 @@
 // A development cluster: nodes as processes of this machine, remembered in a profile.
 //
 // The profile has the directory, pids with start times and all addresses, so that every command finds the nodes and a pid
-// that was used again is not taken for one of them. Below the directory: lock, node-N/data, node-N/log;
+// that was used again is not taken for one of them. Below the directory: lock, bucket, node-N/data, node-N/log;
 // with a guardian also control, guardian.log and node-N/faults.
 #pragma once
 
@@ -55,6 +55,7 @@ struct dev_cluster {
   bool temporary = false;       // of `dev run`: its profile lies in its directory, and its ports are random
   std::map<std::string, std::string> settings = {}; // of every node
   std::vector<std::string> sites = {};              // the nodes' racks, in turn
+  bool with_bucket = false; // in its directory; clusters of earlier releases have none
 
   // Empty in a cluster without sites.
   [[nodiscard]] std::string site_of(const dev_node& node) const {
@@ -65,6 +66,7 @@ struct dev_cluster {
   }
   [[nodiscard]] std::string data_of(const dev_node& node) const { return folder_of(node) + "/data"; }
   [[nodiscard]] std::string log_of(const dev_node& node) const { return folder_of(node) + "/log"; }
+  [[nodiscard]] std::string bucket() const { return directory + "/bucket"; }
   [[nodiscard]] std::string control_socket() const { return directory + "/control"; }
   [[nodiscard]] std::string guardian_log() const { return directory + "/guardian.log"; }
   // Only its guardian starts its nodes, and they die with that.

@@ -89,7 +89,8 @@ void add_dev_faults(command dev, invocation& inv) {
   auto strike =
       add_verb("fault", "Make the cluster fail: pessoa dev fault cut_off \"node 2\" --for 20s", strike_fault);
   add_key(strike, "KIND", "do",
-          "kill, stop, pause; on a cluster with --faults also cut_off, cut_link, slow_link, slow_disk, "
+          "kill, stop, pause, bucket_down; on a cluster with --faults also cut_off, cut_link, slow_link, "
+          "slow_disk, "
           "hung_disk, "
           "full_disk, drop_ack")
       .required();

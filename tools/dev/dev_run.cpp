@@ -7,6 +7,7 @@
 #include "tools/common/program/files.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/dev/dev.hpp"
+#include "tools/dev/dev_bucket.hpp"
 #include "tools/dev/dev_ports.hpp"
 #include "tools/dev/dev_sites.hpp"
 #include "tools/dev/faults/timeline_player.hpp"
@@ -308,6 +309,7 @@ int dev_run(console& term, const run_options& o) {
   cluster.with_faults = o.with_faults || o.chaos || o.scenario;
   cluster.settings = plan->node_settings;
   cluster.sites = plan->sites;
+  cluster.with_bucket = takes_own_bucket(cluster, term.env());
   if (const auto spread = spread_over_sites(o.spread, cluster); !spread) return term.fail(spread.error());
   term.flush();
   pipe_ends alive;

@@ -27,7 +27,8 @@ const std::array<kind_row, fault_kind_count> kind_rows{{{"kill", {}},
                                                         {"slow_disk", {"delay"}},
                                                         {"hung_disk", {}},
                                                         {"full_disk", {"free"}},
-                                                        {"drop_ack", {"topic", "count"}}}};
+                                                        {"drop_ack", {"topic", "count"}},
+                                                        {"bucket_down", {}}}};
 
 bool takes_option(fault_kind kind, std::string_view key) {
   return std::ranges::count(kind_rows[static_cast<size_t>(kind)].options, key) > 0;
@@ -125,7 +126,9 @@ result<fault> read_fault(const json& keys) {
     if (!entry.value().is_null()) PESSOA_CHECK(read_option(entry.key(), entry.value(), out));
   }
   const auto lacks = [&](const char* key) { return !keys.contains(key) || keys[key].is_null(); };
-  if (lacks("who") && out.kind != fault_kind::drop_ack)
+  if (out.kind == fault_kind::bucket_down && out.who.is != fault_target::role::all)
+    return bad_fault("bucket_down affects all nodes: leave out the target");
+  if (lacks("who") && out.kind != fault_kind::drop_ack && out.kind != fault_kind::bucket_down)
     return bad_fault(name + " needs a target ('who'), such as \"node 2\" or \"leader orders/0\"");
   if (lacks("to") && takes_option(out.kind, "to"))
     return bad_fault(name + " needs the other end of the link ('to'), such as --to \"node 2\" or --to all");

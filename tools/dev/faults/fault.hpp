@@ -21,8 +21,9 @@ enum class fault_kind : uint8_t {
   hung_disk,
   full_disk,
   drop_ack,
+  bucket_down,
 };
-inline constexpr size_t fault_kind_count = 10;
+inline constexpr size_t fault_kind_count = 11;
 std::string_view name_of(fault_kind kind);
 
 constexpr bool ends_process(fault_kind kind) { return kind == fault_kind::kill || kind == fault_kind::stop; }

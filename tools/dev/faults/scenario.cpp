@@ -209,9 +209,11 @@ int chaos_steps::between(int low, int high) {
 
 fault_step chaos_steps::next() {
   using std::chrono::milliseconds;
+  // Without bucket_down, so that a seed draws the faults that it drew in earlier releases.
+  constexpr auto kinds = static_cast<uint64_t>(fault_kind::bucket_down);
   fault what;
   do
-    what.kind = static_cast<fault_kind>(random_.below(fault_kind_count));
+    what.kind = static_cast<fault_kind>(random_.below(kinds));
   while (nodes_ == 1 && is_link_fault(what.kind));
   what.who = {fault_target::role::node, between(1, nodes_)};
   what.length = milliseconds{100 * between(10, 50)};

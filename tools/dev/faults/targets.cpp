@@ -134,6 +134,11 @@ result<void> check_possible(const fault& what, const dev_cluster& cluster) {
   const auto refused = [&](std::string_view why) {
     return error{ec::invalid_argument, fmt::format("{} {}", name_of(what.kind), why)};
   };
+  if (what.kind == fault_kind::bucket_down)
+    return cluster.with_bucket
+               ? result<void>{}
+               : refused("needs the bucket in the cluster's directory, and this cluster has none: "
+                         "'pessoa dev up --name NAME' starts a new one, without PESSOA_BUCKET");
   if (!is_signal(what.kind) && !cluster.with_faults)
     return refused(cluster.temporary
                        ? "needs a cluster with --faults: 'pessoa dev run --faults'"

@@ -2,6 +2,7 @@
 
 #include "tools/common/program/values.hpp"
 #include "tools/dev/cluster_lock.hpp"
+#include "tools/dev/dev_bucket.hpp"
 #include "tools/dev/guardian/control_socket.hpp"
 
 #include <fmt/format.h>
@@ -41,6 +42,7 @@ result<void> check_keys_beside_id(const json& request) {
 
 guardian::guardian(dev_cluster identity, const environment& env, owned_descriptor listener)
     : identity_(std::move(identity)), store_(store_of(env, identity_)), listener_(std::move(listener)) {
+  bring_bucket_up(identity_.bucket()); // an earlier guardian may have been killed
   // The proxies need two descriptors for each connection of each node.
   if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0) {
     files.rlim_cur = files.rlim_max;
@@ -121,7 +123,7 @@ result<json> guardian::on_fault(json request) {
   PESSOA_TRY(cluster, load()); // a node may have been restarted meanwhile
   for (auto& node : resolved.nodes)
     if (const auto* now = cluster.find(node.id)) node = *now;
-  const auto id = faults_.strike(resolved);
+  PESSOA_TRY(const auto id, faults_.strike(resolved));
   const auto is_in_force = [&](const dev_node& node) {
     const auto state = state_of(node.runs);
     if (what.kind != fault_kind::pause) return !ends_process(what.kind) || state == process_state::gone;

@@ -44,7 +44,7 @@ private:
 
   std::mutex mutex_; // for all below
   node_launcher nodes_;
-  injector faults_{nodes_};
+  injector faults_{nodes_, identity_.bucket()};
   std::vector<std::packaged_task<result<launched_node>()>> launches_; // for the main thread
   std::map<int, result<launched_node>> restarts_;                     // the latest of each node, by id
 };

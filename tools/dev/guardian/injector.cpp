@@ -1,5 +1,7 @@
 #include "tools/dev/guardian/injector.hpp"
 
+#include "tools/dev/dev_bucket.hpp"
+
 #include <csignal>
 
 namespace pessoa::cli {
@@ -30,7 +32,8 @@ fault_target as_struck(const fault_target& who, const std::vector<dev_node>& nod
 
 } // namespace
 
-size_t injector::strike(const resolved_fault& what) {
+result<size_t> injector::strike(const resolved_fault& what) {
+  if (what.what.kind == fault_kind::bucket_down) PESSOA_CHECK(take_bucket_down(bucket_));
   auto& made = faults_.emplace_back(record{what, clock::now()});
   active_.insert(faults_.size());
   const auto kind = made.what.kind;
@@ -42,7 +45,8 @@ size_t injector::strike(const resolved_fault& what) {
   }
   made.hits = -counted_for(made);
   for (auto& node : made.nodes) {
-    if (is_link_fault(kind) || (is_signal(kind) && signal_for(kind, node))) ++made.hits;
+    if (is_link_fault(kind) || kind == fault_kind::bucket_down || (is_signal(kind) && signal_for(kind, node)))
+      ++made.hits;
     if (state_of(node.runs) != process_state::gone) made.running.insert(node.id);
     if (ends_process(kind)) due_starts_.erase(node.id);
     if (auto* disk = nodes_.controls_of(node.place()); disk != nullptr && kind == fault_kind::full_disk)
@@ -58,6 +62,7 @@ void injector::end(size_t id) {
   auto& over = faults_[id - 1];
   update_traffic();
   update_disks(over);
+  if (nodes_under({fault_kind::bucket_down}).empty()) bring_bucket_up(bucket_);
   over.hits += counted_for(over);
   over.ended = clock::now();
   const auto held_down = nodes_under({fault_kind::kill, fault_kind::stop}),

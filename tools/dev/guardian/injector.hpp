@@ -10,10 +10,10 @@ namespace pessoa::cli {
 
 class injector {
 public:
-  explicit injector(node_launcher& nodes) : nodes_(nodes) {}
+  injector(node_launcher& nodes, std::string bucket) : nodes_(nodes), bucket_(std::move(bucket)) {}
 
-  // Returns its id; they count from 1.
-  size_t strike(const resolved_fault& what);
+  // Returns its id; they count from 1. Error: that of take_bucket_down().
+  result<size_t> strike(const resolved_fault& what);
   // Does nothing if it has ended. Requires, like describe(): has(id).
   void end(size_t id);
   // Ends those whose time or count is used up.
@@ -49,6 +49,7 @@ private:
   void update_disks(const record& changed);
 
   node_launcher& nodes_;
+  const std::string bucket_;
   std::vector<record> faults_;
   std::set<size_t> active_;
   std::map<int, process> due_starts_;
