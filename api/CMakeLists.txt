@@ -3,10 +3,13 @@ pessoa_library(pessoa_api
   SOURCES
     access.cpp
     actor_tree.cpp
+    bucket_restore.cpp
+    bucket_report.cpp
     caller.cpp
     front.cpp
     front_access.cpp
     front_backup.cpp
+    front_bucket.cpp
     front_queues.cpp
     front_quota.cpp
     front_restore.cpp

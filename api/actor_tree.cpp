@@ -8,11 +8,17 @@ namespace {
 
 node_id unless_self(node_id node, node_id self) { return node == self ? node_id{-1} : node; }
 
+bool runs_with_bucket(const actors::routing_snapshot& routes, node_id self) {
+  const auto node = routes.nodes.find(self);
+  return node != routes.nodes.end() && !node->second.registration.bucket.value_or("").empty();
+}
+
 std::vector<actor_entry> node_level_actors(const actors::routing_snapshot& routes, node_id self) {
   std::vector<actor_entry> out{{"supervisor", 0}, {"gateway", 1}};
   out.push_back({.role = "controller", .depth = 1, .other_node = unless_self(routes.controller, self)});
   for (const auto& [id, node] : routes.nodes)
     if (id != self && node.linked) out.push_back({.role = "peer", .depth = 2, .other_node = id});
+  if (runs_with_bucket(routes, self)) out.push_back({"bucket", 1});
   out.push_back({"broker", 1});
   return out;
 }
@@ -35,11 +41,13 @@ void add_dispatchers(std::vector<actor_entry>& out, const actors::routing_snapsh
 }
 
 void add_partition_actors(std::vector<actor_entry>& out, const actors::topic_route& topic, size_t index,
-                          node_id self, const std::map<std::string, size_t>& members) {
+                          node_id self, bool has_bucket, const std::map<std::string, size_t>& members) {
   const auto& route = topic.partitions[index];
   const partition_id partition{static_cast<int32_t>(index)};
   out.push_back({"replica", 2, topic.name, partition, route.epoch, unless_self(route.leader, self)});
   if (route.local != nullptr) out.push_back({"leader", 3, topic.name, partition, route.epoch});
+  if (route.local != nullptr && has_bucket && !is_internal_topic(topic.name))
+    out.push_back({"archiver", 4, topic.name, partition, route.epoch});
   if (route.is_coordinated_here()) out.push_back({"coordinator", 2, topic.name, partition, route.epoch});
   if (route.coordinator == nullptr) return;
   for (const auto& [group, count] : members)
@@ -58,6 +66,7 @@ actor_page list_actors(const actors::routing_snapshot& routes, node_id self,
     add_dispatchers(page.actors, routes, members);
   }
   const auto group_members = without_workers(members, routes);
+  const bool has_bucket = runs_with_bucket(routes, self);
   for (const auto& [name, id] : routes.by_name) {
     if (name < from.topic) continue;
     const auto& topic = *routes.find(id);
@@ -67,7 +76,7 @@ actor_page list_actors(const actors::routing_snapshot& routes, node_id self,
         page.next = actor_cursor{name, i};
         return page;
       }
-      add_partition_actors(page.actors, topic, i, self, group_members);
+      add_partition_actors(page.actors, topic, i, self, has_bucket, group_members);
     }
   }
   return page;

@@ -35,6 +35,11 @@
 #include <set>
 #include <string>
 
+namespace pessoa::actors {
+struct bucket_command;
+struct bucket_outcome;
+} // namespace pessoa::actors
+
 namespace pessoa::api {
 
 // The longest time for which a caller may have a request held.
@@ -70,6 +75,7 @@ struct fetched_records {
   offset high_watermark{0}, log_start{0};
   std::shared_ptr<void> charge; // the page's share of the memory for replies
   offset last_stable{0};
+  bool downloading = false; // as in actors::fetched
 };
 
 class front {
@@ -135,6 +141,8 @@ public:
   // Topics, leaders, nodes as this node knows them now. Keep it for as long as you look at it.
   [[nodiscard]] virtual std::shared_ptr<const actors::routing_snapshot> routes() const = 0;
   [[nodiscard]] virtual node_view view() const = 0;
+  // The cluster has a bucket, or this node was started with one.
+  [[nodiscard]] bool has_bucket() const;
   [[nodiscard]] virtual const clock& time() const = 0;
   [[nodiscard]] instant deadline_in(uint32_t ms) const; // at most wait_ms_max
   [[nodiscard]] virtual node_id self() const = 0;
@@ -271,6 +279,9 @@ public:
   // Of a partition that this node leads. Its leader knows every hold that routes() knows.
   kj::Promise<result<protocol::partition_cut>> cut_partition(const partition_key& key);
 
+  // Ends a restore from the bucket (api/bucket_restore.hpp). Errors: those of protocol::adopt_archive().
+  kj::Promise<result<controller_outcome>> adopt_archive(const adopt_archive_request& request);
+
   // -- the cluster ---
   // Decided by the controller and applied on this node. Errors: the controller's; unknown_result when it was, or may have
   // been, decided and is not applied here.
@@ -282,6 +293,8 @@ public:
   kj::Promise<result<controller_outcome>> acknowledge_recovery();
   // Error also: unsupported_version, with the nodes to upgrade.
   kj::Promise<result<controller_outcome>> operate(operator_request request);
+  // A survey needs describe on the cluster, the others alter. `reply` is set here. Error also: not_found (no --bucket).
+  kj::Promise<result<actors::bucket_outcome>> command_bucket(actors::bucket_command command);
   // Creates the topics with the cluster's defaults, one after the other, and waits until this node leads them
   // as far as it should. A topic that exists already is no error. Topics that are not reached by the deadline
   // are not created, and get an error.
@@ -327,6 +340,8 @@ private:
   virtual kj::Promise<result<peer::queue_answer>> send_queue_call(peer::queue_call call) = 0;
   virtual void send_abort(const partition_key& key, const producer_identity& producer) = 0;
   virtual kj::Promise<result<controller_outcome>> send_to_controller(controller_request request) = 0;
+  // False: this node has no bucket.
+  virtual bool send_to_bucket(const std::shared_ptr<actors::bucket_command>& /*command*/) { return false; }
 
   // Writes "CALLER ACTION" to the log and the audit log, when it is called.
   [[nodiscard]] std::function<void()> change_logger(const std::string& action) const;

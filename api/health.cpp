@@ -1,5 +1,6 @@
 #include "api/health.hpp"
 
+#include "api/bucket_report.hpp"
 #include "api/site_notes.hpp"
 #include "protocol/metadata/metadata_image.hpp"
 #include "protocol/metadata/pending_copies.hpp"
@@ -152,6 +153,11 @@ void add_losses(const actors::routing_snapshot& routes, std::vector<std::string>
                     : "committed records at offsets " + from + " to " + std::to_string(loss.end.value() - 1)
                           + " are lost from the log: 'pessoa set-aside' prints them on "
                           + names_of({loss.kept_by});
+    if (loss.in_bucket)
+      what = "committed records from offset " + from
+             + " on are lost from the log, and remain in abandoned objects of the bucket: 'pessoa set-aside "
+               "FILE' "
+               "prints a downloaded one";
     lost.add(*routes.find(loss.key.topic), static_cast<size_t>(loss.key.index.value()),
              what + "; then run 'pessoa cluster acknowledge'");
   }
@@ -240,6 +246,7 @@ health_verdict judge_health(const node_view& view) {
   add_notes(*routes, verdict.notes);
   add_site_notes(*routes, verdict.notes);
   add_transactions(view, verdict.transaction_notes);
+  add_bucket_health(view, verdict);
   verdict.transaction_notes.insert(verdict.transaction_notes.end(), view.queue_troubles.begin(),
                                    view.queue_troubles.end());
   verdict.notes.insert(verdict.notes.end(), verdict.transaction_notes.begin(),

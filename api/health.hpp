@@ -7,6 +7,10 @@
 #include <string>
 #include <vector>
 
+namespace pessoa::actors {
+class node_bucket;
+}
+
 namespace pessoa::api {
 
 // The cluster as one node knows it at one moment.
@@ -19,6 +23,8 @@ struct node_view {
   std::optional<actors::open_transaction> lost_transaction = {};
   timestamp wall = no_timestamp;
   std::vector<std::string> queue_troubles = {};
+  std::shared_ptr<actors::node_bucket> bucket = nullptr; // null without --bucket
+  instant now = {};
 };
 
 struct health_verdict {
@@ -31,6 +37,8 @@ struct health_verdict {
   uint32_t below_wanted = 0; // fewer replicas than wanted because there are fewer nodes: told, not a reason
   // Copies on this node whose log has failed, while another node leads. Part of `reasons`; other nodes do not know them.
   std::vector<std::string> failed_copies;
+  // Likewise: of this node's bucket, and of the partitions that it leads.
+  std::vector<std::string> bucket_problems;
   std::vector<std::string> notes; // about drained and leaving nodes; no reasons
   std::vector<std::string>
       transaction_notes; // also on queues, of partitions that this node leads. Part of `notes`

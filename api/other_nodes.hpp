@@ -20,7 +20,10 @@ using replica_queries = std::map<partition_key, std::vector<offset>>;
 // The parts of health_verdict that only the answering node knows.
 struct local_health {
   std::vector<std::string> failed_copies, transaction_notes;
+  std::vector<std::string> bucket_problems = {};
 };
+
+struct bucket_report; // api/bucket_report.hpp
 
 class other_nodes {
 public:
@@ -34,6 +37,9 @@ public:
   // front::verify_replica on that node.
   virtual kj::Promise<result<actors::verified_log>> verify_replica(node_id node, const partition_key& key,
                                                                    offset from, offset end) = 0;
+  // local_bucket_report() on that node.
+  virtual kj::Promise<result<std::shared_ptr<bucket_report>>>
+  bucket_reports(node_id node, const std::vector<partition_key>& keys) = 0;
 
 protected:
   ~other_nodes() = default;

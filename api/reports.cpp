@@ -1,5 +1,6 @@
 #include "api/reports.hpp"
 
+#include "api/bucket_report.hpp"
 #include "schema/internal_topics.hpp"
 
 #include <kj/vector.h>
@@ -88,9 +89,10 @@ void add_remote_statuses(topic_description& out, const remote_statuses& answers,
 kj::Promise<health_verdict> gather_health(front& node, other_nodes& others) {
   auto view = node.view();
   auto verdict = judge_health(view);
-  // Only the leaders of partitions know about their transactions and queues.
-  const bool may_have_notes =
-      view.routes->find(transactions_topic) != nullptr || view.routes->find(offsets_topic) != nullptr;
+  // Only the leaders of partitions know about their transactions, queues and objects.
+  const bool may_have_notes = view.routes->find(transactions_topic) != nullptr
+                              || view.routes->find(offsets_topic) != nullptr
+                              || !bucket_name(*view.routes).empty();
   if (verdict.under_replicated == 0 && !may_have_notes) return verdict;
   using failures = result<local_health>;
   kj::Vector<kj::Promise<failures>> asked;
@@ -101,6 +103,7 @@ kj::Promise<health_verdict> gather_health(front& node, other_nodes& others) {
         for (auto& answer : answers) {
           if (!answer) continue; // a partition still counts as under-replicated
           std::ranges::move(answer->failed_copies, std::back_inserter(verdict.reasons));
+          std::ranges::move(answer->bucket_problems, std::back_inserter(verdict.reasons));
           std::ranges::move(answer->transaction_notes, std::back_inserter(verdict.notes));
         }
         return std::move(verdict);

@@ -5,11 +5,13 @@ pessoa_library(pessoa_client PLANTED
     access_control.cpp
     admin.cpp
     admin_operations.cpp
+    archive_access.cpp
     backup/backup_hold.cpp
     backup/batch_calls.cpp
     backup/cut_calls.cpp
     backup/cut_taking.cpp
     backup_access.cpp
+    bucket_admin.cpp
     cluster.cpp
     consumer.cpp
     consumer_group.cpp

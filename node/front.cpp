@@ -186,8 +186,8 @@ kj::Promise<result<fetched_records>> front::fetch_records(const topic_id& topic,
     PESSOA_TRY(auto page, read_record_page(without_aborted(read.batches, read.aborted), from, limits));
     auto charge = reserve(*replies, page.bytes);
     if (!charge) return error{ec::overloaded, "replies that are not sent yet fill the memory for replies"};
-    return fetched_records{std::move(page), read.high_watermark, read.log_start, std::move(charge),
-                           read.stable_end()};
+    return fetched_records{std::move(page),   read.high_watermark, read.log_start,
+                           std::move(charge), read.stable_end(),   read.downloading};
   };
   return fetch(topic, partition, std::move(command))
       .then([this, decode](result<actors::fetched> read) -> kj::Promise<result<fetched_records>> {
@@ -204,7 +204,10 @@ kj::Promise<result<actors::offset_answer>> front::find_offset(const topic_id& to
                                                               std::shared_ptr<actors::offset_query> query) {
   auto leader = local_leader(topic, partition);
   if (!leader) return result<actors::offset_answer>{leader.error()};
-  if (query->at != actors::offset_query::place::start && cut_off(topic, partition)) note_cut_off_request();
+  using place = actors::offset_query::place;
+  const bool needs_followers =
+      query->at != place::start && query->at != place::local_start && query->at != place::uploaded;
+  if (needs_followers && cut_off(topic, partition)) note_cut_off_request();
   auto made = bridge<actors::offset_answer>(loop_, leader_ended);
   query->reply = made.reply;
   caf::anon_send(*leader, std::move(query));
@@ -389,6 +392,12 @@ kj::Promise<result<protocol::groups_listed>> front::groups_of(partition_id parti
 }
 
 // -- changes of the metadata ---
+
+bool front::send_to_bucket(const std::shared_ptr<actors::bucket_command>& command) {
+  if (!node_.bucket) return false;
+  caf::anon_send(node_.bucket, command);
+  return true;
+}
 
 kj::Promise<result<controller_outcome>> front::send_to_controller(controller_request request) {
   using outcome = result<controller_outcome>;

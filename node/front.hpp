@@ -98,6 +98,7 @@ private:
   kj::Promise<result<peer::queue_answer>> send_queue_call(peer::queue_call call) override;
   void send_abort(const partition_key& key, const producer_identity& producer) override;
   kj::Promise<result<controller_outcome>> send_to_controller(controller_request request) override;
+  bool send_to_bucket(const std::shared_ptr<actors::bucket_command>& command) override;
 
   // The partition a request is for, on this node.
   [[nodiscard]] result<actors::leader_actor> local_leader(const topic_id& topic, partition_id index) const;

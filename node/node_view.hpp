@@ -15,7 +15,9 @@ inline api::node_view view_of(const actors::environment& env) {
           env.open_transactions.oldest(),
           env.open_transactions.last_lost(),
           env.time->wall(),
-          env.queues != nullptr ? env.queues->troubles() : std::vector<std::string>{}};
+          env.queues != nullptr ? env.queues->troubles() : std::vector<std::string>{},
+          env.bucket,
+          env.time->now()};
 }
 
 } // namespace pessoa::node

@@ -153,6 +153,7 @@ topic_description read_description(wire::TopicDescription::Reader in) {
     d.high_watermark = p.getHighWatermark();
     d.log_end = p.getLogEnd();
     d.bytes = p.getBytes();
+    d.local_start = std::max(d.log_start, p.getLocalStart());
     if (p.hasError()) d.error = error_of(p.getError());
     out.partitions.push_back(std::move(d));
   }

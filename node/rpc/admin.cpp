@@ -5,6 +5,8 @@
 #include "node/rpc/access_calls.hpp"
 #include "node/rpc/actors.hpp"
 #include "node/rpc/backup_cut.hpp"
+#include "node/rpc/bucket_calls.hpp"
+#include "node/rpc/bucket_restore.hpp"
 #include "node/rpc/call_rights.hpp"
 #include "node/rpc/events.hpp"
 #include "node/rpc/groups.hpp"
@@ -26,20 +28,39 @@ class admin final : public guarded_server<wire::Admin> {
 public:
   explicit admin(std::shared_ptr<rpc_caller> caller) : guarded_server(*caller), caller_(std::move(caller)) {}
 
-  kj::Promise<void> createTopic(CreateTopicContext context) override { return create(context, 0); }
+  kj::Promise<void> createTopic(CreateTopicContext context) override { return create(context); }
 
   kj::Promise<void> beginRestore(BeginRestoreContext context) override {
     auto source = read_restore_source(context.getParams().getSource());
     if (!source) return fail(context, source.error());
     auto origins = wire::read_origins(context.getParams().getOrigins());
-    return origins ? create(context, *source, std::move(*origins), context.getParams().getMirror())
-                   : fail(context, origins.error());
+    if (!origins) return fail(context, origins.error());
+    auto archived = wire::read_archive_origin(context.getParams().getArchived());
+    if (!archived) return fail(context, archived.error());
+    return create(context,
+                  {*source, true, std::move(*origins), context.getParams().getMirror(), std::move(*archived)},
+                  wire::read<topic_id>(context.getParams().getId()));
   }
   kj::Promise<void> restoreBatches(RestoreBatchesContext context) override {
     return restore_batches(*caller_, context);
   }
   kj::Promise<void> finishRestore(FinishRestoreContext context) override {
     return finish_restore(*caller_, context);
+  }
+  kj::Promise<void> listArchives(ListArchivesContext context) override {
+    return list_archives(*caller_, context);
+  }
+  kj::Promise<void> readCatalog(ReadCatalogContext context) override {
+    return read_catalog(*caller_, context);
+  }
+  kj::Promise<void> readArchivedPartitions(ReadArchivedPartitionsContext context) override {
+    return read_archived_partitions(*caller_, context);
+  }
+  kj::Promise<void> readArchivedGroups(ReadArchivedGroupsContext context) override {
+    return read_archived_groups(*caller_, context);
+  }
+  kj::Promise<void> adoptArchive(AdoptArchiveContext context) override {
+    return adopt_archive(*caller_, context);
   }
 
   kj::Promise<void> changeHold(ChangeHoldContext context) override { return change_hold(*caller_, context); }
@@ -101,10 +122,10 @@ public:
 
   kj::Promise<void> describeTopic(DescribeTopicContext context) override {
     return api::describe_topic(caller_->to, caller_->others, text_of(context.getParams().getName()))
-        .then([context](result<api::topic_description> found) mutable {
+        .then([context, has_bucket = caller_->to.has_bucket()](result<api::topic_description> found) mutable {
           if (!found) return refuse(context, found.error());
           auto out = context.getResults().initDescription();
-          write_topic(*found->topic, out.initTopic());
+          write_topic(*found->topic, has_bucket, out.initTopic());
           write_settings(found->topic->chosen,
                          out.initChosen(static_cast<unsigned>(found->topic->chosen.size())));
           auto partitions = out.initPartitions(static_cast<unsigned>(found->partitions.size()));
@@ -230,6 +251,19 @@ public:
   kj::Promise<void> drainNode(DrainNodeContext context) override { return operate(context); }
   kj::Promise<void> removeNodes(RemoveNodesContext context) override { return operate(context); }
 
+  kj::Promise<void> bucketStatus(BucketStatusContext context) override {
+    return answer_bucket_status(*caller_, context);
+  }
+  kj::Promise<void> bucketReports(BucketReportsContext context) override {
+    return answer_bucket_reports(*caller_, context);
+  }
+  kj::Promise<void> claimBucket(ClaimBucketContext context) override {
+    return claim_bucket(*caller_, context);
+  }
+  kj::Promise<void> purgeBucket(PurgeBucketContext context) override {
+    return purge_bucket(*caller_, context);
+  }
+
   kj::Promise<void> access(AccessContext context) override { return list_access(caller_->to, context); }
   kj::Promise<void> exportAccess(ExportAccessContext context) override {
     return export_access(caller_->to, context);
@@ -247,13 +281,14 @@ public:
 
 private:
   template <class Context>
-  kj::Promise<void> create(Context context, uint64_t restore_source, std::vector<topic_origin> origins = {},
-                           bool mirror = false) {
+  kj::Promise<void> create(Context context, restore_mark restore = {}, const topic_id& id = {}) {
     auto asked = read_create_topic_request(context.getParams().getRequest());
     if (!asked) return fail(context, asked.error());
-    asked->restore_source = restore_source;
-    asked->origins = std::move(origins);
-    asked->mirror = mirror;
+    asked->restore_source = restore.source;
+    asked->origins = std::move(restore.origins);
+    asked->mirror = restore.mirror;
+    asked->archived = std::move(restore.archived);
+    asked->id = id;
     return caller_->to.create_topic(std::move(*asked))
         .then([this, context](result<controller_outcome> done) mutable {
           if (!done) return fail(context, done.error());
@@ -287,6 +322,8 @@ private:
     write_lines(verdict.notes, out.initNotes(static_cast<unsigned>(verdict.notes.size())));
     write_lines(verdict.transaction_notes,
                 out.initTransactionNotes(static_cast<unsigned>(verdict.transaction_notes.size())));
+    write_lines(verdict.bucket_problems,
+                out.initBucketProblems(static_cast<unsigned>(verdict.bucket_problems.size())));
   }
 
   static void describe(int32_t index, const actors::partition_route& route,
@@ -299,6 +336,8 @@ private:
     out.setHighWatermark(status->high_watermark.value());
     out.setLogEnd(status->log_end.value());
     out.setBytes(status->bytes);
+    if (status->log_start != no_offset && status->local_start > status->log_start)
+      out.setLocalStart(status->local_start.value());
     if (status->failed) wire::write_error(*status->failed, out.initError(), reason_bytes_max);
   }
 
@@ -307,7 +346,8 @@ private:
     auto routes = caller_->to.routes();
     auto results = context.getResults();
     results.setIndex(done.index.value());
-    if (auto* topic = routes->find(id)) return write_topic(*topic, results.initTopic());
+    if (auto* topic = routes->find(id))
+      return write_topic(*topic, caller_->to.has_bucket(), results.initTopic());
     wire::write_error({ec::unknown_topic, "the topic was deleted meanwhile"}, results.initError());
   }
 

@@ -85,6 +85,11 @@ call_table make_call_table() {
       {"Admin.beginRestore", by_front},
       {"Admin.restoreBatches", {rights::restore_records, {"topic"}}},
       {"Admin.finishRestore", by_front},
+      {"Admin.listArchives", by_front},
+      {"Admin.readCatalog", by_front},
+      {"Admin.readArchivedPartitions", by_front},
+      {"Admin.readArchivedGroups", by_front},
+      {"Admin.adoptArchive", by_front},
       {"Admin.listTransactions", filtered},
       {"Admin.describeTransaction", {rights::see_transaction}},
       {"Admin.abortTransaction", {rights::run_transaction}},
@@ -99,6 +104,10 @@ call_table make_call_table() {
       {"Admin.checkAccess", {rights::see_access}},
       {"Admin.securityStatus", {rights::see_access}},
       {"Admin.quotas", {rights::see_quotas}},
+      {"Admin.bucketStatus", {rights::see_cluster}},
+      {"Admin.bucketReports", {rights::see_cluster}},
+      {"Admin.claimBucket", by_front},
+      {"Admin.purgeBucket", by_front},
   };
 }
 

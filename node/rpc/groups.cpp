@@ -64,6 +64,7 @@ void write(const actors::partition_status& status, wire::ReplicaStatus::Builder 
   wire::write(status.key.topic, out.initTopic());
   out.setPartition(status.key.index.value());
   out.setLogStart(status.log_start.value());
+  out.setLocalStart(status.local_start.value());
   out.setHighWatermark(status.high_watermark.value());
   out.setLogEnd(status.log_end.value());
   out.setBytes(status.bytes);

@@ -1,5 +1,6 @@
 #include "node/rpc/remote_nodes.hpp"
 
+#include "node/rpc/bucket_calls.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 
@@ -44,6 +45,8 @@ kj::Promise<result<api::local_health>> remote_nodes::health(node_id node) {
           out.failed_copies.push_back(text_of(line));
         for (auto line : answer.getHealth().getTransactionNotes())
           out.transaction_notes.push_back(text_of(line));
+        for (auto line : answer.getHealth().getBucketProblems())
+          out.bucket_problems.push_back(text_of(line));
         return out;
       });
 }
@@ -61,6 +64,7 @@ remote_nodes::partition_statuses(node_id node, const std::string& topic) {
         for (auto in : answer.getDescription().getPartitions()) {
           auto& status = out.emplace_back();
           status.log_start = offset{in.getLogStart()};
+          status.local_start = std::max(status.log_start, offset{in.getLocalStart()});
           status.high_watermark = offset{in.getHighWatermark()};
           status.log_end = offset{in.getLogEnd()};
           status.bytes = in.getBytes();
@@ -93,6 +97,7 @@ remote_nodes::replica_statuses(node_id node, const api::replica_queries& queries
           auto& status = out.emplace_back();
           status.key = {wire::read<topic_id>(in.getTopic()), partition_id{in.getPartition()}};
           status.log_start = offset{in.getLogStart()};
+          status.local_start = std::max(status.log_start, offset{in.getLocalStart()});
           status.high_watermark = offset{in.getHighWatermark()};
           status.log_end = offset{in.getLogEnd()};
           status.bytes = in.getBytes();
@@ -102,6 +107,23 @@ remote_nodes::replica_statuses(node_id node, const api::replica_queries& queries
         }
         return out;
       });
+}
+
+kj::Promise<result<std::shared_ptr<api::bucket_report>>>
+remote_nodes::bucket_reports(node_id node, const std::vector<partition_key>& keys) {
+  auto call = [keys](wire::Admin::Client admin) {
+    auto request = admin.bucketReportsRequest();
+    auto list = request.initPartitions(static_cast<unsigned>(keys.size()));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      wire::write(keys[i].topic, list[i].initTopic());
+      list[i].setPartition(keys[i].index.value());
+    }
+    return request.send();
+  };
+  return ask_admin<std::shared_ptr<api::bucket_report>>(node, health_timeout, call,
+                                                        [](wire::Admin::BucketReportsResults::Reader answer) {
+                                                          return read_bucket_report(answer.getStatus());
+                                                        });
 }
 
 kj::Promise<result<actors::verified_log>> remote_nodes::verify_replica(node_id node, const partition_key& key,

@@ -114,6 +114,20 @@ void bind_cluster_state(nb::class_<connection>& type) {
       .def("actors", admin_method<int32_t>(&admin::actors));
 }
 
+void bind_bucket(nb::class_<connection>& type) {
+  using client::bucket_admin;
+  type.def("bucket_status",
+           [](const connection& c, bool survey) {
+             return c.submit([survey, of = bucket_admin{c.cluster}] { return of.status(survey); });
+           })
+      .def(
+          "claim_bucket",
+          [](const connection& c) { return c.submit([of = bucket_admin{c.cluster}] { return of.claim(); }); })
+      .def("purge_bucket", [](const connection& c, const std::string& folder) {
+        return c.submit([folder, of = bucket_admin{c.cluster}] { return of.purge(folder); });
+      });
+}
+
 void bind_nodes(nb::class_<connection>& type) {
   type.def("moves", admin_method(&admin::moves))
       .def("configure_moves",
@@ -150,6 +164,7 @@ void bind_admin(nb::class_<connection>& type) {
   bind_groups_and_transactions(type);
   bind_queues(type);
   bind_cluster_state(type);
+  bind_bucket(type);
   bind_nodes(type);
 }
 

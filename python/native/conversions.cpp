@@ -143,7 +143,7 @@ nb::object to_python(const client::topic_info& topic) {
 
 nb::object to_python(const client::partition_description& partition) {
   return construct("PartitionDescription", partition.partition, partition.log_start, partition.high_watermark,
-                   partition.log_end, partition.bytes, partition.error);
+                   partition.log_end, partition.bytes, partition.error, partition.local_start);
 }
 
 nb::object to_python(const client::topic_description& topic) {
@@ -219,6 +219,25 @@ nb::object to_python(const client::removal_info& removal) {
 nb::object to_python(const client::move_report& report) {
   return construct("MoveReport", report.moves, report.total, report.removals, report.paused,
                    report.bytes_per_second, report.settled(), report.balancing);
+}
+
+nb::object to_python(const client::bucket_node& node) {
+  return construct("BucketNode", node.id, node.state, node.bucket, node.may_upload, node.has_permit,
+                   node.foreign_catalogs, node.problem, node.memory_bytes, node.error);
+}
+
+nb::object to_python(const client::bucket_partition& partition) {
+  std::optional<double> waiting_for;
+  if (partition.waiting_for) waiting_for = std::chrono::duration<double>{*partition.waiting_for}.count();
+  return construct("BucketPartition", partition.at, partition.leader, partition.state, partition.reason,
+                   partition.log_start, partition.local_start, partition.uploaded_end, partition.objects,
+                   partition.bucket_bytes, partition.abandoned_objects, partition.waiting_bytes, waiting_for,
+                   partition.damage);
+}
+
+nb::object to_python(const client::bucket_status& status) {
+  return construct("BucketStatus", status.bucket, status.archive, status.nodes, status.partitions,
+                   status.folders, status.other_archives, status.survey_error, status.complete());
 }
 
 nb::object to_python(const client::partition_verification& verified) {

@@ -135,6 +135,18 @@ class Admin:
         """The node's supervision tree, parents first."""
         return await self._result(self._native.actors(node))
 
+    async def bucket_status(self, *, survey: bool = False) -> t.BucketStatus:
+        """The uploaded and the waiting records. With `survey` the bucket's folders are listed now, which costs a request for each."""
+        return await self._result(self._native.bucket_status(survey))
+
+    async def claim_bucket(self) -> t.Decision:
+        """Takes the bucket from a copy of this cluster that has stopped for good."""
+        return await self._result(self._native.claim_bucket())
+
+    async def purge_bucket(self, folder: str) -> t.Decision:
+        """Deletes one of the status's `folders` or `other_archives`. After a timeout it goes on, and another call waits for it."""
+        return await self._result(self._native.purge_bucket(folder))
+
     async def moves(self) -> t.MoveReport:
         """The progress of moves and removals."""
         return await self._result(self._native.moves())

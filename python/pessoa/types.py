@@ -156,6 +156,7 @@ class PartitionDescription:
     log_end: int
     bytes: int
     error: Error | None  # the leader could not be asked, and the offsets are -1
+    local_start: int = -1  # the first offset on the disks; records below it are in the bucket only
 
 
 @dataclass(frozen=True)
@@ -298,6 +299,50 @@ class MoveReport:
     bytes_per_second: int
     settled: bool  # nothing is left to do
     balancing: bool = False  # more moves or changes of leaders are about to be planned
+
+
+@dataclass(frozen=True)
+class BucketNode:
+    id: int
+    state: str  # "ready", "starting", "upgrading", "waiting", "failing", "no_catalog", "shared", "restoring", "no_bucket", "unknown"
+    bucket: str  # empty if it runs without --bucket
+    may_upload: bool
+    has_permit: bool  # it may delete objects
+    foreign_catalogs: list[str]  # keys that a copy of the cluster has written
+    problem: str  # with its remedy
+    memory_bytes: int
+    error: Error | None  # it did not answer
+
+
+@dataclass(frozen=True)
+class BucketPartition:
+    """docs/reference/bucket.md lists the states. With "unknown", no leader has answered, and the numbers mean nothing."""
+
+    partition: TopicPartition
+    leader: int
+    state: str
+    reason: str  # why it waits
+    log_start: int
+    local_start: int  # records below it are in the bucket only
+    uploaded_end: int  # -1: nothing is uploaded, or it is not known
+    objects: int
+    bucket_bytes: int
+    abandoned_objects: int  # of a history that the log has lost
+    waiting_bytes: int
+    waiting_for: float | None  # seconds
+    damage: str  # names a missing or damaged object
+
+
+@dataclass(frozen=True)
+class BucketStatus:
+    bucket: str  # empty if the cluster has none
+    archive: str  # the cluster's folder in it; empty until it has chosen one
+    nodes: list[BucketNode]
+    partitions: list[BucketPartition]  # of the topics that the user may describe
+    folders: list[str]  # ids of topics that the bucket has and this cluster does not know
+    other_archives: list[str]
+    survey_error: Error | None  # those two could not be listed now
+    complete: bool  # every node and leader has answered
 
 
 @dataclass(frozen=True)

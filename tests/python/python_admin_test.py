@@ -62,6 +62,27 @@ def test_the_nodes_are_listed(cluster, bootstrap, until):
     until(lambda: cluster.admin().health().healthy)
 
 
+def test_the_bucket_is_inspected_claimed_and_purged(world, cluster, until):
+    assert (cluster.admin().bucket_status().bucket, cluster.admin().bucket_status().partitions) == ("", [])
+    with pytest.raises(pessoa.Error, match="not_found"):
+        cluster.admin().claim_bucket()
+    node = world.start(None, "--bucket", world.path("bucket"), "--bucket-interval", "200ms", "--upkeep-interval", "100ms")
+    with pessoa.connect(node.rpc) as own:
+        admin = own.admin()
+        admin.create_topic("orders", config={"local.retention.ms": 1})
+        own.producer().send("orders", "a").result()
+        until(lambda: admin.describe_topic("orders").partitions[0].local_start == 1 and admin.bucket_status().nodes[0].has_permit)
+        stray = Path(world.path("bucket", admin.bucket_status().archive, "topics", "S" * 21 + "A", "0", "1"))
+        stray.parent.mkdir(parents=True)
+        stray.write_text("x")
+        status = admin.bucket_status(survey=True)
+        assert (status.bucket, status.complete, status.folders) == (world.path("bucket"), True, [stray.parents[1].name])
+        assert [(each.partition, each.uploaded_end, each.objects, each.waiting_for) for each in status.partitions] == [
+            (("orders", 0), 1, 1, None)]
+        admin.purge_bucket(status.folders[0])
+        assert not stray.exists() and admin.claim_bucket().obstacles == []
+
+
 def test_replicas_events_and_actors_are_inspected(cluster, ten, until):
     admin = cluster.admin()
     verified = admin.verify((ten, 0))

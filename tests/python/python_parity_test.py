@@ -9,13 +9,15 @@ import pessoa
 
 HEADERS = Path(__file__).resolve().parents[2] / "client/include/pessoa"
 CLASSES = {"admin": "Admin", "access_admin": "Admin", "producer": "Producer", "consumer": "Consumer", "queue_admin": "Admin",
-           "queue_worker": "QueueWorker", "job": "Job"}
+           "queue_worker": "QueueWorker", "job": "Job", "bucket_admin": "Admin"}
 # Calls whose counterpart has another name.
 RENAMED = {"producer::create": "Cluster.producer", "consumer::create": "Cluster.consumer", "consumer::follow": "Consumer.__iter__",
            "consumer::drain": "Consumer.close", "queue_worker::create": "Cluster.queue", "queue_worker::process": "QueueWorker.__iter__",
            "job::is_lost": "Job.lost", "queue_admin::create": "Admin.create_queue", "queue_admin::list": "Admin.list_queues",
            "queue_admin::describe": "Admin.describe_queue", "queue_admin::alter": "Admin.alter_queue",
-           "queue_admin::seek": "Admin.seek_queue", "queue_admin::remove": "Admin.delete_queue", "queue_admin::retry": "Admin.retry_queue"}
+           "queue_admin::seek": "Admin.seek_queue", "queue_admin::remove": "Admin.delete_queue", "queue_admin::retry": "Admin.retry_queue",
+           "bucket_admin::status": "Admin.bucket_status", "bucket_admin::claim": "Admin.claim_bucket",
+           "bucket_admin::purge": "Admin.purge_bucket"}
 NOT_NEEDED = {"consumer::error": "a loop raises its error", "consumer::internals": "the library's own state"}
 RESULTS = {"topic_info": "Topic", "topic_origin": "TopicOrigin", "partition_info": "Partition", "topic_description": "TopicDescription",
            "partition_description": "PartitionDescription", "transaction_info": "Transaction", "group_info": "Group",
@@ -24,9 +26,10 @@ RESULTS = {"topic_info": "Topic", "topic_origin": "TopicOrigin", "partition_info
            "removal_info": "Removal", "move_report": "MoveReport", "node_info": "Node", "cluster_info": "ClusterInfo",
            "cluster_health": "Health", "statistics": "ProducerStats", "user_info": "User", "acl_rule": "Rule", "access_verdict": "Verdict",
            "quota_info": "Quota", "job_counts": "JobCounts", "queue_counts": "QueueCounts", "queue_description": "QueueDescription",
-           "queue_partition_description": "QueuePartition", "expired_letter": "ExpiredLetter", "retry_report": "RetryReport"}
+           "queue_partition_description": "QueuePartition", "expired_letter": "ExpiredLetter", "retry_report": "RetryReport",
+           "bucket_status": "BucketStatus", "bucket_node": "BucketNode", "bucket_partition": "BucketPartition"}
 RENAMED_FIELDS = {"move_info::at": "partition", "cluster_info::cluster_id": "id", "quota_info::entity": "user",
-                  "queue_partition_description::at": "partition", "expired_letter::at": "partition"}
+                  "queue_partition_description::at": "partition", "expired_letter::at": "partition", "bucket_partition::at": "partition"}
 
 
 def public_members(source, name):

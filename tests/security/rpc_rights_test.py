@@ -26,12 +26,14 @@ ROWS = {
               "seekGroup": "read G, read T", "deleteGroupOffsets": "delete G, read T", "beginRestore": "alter C, create T",
               "restoreBatches": "alter C, write T", "listTransactions": "", "describeTransaction": "describe X",
               "abortTransaction": "write X", **dict.fromkeys(("verifyPartition", "verifyReplica"), "describe C, read T"),
+              **dict.fromkeys(("bucketStatus", "bucketReports"), "describe C"), **dict.fromkeys(("claimBucket", "purgeBucket"), "alter C"),
               "securityStatus": "describe C", "quotas": "describe-configs C",
               **dict.fromkeys(("createQueue", "alterQueue"), "alter-configs G"), "describeQueue": "describe G",
               **dict.fromkeys(("openQueue", "seekQueue", "restoreQueue"), "read G, read T"), "deleteQueue": "delete G, read T",
               **dict.fromkeys(("health", "events", "actors", "replicaStatuses", "moves", "canStop", "access", "checkAccess"), "describe C"),
               **dict.fromkeys(("acknowledgeRecovery", "movePartition", "configureMoves", "electLeader", "drainNode", "removeNodes",
                                "finishRestore", "changeAccess", "exportAccess", "changeHold", "pauseCommits", "resumeCommits",
+                               "listArchives", "readCatalog", "readArchivedPartitions", "readArchivedGroups", "adoptArchive",
                                "listGroupOffsets"), "alter C"), "cutPartition": "describe T", "deleteTopic": "delete T"},
 }
 
@@ -59,6 +61,7 @@ def parameters(method, topic):
         **dict.fromkeys(("describeTopic", "deleteTopic"), {"name": "orders"}),
         **dict.fromkeys(("deleteRecords", "verifyPartition", "movePartition", "electLeader"), named),
         **dict.fromkeys(("verifyReplica", "restoreBatches", "cutPartition"), {"topic": topic}), "changeHold": {"action": "renew"},
+        "purgeBucket": {"folder": "B" * 21 + "A"},
     }.get(method, {})
 
 

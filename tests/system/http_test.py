@@ -33,12 +33,12 @@ class Http(World):
     def test_http_answers_health_and_metrics(self):
         node = self.start()
         for name in ("livez", "readyz", "metrics"):
-            self.page(node, name)
+            self.assertNotIn("pessoa_bucket", self.page(node, name))
 
     def test_the_manual_lists_every_metric(self):
         source = self.start(self.path("source"))
         self.ok("topic", "create", "copy")
-        node = self.start()
+        node = self.start(None, "--bucket", self.path("bucket"))
         mirror = self.enterContext(subprocess.Popen([BINARY, "mirror", "run", "--from", source.kafka], env=self.env))
         self.addCleanup(mirror.kill)
         node.until(lambda: "pessoa_mirror_lag_records" in self.page(node, "metrics"))

@@ -13,6 +13,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     bench/bench_end_to_end.cpp
     bench/bench_produce.cpp
     bench/histogram.cpp
+    bucket.cpp
     cluster.cpp
     cluster_actors.cpp
     cluster_events.cpp
@@ -84,12 +85,15 @@ pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
     backup/access_backup.cpp
     backup/access_file.cpp
     backup/applications.cpp
+    backup/archive_plan.cpp
     backup/backup.cpp
     backup/backup_directory.cpp
     backup/backup_plan.cpp
     backup/batch_file.cpp
+    backup/bucket_restore.cpp
     backup/changed_topics.cpp
     backup/checked_json.cpp
+    backup/group_restore.cpp
     backup/manifest.cpp
     backup/open_transactions.cpp
     backup/partition_backup.cpp

@@ -44,6 +44,8 @@ struct partition_description {
   int64_t log_end = -1;
   uint64_t bytes = 0;
   std::optional<client::error> error; // the leader could not be asked: the numbers are -1
+  // The first offset on the disks. It is above log_start if the records between them are in the bucket only.
+  int64_t local_start = -1;
 };
 
 struct topic_description {

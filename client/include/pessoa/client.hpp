@@ -2,6 +2,7 @@
 #pragma once
 
 #include "pessoa/admin.hpp"
+#include "pessoa/bucket_admin.hpp"
 #include "pessoa/cluster.hpp"
 #include "pessoa/consumer.hpp"
 #include "pessoa/producer.hpp"

@@ -27,6 +27,7 @@ void add_commands(command root, invocation& inv) {
   add_console(root, inv);
   add_cluster(root, inv);
   add_node(root, inv);
+  add_bucket(root, inv);
   add_backup(root, inv);
   add_restore(root, inv);
   add_mirror(root, inv);

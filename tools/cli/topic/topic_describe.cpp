@@ -7,6 +7,8 @@
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/state_json.hpp"
 
+#include <algorithm>
+
 namespace pessoa::cli {
 
 namespace {
@@ -30,14 +32,22 @@ void print_table(console& term, const client::topic_description& found) {
             + std::to_string(found.topic.wanted_replicas) + " wanted");
   term.line("");
   auto number = [](int64_t value) { return value < 0 ? std::string{"?"} : std::to_string(value); };
-  table partitions{
-      {">partition", ">leader", ">epoch", "replicas", "isr", ">start", ">high watermark", ">end"}};
+  const bool has_evicted =
+      std::ranges::any_of(found.partitions, [](const auto& p) { return p.local_start > p.log_start; });
+  auto with_local_start = [has_evicted](std::vector<std::string> cells, const std::string& local_start) {
+    if (has_evicted) cells.insert(cells.end() - 2, local_start);
+    return cells;
+  };
+  table partitions{with_local_start(
+      {">partition", ">leader", ">epoch", "replicas", "isr", ">start", ">high watermark", ">end"},
+      ">local start")};
   for (auto& p : found.partitions)
-    partitions.row(
+    partitions.row(with_local_start(
         {std::to_string(p.partition.index),
          p.partition.leader < 0 ? "none" : std::to_string(p.partition.leader), number(p.partition.epoch),
          join(p.partition.replicas, ",") + (p.partition.pinned ? " pinned" : ""), join(p.partition.isr, ","),
-         number(p.log_start), number(p.high_watermark), number(p.log_end)});
+         number(p.log_start), number(p.high_watermark), number(p.log_end)},
+        number(p.local_start)));
   term.write(partitions.text());
   term.line("");
   table config{{"setting", "value", ""}};

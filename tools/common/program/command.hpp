@@ -27,6 +27,7 @@ void add_security(command root, invocation& inv);
 void add_user(command root, invocation& inv);
 void add_backup(command root, invocation& inv);
 void add_restore(command root, invocation& inv);
+void add_bucket(command root, invocation& inv);
 void add_bench(command root, invocation& inv);
 void add_recover(command root, invocation& inv);
 void add_cluster(command root, invocation& inv);

@@ -10,8 +10,8 @@ namespace pessoa::cli {
 
 namespace {
 
-constexpr std::string_view destructive_words[] = {"delete", "down",    "kill", "recover",
-                                                  "--lost", "--purge", "--yes"};
+constexpr std::string_view destructive_words[] = {"delete",  "down",  "kill",  "recover", "--lost",
+                                                  "--purge", "--yes", "claim", "purge",   "give-up"};
 
 // A word of another tool, and ours with its argument. The first that the command has is taken.
 constexpr std::pair<std::string_view, std::string_view> synonyms[] = {

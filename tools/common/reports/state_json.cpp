@@ -114,7 +114,7 @@ std::map<std::string, std::string> shown_config(const client::topic_description&
 
 json topic_as_json(const client::topic_description& found) {
   json partitions = json::array();
-  for (auto& p : found.partitions)
+  for (auto& p : found.partitions) {
     partitions.push_back({{"index", p.partition.index},
                           {"leader", p.partition.leader},
                           {"epoch", p.partition.epoch},
@@ -124,6 +124,8 @@ json topic_as_json(const client::topic_description& found) {
                           {"logStart", p.log_start},
                           {"highWatermark", p.high_watermark},
                           {"logEnd", p.log_end}});
+    if (p.local_start > p.log_start) partitions.back()["localStart"] = p.local_start;
+  }
   json config = json::object();
   for (auto& entry : shown_config(found))
     config[entry.first] = entry.second;

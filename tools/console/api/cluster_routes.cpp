@@ -1,7 +1,8 @@
-// cluster, health, moves, actors, events and throughput.
+// cluster, health, moves, bucket, actors, events and throughput.
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/bucket_json.hpp"
 #include "tools/common/reports/event_order.hpp"
 #include "tools/common/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
@@ -159,6 +160,17 @@ reply sample_end_offsets(const call& c) {
                         {"endOffsets", ends}});
 }
 
+// Pages ask every few seconds, so the bucket's folders are not listed anew.
+reply show_bucket(const call& c) {
+  const auto topic = text_parameter(c.http, "topic");
+  if (topic) PESSOA_CHECK(c.caller->cluster.topic(*topic));
+  PESSOA_TRY(auto status, client::bucket_admin{c.caller->cluster}.status());
+  if (topic) std::erase_if(status.partitions, [&topic](const auto& each) { return each.at.topic != *topic; });
+  auto out = bucket_as_json(status);
+  if (!topic) out.erase("partitions");
+  return json_response(out);
+}
+
 } // namespace
 
 void add_cluster_routes(route_table& routes) {
@@ -167,6 +179,7 @@ void add_cluster_routes(route_table& routes) {
   routes.push_back(
       {"GET", "health", [](const call& c) { return report(c.admin().health(), health_as_json); }});
   routes.push_back({"GET", "moves", [](const call& c) { return report(c.admin().moves(), moves_as_json); }});
+  routes.push_back({"GET", "bucket", show_bucket, {"topic"}});
   routes.push_back({"GET", "actors", list_actors, {"node", "limit"}});
   routes.push_back({"GET", "events", list_events, {"node", "cursor"}});
   routes.push_back({"GET", "throughput", sample_end_offsets});

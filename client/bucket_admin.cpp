@@ -1,0 +1,128 @@
+#include "pessoa/bucket_admin.hpp"
+
+#include "client/call_admin.hpp"
+#include "client/rpc/wire_words.hpp"
+#include "schema/wire/convert.hpp"
+
+#include <algorithm>
+
+namespace pessoa::client {
+
+namespace {
+
+struct bucket_page {
+  bucket_status status;
+  std::optional<topic_partition> next;
+};
+
+std::vector<std::string> read_bucket_texts(capnp::List<capnp::Text>::Reader in) {
+  std::vector<std::string> out;
+  for (const auto line : in)
+    out.push_back(text(line));
+  return out;
+}
+
+bucket_node read_bucket_node(wire::BucketNode::Reader in) {
+  return {in.getId(),
+          text(in.getState()),
+          text(in.getBucket()),
+          in.getMayUpload(),
+          in.getHasPermit(),
+          read_bucket_texts(in.getForeignCatalogs()),
+          text(in.getProblem()),
+          in.getMemoryBytes(),
+          in.hasError() ? std::optional{error_of(in.getError())} : std::nullopt};
+}
+
+bucket_partition read_bucket_partition(wire::BucketPartition::Reader in) {
+  const std::chrono::milliseconds waiting{in.getWaitingMs()};
+  return {{text(in.getAt().getTopic()), in.getAt().getPartition()},
+          in.getLeader(),
+          text(in.getState()),
+          text(in.getReason()),
+          in.getLogStart(),
+          in.getLocalStart(),
+          in.getUploadedEnd(),
+          in.getObjects(),
+          in.getBucketBytes(),
+          in.getAbandonedObjects(),
+          in.getWaitingBytes(),
+          waiting.count() < 0 ? std::nullopt : std::optional{waiting},
+          text(in.getDamage())};
+}
+
+bucket_page read_bucket_page(wire::Admin::BucketStatusResults::Reader answer) {
+  const auto in = answer.getStatus();
+  bucket_page page;
+  auto& out = page.status;
+  out.bucket = text(in.getBucket());
+  if (const auto archive = wire::read<archive_id>(in.getArchive()); !archive.is_nil())
+    out.archive = pessoa::to_string(archive);
+  for (const auto node : in.getNodes())
+    out.nodes.push_back(read_bucket_node(node));
+  for (const auto partition : in.getPartitions())
+    out.partitions.push_back(read_bucket_partition(partition));
+  out.folders = read_bucket_texts(in.getFolders());
+  out.other_archives = read_bucket_texts(in.getOtherArchives());
+  if (in.hasSurveyError()) out.survey_error = error_of(in.getSurveyError());
+  if (answer.hasNext())
+    page.next = topic_partition{text(answer.getNext().getTopic()), answer.getNext().getPartition()};
+  return page;
+}
+
+result<bucket_page> ask_bucket_page(const cluster::state& state, const topic_partition& from, bool survey) {
+  return call_admin<bucket_page>(
+      state, "asking for the bucket's status", engine::repeat::always,
+      [from, survey](wire::Admin::Client& to) {
+        auto out = to.bucketStatusRequest();
+        out.initFrom().setTopic(text(from.topic));
+        out.getFrom().setPartition(from.partition);
+        out.setSurvey(survey);
+        return out;
+      },
+      [](engine&, auto& answer) { return read_bucket_page(answer); });
+}
+
+template <class Build>
+result<decision> command_bucket(const cluster::state& state, const std::string& what, Build build) {
+  return call_admin<decision>(state, what, engine::repeat::always, std::move(build),
+                              [](engine&, auto& answer) {
+                                return decision{{}, read_bucket_texts(answer.getDecision().getNotes())};
+                              });
+}
+
+} // namespace
+
+bool bucket_status::complete() const {
+  return std::ranges::none_of(nodes, [](const bucket_node& node) { return node.error.has_value(); })
+         && std::ranges::count(partitions, "unknown", &bucket_partition::state) == 0;
+}
+
+result<bucket_status> bucket_admin::status(bool survey) const {
+  auto first = ask_bucket_page(*cluster_.internals(), {"", 0}, survey);
+  if (!first) return first.error();
+  auto all = std::move(first->status);
+  for (auto from = first->next; from;) {
+    auto page = ask_bucket_page(*cluster_.internals(), *from, false);
+    if (!page) return page.error();
+    std::ranges::move(page->status.partitions, std::back_inserter(all.partitions));
+    from = page->next;
+  }
+  return all;
+}
+
+result<decision> bucket_admin::claim() const {
+  return command_bucket(*cluster_.internals(), "claiming the bucket",
+                        [](wire::Admin::Client& to) { return to.claimBucketRequest(); });
+}
+
+result<decision> bucket_admin::purge(std::string_view folder) const {
+  return command_bucket(*cluster_.internals(), "purging a folder of the bucket",
+                        [id = std::string{folder}](wire::Admin::Client& to) {
+                          auto out = to.purgeBucketRequest();
+                          out.setFolder(text(id));
+                          return out;
+                        });
+}
+
+} // namespace pessoa::client

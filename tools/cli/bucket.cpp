@@ -1,0 +1,280 @@
+// pessoa bucket [--topic NAME] | claim | purge ID | give-up TOPIC -p N
+#include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
+#include "tools/cli/operations.hpp"
+#include "tools/cli/topic/topic.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/program/values.hpp"
+#include "tools/common/reports/bucket_json.hpp"
+
+#include <algorithm>
+
+namespace pessoa::cli {
+
+namespace {
+
+struct bucket_options {
+  connection_options connection;
+  std::string topic, folder;
+  std::optional<int32_t> partition;
+  std::optional<int64_t> before;
+  bool as_json = false, yes = false;
+};
+
+using bucket_step = int (*)(console&, const bucket_options&, const client::cluster&, client::bucket_status);
+
+std::string bucket_size(uint64_t bytes) { return format_bytes(static_cast<double>(bytes)); }
+
+std::string waiting_text(uint64_t bytes, std::optional<std::chrono::milliseconds> wait) {
+  if (bytes == 0 || !wait) return bucket_size(bytes);
+  return joined(bucket_size(bytes), " for ", wait->count() / 1000, " s");
+}
+
+// The reasons of the graver states are long, and stand among the problems.
+std::string state_text(const std::string& state, const std::string& reason) {
+  const bool is_problem = state == "stuck" || state == "failing" || state == "unknown";
+  return is_problem || reason.empty() ? state : state + ": " + reason;
+}
+
+std::string bucket_nodes_text(const client::bucket_status& status) {
+  table rows{{">node", "state", "may upload", "may delete", ">memory"}};
+  for (const auto& node : status.nodes) {
+    const auto known = [&node](const std::string& text) { return node.error ? std::string{"?"} : text; };
+    rows.row({std::to_string(node.id), node.state, known(node.may_upload ? "yes" : "no"),
+              known(node.has_permit ? "yes" : (node.state == "ready" ? "not yet" : "no")),
+              known(bucket_size(node.memory_bytes))});
+  }
+  return rows.text();
+}
+
+std::string bucket_topics_text(const client::bucket_status& status) {
+  table rows{{"topic", ">partitions", ">objects", ">uploaded", ">evicted records", ">waiting", "state"}};
+  for (const auto& topic : bucket_topics(status)) {
+    const auto known = [&topic](const std::string& text) {
+      return topic.unknown > 0 ? std::string{"?"} : text;
+    };
+    rows.row({topic.name, std::to_string(topic.partitions), known(format_count(topic.objects)),
+              known(bucket_size(topic.bucket_bytes)),
+              known(format_count(static_cast<uint64_t>(topic.evicted_records))),
+              known(waiting_text(topic.waiting_bytes, topic.waiting_for)),
+              state_text(topic.state, topic.reason)});
+  }
+  return rows.text();
+}
+
+std::string bucket_partitions_text(const client::bucket_status& status) {
+  table rows{{">partition", ">leader", ">start", ">local start", ">uploaded end", ">objects", ">uploaded",
+              ">waiting", "state"}};
+  for (const auto& each : status.partitions) {
+    const auto known = [&each](const std::string& text) {
+      return each.state == "unknown" ? std::string{"?"} : text;
+    };
+    const auto place = [&known](int64_t at) { return known(at < 0 ? "-" : std::to_string(at)); };
+    rows.row({std::to_string(each.at.partition), each.leader < 0 ? "none" : std::to_string(each.leader),
+              place(each.log_start), place(each.local_start), place(each.uploaded_end),
+              known(format_count(each.objects)), known(bucket_size(each.bucket_bytes)),
+              known(waiting_text(each.waiting_bytes, each.waiting_for)),
+              state_text(each.state, each.reason)});
+  }
+  return rows.text();
+}
+
+std::vector<std::string> bucket_notes(const client::bucket_status& status) {
+  std::vector<std::string> out;
+  for (const auto& topic : bucket_topics(status))
+    if (topic.abandoned_objects > 0)
+      out.push_back(joined(topic.name, " has ", topic.abandoned_objects,
+                           topic.abandoned_objects == 1 ? " abandoned object" : " abandoned objects",
+                           " with records that its log has lost: 'pessoa set-aside FILE' prints a "
+                           "downloaded one"));
+  for (const auto& id : status.folders)
+    out.push_back(joined("folder ", id, " belongs to no topic of this cluster: 'pessoa bucket purge ", id,
+                         "' deletes it"));
+  for (const auto& id : status.other_archives)
+    out.push_back(joined("archive ", id, " is not this cluster's, and another cluster may use it"));
+  if (status.survey_error)
+    out.push_back("the list of other folders may be outdated: " + status.survey_error->message);
+  return out;
+}
+
+void print_bucket(console& term, const client::bucket_status& status, bool by_partition) {
+  term.line("bucket   " + status.bucket);
+  term.line("archive  " + (status.archive.empty() ? "none yet" : status.archive));
+  for (const auto& problem : bucket_problems(status))
+    term.line("problem  " + problem);
+  for (const auto& note : bucket_notes(status))
+    term.line("note     " + note);
+  term.line("");
+  term.write(bucket_nodes_text(status));
+  if (status.partitions.empty()) return;
+  term.line("");
+  term.write(by_partition ? bucket_partitions_text(status) : bucket_topics_text(status));
+}
+
+int show_bucket(console& term, const bucket_options& o, const client::cluster& cluster,
+                client::bucket_status status) {
+  if (!o.topic.empty()) {
+    if (const auto found = cluster.topic(o.topic); !found) return fail(term, found.error());
+    std::erase_if(status.partitions, [&o](const auto& partition) { return partition.at.topic != o.topic; });
+  }
+  if (o.as_json)
+    term.line(print(bucket_as_json(status)));
+  else
+    print_bucket(term, status, !o.topic.empty());
+  return bucket_problems(status).empty() ? exit_ok : exit_unhealthy;
+}
+
+int ask_for_yes(console& term, const std::string& effect) {
+  term.say(effect);
+  term.say("nothing was changed: confirm with --yes");
+  return exit_usage;
+}
+
+int report_decision(console& term, const client::result<client::decision>& decided, const std::string& done) {
+  if (!decided) return fail_at_runtime(term, decided.error());
+  for (const auto& note : decided->notes)
+    term.say("  " + note);
+  term.say(done);
+  return exit_ok;
+}
+
+std::string effect_of_claim(const client::bucket_status& status) {
+  for (const auto& node : status.nodes)
+    if (!node.foreign_catalogs.empty())
+      return "this would remove the catalogs that a copy of this cluster has written ("
+             + join(node.foreign_catalogs, ", ")
+             + "). This cluster then deletes objects again, also those that the copy needs: stop the copy "
+               "for good first";
+  if (std::ranges::count(status.nodes, "no_catalog", &client::bucket_node::state) > 0)
+    return "this would accept " + status.bucket
+           + " although it has no catalog of this cluster. Evicted records that it lacks stay lost: check "
+             "the address first";
+  return "no node sees a catalog of another cluster in " + status.bucket
+         + ", so there is nothing to claim now";
+}
+
+int claim_bucket(console& term, const bucket_options& o, const client::cluster& cluster,
+                 client::bucket_status status) {
+  announce(term, cluster);
+  if (!o.yes) return ask_for_yes(term, effect_of_claim(status));
+  return report_decision(term, client::bucket_admin{cluster}.claim(), "the bucket is claimed");
+}
+
+int purge_folder(console& term, const bucket_options& o, const client::cluster& cluster,
+                 client::bucket_status status) {
+  announce(term, cluster);
+  if (o.yes) {
+    const auto purged = client::bucket_admin{cluster}.purge(o.folder);
+    if (!purged && purged.error().code == ec::timed_out)
+      term.say("a purge that has begun goes on: run this command again to wait for it");
+    return report_decision(term, purged, "folder " + o.folder + " is deleted");
+  }
+  if (std::ranges::count(status.other_archives, o.folder) > 0)
+    return ask_for_yes(term, "this would delete archive " + o.folder + " from " + status.bucket
+                                 + " for ever, with all its topics. Another cluster may use it");
+  if (std::ranges::count(status.folders, o.folder) > 0)
+    return ask_for_yes(term,
+                       "this would delete folder " + o.folder + " from " + status.bucket
+                           + " for ever. It has the records of a topic that this cluster does not know");
+  if (status.survey_error) return fail_at_runtime(term, *status.survey_error);
+  return term.refuse(exit_not_found, "the bucket has no folder " + o.folder + " that could be purged",
+                     "'pessoa bucket' lists those that belong to no topic");
+}
+
+int give_up_records(console& term, const bucket_options& o, const client::cluster& cluster,
+                    client::bucket_status status) {
+  announce(term, cluster);
+  const client::topic_partition at{o.topic, *o.partition};
+  const auto name = joined(at.topic, "[", at.partition, "]");
+  const auto found = std::ranges::find(status.partitions, at, &client::bucket_partition::at);
+  if (found == status.partitions.end())
+    return term.refuse(exit_not_found, "there is no partition " + name, "'pessoa bucket' lists the topics");
+  if (found->state == "unknown")
+    return term.refuse(exit_unhealthy, name + ": " + found->reason, "try again when it has a leader");
+  // In a wrong bucket every object seems to be missing.
+  const auto leader = std::ranges::find(status.nodes, found->leader, &client::bucket_node::id);
+  if (leader != status.nodes.end() && !leader->problem.empty() && leader->state != "shared")
+    return term.refuse(exit_unhealthy,
+                       joined("the leader of ", name, " cannot use the bucket: ", leader->problem),
+                       "mend that first, because the objects may still exist");
+  const bool is_stuck = found->state == "stuck";
+  if (!is_stuck && found->damage.empty())
+    return term.refuse(exit_failed,
+                       name + " is not stuck, and has no damaged object: its state is " + found->state,
+                       "'pessoa bucket' names the partitions that lack objects");
+  if (!is_stuck && !o.before) return term.usage(name + ": " + found->damage, "pessoa bucket give-up");
+  const auto end = o.before.value_or(found->local_start);
+  if (end <= found->log_start || end > found->local_start)
+    return term.usage(joined("--before must be above ", found->log_start, " and at most ", found->local_start,
+                             ", because only evicted records can be given up"),
+                      "pessoa bucket give-up");
+  const auto records = joined("the records of ", name, " at offsets ", found->log_start, " to ", end - 1);
+  if (!o.yes)
+    return ask_for_yes(term, "this would delete " + records + " for ever, also those in intact objects");
+  if (const auto done = client::admin{cluster}.delete_records(at, end); !done)
+    return fail_at_runtime(term, done.error());
+  term.say(records + " are deleted");
+  return exit_ok;
+}
+
+int run_with_bucket(console& term, const bucket_options& o, bucket_step step) {
+  const auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  auto status = client::bucket_admin{*cluster}.status(/*survey=*/!o.yes && o.topic.empty());
+  if (!status) return fail(term, status.error());
+  if (!status->bucket.empty()) return step(term, o, *cluster, std::move(*status));
+  if (o.as_json) term.line(print(bucket_as_json(*status)));
+  return term.refuse(
+      exit_not_found, "this cluster has no bucket, so all records stay on its disks",
+      "start each node with --bucket s3://NAME/PREFIX, or with a directory that all of them share");
+}
+
+result<std::string> parse_bucket_folder(const std::string& text) {
+  if (const auto id = parse_uuid(text)) return uuid_text(*id);
+  return error{ec::invalid_argument,
+               pessoa::quoted(text) + " is not the id of a folder: 'pessoa bucket' lists them"};
+}
+
+} // namespace
+
+void add_bucket(command root, invocation& inv) {
+  const auto o = std::make_shared<bucket_options>();
+  const auto finish = [&inv, o](command app, bucket_step step) {
+    add_connection(app, o->connection);
+    // The callback of `bucket` also runs after that of a subcommand.
+    app.callback([&inv, o, step] {
+      if (!inv.run) inv.run = [&term = inv.term, o, step] { return run_with_bucket(term, *o, step); };
+    });
+  };
+  const auto app = root.add_subcommand("bucket", "What is uploaded to the bucket, what waits, and why");
+  app.footer("Exit 0 when all nodes and leaders have answered and nothing is wrong, 3 when not, 4 without a "
+             "bucket.");
+  app.add_text("--topic", o->topic, "Show the partitions of this topic");
+  add_output(app, o->as_json);
+  app.add_flag("--json", o->as_json, "The same as --output json");
+  finish(app, show_bucket);
+
+  const auto claim =
+      app.add_subcommand("claim", "Take the bucket from a copy of this cluster that has stopped for good");
+  claim.add_flag("--yes", o->yes, "Do it; without, the effect is only printed");
+  finish(claim, claim_bucket);
+
+  const auto purge =
+      app.add_subcommand("purge", "Delete a folder that belongs to no topic, or another archive");
+  purge.add_parsed("ID", o->folder, parse_bucket_folder, "As 'pessoa bucket' lists it").required();
+  purge.add_flag("--yes", o->yes, "Do it; without, the effect is only printed");
+  finish(purge, purge_folder);
+
+  const auto give_up =
+      app.add_subcommand("give-up", "Delete a partition's evicted records, because the bucket lacks some");
+  add_topic_name(give_up, o->topic);
+  add_partition_index(give_up, o->partition, "The partition").required();
+  give_up.add_parsed(
+      "--before", o->before,
+      [](const std::string& text) { return parse_integer(text, 0, INT64_MAX, "an offset"); },
+      "Only the records below this offset; needed for a damaged object");
+  give_up.add_flag("--yes", o->yes, "Do it; without, the offsets are only printed");
+  finish(give_up, give_up_records);
+}
+
+} // namespace pessoa::cli
