@@ -2,6 +2,7 @@
 # Kafka's clients begin at localhost:9092 on this machine, and at node-1:9092 in other containers of this network.
 # The command runs in any node: podman compose exec node-1 pessoa cluster info
 # To secure it (docs/security.md), give each node PESSOA_SECRET: ${PESSOA_SECRET:?}, with the output of `pessoa security secret` in .env.
+# For a bucket (docs/reference/bucket.md), give each node PESSOA_BUCKET, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the same way.
 services:
   node-1: &node
     build: {context: ., dockerfile: Containerfile}

@@ -54,6 +54,10 @@ spec:
             - {name: PESSOA_TLS_NAMES, value: "pessoa,pessoa.$(POD_NAMESPACE),$(DOMAIN),$(DOMAIN).cluster.local"}
             # To secure a new cluster: kubectl create secret generic pessoa --from-file=secret=<(pessoa security secret)
             - {name: PESSOA_SECRET, valueFrom: {secretKeyRef: {name: pessoa, key: secret, optional: true}}}
+            # The Secret pessoa-bucket gives the cluster a bucket: docs/reference/bucket.md.
+            - {name: PESSOA_BUCKET, valueFrom: {secretKeyRef: {name: pessoa-bucket, key: bucket, optional: true}}}
+            - {name: AWS_ACCESS_KEY_ID, valueFrom: {secretKeyRef: {name: pessoa-bucket, key: access-key-id, optional: true}}}
+            - {name: AWS_SECRET_ACCESS_KEY, valueFrom: {secretKeyRef: {name: pessoa-bucket, key: secret-access-key, optional: true}}}
             # Below the root of the volume, which may have files of its own.
             - {name: PESSOA_DATA, value: /var/lib/pessoa/data}
           ports:

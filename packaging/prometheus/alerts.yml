@@ -83,6 +83,32 @@ groups:
           summary: "The disk of {{ $labels.instance }} has less than 10% free"
           description: "Free some space, or lower the retention of a topic."
 
+      # Only nodes with --bucket have these series.
+      - alert: PessoaBucketLacksRecords
+        expr: >-
+          sum without (state) (pessoa_bucket_partitions{state="stuck"}) > 0 or pessoa_bucket_damaged_partitions > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Objects are missing or damaged in {{ $value }} partitions of {{ $labels.instance }}"
+          description: "Their records cannot be read. 'pessoa bucket' names the offsets, and the remedy."
+
+      - alert: PessoaBucketFailing
+        expr: >-
+          pessoa_bucket_ready == 0 or sum without (state) (pessoa_bucket_partitions{state="failing"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the bucket, or shares it with a copy of the cluster"
+          description: "New records may stay on the disks, and readers of old ones may wait. 'pessoa bucket' says why."
+
+      - alert: PessoaBucketUploadsLate
+        expr: pessoa_bucket_waiting_seconds > pessoa_bucket_interval_seconds + 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Uploads of {{ $labels.instance }} are more than 10 minutes late"
+          description: "The bucket fails, or is slower than the producers, so the disks fill up. See 'pessoa bucket'."
+
       - alert: PessoaTransactionOpen
         expr: pessoa_transactions_oldest_open_seconds > 900
         labels: {severity: warning}

@@ -11,7 +11,7 @@ from world import PATIENCE
 
 class Dashboard(ConsoleWorld):
     def test_every_metric_and_label_of_the_dashboard_exists(self):
-        node = self.start(None, "--peer-listen", "127.0.0.1:0")
+        node = self.start(None, "--peer-listen", "127.0.0.1:0", "--bucket", self.path("bucket"))
         self.ok("produce", "orders", "--create", stdin=b"a\n")
         self.ok("group", "seek", "billing", "--topic", "orders", "--to", "start")
         self.ok("queue", "create", "mail", "--from", "orders")

@@ -13,7 +13,7 @@ from console_world import MARKUP, ConsoleWorld
 
 PAGES = ["overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/consumers", "topics/orders/settings",
          "groups", "groups/billing", "queues", "queues/mail", "query", "transactions", "streams", "connectors", "failover", "actors",
-         "mirrors", "moves", "access", "schemas"]
+         "mirrors", "moves", "bucket", "access", "schemas"]
 
 
 class EmptyPage(http.server.BaseHTTPRequestHandler):

@@ -61,7 +61,8 @@ class Showcase(ConsoleWorld):
         self.ok("dev", "add")
         for route in ("moves", "overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/consumers",
                       "topics/orders/settings", "query", "groups", "groups/billing", "queues", "queues/mail", "transactions", "streams",
-                      "connectors", "mirrors", "actors", "access", "topics/missing", "topics/refunds", "schemas", "schemas/refunds-value"):
+                      "connectors", "mirrors", "actors", "bucket", "access", "topics/missing", "topics/refunds", "schemas",
+                      "schemas/refunds-value"):
             browser.visit(route)
             time.sleep(12 if browser.find_all("canvas") else 0.5)
             shoot(route.replace("/", "-"))

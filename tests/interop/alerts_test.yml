@@ -280,3 +280,39 @@ tests:
         exp_samples:
           - {labels: '{alertname="PessoaMirrorIncomplete"}', value: 1}
           - {labels: '{alertname="PessoaMirrorNotReporting"}', value: 1}
+
+  - name: a bucket works, with uploads every interval and one failed request
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_bucket_ready{instance="a"}', values: 1 0 1+0x28}
+      - {series: 'pessoa_bucket_partitions{instance="a", state="current"}', values: 4+0x30}
+      - {series: 'pessoa_bucket_partitions{instance="a", state="failing"}', values: 0 4 0+0x28}
+      - {series: 'pessoa_bucket_partitions{instance="a", state="stuck"}', values: 0+0x30}
+      - {series: 'pessoa_bucket_damaged_partitions{instance="a"}', values: 0+0x30}
+      - {series: 'pessoa_bucket_interval_seconds{instance="a"}', values: 600+0x30}
+      - {series: 'pessoa_bucket_waiting_seconds{instance="a"}', values: 0+60x10 0+60x10 0+60x8}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[30m])', eval_time: 30m, exp_samples: []}
+
+  - name: a bucket is down for one node, refuses the uploads of another, and lacks objects of two more
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_bucket_ready{instance="a"}', values: 0+0x30}
+      - {series: 'pessoa_bucket_interval_seconds{instance="a"}', values: 600+0x30}
+      - {series: 'pessoa_bucket_waiting_seconds{instance="a"}', values: 0+60x30}
+      - {series: 'pessoa_bucket_ready{instance="b"}', values: 1+0x30}
+      - {series: 'pessoa_bucket_partitions{instance="b", state="failing"}', values: 2+0x30}
+      - {series: 'pessoa_bucket_partitions{instance="c", state="stuck"}', values: 1+0x30}
+      - {series: 'pessoa_bucket_damaged_partitions{instance="c"}', values: 1+0x30}
+      - {series: 'pessoa_bucket_damaged_partitions{instance="d"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="PessoaBucketLacksRecords"}', value: 2}
+      - expr: *firing
+        eval_time: 27m
+        exp_samples:
+          - {labels: '{alertname="PessoaBucketLacksRecords"}', value: 2}
+          - {labels: '{alertname="PessoaBucketFailing"}', value: 2}
+          - {labels: '{alertname="PessoaBucketUploadsLate"}', value: 1}

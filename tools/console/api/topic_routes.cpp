@@ -93,15 +93,17 @@ reply create_topic(const call& c) {
 void add_record_count(json& out, const client::cluster& cluster, const client::topic_description& found) {
   partition_ranges ranges;
   uint64_t bytes = 0;
+  bool has_evicted = false;
   record_count total;
   for (const auto& each : found.partitions) {
     if (each.error) return;
     ranges[{found.topic.name, each.partition.index}] = {each.log_start, each.high_watermark};
     bytes += each.bytes;
+    has_evicted = has_evicted || each.local_start > each.log_start;
     total.records += each.high_watermark - each.log_start;
   }
   total.is_exact = total.records == 0;
-  if (bytes <= counted_partition_bytes_max) {
+  if (bytes <= counted_partition_bytes_max && !has_evicted) {
     total = {};
     for (const auto& [at, count] : count_records(cluster, ranges)) {
       total.records += count.records;

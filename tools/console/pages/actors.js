@@ -20,6 +20,7 @@ function label({role, topic, partition, epoch, otherNode, group, count}) {
   if (role === 'member') return `${count} in ${group}`;
   if (role === 'dispatcher') return `queue ${group}`;
   if (role === 'peer') return `node ${otherNode}`;
+  if (role === 'archiver') return null;
   if (role === 'leader') return `epoch ${epoch}`;
   if (role === 'controller') return otherNode ? `follows ${otherNode}` : null;
   return topic && [`${topic}/${partition}`, otherNode && h('span.muted', ` follows ${otherNode}`)];

@@ -5,6 +5,7 @@ import {badge, button, empty, field, heading, icon, input, problem, valuesOf} fr
 import {accessPage} from './access.js';
 import {actorsPage} from './actors.js';
 import {connectorsPage, streamsPage, transactionsPage} from './applications.js';
+import {bucketPage, bucketTopicPage} from './bucket.js';
 import {failoverPage} from './failover.js';
 import {groupPage, groupsPage} from './groups.js';
 import {mirrorPage, mirrorsPage} from './mirrors.js';
@@ -30,6 +31,7 @@ const SECTIONS = {
   failover: {title: 'Failover', page: failoverPage, group: 'Cluster'},
   actors: {title: 'Supervision tree', page: actorsPage},
   moves: {title: 'Moves', page: movesPage},
+  bucket: {title: 'Bucket', page: bucketPage, detail: bucketTopicPage},
   access: {title: 'Access', page: accessPage},
 };
 

@@ -60,6 +60,7 @@ function editSetting(name, setting, done) {
 }
 
 const known = number => number < 0 ? null : number;
+const evictedOf = partitions => sum(partitions.map(p => (p.localStart ?? p.logStart) - p.logStart));
 
 function partitionsTab(page, topic, refresh) {
   const skip = skipOf(page);
@@ -73,6 +74,7 @@ function partitionsTab(page, topic, refresh) {
     'Replicas': p => [p.replicas.map(id => p.isr.includes(id) ? badge(String(id), 'good') : badge(`${id} out of sync`, 'warn')), p.pinned && badge('pinned')],
     '>Epoch': p => count(known(p.epoch)),
     '>Start': p => count(known(p.logStart)),
+    ...evictedOf(topic.partitions) > 0 && {'>Local start': p => count(known(p.localStart ?? p.logStart))},
     '>High watermark': p => count(known(p.highWatermark)),
     '>Size': [p => bytes(p.logStart < 0 ? null : p.bytes), p => p.logStart < 0 ? null : p.bytes],
   }, topic.partitions, {slice: [skip, skip + PAGE_SIZE]}), topic.partitions.length > PAGE_SIZE && pager(skip, PAGE_SIZE, topic.partitions.length, goTo));
@@ -90,7 +92,7 @@ function settingsTab(page, topic, refresh) {
       button('Delete topic', () => deleteTopic(topic.name), 'caution')])];
 }
 
-function topicStats({partitions, wantedReplicas, settings, records, recordsExact}) {
+function topicStats({name: topic, partitions, wantedReplicas, settings, records, recordsExact}) {
   const setting = name => settings.find(each => each.name === name)?.value;
   const complete = partitions.every(p => p.logStart >= 0), lagging = partitions.filter(p => p.isr.length < p.replicas.length).length;
   const replicas = partitions.reduce((least, p) => Math.min(least, p.replicas.length), Infinity);
@@ -99,6 +101,8 @@ function topicStats({partitions, wantedReplicas, settings, records, recordsExact
     stat('Records', recordCount(records, recordsExact), complete && (recordsExact ? 'that can be read' : BY_OFFSETS)),
     stat('Size', bytes(complete ? sum(partitions.map(p => p.bytes)) : null),
       complete && `${bytes(sum(partitions.map(p => p.bytes * p.replicas.length)))} on disk with all replicas, estimated`),
+    evictedOf(partitions) > 0 && stat('Evicted records', recordCount(complete ? evictedOf(partitions) : null, false),
+      ['not in the size; only in the ', link(path`bucket/${topic}`, 'bucket')]),
     stat('Partitions', count(partitions.length), lagging ? `${lagging} under-replicated` : replication, lagging ? 'warn' : ''),
     stat('Retention', setting('retention.ms'), `policy: ${setting('cleanup.policy')}`));
 }
