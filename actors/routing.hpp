@@ -85,6 +85,11 @@ struct node_route {
 struct routing_snapshot {
   metadata_index index{-1};
   cluster_id cluster;
+  archive_id archive;   // its folder in the bucket; nil: it has none
+  bucket_chosen bucket; // the whole record about it
+  // For the bucket actor. Null until a node has registered with a bucket; another object after each change.
+  std::shared_ptr<const protocol::term_history> history;
+  std::shared_ptr<const std::vector<topic_id>> deleted_topics; // the newest is the last
   int32_t feature_level = 0; // that all nodes have (schema/feature_level.hpp)
   node_id controller{-1};
   std::vector<node_id> voters; // on the metadata log

@@ -28,6 +28,7 @@ struct services {
   actors::broker_actor broker;
   actors::controller_actor controller;
   actors::gateway_actor gateway;
+  actors::bucket_actor bucket; // null without --bucket
   actors::supervisor_actor supervisor;
   std::shared_ptr<byte_budget> replies; // batches that were read and are not on their way to the client yet
   std::shared_ptr<elsewhere_by_loop> elsewhere; // the other nodes' sessions

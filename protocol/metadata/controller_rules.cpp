@@ -1,5 +1,6 @@
 #include "protocol/metadata/controller_rules.hpp"
 
+#include "protocol/metadata/bucket_choice.hpp"
 #include "protocol/metadata/election_rules.hpp"
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/hold_rules.hpp"
@@ -63,6 +64,9 @@ struct decider {
   }
   decision operator()(const remove_nodes_request& request) const { return of(remove_nodes(request, image)); }
   decision operator()(const change_hold_request& request) const { return of(change_hold(request, image)); }
+  decision operator()(const adopt_archive_request& request) const {
+    return of(adopt_archive(request, image, view.wall));
+  }
   decision operator()(const access_changed& change) const {
     const auto checked = check_access_change(change, image);
     return checked ? decision{{change}, {}, {}} : decision{{}, {}, checked.error()};
@@ -118,8 +122,9 @@ struct decider {
   decision operator()(const mark_diverged_request& request) const {
     return of(mark_diverged(request.node, image));
   }
-  decision operator()(const record_loss_request& request) const {
-    return of(record_loss(request.loss, image));
+  decision operator()(const record_loss_request& request) const { return of(record_loss(request, image)); }
+  decision operator()(const choose_bucket_request& request) const {
+    return of(choose_bucket(request, image));
   }
   decision operator()(const leave_request& request) const {
     auto out = of(leave(request.node, image));

@@ -205,6 +205,13 @@ result<void> metadata_image::take(const moves_configured& r, metadata_index) {
   return {};
 }
 
+result<void> metadata_image::take(const bucket_chosen& r, metadata_index /*index*/) {
+  if (r.archive.is_nil()) return wrong("a bucket is chosen without an archive");
+  if (r.archive == r.former) return wrong("archive ", r.archive, " follows itself");
+  bucket_ = r;
+  return {};
+}
+
 result<void> metadata_image::take(const access_changed& r, metadata_index) {
   auto next = std::make_shared<access_state>(*access());
   next->apply(r);
@@ -239,7 +246,9 @@ result<void> metadata_image::take(const topic_replicas_changed& r, metadata_inde
 
 result<void> metadata_image::take(const records_lost& r, metadata_index) {
   if (find(r.key) == nullptr) return wrong(to_string(r.key), " has lost records, and does not exist");
-  if (losses_.size() < losses_max) losses_.push_back(r);
+  // A leader's report is committed even if it is known.
+  const bool known = feature_level_ >= feature_level_3 && std::ranges::find(losses_, r) != losses_.end();
+  if (!known && losses_.size() < losses_max) losses_.push_back(r);
   return {};
 }
 
@@ -395,6 +404,9 @@ result<void> metadata_image::take(const topic_created& r, metadata_index) {
   topics_.emplace(r.topic, topic_state{r.topic, r.name, r.wanted_replicas, r.config, settings,
                                        std::move(partitions), r.restore});
   names_.emplace(r.name, r.topic);
+  // An interrupted restore may have created it before.
+  if (!r.restore.archived.archive.is_nil())
+    std::erase_if(deleted_, [&](const topic_deleted& deleted) { return deleted.topic == r.topic; });
   return {};
 }
 
@@ -553,6 +565,8 @@ uint64_t metadata_image::digest() const {
       out.add(topic.restore.running ? 1 : 0);
       if (topic.restore.mirror) out.add(1);
     }
+    for (const auto& origin : topic.restore.archived.partitions)
+      out.add(origin.end.value());
     for (const auto& origin : topic.restore.origins) {
       out.add(origin.topic);
       out.add(origin.cut);
@@ -606,6 +620,12 @@ uint64_t metadata_image::digest() const {
     for (const auto& topic : hold.topics)
       out.add(topic);
   }
+  if (!bucket_.archive.is_nil()) {
+    out.add(bucket_.archive);
+    out.add(bucket_.bucket);
+    out.add(bucket_.former);
+    out.add(bucket_.restoring ? 1 : 0);
+  }
   for (auto& term : history_.terms()) {
     out.add(term.index.value());
     out.add(static_cast<int64_t>(term.nonce));
@@ -615,6 +635,7 @@ uint64_t metadata_image::digest() const {
     for (auto number : {int64_t{loss.key.index.value()}, loss.from.value(), loss.end.value(),
                         int64_t{loss.kept_by.value()}})
       out.add(number);
+    if (loss.in_bucket) out.add(1);
   }
   return out.value();
 }

@@ -127,6 +127,7 @@ public:
   [[nodiscard]] node_id next_node_id() const { return next_node_id_; }
   // Whether a record has deleted it. Of very many deleted topics, the earliest are forgotten.
   [[nodiscard]] bool was_deleted(const topic_id& id) const;
+  [[nodiscard]] const std::deque<topic_deleted>& deleted_topics() const { return deleted_; }
   // The highest leader epoch of the deleted topics of this name, or no_epoch. Snapshots of earlier releases lack it, so nodes
   // may differ in it: only the controller's decisions may use it, and digest() leaves it out.
   [[nodiscard]] leader_epoch last_epoch_of_deleted(std::string_view name) const;
@@ -137,6 +138,8 @@ public:
   // By `pessoa node remove`; those that a recovery gave up are in recovery().
   [[nodiscard]] const std::vector<node_id>& removed_nodes() const { return removed_nodes_; }
   [[nodiscard]] const moves_configured& move_settings() const { return move_settings_; }
+  // Its archive is nil while the cluster has none.
+  [[nodiscard]] const bucket_chosen& bucket() const { return bucket_; }
   // By the index of the record that began each.
   [[nodiscard]] const std::map<metadata_index, backup_hold>& holds() const { return holds_; }
   // Another object after each change; never null.
@@ -189,6 +192,7 @@ private:
   result<void> take(const moves_configured& r, metadata_index index);
   result<void> take(const access_changed& r, metadata_index index);
   result<void> take(const hold_changed& r, metadata_index index);
+  result<void> take(const bucket_chosen& r, metadata_index index);
   result<node_state*> present_life(node_id node, incarnation life);
   void count(const std::vector<partition_state>& partitions, bool come);
   void remember_deleted(const topic_deleted& deleted);
@@ -212,6 +216,7 @@ private:
   cluster_recovered recovery_;
   std::vector<node_id> removed_nodes_;
   moves_configured move_settings_;
+  bucket_chosen bucket_;
   std::map<metadata_index, backup_hold> holds_;
   struct shared_access {
     std::shared_ptr<const access_state> state = std::make_shared<access_state>();

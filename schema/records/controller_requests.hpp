@@ -23,6 +23,8 @@ struct create_topic_request {
   uint64_t restore_source = 0;            // not 0: begins a restore, or finds it begun (restore_mark)
   std::vector<topic_origin> origins = {}; // of a restore; they need feature level 3
   bool mirror = false;                    // likewise
+  topic_id id = {};                       // of a restore from a bucket, as the next
+  archive_origin archived = {};
   friend bool operator==(const create_topic_request&, const create_topic_request&) = default;
 };
 
@@ -128,9 +130,12 @@ struct mark_diverged_request {
   friend bool operator==(const mark_diverged_request&, const mark_diverged_request&) = default;
 };
 
-// A replica is about to truncate records that it knows as committed.
+// A replica is about to truncate records that it knows as committed, or a leader to abandon objects of the bucket.
 struct record_loss_request {
   records_lost loss;
+  // With an epoch: refused unless this node leads the partition in it, and accepted only by committing a record.
+  node_id leader{-1};
+  leader_epoch epoch = no_epoch;
   friend bool operator==(const record_loss_request&, const record_loss_request&) = default;
 };
 
@@ -197,13 +202,30 @@ struct change_hold_request {
   friend bool operator==(const change_hold_request&, const change_hold_request&) = default;
 };
 
+// Of a bucket actor; it needs feature level 3. It is accepted only by committing a record.
+struct choose_bucket_request {
+  archive_id archive;
+  std::string bucket;
+  archive_id replaces; // refused unless the cluster has this archive (nil: none), or the chosen one
+  bool claims = false; // ends bucket_chosen::restoring
+  friend bool operator==(const choose_bucket_request&, const choose_bucket_request&) = default;
+};
+
+// Ends a restore from a bucket: the archive becomes the cluster's. It needs feature level 3.
+struct adopt_archive_request {
+  archive_id archive;
+  uint32_t topics = 0; // so many have been created from it
+  friend bool operator==(const adopt_archive_request&, const adopt_archive_request&) = default;
+};
+
 using controller_request =
     std::variant<create_topic_request, alter_topic_request, delete_topic_request, register_node_request,
                  allocate_producer_ids_request, reserve_node_id_request, change_in_sync_request,
                  replica_failed_request, leave_request, acknowledge_recovery_request, mark_disk_request,
                  mark_diverged_request, record_loss_request, move_partition_request, configure_moves_request,
                  elect_leader_request, check_stop_request, drain_node_request, remove_nodes_request,
-                 describe_controller_request, access_changed, change_hold_request>;
+                 describe_controller_request, access_changed, change_hold_request, choose_bucket_request,
+                 adopt_archive_request>;
 
 // How far a node has stored the metadata log.
 struct quorum_member {

@@ -8,6 +8,7 @@
 #include "schema/ids.hpp"
 
 #include <map>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -40,6 +41,8 @@ struct node_registered {
   security_mode security = security_mode::none; // at its start; none: it has no secret
   uint32_t round_trip_ms = 0;                   // its --round-trip
   std::string leader_rack = {};                 // its --leader-rack
+  // The name of its --bucket. Empty: it has none. nullopt: an earlier release has dropped the field.
+  std::optional<std::string> bucket = {};
   friend bool operator==(const node_registered&, const node_registered&) = default;
 };
 
@@ -59,6 +62,20 @@ struct topic_origin {
 };
 inline constexpr size_t topic_origins_max = 4;
 
+// Where a partition that is restored from a bucket begins: the facts of its newest object.
+struct partition_origin {
+  int64_t object = -1;     // its number; -1: there is none
+  offset start{0}, end{0}; // the records in between are in the bucket only; start <= end
+  leader_epoch last_epoch = no_epoch, writer_epoch = no_epoch;
+  timestamp max_time = no_timestamp;
+  friend bool operator==(const partition_origin&, const partition_origin&) = default;
+};
+struct archive_origin {
+  archive_id archive = {}; // nil: the topic is not from a bucket
+  std::vector<partition_origin> partitions = {};
+  friend bool operator==(const archive_origin&, const archive_origin&) = default;
+};
+
 // Of a topic that a restore has created.
 struct restore_mark {
   uint64_t source = 0;  // identifies the topic's content in the backup; 0: the topic was not restored
@@ -66,7 +83,10 @@ struct restore_mark {
   // The topic that was saved, then the one from which that was restored, and so on. Empty unless the backup was a cut.
   std::vector<topic_origin> origins = {};
   bool mirror = false; // the source is a topic of another cluster
+  archive_origin archived = {};
 
+  // Its objects are in an archive that is not the cluster's yet.
+  [[nodiscard]] bool awaits_archive() const { return running && !archived.archive.is_nil(); }
   [[nodiscard]] bool refuses_consumers() const { return running && !mirror; }
   friend bool operator==(const restore_mark&, const restore_mark&) = default;
 };
@@ -243,6 +263,7 @@ struct records_lost {
   offset from{0};
   offset end = no_offset; // no_offset: unknown, and possibly nothing is missing
   node_id kept_by{-1};    // has set them aside; -1: no node has them
+  bool in_bucket = false; // they are in abandoned objects of the bucket
   friend bool operator==(const records_lost&, const records_lost&) = default;
 };
 struct losses_acknowledged {
@@ -258,11 +279,21 @@ struct hold_changed {
   friend bool operator==(const hold_changed&, const hold_changed&) = default;
 };
 
+// The cluster's folder in the bucket. Each record replaces the last; one that changes nothing gives the cluster a position that
+// its copies lack (docs/internals/protocols/catalogs.md).
+struct bucket_chosen {
+  archive_id archive;
+  std::string bucket;     // its name, for messages
+  archive_id former = {}; // the cluster's archive before a restore took over this one
+  bool restoring = false; // from then until the claim
+  friend bool operator==(const bucket_chosen&, const bucket_chosen&) = default;
+};
+
 using metadata_record =
     std::variant<cluster_created, node_registered, topic_created, topic_deleted, topic_config_changed,
                  partitions_added, partition_changed, producer_ids_allocated, feature_level_raised,
                  term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
                  node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
-                 moves_configured, topic_restored, access_changed, hold_changed>;
+                 moves_configured, topic_restored, access_changed, hold_changed, bucket_chosen>;
 
 } // namespace pessoa

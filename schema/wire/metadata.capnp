@@ -34,6 +34,7 @@ struct MetadataRecord {
     topicRestored @22 :Client.Uuid;
     accessChanged @23 :Client.AccessChange;
     holdChanged @24 :HoldChanged;
+    bucketChosen @25 :BucketChosen;
   }
 }
 
@@ -55,6 +56,7 @@ struct NodeRegistered {
   security @13 :Client.SecurityMode;
   roundTripMs @14 :UInt32;
   leaderRack @15 :Text;
+  bucket @16 :Text;  # empty: none; null: not known
 }
 struct Assignment { replicas @0 :List(Int32); }
 struct TopicCreated {
@@ -67,6 +69,7 @@ struct TopicCreated {
   restoring @6 :Bool;
   origins @7 :List(Client.TopicOrigin);
   mirror @8 :Bool;
+  archived @9 :Client.ArchiveOrigin;
 }
 struct TopicDeleted {
   topic @0 :Client.Uuid;
@@ -115,5 +118,6 @@ struct NodeMarked {
 struct NodeRemoved { node @0 :Int32; }
 struct TopicReplicasChanged { topic @0 :Client.Uuid; wantedReplicas @1 :Int16; }
 struct MovesConfigured { paused @0 :Bool; bytesPerSecond @1 :UInt64; }
-struct RecordsLost { topic @0 :Client.Uuid; partition @1 :Int32; from @2 :Int64; end @3 :Int64; keptBy @4 :Int32; }
+struct RecordsLost { topic @0 :Client.Uuid; partition @1 :Int32; from @2 :Int64; end @3 :Int64; keptBy @4 :Int32; inBucket @5 :Bool; }
+struct BucketChosen { archive @0 :Client.Uuid; bucket @1 :Text; former @2 :Client.Uuid; restoring @3 :Bool; }
 struct HoldChanged { hold @0 :Int64; renewals @1 :Int64; added @2 :List(Client.Uuid); released @3 :List(Client.Uuid); ended @4 :Bool; }

@@ -83,6 +83,7 @@ struct writer {
     b.setStarts(r.starts);
     b.setRoundTripMs(r.round_trip_ms);
     if (!r.leader_rack.empty()) b.setLeaderRack(text(r.leader_rack));
+    if (r.bucket) b.setBucket(text(*r.bucket));
     b.setSecurity(static_cast<SecurityMode>(r.security));
     if (!r.kafka_listeners.empty())
       fill_pairs(r.kafka_listeners, b.initKafkaListeners(static_cast<unsigned>(r.kafka_listeners.size())));
@@ -92,6 +93,7 @@ struct writer {
     b.setRestoreSource(r.restore.source);
     b.setRestoring(r.restore.running);
     b.setMirror(r.restore.mirror);
+    if (!r.restore.archived.archive.is_nil()) write_archive_origin(r.restore.archived, b.initArchived());
     if (const auto& origins = r.restore.origins; !origins.empty())
       write_origins(origins, b.initOrigins(static_cast<unsigned>(origins.size())));
     write(r.topic, b.initTopic());
@@ -188,6 +190,14 @@ struct writer {
     b.setFrom(r.from.value());
     b.setEnd(r.end.value());
     b.setKeptBy(r.kept_by.value());
+    b.setInBucket(r.in_bucket);
+  }
+  void operator()(const bucket_chosen& r) {
+    auto b = out.initBucketChosen();
+    write(r.archive, b.initArchive());
+    b.setBucket(text(r.bucket));
+    write(r.former, b.initFormer());
+    b.setRestoring(r.restoring);
   }
   void operator()(const losses_acknowledged&) { out.setLossesAcknowledged(); }
   void operator()(const node_fenced& r) {
@@ -252,7 +262,10 @@ result<metadata_record> read_topic_created(TopicCreated::Reader in) {
   r.wanted_replicas = in.getWantedReplicas();
   auto origins = read_origins(in.getOrigins());
   if (!origins) return out_of_range("origin list");
-  r.restore = {in.getRestoreSource(), in.getRestoring(), std::move(*origins), in.getMirror()};
+  auto archived = read_archive_origin(in.getArchived());
+  if (!archived) return out_of_range("list of partitions in the bucket");
+  r.restore = {in.getRestoreSource(), in.getRestoring(), std::move(*origins), in.getMirror(),
+               std::move(*archived)};
   PESSOA_TRY(r.config, read_config(in.getConfig()));
   PESSOA_TRY(r.partitions, read_assignments(in.getPartitions()));
   return metadata_record{std::move(r)};
@@ -309,7 +322,8 @@ result<metadata_record> read_node_registered(NodeRegistered::Reader in) {
       node_id{in.getNode()}, read<directory_id>(in.getDirectory()), to_text(in.getRpc()),
       to_text(in.getPeer()), to_text(in.getKafka()), to_text(in.getHttp()), to_text(in.getRack()),
       to_text(in.getVersion()), in.getProcess(), in.getPageCacheLost(), in.getFeatureLevel(), in.getStarts(),
-      std::move(listeners), security, in.getRoundTripMs(), to_text(in.getLeaderRack())}};
+      std::move(listeners), security, in.getRoundTripMs(), to_text(in.getLeaderRack()),
+      in.hasBucket() ? std::optional{to_text(in.getBucket())} : std::nullopt}};
 }
 
 result<std::vector<voter>> read_voters(capnp::List<Voter>::Reader in) {
@@ -396,7 +410,12 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
     auto r = in.getRecordsLost();
     partition_key key{read<topic_id>(r.getTopic()), partition_id{r.getPartition()}};
     return metadata_record{
-        records_lost{key, offset{r.getFrom()}, offset{r.getEnd()}, node_id{r.getKeptBy()}}};
+        records_lost{key, offset{r.getFrom()}, offset{r.getEnd()}, node_id{r.getKeptBy()}, r.getInBucket()}};
+  }
+  case MetadataRecord::BUCKET_CHOSEN: {
+    auto r = in.getBucketChosen();
+    return metadata_record{bucket_chosen{read<archive_id>(r.getArchive()), to_text(r.getBucket()),
+                                         read<archive_id>(r.getFormer()), r.getRestoring()}};
   }
   case MetadataRecord::LOSSES_ACKNOWLEDGED:
     return metadata_record{losses_acknowledged{}};

@@ -62,7 +62,7 @@ std::vector<metadata_record> one_of_each() {
                      {{node_id{1}, directory_id{id()}}}},
       cluster_recovered{{node_id{2}, node_id{3}}, true},
       node_marked{node_id{2}, {true, true, true, true, true, timestamp{1'700'000'000'000}, true, true}},
-      records_lost{{topic, partition_id{1}}, offset{300}, offset{600}, node_id{2}},
+      records_lost{{topic, partition_id{1}}, offset{300}, offset{600}, node_id{2}, true},
       losses_acknowledged{},
       topic_replicas_changed{topic, 5},
       node_removed{node_id{4}},
@@ -76,6 +76,7 @@ std::vector<metadata_record> one_of_each() {
           {{"User:app", resource_kind::group, "pay", true, access_operation::read, true, "10.0.0.0/8"}},
           {{"User:*", resource_kind::topic, "*"}}},
       hold_changed{metadata_index{12}, 3, {topic}, {topic, topic}, true},
+      bucket_chosen{archive_id{id()}, "s3://events/prod", archive_id{id()}, true},
   };
 }
 
@@ -83,9 +84,20 @@ std::vector<metadata_record> one_of_each() {
 
 TEST_CASE("metadata codec: a restored topic keeps its origins", "[schema][metadata]") {
   const topic_origin origin{topic_id{{1}}, cut_id{{2}}, {offset{9}}, {offset{5}}};
+  const archive_origin archived{archive_id{{4}},
+                                {{1, offset{2}, offset{3}, leader_epoch{4}, leader_epoch{5}, timestamp{6}}}};
   const metadata_record record =
-      topic_created{topic_id{{3}}, "restored", 3, {}, {{{node_id{1}}}}, {7, true, {origin}, true}};
+      topic_created{topic_id{{3}}, "restored", 3, {}, {{{node_id{1}}}}, {7, true, {origin}, true, archived}};
   CHECK(wire::decode_metadata(wire::encode_metadata(record)).value() == record);
+}
+
+TEST_CASE("metadata codec: a node without a bucket differs from one that does not say",
+          "[schema][metadata]") {
+  node_registered node;
+  for (const auto& bucket : std::vector<std::optional<std::string>>{std::nullopt, "", "s3://events/prod"}) {
+    node.bucket = bucket;
+    CHECK(wire::decode_metadata(wire::encode_metadata(node)).value() == metadata_record{node});
+  }
 }
 
 TEST_CASE("metadata codec: every kind of record survives its bytes", "[schema][metadata]") {
