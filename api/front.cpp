@@ -52,6 +52,19 @@ result<void> refuse_kafka_only_settings(const caller& who, const actors::routing
   return {};
 }
 
+// Whoever asks for uploads must not believe that they happen. A topic that has the value keeps it.
+result<void> refuse_uploads_without_bucket(const front& node, const std::string& topic,
+                                           const std::map<std::string, std::string>& config) {
+  const auto given = config.find(std::string{remote_storage_setting});
+  if (given == config.end() || !asks_for_bucket(given->first, given->second) || node.has_bucket()) return {};
+  const auto routes = node.routes();
+  if (const auto* known = routes->find(topic);
+      known != nullptr && known->config.remote_storage && known->chosen.contains(given->first))
+    return {};
+  return error{ec::invalid_config,
+               joined(given->first, "=true needs a bucket: start the nodes with --bucket, or leave it out")};
+}
+
 // The settings are stored too, because a node of an earlier release goes by the stored ones.
 create_topic_request as_internal_topic(create_topic_request request, int32_t offsets_partitions) {
   if (request.partitions == -1)
@@ -108,6 +121,8 @@ void front::identify(client_protocol protocol, std::string client_id) {
   who_.client_id = std::move(client_id);
   quotas_.forget();
 }
+
+bool front::has_bucket() const { return !routes()->archive.is_nil() || view().bucket != nullptr; }
 
 instant front::deadline_in(uint32_t ms) const {
   return time().now() + std::chrono::milliseconds{std::min(ms, wait_ms_max)};
@@ -301,7 +316,8 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
   if (auto allowed = permit_change(*this, request); !allowed)
     return result<controller_outcome>{allowed.error()};
   if (request.restore_source != 0) { // with all the settings that the topic had, Kafka's too
-    const auto needed = request.origins.empty() && !request.mirror ? feature_level_2 : feature_level_3;
+    const bool is_plain = request.origins.empty() && !request.mirror && request.archived.archive.is_nil();
+    const auto needed = is_plain ? feature_level_2 : feature_level_3;
     if (auto level = check_upgraded(*routes(), needed); !level)
       return result<controller_outcome>{level.error()};
     auto action =
@@ -309,6 +325,8 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
     return logged(action, send_to_controller(std::move(request)));
   }
   if (auto checked = refuse_kafka_only_settings(who_, *routes(), request.config); !checked)
+    return result<controller_outcome>{checked.error()};
+  if (auto checked = refuse_uploads_without_bucket(*this, request.name, request.config); !checked)
     return result<controller_outcome>{checked.error()};
   if (auto level = check_upgraded(*routes()); !level && !request.assignment.empty())
     return result<controller_outcome>{level.error()};
@@ -326,6 +344,9 @@ kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request r
   if (auto allowed = permit_change(*this, request); !allowed)
     return result<controller_outcome>{allowed.error()};
   if (auto checked = refuse_kafka_only_settings(who_, *routes(), request.config); !checked)
+    return result<controller_outcome>{checked.error()};
+  if (auto checked = refuse_uploads_without_bucket(*this, request.name, request.config);
+      !checked && request.restore_source == 0)
     return result<controller_outcome>{checked.error()};
   if (auto level = check_upgraded(*routes());
       !level && (!request.assignment.empty() || request.replicas != -1 || request.restore_source != 0))

@@ -2,6 +2,8 @@
 #include "api/front.hpp"
 
 #include "api/bridge.hpp"
+#include "api/rights.hpp"
+#include "schema/base/joined.hpp"
 
 namespace pessoa::api {
 
@@ -36,7 +38,7 @@ kj::Promise<result<offset>> front::restore_batches(const partition_key& to, byte
   const auto snapshot = routes();
   const auto* topic = snapshot->find(to.topic);
   if (topic == nullptr) return outcome{no_topic_with_id(to.topic)};
-  if (!topic->restore.running)
+  if (!topic->restore.running || topic->restore.awaits_archive())
     return outcome{ec::denied, "topic " + pessoa::quoted(topic->name) + " is not being restored"};
   auto commands = make_restore_commands(batches);
   if (!commands) return outcome{commands.error()};
@@ -56,6 +58,17 @@ kj::Promise<result<offset>> front::restore_batches(const partition_key& to, byte
       if (!one) return one.error();
     return end;
   });
+}
+
+kj::Promise<result<controller_outcome>> front::adopt_archive(const adopt_archive_request& request) {
+  auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster);
+  if (allowed) allowed = check_upgraded(*routes(), feature_level_3);
+  if (!allowed) return result<controller_outcome>{allowed.error()};
+  return send_to_controller(request).then(
+      [note = change_logger(joined("restored archive ", request.archive))](result<controller_outcome> done) {
+        if (done) note();
+        return done;
+      });
 }
 
 } // namespace pessoa::api

@@ -2,6 +2,7 @@
 
 #include "persistence/data_directory.hpp"
 #include "persistence/log/set_aside.hpp"
+#include "protocol/archive/object_format.hpp"
 #include "schema/batch/marker.hpp"
 
 namespace pessoa::node {
@@ -54,38 +55,57 @@ private:
   std::map<std::pair<producer_id, offset>, decision> decided_; // by producer and marker
 };
 
+result<void> visit_records(byte_view batch, transaction_outcome outcome, const set_aside_visitor& visit,
+                           set_aside_summary& out) {
+  PESSOA_TRY(auto reader, batch_reader::open(batch));
+  for (;;) {
+    PESSOA_TRY(auto next, reader.next());
+    if (!next) return {};
+    if (out.records++ == 0) out.first_offset = next->at;
+    out.end_offset = next->at + 1;
+    if (outcome == transaction_outcome::undecided) {
+      ++out.undecided_records;
+      next->record.headers.push_back({"pessoa.transaction", as_bytes(std::string_view{"undecided"})});
+    }
+    if (visit) visit(out, next->at, next->record);
+  }
+}
+
+void visit_batch(const batch_header& header, byte_view batch, transaction_outcome outcome,
+                 const set_aside_visitor& visit, set_aside_summary& out) {
+  out.bytes += batch.size();
+  if (header.record_count <= 0 || header.control()) return;
+  if (outcome == transaction_outcome::aborted)
+    out.aborted_records += static_cast<uint64_t>(header.record_count);
+  else if (!visit_records(batch, outcome, visit, out))
+    out.damaged_bytes += batch.size();
+}
+
+// All outcomes in an object are final.
+result<void> visit_block(const bytes& data, const protocol::block_entry& entry,
+                         const set_aside_visitor& visit, set_aside_summary& out) {
+  PESSOA_TRY(const auto block, protocol::decode_block(data, entry));
+  const aborted_batches aborted{block.aborted};
+  for (auto rest = block.batches.view(); !rest.empty();) {
+    PESSOA_TRY(const auto header, parse_batch_header(rest));
+    visit_batch(header, rest.first(header.size()),
+                aborted.contains(header) ? transaction_outcome::aborted : transaction_outcome::committed,
+                visit, out);
+    rest = rest.subspan(header.size());
+  }
+  return {};
+}
+
 result<set_aside_summary> read_entry(const set_aside_store& store, const set_aside_store::entry& entry,
                                      const set_aside_visitor& visit) {
   set_aside_summary out{entry.name, store.topic_of(entry), entry.key.index};
-  uint64_t unreadable = 0;
   transaction_outcomes outcomes;
   PESSOA_CHECK(
       store.read(entry, [&](const batch_header& header, byte_view batch) { outcomes.add(header, batch); }));
-  auto read_batch = [&](const batch_header& header, byte_view batch) -> result<void> {
-    const auto outcome = outcomes.of(header);
-    if (outcome == transaction_outcome::aborted) {
-      out.aborted_records += static_cast<uint64_t>(header.record_count);
-      return {};
-    }
-    PESSOA_TRY(auto reader, batch_reader::open(batch));
-    for (;;) {
-      PESSOA_TRY(auto next, reader.next());
-      if (!next) return {};
-      if (out.records++ == 0) out.first_offset = next->at;
-      out.end_offset = next->at + 1;
-      if (outcome == transaction_outcome::undecided) {
-        ++out.undecided_records;
-        next->record.headers.push_back({"pessoa.transaction", as_bytes(std::string_view{"undecided"})});
-      }
-      if (visit) visit(out, next->at, next->record);
-    }
-  };
   PESSOA_TRY(auto damaged, store.read(entry, [&](const batch_header& header, byte_view batch) {
-    out.bytes += batch.size();
-    if (header.record_count > 0 && !header.control() && !read_batch(header, batch))
-      unreadable += batch.size();
+    visit_batch(header, batch, outcomes.of(header), visit, out);
   }));
-  out.damaged_bytes = damaged + unreadable;
+  out.damaged_bytes += damaged;
   return out;
 }
 
@@ -117,6 +137,21 @@ result<set_aside_summary> read_set_aside(const std::string& data, std::string fi
     if (entry.name == name) return read_entry(store, entry, visit);
   return error{ec::not_found, "nothing is set aside as " + pessoa::quoted(name)
                                   + ": 'pessoa set-aside --data " + data + "' lists the names"};
+}
+
+result<set_aside_summary> read_downloaded_object(const std::string& file, const bytes& content,
+                                                 const set_aside_visitor& visit) {
+  const auto header = protocol::decode_object_header(content);
+  if (!header)
+    return error{header.error().code, file + " is no readable object of a bucket: " + header.error().message};
+  set_aside_summary out{file, to_string(header->key.topic), header->key.index};
+  for (const auto& entry : header->blocks) {
+    const auto position = header->encoded_size() + entry.position;
+    if (position + entry.size > content.size()
+        || !visit_block(content.slice(position, entry.size), entry, visit, out))
+      out.damaged_bytes += entry.size;
+  }
+  return out;
 }
 
 } // namespace pessoa::node

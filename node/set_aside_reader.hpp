@@ -27,5 +27,8 @@ result<std::vector<set_aside_summary>> list_set_aside(const std::string& data);
 // `file` is a name from the list, or its path. Errors: as above, and not_found.
 result<set_aside_summary> read_set_aside(const std::string& data, std::string file,
                                          const set_aside_visitor& visit);
+// Of an object that was downloaded from the bucket. It names its topic by the id. Errors: corrupt_data, unsupported_version.
+result<set_aside_summary> read_downloaded_object(const std::string& file, const bytes& content,
+                                                 const set_aside_visitor& visit);
 
 } // namespace pessoa::node

@@ -1,5 +1,6 @@
 #include "actors/broker/broker_state.hpp"
 
+#include "actors/broker/restored_log.hpp"
 #include "actors/events.hpp"
 #include "actors/group/group_coordinator.hpp"
 #include "actors/replica/replica.hpp"
@@ -25,6 +26,7 @@ void broker_state::start(environment* env) {
   disk_.emplace(env_->disk_reserve_bytes);
   links_ = protocol::reachability_tracker{env_->round_trip};
   self->delayed_send(self, env_->upkeep_interval, upkeep_atom::value);
+  if (env_->bucket) self->send(self, make_room_atom::value);
   // Not a whole interval: a node that is restarted daily would never scrub.
   self->delayed_send(self, std::min<duration>(env_->scrub_interval, std::chrono::minutes{10}),
                      scrub_atom::value);
@@ -121,14 +123,19 @@ void broker_state::open(const partition_key& key) {
   const bool suspect = partition != nullptr && protocol::contains(partition->suspect, env_->self);
   // A failed attempt to open it was no clean stop.
   bool clean = env_->clean_stop && !hosting_->find(key)->failure;
-  env_->reads->post([env = env_, key, settings = env_->logs.with(topic->settings), clean, suspect,
+  const auto& origins = topic->restore.archived.partitions;
+  const auto index = static_cast<size_t>(key.index.value());
+  const auto origin = index < origins.size() ? origins[index] : partition_origin{};
+  env_->reads->post([env = env_, key, settings = env_->logs.with(topic->settings), clean, suspect, origin,
                      me = broker_actor{self}] {
     persistence::recovery_report report;
     auto open_log = [&]() -> result<std::unique_ptr<persistence::partition_log>> {
       PESSOA_TRY(auto directory, env->create_partition(key));
       if (suspect) PESSOA_CHECK(persistence::replica_marks::mark_if_missing(*env->disk, directory));
-      return persistence::partition_log::open(*env->disk, directory, key, settings, clean,
-                                              env->commits->recovered(key), report);
+      PESSOA_TRY(auto log, persistence::partition_log::open(*env->disk, directory, key, settings, clean,
+                                                            env->commits->recovered(key), report));
+      PESSOA_CHECK(begin_at_origin(*log, origin));
+      return log;
     };
     auto log = open_log();
     if (!log) env->commits->recovered_in_vain(key);

@@ -73,6 +73,10 @@ kj::Promise<result<batch_read>> fetch_parts(link& at, const std::shared_ptr<batc
         if (r.hasError()) return result<batch_read>{error_of(r.getError())};
         const auto part = r.getResult().getBatches();
         const size_t whole = r.getResult().getBatchBytes();
+        if (r.getResult().getDownloading())
+          return result<batch_read>{ec::leader_not_available,
+                                    "the records at offset " + std::to_string(read->from)
+                                        + " have not come from the bucket yet; 'pessoa bucket' tells more"};
         if (part.size() == 0)
           return result<batch_read>{ec::leader_not_available, "the leader has not confirmed its end yet"};
         if (whole > message_bytes_max)
@@ -86,11 +90,6 @@ kj::Promise<result<batch_read>> fetch_parts(link& at, const std::shared_ptr<batc
               {producer_id{in.getProducerId()}, offset{in.getFirst()}, offset{in.getMarker()}});
         return result<batch_read>{std::move(*read)};
       });
-}
-
-void see_change(engine& core, int64_t index) {
-  core.metadata().at_least(metadata_index{index});
-  core.refresh(true);
 }
 
 // An id that is none becomes the nil id, which the node refuses.
@@ -131,6 +130,11 @@ committed_batches committed_part(fetched_batches fetched, int64_t from) {
   const bool compacted = lacks_records(fetched.data, from);
   const auto committed = pessoa::without_aborted(bytes::take(std::move(fetched.data)), fetched.left_out);
   return {without_transactions(committed), compacted};
+}
+
+void see_change(engine& core, int64_t index) {
+  core.metadata().at_least(metadata_index{index});
+  core.refresh(true);
 }
 
 kj::Promise<result<topic_info>> begin_restore(engine& core, const new_topic& topic, uint64_t source,

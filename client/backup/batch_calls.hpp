@@ -25,6 +25,9 @@ kj::Promise<result<fetched_batches>> fetch_batches(engine& core, const topic_inf
 // Any thread. `from` is that of the fetch.
 [[nodiscard]] committed_batches committed_part(fetched_batches fetched, int64_t from);
 
+// Later calls use metadata that has the change at this index.
+void see_change(engine& core, int64_t index);
+
 // Admin.beginRestore, restoreBatches and finishRestore of client.capnp.
 kj::Promise<result<topic_info>> begin_restore(engine& core, const new_topic& topic, uint64_t source,
                                               const std::vector<topic_origin>& origins, bool mirror = false);

@@ -1,5 +1,6 @@
 #include "node/rpc/backup_cut.hpp"
 
+#include "node/rpc/answer_pending.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 #include "schema/wire/backup_codec.hpp"
@@ -34,19 +35,6 @@ void write_listed_offsets(const protocol::offsets_listed& page,
     list[i].setCommitted(entry.next.value());
     list[i].setMetadata(text(entry.metadata));
   }
-}
-
-// Counts the call as pending until `ask` is answered, and passes a value on to `write`.
-template <class T, class Context, class Ask, class Write>
-kj::Promise<void> answer_pending(rpc_caller& caller, Context context, Ask ask, Write write) {
-  auto parked = caller.park();
-  if (!parked) return fail(context, parked.error());
-  return ask()
-      .then([context, write](const result<T>& done) mutable {
-        if (!done) return refuse(context, done.error());
-        write(*done, context.getResults());
-      })
-      .attach(std::move(*parked));
 }
 
 } // namespace

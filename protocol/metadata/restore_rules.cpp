@@ -33,6 +33,43 @@ result<void> check_origins(const create_topic_request& request, const metadata_i
   return {};
 }
 
+result<void> check_only_topics_from(const archive_id& archive, const metadata_image& image) {
+  for (const auto& [id, topic] : image.topics())
+    if (!is_internal_topic(topic.name) && topic.restore.archived.archive != archive)
+      return error{ec::topic_exists,
+                   joined("topic ", quoted(topic.name), " exists, and is not from archive ", archive)};
+  return {};
+}
+
+bool is_valid_origin(const partition_origin& origin) {
+  constexpr leader_epoch highest{INT32_MAX / 2};
+  return offset{0} <= origin.start && origin.start <= origin.end && origin.end.value() <= INT64_MAX / 2
+         && origin.last_epoch <= origin.writer_epoch && origin.writer_epoch <= highest
+         && (origin.start == origin.end ? no_epoch : leader_epoch{0}) <= origin.last_epoch;
+}
+
+result<void> check_archived(const create_topic_request& request, const metadata_image& image) {
+  if (request.id.is_nil() && request.archived == archive_origin{}) return {};
+  const auto& [archive, partitions] = request.archived;
+  PESSOA_CHECK(check_level(feature_level_3, "a bucket can be restored", image));
+  if (request.id.is_nil() || archive.is_nil() || request.mirror
+      || std::ssize(partitions) != request.partitions || !std::ranges::all_of(partitions, is_valid_origin))
+    return error{ec::invalid_argument,
+                 "a topic from a bucket needs its id, its archive, and a valid origin for each partition"};
+  if (image.bucket().archive.is_nil())
+    return error{ec::not_found, "the cluster has no archive in a bucket yet"};
+  if (const auto* topic = image.find(request.name)) {
+    if (topic->id == request.id && topic->restore.archived == request.archived) return {};
+    return error{ec::topic_exists, joined("topic ", quoted(request.name),
+                                          " exists, and differs from the one in archive ", archive)};
+  }
+  if (archive == image.bucket().archive)
+    return error{ec::invalid_argument, joined("archive ", archive, " is this cluster's own")};
+  if (image.find(request.id) != nullptr)
+    return error{ec::topic_exists, joined("a topic with the id ", request.id, " exists")};
+  return check_only_topics_from(archive, image);
+}
+
 } // namespace
 
 result<metadata_records> begin_restore(const create_topic_request& request, const metadata_image& image,
@@ -41,6 +78,7 @@ result<metadata_records> begin_restore(const create_topic_request& request, cons
   if (is_internal_topic(request.name))
     return error{ec::denied, joined("the internal topic ", quoted(request.name), " cannot be restored")};
   if (request.mirror) PESSOA_CHECK(check_level(feature_level_3, "a topic can be mirrored", image));
+  PESSOA_CHECK(check_archived(request, image));
   if (const auto* topic = image.find(request.name)) {
     if (request.mirror && (!topic->restore.mirror || topic->restore.source != request.restore_source))
       return error{ec::topic_exists,
@@ -55,7 +93,7 @@ result<metadata_records> begin_restore(const create_topic_request& request, cons
   PESSOA_TRY(auto out, create_topic(fitting, image, random));
   auto& created = std::get<topic_created>(out.front());
   if (wanted > 0) created.wanted_replicas = static_cast<int16_t>(wanted);
-  created.restore = {request.restore_source, true, request.origins, request.mirror};
+  created.restore = {request.restore_source, true, request.origins, request.mirror, request.archived};
   return out;
 }
 
@@ -65,7 +103,29 @@ result<metadata_records> finish_restore(const alter_topic_request& request, cons
     return error{ec::unknown_topic, joined("topic ", quoted(request.name), " does not exist")};
   PESSOA_CHECK(check_source(*topic, request.restore_source));
   if (!topic->restore.running) return metadata_records{};
+  if (topic->restore.awaits_archive())
+    return error{ec::denied, joined("topic ", quoted(request.name), " is restored with its whole archive")};
   return metadata_records{topic_restored{topic->id}};
+}
+
+result<metadata_records> adopt_archive(const adopt_archive_request& request, const metadata_image& image,
+                                       timestamp now) {
+  PESSOA_CHECK(check_level(feature_level_3, "a bucket can be restored", image));
+  if (request.archive == image.bucket().archive) return metadata_records{};
+  PESSOA_CHECK(check_only_topics_from(request.archive, image));
+  metadata_records out;
+  for (const auto& [id, topic] : image.topics())
+    if (topic.restore.awaits_archive()) out.emplace_back(topic_restored{id});
+  if (out.empty() || out.size() != request.topics)
+    return error{ec::unknown_topic, joined("the cluster has ", out.size(), " topics from archive ",
+                                           request.archive, ", and not ", request.topics)};
+  out.emplace(out.begin(),
+              bucket_chosen{request.archive, image.bucket().bucket, image.bucket().archive, true});
+  // The lost cluster's ids are in its batches, and its producers may still run. No cluster gives out so many in a millisecond.
+  constexpr int64_t ids_per_ms = 1000;
+  const producer_id unused{std::max(now.value() * ids_per_ms, image.next_producer_id().value() + 1)};
+  out.emplace_back(producer_ids_allocated{image.nodes().begin()->first, unused});
+  return out;
 }
 
 } // namespace pessoa::protocol

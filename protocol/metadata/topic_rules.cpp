@@ -101,13 +101,21 @@ result<const topic_state*> existing(std::string_view name, const metadata_image&
   return refusal(ec::unknown_topic, "topic ", quoted(name), " does not exist");
 }
 
+// The lost cluster may have had more leaders after its last upload, and its clients remember them.
+leader_epoch last_epoch_of_lost_cluster(const archive_origin& origin) {
+  if (origin.partitions.empty()) return no_epoch;
+  return std::ranges::max(origin.partitions, {}, &partition_origin::writer_epoch).writer_epoch
+         + unrecorded_epochs_max;
+}
+
 // A partition begins with all its replicas in sync; those on nodes that are down leave the set in the same proposal.
 // Its epoch begins above those of deleted topics of the same name, because librdkafka ignores a leader with a lower epoch than
 // it has seen under that name, also when the topic's id has changed.
 void adjust_new_partitions(const topic_state& topic, size_t first, bool pinned, const metadata_image& image,
                            metadata_records& out) {
   living_nodes living{image};
-  const auto last_epoch = image.last_epoch_of_deleted(topic.name);
+  const auto last_epoch =
+      std::max(image.last_epoch_of_deleted(topic.name), last_epoch_of_lost_cluster(topic.restore.archived));
   for (size_t i = first; i < topic.partitions.size(); ++i) {
     partition_draft draft{topic, i, living};
     for (auto replica : topic.partitions[i].replicas)
@@ -176,9 +184,10 @@ result<metadata_records> create_topic(const create_topic_request& request, const
 
   topic_state topic;
   topic.name = request.name;
-  do {
+  topic.id = request.id;
+  while (topic.id.is_nil() || image.find(topic.id))
     topic.id = topic_id{draw_uuid(random)};
-  } while (image.find(topic.id));
+  topic.restore.archived = request.archived;
   topic.wanted_replicas = request.replicas == -1 ? replicas_wanted_default : static_cast<int16_t>(replicas);
   PESSOA_TRY(topic.settings, topic_config::from(config));
   PESSOA_CHECK(check_compaction_lags(topic.settings, {}));

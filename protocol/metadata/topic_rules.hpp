@@ -9,6 +9,8 @@
 namespace pessoa::protocol {
 
 inline constexpr int16_t replicas_wanted_default = 3; // fewer while there are fewer nodes
+// A topic that is restored from a bucket skips so many leader epochs.
+inline constexpr int32_t unrecorded_epochs_max = 100'000;
 
 using pessoa::alter_topic_request;
 using pessoa::create_topic_request;

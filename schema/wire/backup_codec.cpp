@@ -42,6 +42,41 @@ void write_topic_ids(const std::vector<topic_id>& ids, capnp::List<Uuid>::Builde
     write(ids[i], out[i]);
 }
 
+void write_partition_origin(const partition_origin& origin, PartitionOrigin::Builder out) {
+  const auto& [object, start, end, last_epoch, writer_epoch, max_time] = origin;
+  out.setObject(object);
+  out.setStart(start.value());
+  out.setEnd(end.value());
+  out.setLastEpoch(last_epoch.value());
+  out.setWriterEpoch(writer_epoch.value());
+  out.setMaxTimeMs(max_time.value());
+}
+
+void write_archive_origin(const archive_origin& origin, ArchiveOrigin::Builder out) {
+  write(origin.archive, out.initArchive());
+  auto list = out.initPartitions(static_cast<unsigned>(origin.partitions.size()));
+  for (unsigned i = 0; i < list.size(); ++i)
+    write_partition_origin(origin.partitions[i], list[i]);
+}
+
+partition_origin read_partition_origin(PartitionOrigin::Reader in) {
+  return {in.getObject(),
+          offset{in.getStart()},
+          offset{in.getEnd()},
+          leader_epoch{in.getLastEpoch()},
+          leader_epoch{in.getWriterEpoch()},
+          timestamp{in.getMaxTimeMs()}};
+}
+
+result<archive_origin> read_archive_origin(ArchiveOrigin::Reader in) {
+  if (in.getPartitions().size() > static_cast<unsigned>(partitions_per_topic_max))
+    return error{ec::invalid_argument, "an origin has more partitions than a topic"};
+  archive_origin out{read<archive_id>(in.getArchive()), {}};
+  for (const auto partition : in.getPartitions())
+    out.partitions.push_back(read_partition_origin(partition));
+  return out;
+}
+
 result<std::vector<topic_origin>> read_origins(capnp::List<TopicOrigin>::Reader in) {
   if (in.size() > topic_origins_max)
     return error{ec::invalid_argument, joined("a topic has at most ", topic_origins_max, " origins")};

@@ -61,9 +61,11 @@ struct request_writer {
   AskController::What::Builder out;
 
   void operator()(const create_topic_request& r) {
-    auto& [name, partitions, replicas, config, validate_only, assignment, restore_source, origins, mirror] =
-        r;
+    auto& [name, partitions, replicas, config, validate_only, assignment, restore_source, origins, mirror, id,
+           archived] = r;
     auto b = out.initCreateTopic();
+    if (!id.is_nil()) write(id, b.initId());
+    if (!archived.archive.is_nil()) write_archive_origin(archived, b.initArchived());
     b.setMirror(mirror);
     if (!origins.empty()) write_origins(origins, b.initOrigins(length(origins)));
     b.setRestoreSource(restore_source);
@@ -115,8 +117,20 @@ struct request_writer {
     out.setMarkDiverged(node.value());
   }
   void operator()(const record_loss_request& r) {
-    auto& [loss] = r;
-    out.setRecordLoss(as_data(encode_metadata(loss)));
+    const auto& [loss, leader, epoch] = r;
+    if (epoch == no_epoch) return out.setRecordLoss(as_data(encode_metadata(loss)));
+    auto b = out.initRecordLeaderLoss();
+    b.setLoss(as_data(encode_metadata(loss)));
+    b.setLeader(leader.value());
+    b.setEpoch(epoch.value());
+  }
+  void operator()(const choose_bucket_request& r) {
+    const auto& [archive, bucket, replaces, claims] = r;
+    auto b = out.initChooseBucket();
+    write(archive, b.initArchive());
+    b.setBucket(to_wire(bucket));
+    b.setClaims(claims);
+    write(replaces, b.initReplaces());
   }
   void operator()(const change_in_sync_request& r) {
     auto& [key, leader, epoch, partition_epoch, isr, swap, candidate, log_start, folder_lost] = r;
@@ -161,6 +175,12 @@ struct request_writer {
     b.setPause(paused == true);
     b.setResume(paused == false);
     b.setBytesPerSecond(bytes_per_second);
+  }
+  void operator()(const adopt_archive_request& r) {
+    const auto& [archive, topics] = r;
+    auto b = out.initAdoptArchive();
+    write(archive, b.initArchive());
+    b.setTopics(topics);
   }
   void operator()(const change_hold_request& r) {
     const auto& [what, hold, released] = r;
@@ -327,8 +347,8 @@ struct message_writer {
     return b;
   }
   void operator()(const peer::replica_fetch& m) {
-    auto& [key, epoch, life, from, last_epoch, told, bytes_max, told_start, removed, number, window_bytes] =
-        m;
+    auto& [key, epoch, life, from, last_epoch, told, bytes_max, told_start, removed, number, window_bytes,
+           told_local_start, wants_room] = m;
     auto b = about(key, epoch, life, out.initReplicaFetch());
     b.setFrom(from.value());
     b.setLastEpoch(last_epoch.value());
@@ -338,10 +358,13 @@ struct message_writer {
     b.setRemoved(removed);
     b.setNumber(number);
     b.setWindowBytes(window_bytes);
+    b.setToldLocalStart(told_local_start.value());
+    b.setWantsRoom(wants_room);
   }
   void operator()(const peer::replica_data& m) {
     auto& [key, epoch, life, from, its_batches, append_time, high_watermark, log_start, cleaned_by_all,
-           purged_end, last_stable, may_use_reserve, fetch_number, stays_parked, consumer_stable] = m;
+           purged_end, last_stable, may_use_reserve, fetch_number, stays_parked, consumer_stable, local_start,
+           evicted_time] = m;
     auto b = about(key, epoch, life, out.initReplicaData());
     b.setFrom(from.value());
     batches = its_batches;
@@ -355,15 +378,26 @@ struct message_writer {
     b.setFetchNumber(fetch_number);
     b.setStaysParked(stays_parked);
     b.setConsumerStable(consumer_stable.value());
+    b.setLocalStart(local_start.value());
+    b.setEvictedTime(evicted_time.value());
   }
   void operator()(const peer::replica_diverged& m) {
-    auto& [key, epoch, life, last_epoch, end, log_start, last_markers, producers] = m;
+    auto& [key, epoch, life, last_epoch, end, log_start, last_markers, producers, local_start, evicted_time,
+           epochs] = m;
     batches = last_markers;
     auto b = about(key, epoch, life, out.initReplicaDiverged());
     b.setLastEpoch(last_epoch.value());
     b.setEnd(end.value());
     b.setLogStart(log_start.value());
     if (!producers.empty()) b.setProducers(capnp::Data::Reader{producers.data(), producers.size()});
+    b.setLocalStart(local_start.value());
+    b.setEvictedTime(evicted_time.value());
+    if (epochs.empty()) return;
+    auto list = b.initEpochs(static_cast<unsigned>(epochs.size()));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      list[i].setEpoch(epochs[i].epoch.value());
+      list[i].setStart(epochs[i].start.value());
+    }
   }
   void operator()(const peer::replica_refused& m) {
     auto& [key, epoch, life, why, index] = m;
@@ -372,10 +406,11 @@ struct message_writer {
     b.setIndex(index.value());
   }
   void operator()(const peer::replica_progress& m) {
-    auto& [key, epoch, life, durable_end, log_start, round, compacted_end, has_consumers] = m;
+    auto& [key, epoch, life, durable_end, log_start, round, compacted_end, has_consumers, local_start] = m;
     auto b = about(key, epoch, life, out.initReplicaProgress());
     b.setCompactedEnd(compacted_end.value());
     b.setHasConsumers(has_consumers);
+    b.setLocalStart(local_start.value());
     b.setDurableEnd(durable_end.value());
     b.setLogStart(log_start.value());
     b.setRound(round);
@@ -444,9 +479,11 @@ result<controller_request> read_create_topic(CreateTopic::Reader in) {
   PESSOA_TRY(auto config, read_config(in.getConfig()));
   PESSOA_TRY(auto assignment, read_assignment(in.getAssignment()));
   PESSOA_TRY(auto origins, read_origins(in.getOrigins()));
+  PESSOA_TRY(auto archived, read_archive_origin(in.getArchived()));
   return controller_request{create_topic_request{
       from_wire(in.getName()), in.getPartitions(), in.getReplicas(), std::move(config), in.getValidateOnly(),
-      std::move(assignment), in.getRestoreSource(), std::move(origins), in.getMirror()}};
+      std::move(assignment), in.getRestoreSource(), std::move(origins), in.getMirror(),
+      read<topic_id>(in.getId()), std::move(archived)}};
 }
 
 result<controller_request> read_move_partition(MovePartition::Reader in) {
@@ -514,6 +551,10 @@ result<controller_request> read_request(AskController::What::Reader in) {
     PESSOA_TRY(auto nodes, read_node_ids(r.getNodes()));
     return controller_request{remove_nodes_request{std::move(nodes), r.getLowerReplicas(), r.getCancel()}};
   }
+  case what::ADOPT_ARCHIVE: {
+    const auto r = in.getAdoptArchive();
+    return controller_request{adopt_archive_request{read<archive_id>(r.getArchive()), r.getTopics()}};
+  }
   case what::CHANGE_HOLD: {
     const auto r = in.getChangeHold();
     PESSOA_TRY(auto request, read_hold_request(r.getAction(), r.getHold(), r.getReleased()));
@@ -549,6 +590,17 @@ result<controller_request> read_request(AskController::What::Reader in) {
   case what::RECORD_LOSS: {
     PESSOA_TRY(auto loss, read_record<records_lost>(in.getRecordLoss()));
     return controller_request{record_loss_request{loss}};
+  }
+  case what::RECORD_LEADER_LOSS: {
+    auto r = in.getRecordLeaderLoss();
+    PESSOA_TRY(auto loss, read_record<records_lost>(r.getLoss()));
+    return controller_request{record_loss_request{loss, node_id{r.getLeader()}, leader_epoch{r.getEpoch()}}};
+  }
+  case what::CHOOSE_BUCKET: {
+    auto r = in.getChooseBucket();
+    return controller_request{choose_bucket_request{read<archive_id>(r.getArchive()),
+                                                    from_wire(r.getBucket()),
+                                                    read<archive_id>(r.getReplaces()), r.getClaims()}};
   }
   case what::CHANGE_IN_SYNC:
     return read_change_in_sync(in.getChangeInSync());
@@ -589,10 +641,11 @@ result<peer::message> read_answered(ControllerAnswered::Reader in) {
 }
 
 peer::message read_fetch(ReplicaFetch::Reader in) {
-  return peer::replica_message{peer::replica_fetch{
-      read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()}, offset{in.getFrom()},
-      leader_epoch{in.getLastEpoch()}, offset{in.getTold()}, in.getBytesMax(), offset{in.getToldStart()},
-      in.getRemoved(), in.getNumber(), in.getWindowBytes()}};
+  return peer::replica_message{
+      peer::replica_fetch{read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()},
+                          offset{in.getFrom()}, leader_epoch{in.getLastEpoch()}, offset{in.getTold()},
+                          in.getBytesMax(), offset{in.getToldStart()}, in.getRemoved(), in.getNumber(),
+                          in.getWindowBytes(), offset{in.getToldLocalStart()}, in.getWantsRoom()}};
 }
 peer::message read_data(ReplicaData::Reader in, bytes batches) {
   return peer::replica_message{peer::replica_data{
@@ -600,14 +653,18 @@ peer::message read_data(ReplicaData::Reader in, bytes batches) {
       std::move(batches), timestamp{in.getAppendTime()}, offset{in.getHighWatermark()},
       offset{in.getLogStart()}, offset{in.getCleanedByAll()}, offset{in.getPurgedEnd()},
       offset{in.getLastStable()}, in.getMayUseReserve(), in.getFetchNumber(), in.getStaysParked(),
-      offset{in.getConsumerStable()}}};
+      offset{in.getConsumerStable()}, offset{in.getLocalStart()}, timestamp{in.getEvictedTime()}}};
 }
 peer::message read_diverged(ReplicaDiverged::Reader in, bytes last_markers) {
   const auto producers = in.getProducers();
+  std::vector<peer::epoch_start> epochs;
+  for (const auto begun : in.getEpochs())
+    epochs.push_back({leader_epoch{begun.getEpoch()}, offset{begun.getStart()}});
   return peer::replica_message{
       peer::replica_diverged{read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()},
                              leader_epoch{in.getLastEpoch()}, offset{in.getEnd()}, offset{in.getLogStart()},
-                             std::move(last_markers), bytes::copy({producers.begin(), producers.size()})}};
+                             std::move(last_markers), bytes::copy({producers.begin(), producers.size()}),
+                             offset{in.getLocalStart()}, timestamp{in.getEvictedTime()}, std::move(epochs)}};
 }
 peer::message read_refused(ReplicaRefused::Reader in) {
   return peer::replica_message{peer::replica_refused{read_key(in.getKey()), leader_epoch{in.getEpoch()},
@@ -615,10 +672,10 @@ peer::message read_refused(ReplicaRefused::Reader in) {
                                                      metadata_index{in.getIndex()}}};
 }
 peer::message read_progress(ReplicaProgress::Reader in) {
-  return peer::replica_message{peer::replica_progress{read_key(in.getKey()), leader_epoch{in.getEpoch()},
-                                                      incarnation{in.getLife()}, offset{in.getDurableEnd()},
-                                                      offset{in.getLogStart()}, in.getRound(),
-                                                      offset{in.getCompactedEnd()}, in.getHasConsumers()}};
+  return peer::replica_message{
+      peer::replica_progress{read_key(in.getKey()), leader_epoch{in.getEpoch()}, incarnation{in.getLife()},
+                             offset{in.getDurableEnd()}, offset{in.getLogStart()}, in.getRound(),
+                             offset{in.getCompactedEnd()}, in.getHasConsumers(), offset{in.getLocalStart()}}};
 }
 peer::message read_confirm(ReplicaConfirm::Reader in) {
   return peer::replica_message{peer::replica_confirm{read_key(in.getKey()), leader_epoch{in.getEpoch()},

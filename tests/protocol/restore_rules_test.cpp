@@ -1,3 +1,5 @@
+#include "protocol/archive/restore_origin.hpp"
+#include "protocol/metadata/restore_rules.hpp"
 #include "schema/internal_topics.hpp"
 #include "tests/protocol/moves_fixture.hpp"
 #include "tests/protocol/partition_fixture.hpp"
@@ -80,4 +82,94 @@ TEST_CASE_METHOD(partition_fixture,
   const auto end = leader->log_end();
   CHECK(error_of(restore(end.value(), plain_batch())) == ec::denied);
   CHECK(leader->log_end() == end);
+}
+
+namespace {
+
+struct archive_restore_fixture : moves_fixture {
+  const archive_id own{{1}}, lost{{2}};
+  const partition_origin origin{4, offset{10}, offset{50}, leader_epoch{6}, leader_epoch{7}, timestamp{99}};
+
+  archive_restore_fixture() : moves_fixture{2} { operate(choose_bucket_request{own, "/bucket", {}}); }
+
+  decision begin(const std::string& name, uint8_t id, const partition_origin& from) {
+    return operate(create_topic_request{.name = name,
+                                        .partitions = 2,
+                                        .replicas = 3,
+                                        .config = {},
+                                        .restore_source = 7,
+                                        .id = topic_id{{id}},
+                                        .archived = {lost, {from, {}}}});
+  }
+};
+
+} // namespace
+
+TEST_CASE_METHOD(archive_restore_fixture,
+                 "restore: topics from a bucket keep their ids, and the archive is taken over last",
+                 "[protocol][restore]") {
+  begin("orders", 8, origin);
+  const auto& topic = *image.find("orders");
+  CHECK(topic.id == topic_id{{8}});
+  CHECK(topic.restore.awaits_archive());
+  for (const auto& partition : topic.partitions)
+    CHECK(partition.epoch > origin.writer_epoch + unrecorded_epochs_max);
+  CHECK(metadata_image::restored(image.summary(), image.last()).value() == image);
+  CHECK(begin("orders", 8, origin).records.empty());
+  auto grown = origin;
+  ++grown.object;
+  CHECK(begin("orders", 8, grown).refused.code == ec::topic_exists);
+  CHECK(begin("clicks", 8, origin).refused.code == ec::topic_exists);
+  CHECK(operate(alter_topic_request{.name = "orders", .config = {}, .restore_source = 7}).refused.code
+        == ec::denied);
+  CHECK(operate(adopt_archive_request{lost, 2}).refused.code == ec::unknown_topic);
+
+  operate(create_topic_request{.name = "other", .config = {}});
+  CHECK(begin("clicks", 9, origin).refused.code == ec::topic_exists);
+  CHECK(operate(adopt_archive_request{lost, 1}).refused.code == ec::topic_exists);
+  operate(delete_topic_request{"other", {}});
+  CHECK(image.bucket().archive == own);
+
+  const auto adopted = adopt_archive({lost, 1}, image, timestamp{5000}).value();
+  CHECK(std::get<producer_ids_allocated>(adopted.back()).next == producer_id{5'000'000});
+  operate(adopt_archive_request{lost, 1});
+  CHECK(image.bucket() == bucket_chosen{lost, "/bucket", own, true});
+  CHECK_FALSE(topic.restore.running);
+  CHECK(operate(adopt_archive_request{lost, 1}).records.empty());
+  CHECK(begin("clicks", 9, origin).refused.code == ec::invalid_argument);
+}
+
+TEST_CASE_METHOD(archive_restore_fixture, "restore: a topic that is restored again does not count as deleted",
+                 "[protocol][restore]") {
+  begin("orders", 8, origin);
+  operate(delete_topic_request{"orders", {}});
+  REQUIRE(image.was_deleted(topic_id{{8}}));
+  begin("orders", 8, origin);
+  CHECK_FALSE(image.was_deleted(topic_id{{8}}));
+}
+
+TEST_CASE_METHOD(archive_restore_fixture, "restore: an origin that no log can have is refused",
+                 "[protocol][restore]") {
+  auto wrong = origin;
+  SECTION("a start beyond its end") { wrong.start = offset{51}; }
+  SECTION("records without an epoch") { wrong.last_epoch = no_epoch; }
+  SECTION("records from a later leader") { wrong.last_epoch = leader_epoch{8}; }
+  SECTION("no epochs left") { wrong.writer_epoch = leader_epoch{INT32_MAX}; }
+  CHECK(begin("orders", 8, wrong).refused.code == ec::invalid_argument);
+}
+
+TEST_CASE("restore: the newest header gives the origin", "[protocol][restore]") {
+  object_header newest{.archive = {},
+                       .key = {},
+                       .number = 4,
+                       .writer_epoch = leader_epoch{7},
+                       .base = offset{40},
+                       .end = offset{50},
+                       .last = {leader_epoch{6}},
+                       .start = offset{10},
+                       .max_time = timestamp{99}};
+  CHECK(origin_after(newest)
+        == partition_origin{4, offset{10}, offset{50}, leader_epoch{6}, leader_epoch{7}, timestamp{99}});
+  newest.start = offset{60};
+  CHECK(origin_after(newest) == partition_origin{4, offset{60}, offset{60}, no_epoch, leader_epoch{7}});
 }

@@ -1,8 +1,10 @@
 // pessoa set-aside --data DIR [FILE]
+// pessoa set-aside OBJECT
 #include "node/set_aside_reader.hpp"
 #include "schema/base/joined.hpp"
 #include "tools/common/formats/record_json.hpp"
 #include "tools/common/program/command.hpp"
+#include "tools/common/program/files.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"
 
@@ -11,13 +13,12 @@ namespace pessoa::cli {
 namespace {
 
 struct set_aside_options {
-  std::string data;
-  std::optional<std::string> file;
+  std::optional<std::string> data, file;
   bool as_json = false;
 };
 
 int list(console& term, const set_aside_options& o) {
-  auto entries = node::list_set_aside(o.data);
+  auto entries = node::list_set_aside(*o.data);
   if (!entries) return term.fail(entries.error());
   json all = json::array();
   table text{{"file", "topic", ">partition", ">first", ">end", ">records", ">bytes", ">damaged", ">aborted",
@@ -40,21 +41,32 @@ int list(console& term, const set_aside_options& o) {
   if (o.as_json)
     term.line(print(all));
   else if (entries->empty())
-    term.say("nothing is set aside in " + o.data);
+    term.say("nothing is set aside in " + *o.data);
   else
     term.write(text.text());
   return exit_ok;
 }
 
+result<node::set_aside_summary> read_set_aside_file(const set_aside_options& o,
+                                                    const node::set_aside_visitor& visit) {
+  if (o.data) return node::read_set_aside(*o.data, *o.file, visit);
+  PESSOA_TRY(const auto content, read_file(*o.file));
+  return node::read_downloaded_object(*o.file, bytes::copy(as_bytes(content)), visit);
+}
+
 int print_records(console& term, const set_aside_options& o) {
   std::string line;
-  auto read = node::read_set_aside(
-      o.data, *o.file, [&](const node::set_aside_summary& of, offset at, const record_view& record) {
+  auto read =
+      read_set_aside_file(o, [&](const node::set_aside_summary& of, offset at, const record_view& record) {
         line.clear();
         append_json_record(line, {of.topic, of.partition, at, &record});
         term.write(line);
       });
   term.flush();
+  if (!read && !o.data)
+    return term.refuse(
+        exit_failed, read.error().message,
+        "name an object that was downloaded from the bucket, or give --data for a file of a node");
   if (!read) return term.fail(read.error());
   if (read->damaged_bytes > 0)
     term.say(joined(read->damaged_bytes, " bytes are damaged, and their records are left out"));
@@ -64,7 +76,13 @@ int print_records(console& term, const set_aside_options& o) {
     term.say(
         joined("records of transactions whose outcome is not in this file: ", read->undecided_records,
                "; they have the header pessoa.transaction=undecided, so check them before you produce them"));
-  return exit_ok;
+  return read->damaged_bytes > 0 && !o.data ? exit_failed : exit_ok;
+}
+
+int run_set_aside(console& term, const set_aside_options& o) {
+  if (o.file) return print_records(term, o);
+  if (o.data) return list(term, o);
+  return term.usage("--data is required, or the file of an object from the bucket", "pessoa set-aside");
 }
 
 } // namespace
@@ -72,12 +90,11 @@ int print_records(console& term, const set_aside_options& o) {
 void add_set_aside(command root, invocation& inv) {
   auto app = root.add_subcommand("set-aside", "List or print records that a node has taken out of its logs");
   auto o = std::make_shared<set_aside_options>();
-  app.add_text("--data", o->data, "The data directory of a node, running or not").required();
+  app.add_text("--data", o->data,
+               "The data directory of a node, running or not; leave it out for an object from the bucket");
   app.add_text("file", o->file, "Print its records as JSON lines, as 'pessoa produce -f json' reads them");
   add_output(app, o->as_json);
-  app.callback([&inv, o] {
-    inv.run = [&term = inv.term, o] { return o->file ? print_records(term, *o) : list(term, *o); };
-  });
+  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_set_aside(term, *o); }; });
 }
 
 } // namespace pessoa::cli

@@ -6,8 +6,8 @@
 
 namespace pessoa::cli {
 
-void add_backup_options(command app, backup_options& options) {
-  app.add_text("directory", options.directory, "The directory of the backup").required();
+void add_backup_options(command app, backup_options& options, const std::string& about_directory) {
+  app.add_text("directory", options.directory, about_directory).required();
   app.add_texts("--topic", options.patterns,
                 "Only these topics: a name, or a pattern such as 'orders*'; may be repeated");
   add_output(app, options.as_json);
@@ -38,6 +38,12 @@ void transfer_report::finished(const saved_topic& topic) {
     bytes_ += partition.bytes();
   for (const auto& [id, offsets] : topic.groups)
     groups_.insert(id);
+}
+
+void transfer_report::finished_topic(uint64_t partitions, uint64_t bytes) {
+  ++topics_;
+  partitions_ += partitions;
+  bytes_ += bytes;
 }
 
 void transfer_report::note(const std::string& text) {

@@ -14,7 +14,8 @@ struct backup_options {
   std::vector<std::string> patterns;
   bool as_json = false;
 };
-void add_backup_options(command app, backup_options& options);
+void add_backup_options(command app, backup_options& options,
+                        const std::string& about_directory = "The directory of the backup");
 
 // "1 topic", "2 topics".
 std::string counted(uint64_t count, const char* noun);
@@ -27,6 +28,8 @@ public:
   void show_progress(const std::string& activity, uint64_t done, uint64_t all, uint64_t copied);
   void end_progress() { term_.end_progress(); }
   void finished(const saved_topic& topic);
+  void finished_topic(uint64_t partitions, uint64_t bytes);
+  void finished_group(const std::string& id) { groups_.insert(id); }
   void finished_queue() { ++queues_; }
   void note(const std::string& text);
   void note(const std::vector<std::string>& texts);

@@ -1,9 +1,12 @@
 // pessoa restore DIR [--topic PATTERN] [--access] [--no-schemas]
+// pessoa restore BUCKET [--archive ID] [--no-retention]
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/backup/access_backup.hpp"
 #include "tools/cli/backup/applications.hpp"
+#include "tools/cli/backup/bucket_restore.hpp"
 #include "tools/cli/backup/changed_topics.hpp"
+#include "tools/cli/backup/group_restore.hpp"
 #include "tools/cli/backup/partition_restore.hpp"
 #include "tools/cli/backup/queue_restore.hpp"
 #include "tools/cli/backup/report.hpp"
@@ -15,6 +18,7 @@ namespace {
 
 struct restore_options : backup_options {
   bool with_access = false, without_schemas = false;
+  bucket_restore_options bucket;
 };
 
 // Settings that this release cannot read are left to the cluster, which reports them.
@@ -172,11 +176,7 @@ private:
       std::vector<client::group_offset> wanted;
       for (const auto& one : offsets)
         wanted.push_back({{saved.name, one.partition}, one.committed, one.metadata});
-      const auto done = access_.restore_group(group, wanted);
-      if (!done && done.error().code == ec::invalid_argument)
-        return with_hint({ec::topic_restoring, done.error().message},
-                         "stop the group's consumers, and run the command again");
-      PESSOA_CHECK(done);
+      PESSOA_CHECK(restore_group(access_, group, wanted));
     }
     return {};
   }
@@ -223,26 +223,40 @@ client::result<void> restore_backup(console& term, const restore_options& o, tra
   return {};
 }
 
+int restore_backup_or_bucket(console& term, const restore_options& o) {
+  const bool is_bucket = o.bucket.archive || names_a_bucket(o.directory);
+  if (is_bucket && (!o.patterns.empty() || o.with_access || o.without_schemas))
+    return term.usage("--topic, --access and --no-schemas are for a backup: a bucket is restored as a whole",
+                      "pessoa restore");
+  if (!is_bucket && o.bucket.no_retention)
+    return term.usage("--no-retention is for a bucket, and " + pessoa::quoted(o.directory) + " is none",
+                      "pessoa restore");
+  transfer_report report{term};
+  return report.end(is_bucket ? restore_bucket(term, o, o.bucket, report) : restore_backup(term, o, report),
+                    "restored", o.as_json);
+}
+
 } // namespace
 
 void add_restore(command root, invocation& inv) {
   auto app = root.add_subcommand(
-      "restore", "Create the topics and queues of a backup, with the same offsets, on a cluster of any size");
+      "restore",
+      "Create the topics of a backup or a bucket, with the same offsets, on a cluster of any size");
   app.footer("No topic is overwritten. Run it again to continue after an interruption; until it has "
              "finished, its topics\n"
-             "refuse other clients.");
+             "refuse other clients. A bucket needs a cluster that was started with it as --bucket, and has "
+             "no topics.");
   auto o = std::make_shared<restore_options>();
-  add_backup_options(app, *o);
+  add_backup_options(app, *o,
+                     "The directory of the backup, or the bucket: s3://NAME/PREFIX or its directory");
   app.add_flag("--access", o->with_access,
                "Also add the saved users, access rules and quotas that the cluster lacks");
   app.add_flag("--no-schemas", o->without_schemas,
                "Leave out the saved schemas, which otherwise come also with --topic");
-  app.callback([&inv, o] {
-    inv.run = [&term = inv.term, o] {
-      transfer_report report{term};
-      return report.end(restore_backup(term, *o, report), "restored", o->as_json);
-    };
-  });
+  app.add_text("--archive", o->bucket.archive, "The id of one of the bucket's archives, if it has several");
+  app.add_flag("--no-retention", o->bucket.no_retention,
+               "Give the bucket's topics retention.ms=-1, so that old records stay");
+  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return restore_backup_or_bucket(term, *o); }; });
 }
 
 } // namespace pessoa::cli

@@ -1,0 +1,231 @@
+#include "api/bucket_restore.hpp"
+
+#include "actors/archive/node_bucket.hpp"
+#include "api/bridge.hpp"
+#include "api/rights.hpp"
+#include "protocol/archive/bucket_listing.hpp"
+#include "protocol/archive/catalog_format.hpp"
+#include "protocol/archive/restore_origin.hpp"
+#include "schema/base/joined.hpp"
+
+namespace pessoa::api {
+
+namespace {
+
+template <class T>
+kj::Promise<result<std::vector<T>>> all_or_first_error(kj::Array<kj::Promise<result<T>>> promises) {
+  return kj::joinPromises(kj::mv(promises)).then([](kj::Array<result<T>> all) -> result<std::vector<T>> {
+    std::vector<T> out;
+    for (auto& one : all) {
+      PESSOA_CHECK(one);
+      out.push_back(std::move(*one));
+    }
+    return out;
+  });
+}
+
+archive_catalog contents_of_catalog(const protocol::catalog& catalog) {
+  archive_catalog out{catalog.cluster, catalog.written};
+  for (const auto& topic : catalog.topics)
+    out.topics.push_back({topic.name, topic.id, topic.partitions, topic.wanted_replicas, topic.config,
+                          topic.restoring, topic.mirror});
+  return out;
+}
+
+// A value, so that each continuation has its own.
+class archive_reading {
+public:
+  static result<archive_reading> begin(front& node, const archive_id& archive = {}) {
+    PESSOA_CHECK(permit(node, rights::operate_cluster, resource_kind::cluster));
+    auto bucket = node.view().bucket;
+    if (bucket == nullptr)
+      return error{ec::not_found, joined("node ", node.self(), " runs without --bucket")};
+    return archive_reading{node.loop(), std::move(bucket), archive};
+  }
+
+  [[nodiscard]] kj::Promise<result<archive_list>> archives(const archive_id& own) const {
+    using ids = std::vector<protocol::folder_id>;
+    return ask<ids>([&](auto done) { protocol::list_folders(store(), "", std::move(done)); })
+        .then([own, name = store().name()](const result<ids>& folders) -> result<archive_list> {
+          PESSOA_CHECK(folders);
+          return archive_list{name, own, std::vector<archive_id>(folders->begin(), folders->end())};
+        });
+  }
+
+  [[nodiscard]] kj::Promise<result<archive_catalog>> newest_catalog() const {
+    using outcome = result<archive_catalog>;
+    return list(protocol::catalog_folder(archive_), "", object_store::listed_max)
+        .then([self = *this](result<object_listing> listed) -> kj::Promise<outcome> {
+          if (!listed) return outcome{listed.error()};
+          std::erase_if(listed->objects, [&](const listed_object& object) {
+            return !protocol::position_of_catalog(self.archive_, object.key);
+          });
+          if (listed->objects.empty())
+            return outcome{ec::not_found, joined("archive ", self.archive_, " has no catalog")};
+          return self.newest_of(listed->objects);
+        });
+  }
+
+  [[nodiscard]] kj::Promise<result<archived_partition>> partition(const partition_key& key,
+                                                                  bool number_only) const {
+    using outcome = result<archived_partition>;
+    return newest_number(protocol::partition_folder(archive_, key), "")
+        .then([self = *this, key,
+               number_only](const result<protocol::object_number>& number) -> kj::Promise<outcome> {
+          if (!number) return outcome{number.error()};
+          if (*number < 0 || number_only) return outcome{archived_partition{{*number}}};
+          return self.header(key, *number).then([](const result<protocol::object_header>& newest) -> outcome {
+            PESSOA_CHECK(newest);
+            return archived_partition{protocol::origin_after(*newest),
+                                      newest->total_bytes - newest->removed_bytes};
+          });
+        });
+  }
+
+  [[nodiscard]] kj::Promise<result<archived_groups>> groups(const std::string& from) const {
+    using outcome = result<archived_groups>;
+    return list(protocol::groups_folder(archive_), from, 1)
+        .then([self = *this](const result<object_listing>& listed) -> kj::Promise<outcome> {
+          if (!listed) return outcome{listed.error()};
+          if (listed->objects.empty()) return outcome{archived_groups{}};
+          const auto& object = listed->objects.front();
+          archived_groups out{.next = listed->more ? object.key : ""};
+          if (!protocol::partition_of_groups(self.archive_, object.key)) return outcome{out};
+          // The object may have grown since it was listed, if its cluster runs.
+          return self.decoded(object.key, 2 * object.size + 1024, protocol::decode_saved_groups)
+              .then([out](const result<protocol::saved_groups>& saved) mutable -> outcome {
+                PESSOA_CHECK(saved);
+                out.written = saved->written;
+                for (const auto& [group, partition, next, metadata] : saved->offsets)
+                  out.offsets.push_back({group, partition, next, metadata});
+                return std::move(out);
+              });
+        });
+  }
+
+private:
+  archive_reading(io_loop& loop, std::shared_ptr<actors::node_bucket> bucket, const archive_id& archive)
+      : loop_(&loop), bucket_(std::move(bucket)), archive_(archive) {}
+
+  [[nodiscard]] object_store& store() const { return bucket_->store(); }
+
+  template <class T, class Request>
+  [[nodiscard]] kj::Promise<result<T>> ask(Request request) const {
+    auto made = bridge<T>(*loop_, {ec::shutting_down, "the node is stopping"});
+    request([reply = std::move(made.reply)](result<T> outcome) { reply->answer(std::move(outcome)); });
+    return kj::mv(made.promise);
+  }
+
+  [[nodiscard]] kj::Promise<result<object_listing>> list(const std::string& prefix, const std::string& after,
+                                                         size_t keys_max) const {
+    return ask<object_listing>([&](auto done) { store().list(prefix, after, keys_max, std::move(done)); });
+  }
+
+  [[nodiscard]] error unusable(const std::string& key, const error& why) const {
+    return {why.code, joined("object ", key, " in ", store().name(), " cannot be used: ", why.message)};
+  }
+
+  // Bytes may have been damaged on their way, so it reads a second time. An object that has gone since its listing gives an
+  // error after which clients repeat the call.
+  template <class T>
+  [[nodiscard]] kj::Promise<result<T>> decoded(const std::string& key, uint64_t size,
+                                               result<T> (*decode)(byte_view), bool is_last = false) const {
+    return ask<bytes>([&](auto done) { store().read(key, 0, size, std::move(done)); })
+        .then(
+            [self = *this, key, size, decode, is_last](const result<bytes>& data) -> kj::Promise<result<T>> {
+              if (!data && data.error().code == ec::not_found)
+                return result<T>{self.unusable(key, {ec::overloaded, "it has just been removed"})};
+              if (!data) return result<T>{data.error()};
+              auto value = decode(*data);
+              if (value) return value;
+              if (is_last) return result<T>{self.unusable(key, value.error())};
+              return self.decoded(key, size, decode, true);
+            });
+  }
+
+  // The positions of two clusters cannot be compared, and a restore that was not claimed leaves the catalogs of both.
+  [[nodiscard]] kj::Promise<result<archive_catalog>>
+  newest_of(const std::vector<listed_object>& objects) const {
+    auto reads = kj::heapArrayBuilder<kj::Promise<result<protocol::catalog>>>(objects.size());
+    for (const auto& object : objects)
+      reads.add(decoded(object.key, object.size + 1, protocol::decode_catalog));
+    return all_or_first_error(reads.finish())
+        .then([](const result<std::vector<protocol::catalog>>& all) -> result<archive_catalog> {
+          PESSOA_CHECK(all);
+          const auto* newest = &all->front();
+          for (const auto& other : *all)
+            if (other.cluster == newest->cluster ? other.position.index > newest->position.index
+                                                 : other.written > newest->written)
+              newest = &other;
+          return contents_of_catalog(*newest);
+        });
+  }
+
+  // -1: there is no object.
+  [[nodiscard]] kj::Promise<result<protocol::object_number>> newest_number(const std::string& folder,
+                                                                           const std::string& after) const {
+    using outcome = result<protocol::object_number>;
+    return list(folder, after, 1)
+        .then([self = *this, folder](const result<object_listing>& listed) -> kj::Promise<outcome> {
+          if (!listed) return outcome{listed.error()};
+          if (listed->objects.empty()) return outcome{-1};
+          const auto& key = listed->objects.front().key;
+          if (const auto number = protocol::number_of_key(folder, key)) return outcome{*number};
+          return self.newest_number(folder, key);
+        });
+  }
+
+  [[nodiscard]] kj::Promise<result<protocol::object_header>> header(const partition_key& partition,
+                                                                    protocol::object_number number) const {
+    const auto key = protocol::object_key(archive_, partition, number);
+    return decoded(key, protocol::object_header_bytes_max, protocol::decode_object_header)
+        .then([self = *this, key, partition, number](result<protocol::object_header> found) {
+          if (found
+              && (found->archive != self.archive_ || found->key != partition || found->number != number))
+            found = self.unusable(key, {ec::corrupt_data, "its header names another object"});
+          return found;
+        });
+  }
+
+  io_loop* loop_;
+  std::shared_ptr<actors::node_bucket> bucket_;
+  archive_id archive_;
+};
+
+} // namespace
+
+kj::Promise<result<archive_list>> list_archives(front& node) {
+  const auto reading = archive_reading::begin(node);
+  if (!reading) return result<archive_list>{reading.error()};
+  return reading->archives(node.routes()->archive);
+}
+
+kj::Promise<result<archive_catalog>> read_newest_catalog(front& node, const archive_id& archive) {
+  const auto reading = archive_reading::begin(node, archive);
+  if (!reading) return result<archive_catalog>{reading.error()};
+  return reading->newest_catalog();
+}
+
+kj::Promise<result<std::vector<archived_partition>>>
+read_archived_partitions(front& node, const archive_id& archive, const std::vector<partition_key>& keys,
+                         bool numbers_only) {
+  using outcome = result<std::vector<archived_partition>>;
+  const auto reading = archive_reading::begin(node, archive);
+  if (!reading) return outcome{reading.error()};
+  if (keys.size() > archived_partitions_max)
+    return outcome{ec::invalid_argument,
+                   joined("one call takes at most ", archived_partitions_max, " partitions")};
+  auto reads = kj::heapArrayBuilder<kj::Promise<result<archived_partition>>>(keys.size());
+  for (const auto& key : keys)
+    reads.add(reading->partition(key, numbers_only));
+  return all_or_first_error(reads.finish());
+}
+
+kj::Promise<result<archived_groups>> read_archived_groups(front& node, const archive_id& archive,
+                                                          const std::string& from) {
+  const auto reading = archive_reading::begin(node, archive);
+  if (!reading) return result<archived_groups>{reading.error()};
+  return reading->groups(from);
+}
+
+} // namespace pessoa::api

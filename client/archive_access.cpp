@@ -1,0 +1,139 @@
+#include "client/archive_access.hpp"
+
+#include "client/backup/batch_calls.hpp"
+#include "client/call_admin.hpp"
+#include "schema/wire/backup_codec.hpp"
+#include "schema/wire/convert.hpp"
+
+namespace pessoa::client {
+
+namespace {
+
+archived_topic read_archived_topic(wire::ArchivedTopic::Reader in) {
+  archived_topic out{text(in.getName()),
+                     wire::read<topic_id>(in.getId()),
+                     in.getPartitions(),
+                     in.getReplicas(),
+                     {},
+                     in.getRestoring(),
+                     in.getMirror()};
+  for (const auto setting : in.getConfig())
+    out.config.emplace(text(setting.getKey()), text(setting.getValue()));
+  return out;
+}
+
+} // namespace
+
+result<archive_list> archive_access::archives() const {
+  return call_admin<archive_list>(
+      *cluster_.internals(), "listing the archives in the bucket", engine::repeat::always,
+      [](wire::Admin::Client& to) { return to.listArchivesRequest(); },
+      [](engine& /*core*/, auto& answer) {
+        archive_list out{text(answer.getBucket()), wire::read<archive_id>(answer.getOwn()), {}};
+        for (const auto archive : answer.getArchives())
+          out.archives.push_back(wire::read<archive_id>(archive));
+        return out;
+      });
+}
+
+result<archive_catalog> archive_access::catalog(const archive_id& archive) const {
+  return call_admin<archive_catalog>(
+      *cluster_.internals(), "reading the catalog of archive " + to_string(archive), engine::repeat::always,
+      [archive](wire::Admin::Client& to) {
+        auto out = to.readCatalogRequest();
+        wire::write(archive, out.initArchive());
+        return out;
+      },
+      [](engine& /*core*/, auto& answer) {
+        const auto in = answer.getCatalog();
+        archive_catalog out{wire::read<cluster_id>(in.getCluster()), timestamp{in.getWrittenMs()}};
+        for (const auto topic : in.getTopics())
+          out.topics.push_back(read_archived_topic(topic));
+        return out;
+      });
+}
+
+result<std::vector<archived_partition>> archive_access::partitions(const archive_id& archive,
+                                                                   const std::vector<partition_key>& keys,
+                                                                   bool numbers_only) const {
+  return call_admin<std::vector<archived_partition>>(
+      *cluster_.internals(), "reading the newest objects in the bucket", engine::repeat::always,
+      [=](wire::Admin::Client& to) {
+        auto out = to.readArchivedPartitionsRequest();
+        wire::write(archive, out.initArchive());
+        out.setNumbersOnly(numbers_only);
+        auto list = out.initPartitions(static_cast<capnp::uint>(keys.size()));
+        for (capnp::uint i = 0; i < list.size(); ++i) {
+          wire::write(keys[i].topic, list[i].initTopic());
+          list[i].setPartition(keys[i].index.value());
+        }
+        return out;
+      },
+      [count = keys.size()](engine& /*core*/, auto& answer) -> result<std::vector<archived_partition>> {
+        if (answer.getFound().size() != count) return error{ec::internal, "the node has left out partitions"};
+        std::vector<archived_partition> out;
+        for (const auto found : answer.getFound())
+          out.push_back({wire::read_partition_origin(found.getOrigin()), found.getBytes()});
+        return out;
+      });
+}
+
+result<archived_groups> archive_access::groups(const archive_id& archive, const std::string& from) const {
+  return call_admin<archived_groups>(
+      *cluster_.internals(), "reading the offsets of groups in the bucket", engine::repeat::always,
+      [=](wire::Admin::Client& to) {
+        auto out = to.readArchivedGroupsRequest();
+        wire::write(archive, out.initArchive());
+        out.setFrom(text(from));
+        return out;
+      },
+      [](engine& /*core*/, auto& answer) {
+        archived_groups out{timestamp{answer.getWrittenMs()}, {}, text(answer.getNext())};
+        for (const auto one : answer.getOffsets())
+          out.offsets.push_back({text(one.getGroup()),
+                                 {wire::read<topic_id>(one.getTopic()), partition_id{one.getPartition()}},
+                                 offset{one.getCommitted()},
+                                 text(one.getMetadata())});
+        return out;
+      });
+}
+
+result<topic_info> archive_access::begin_restore(const archived_topic& topic, uint64_t source,
+                                                 const archive_origin& origin) const {
+  return call_admin<topic_info>(
+      *cluster_.internals(), "creating topic " + topic.name, engine::repeat::always,
+      [=](wire::Admin::Client& to) {
+        auto out = to.beginRestoreRequest();
+        out.setSource(source);
+        wire::write(topic.id, out.initId());
+        wire::write_archive_origin(origin, out.initArchived());
+        auto request = out.initRequest();
+        request.setName(text(topic.name));
+        request.setPartitions(topic.partitions);
+        request.setReplicas(topic.replicas);
+        write_config(topic.config, request.initConfig(static_cast<capnp::uint>(topic.config.size())));
+        return out;
+      },
+      [](engine& core, auto& answer) {
+        see_change(core, answer.getIndex());
+        return read_topic(answer.getTopic()).info;
+      });
+}
+
+result<void> archive_access::adopt(const archive_id& archive, uint32_t topics) const {
+  PESSOA_CHECK(call_admin<bool>(
+      *cluster_.internals(), "taking over archive " + to_string(archive), engine::repeat::always,
+      [=](wire::Admin::Client& to) {
+        auto out = to.adoptArchiveRequest();
+        wire::write(archive, out.initArchive());
+        out.setTopics(topics);
+        return out;
+      },
+      [](engine& core, auto& answer) {
+        see_change(core, answer.getIndex());
+        return true;
+      }));
+  return {};
+}
+
+} // namespace pessoa::client

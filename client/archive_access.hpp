@@ -1,0 +1,31 @@
+// The calls with which `pessoa restore` has a cluster read its bucket, and take over an archive there. Not installed.
+//
+// All block, and are repeated through failovers up to "default.api.timeout.ms". They are those of client.capnp, from listArchives
+// to adoptArchive.
+#pragma once
+
+#include "pessoa/admin.hpp"
+#include "schema/records/archive_contents.hpp"
+
+namespace pessoa::client {
+
+class archive_access {
+public:
+  explicit archive_access(cluster on) : cluster_(std::move(on)) {}
+
+  result<archive_list> archives() const;
+  result<archive_catalog> catalog(const archive_id& archive) const;
+  // Requires: at most archived_partitions_max keys.
+  result<std::vector<archived_partition>>
+  partitions(const archive_id& archive, const std::vector<partition_key>& keys, bool numbers_only) const;
+  result<archived_groups> groups(const archive_id& archive, const std::string& from) const;
+
+  result<topic_info> begin_restore(const archived_topic& topic, uint64_t source,
+                                   const archive_origin& origin) const;
+  result<void> adopt(const archive_id& archive, uint32_t topics) const;
+
+private:
+  cluster cluster_;
+};
+
+} // namespace pessoa::client

@@ -1,0 +1,118 @@
+#include "node/rpc/bucket_restore.hpp"
+
+#include "api/bucket_restore.hpp"
+#include "node/rpc/answer_pending.hpp"
+#include "node/rpc/requests.hpp"
+#include "schema/wire/backup_codec.hpp"
+
+namespace pessoa::node {
+
+namespace {
+
+void write_archive_list(const archive_list& found, wire::Admin::ListArchivesResults::Builder out) {
+  out.setBucket(text(found.bucket));
+  wire::write(found.own, out.initOwn());
+  auto list = out.initArchives(static_cast<unsigned>(found.archives.size()));
+  for (unsigned i = 0; i < list.size(); ++i)
+    wire::write(found.archives[i], list[i]);
+}
+
+void write_archive_catalog(const archive_catalog& found, wire::Admin::ReadCatalogResults::Builder out) {
+  auto catalog = out.initCatalog();
+  wire::write(found.cluster, catalog.initCluster());
+  catalog.setWrittenMs(found.written.value());
+  auto list = catalog.initTopics(static_cast<unsigned>(found.topics.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    const auto& [name, id, partitions, replicas, config, restoring, mirror] = found.topics[i];
+    list[i].setName(text(name));
+    wire::write(id, list[i].initId());
+    list[i].setPartitions(partitions);
+    list[i].setReplicas(replicas);
+    write_settings(config, list[i].initConfig(static_cast<unsigned>(config.size())));
+    list[i].setRestoring(restoring);
+    list[i].setMirror(mirror);
+  }
+}
+
+void write_archived_partitions(const std::vector<archived_partition>& found,
+                               wire::Admin::ReadArchivedPartitionsResults::Builder out) {
+  auto list = out.initFound(static_cast<unsigned>(found.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    wire::write_partition_origin(found[i].origin, list[i].initOrigin());
+    list[i].setBytes(found[i].bytes);
+  }
+}
+
+void write_archived_groups(const archived_groups& found,
+                           wire::Admin::ReadArchivedGroupsResults::Builder out) {
+  out.setWrittenMs(found.written.value());
+  out.setNext(text(found.next));
+  auto list = out.initOffsets(static_cast<unsigned>(found.offsets.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    const auto& [group, partition, next, metadata] = found.offsets[i];
+    list[i].setGroup(text(group));
+    wire::write(partition.topic, list[i].initTopic());
+    list[i].setPartition(partition.index.value());
+    list[i].setCommitted(next.value());
+    list[i].setMetadata(text(metadata));
+  }
+}
+
+} // namespace
+
+kj::Promise<void>
+list_archives(rpc_caller& caller,
+              capnp::CallContext<wire::Admin::ListArchivesParams, wire::Admin::ListArchivesResults> context) {
+  return answer_pending<archive_list>(
+      caller, context, [&] { return api::list_archives(caller.to); }, write_archive_list);
+}
+
+kj::Promise<void>
+read_catalog(rpc_caller& caller,
+             capnp::CallContext<wire::Admin::ReadCatalogParams, wire::Admin::ReadCatalogResults> context) {
+  if (auto reads = caller.check_reads_responses(); !reads) return fail(context, reads.error());
+  const auto archive = wire::read<archive_id>(context.getParams().getArchive());
+  return answer_pending<archive_catalog>(
+      caller, context, [&] { return api::read_newest_catalog(caller.to, archive); }, write_archive_catalog);
+}
+
+kj::Promise<void> read_archived_partitions(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::ReadArchivedPartitionsParams, wire::Admin::ReadArchivedPartitionsResults>
+        context) {
+  const auto in = context.getParams();
+  const auto archive = wire::read<archive_id>(in.getArchive());
+  std::vector<partition_key> keys;
+  for (const auto key : in.getPartitions()) {
+    if (keys.size() > archived_partitions_max) break; // enough for the refusal
+    keys.push_back({wire::read<topic_id>(key.getTopic()), partition_id{key.getPartition()}});
+  }
+  return answer_pending<std::vector<archived_partition>>(
+      caller, context,
+      [&] { return api::read_archived_partitions(caller.to, archive, keys, in.getNumbersOnly()); },
+      write_archived_partitions);
+}
+
+kj::Promise<void> read_archived_groups(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::ReadArchivedGroupsParams, wire::Admin::ReadArchivedGroupsResults>
+        context) {
+  if (auto reads = caller.check_reads_responses(); !reads) return fail(context, reads.error());
+  const auto in = context.getParams();
+  const auto archive = wire::read<archive_id>(in.getArchive());
+  return answer_pending<archived_groups>(
+      caller, context, [&] { return api::read_archived_groups(caller.to, archive, text_of(in.getFrom())); },
+      write_archived_groups);
+}
+
+kj::Promise<void>
+adopt_archive(rpc_caller& caller,
+              capnp::CallContext<wire::Admin::AdoptArchiveParams, wire::Admin::AdoptArchiveResults> context) {
+  const adopt_archive_request request{wire::read<archive_id>(context.getParams().getArchive()),
+                                      context.getParams().getTopics()};
+  return answer_pending<controller_outcome>(
+      caller, context, [&] { return caller.to.adopt_archive(request); },
+      [](const controller_outcome& done, auto out) { out.setIndex(done.index.value()); });
+}
+
+} // namespace pessoa::node

@@ -1,0 +1,265 @@
+"""`pessoa restore` from a directory bucket, after all disks are gone."""
+import json
+import shutil
+import signal
+import unittest
+from pathlib import Path
+from unittest import mock
+from urllib.parse import unquote
+
+from backup_world import BackupWorld
+from confluent_kafka import Consumer, TopicPartition
+from kafka_wire import Connection
+from s3_stand_in import S3StandIn
+from world import PATIENCE
+
+SCHEMA = b'{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}'
+
+
+class BucketRestore(BackupWorld):
+    def setUp(self):
+        super().setUp()
+        self.bucket = Path(self.path("bucket"))
+        self.address, self.node_env = str(self.bucket), {}
+        self.cluster = [self.node]
+        self.env = {name: value for name, value in self.env.items() if not name.startswith("AWS_")}
+
+    def start_node(self, data, *flags, new=True):
+        with mock.patch.dict(self.env, self.node_env):
+            node = self.start(data, "--bucket", self.address, "--bucket-interval", "200ms", "--upkeep-interval", "100ms",
+                              "--peer-listen", "127.0.0.1:0", *flags, new=new)
+        self.env["PESSOA_BOOTSTRAP"] = node.rpc
+        return node
+
+    def join(self):
+        self.cluster.append(self.start_node(self.path(f"data-{len(self.nodes)}"), "--join", self.cluster[0].at["peer"], new=False))
+        self.env["PESSOA_BOOTSTRAP"] = ",".join(node.rpc for node in self.cluster)
+
+    def new_cluster(self, size=1, *flags):
+        """It has nothing of the former one but the bucket."""
+        for node in self.cluster:
+            node.end(signal.SIGKILL)
+        self.data = self.path(f"data-{len(self.nodes)}")
+        self.node = self.start_node(self.data, *flags)
+        self.cluster = [self.node]
+        for _ in range(size - 1):
+            self.join()
+        self.ok("cluster", "health", "-e")
+
+    def status(self):
+        return json.loads(self.run_command("bucket", "--output", "json").out)
+
+    def describe(self, topic):
+        return self.ok("topic", "describe", topic, "--output", "json").json()
+
+    def await_ends(self, *topics):
+        def uploaded():
+            ends = {(one["topic"], one["partition"]): one["uploadedEnd"] for one in self.status()["partitions"]}
+            return all(ends.get((topic, index)) == one["highWatermark"] for topic in topics
+                       for index, one in enumerate(self.describe(topic)["partitions"]) if one["highWatermark"] > 0)
+        self.until(uploaded, "all records are uploaded")
+
+    def await_uploads(self, *topics):
+        self.await_ends(*topics)
+        self.await_object("catalog", *(topic.encode() for topic in topics))
+
+    def await_object(self, folder, *words):
+        def has_words(file):
+            try:
+                return all(word in file.read_bytes() for word in words)
+            except FileNotFoundError:
+                return False
+        self.until(lambda: any(map(has_words, (self.bucket / self.status()["archive"] / folder).glob("*"))), f"{folder} has {words}")
+
+    def small_archive(self, topic="orders", *flags):
+        self.new_cluster()
+        self.ok("topic", "create", topic, "-p", "1", *flags)
+        self.produce(topic, ["a", "b", "c"])
+        self.await_uploads(topic)
+        return self.status()["archive"]
+
+    def objects(self, archive):
+        """The newest is the first."""
+        return sorted((self.bucket / archive / "topics").glob("*/0/*"))
+
+    def restore(self, *flags):
+        return self.ok("restore", self.bucket, "--output", "json", *flags).json()
+
+    def kafka_values(self, topic, partition, count):
+        consumer = Consumer({"bootstrap.servers": self.node.kafka, "group.id": "reader", "log_level": 0, "enable.auto.commit": False})
+        self.addCleanup(consumer.close)
+        consumer.assign([TopicPartition(topic, partition, -2)])
+        messages = consumer.consume(count, PATIENCE)
+        self.assertEqual([message.error() for message in messages if message.error()], [])
+        return [message.value().decode() for message in messages]
+
+    def test_one_command_brings_back_topics_settings_and_groups(self):
+        self.new_cluster(3)
+        self.ok("topic", "create", "orders", "-p", "2", "-c", "retention.ms=86400000", "-c", "max.message.bytes=2000000")
+        self.ok("topic", "create", "prices", "-p", "1", "-c", "cleanup.policy=compact")
+        self.ok("topic", "create", "idle", "-p", "1")
+        self.ok("schema", "add", "orders-value", "-", "--type", "avro", stdin=SCHEMA)
+        values = [f"{number:06}".ljust(10_000, ".") for number in range(3000)]
+        self.write("orders", [(None, value) for value in values])
+        for outcome in ("abort", "commit"):
+            producer = self.producer(**{"transactional.id": "ledger"})
+            producer.init_transactions(PATIENCE)
+            producer.begin_transaction()
+            producer.produce("orders", outcome, partition=1)
+            producer.flush(PATIENCE)
+            getattr(producer, outcome + "_transaction")(PATIENCE)
+        self.until(lambda: self.describe("orders")["partitions"][1]["highWatermark"] == 4, "the markers are written")
+        self.commit("billing", "orders", 1234)
+        self.commit("ahead", "orders", 5000)
+        self.await_uploads("orders", "idle", "prices", "__pessoa_schemas")
+        self.await_object("groups", b"billing")
+        self.await_object("groups", b"ahead")
+        before, archive = self.describe("orders"), self.status()["archive"]
+        size = sum(file.stat().st_size for file in (self.bucket / archive / "topics").rglob("*") if file.is_file())
+
+        self.new_cluster(3)
+        report = self.restore()
+        self.await_uploads("orders", "__pessoa_schemas")
+        self.assertLess(sum(node.metric("pessoa_bucket_downloaded_bytes_total") for node in self.cluster), size / 100)
+        self.assertEqual([report[key] for key in ("topics", "partitions", "groups", "bytesCopied")], [3, 4, 2, 0])
+        self.assertAlmostEqual(report["bytes"], size, delta=size / 100)
+        for pattern in ("topic prices is left out: it is compacted", "topic idle has no object", "group 'ahead' was beyond",
+                        "queues, .* are left out", "retention goes on in 1 topic"):
+            self.assert_note(report, pattern)
+        after = self.describe("orders")
+        self.assertEqual([after[key] for key in ("id", "config")], [before[key] for key in ("id", "config")])
+        self.assertEqual([len(one["replicas"]) for one in after["partitions"]], [3, 3])
+        self.assertEqual([self.committed("billing"), self.committed("ahead")], [[1234, -1], [3000, -1]])
+        self.assertIn(b"Order", self.ok("schema", "show", "orders-value").out)
+        self.assertEqual(self.status()["archive"], archive)
+        self.until(lambda: [path.name for path in self.bucket.glob("[!.]*") if any(path.rglob("*/*"))] == [archive], "one archive is left")
+        self.ok("cluster", "health", "-e")
+
+        self.write("orders", [(None, "new")], partition=1)
+        self.assertEqual(sorted(self.lines("orders")), sorted([*values, "commit", "new"]))
+        self.assertEqual(self.kafka_values("orders", 0, len(values)), values)
+        self.assertEqual(self.kafka_values("orders", 1, 2), ["commit", "new"])
+        self.assert_note(self.restore(), "was restored before")
+
+    def test_a_restored_cluster_goes_on_and_is_restored_again(self):
+        self.small_archive()
+        self.commit("billing", "orders", 1)
+        self.await_object("groups", b"billing")
+        self.new_cluster(1, "--offsets-partitions", "3")
+        self.assert_note(self.restore("--no-retention"), "fewer nodes than the replicas of 1 topic")
+        self.node.end(signal.SIGKILL)
+        self.cluster = [self.start_node(self.data, new=False)]
+        self.node = self.cluster[0]
+        self.produce("orders", ["d"])
+        self.commit("billing", "orders", 4)
+        self.commit("later", "orders", 4)
+        self.await_uploads("orders")
+        self.await_object("groups", b"later")
+        last_epoch = self.describe("orders")["partitions"][0]["epoch"]
+        self.ok("topic", "create", "expired", "-p", "1", "-c", "retention.ms=1")
+        self.produce("expired", ["a", "b"])
+        self.await_uploads("expired")
+        self.until(lambda: any(one["topic"] == "expired" and one["bucketBytes"] == 0 for one in self.status()["partitions"]), "it is empty")
+
+        self.new_cluster()
+        self.restore()
+        self.assertEqual(self.committed("billing"), [4])
+        self.assertEqual(self.describe("orders")["config"]["retention.ms"], "-1")
+        self.join()
+        self.until(lambda: len(self.describe("orders")["partitions"][0]["isr"]) == 2, "the new node has a replica")
+        self.ok("node", "drain", "1", "--force")
+        self.produce("orders", ["e"])
+        self.assertEqual(self.describe("orders")["partitions"][0]["leader"], 2)
+        self.assertEqual(self.lines("orders", "%o %v"), ["0 a", "1 b", "2 c", "3 d", "4 e"])
+        with Connection(self.cluster[1].kafka) as connection:
+            ends = [connection.ask("offset_for_leader_epoch", topic="orders", leader_epoch=epoch)["end_offset"]
+                    for epoch in (0, last_epoch, last_epoch + 50)]
+        self.assertEqual(ends, [[3], [4], [4]])
+        self.produce("expired", ["c"])
+        self.assertEqual(self.describe("expired")["partitions"][0]["highWatermark"], 3)
+
+    def test_an_interrupted_restore_changes_nothing_in_the_archive_and_continues(self):
+        archive = self.small_archive()
+        self.commit("billing", "orders", 2)
+        self.await_object("groups", b"billing")
+        self.new_cluster()
+
+        def content():
+            return {file: file.read_bytes() for file in (self.bucket / archive).rglob("*") if file.is_file()}
+        before = content()
+        member = Consumer({"bootstrap.servers": self.node.kafka, "group.id": "billing", "log_level": 0})
+        self.ok("topic", "create", "other", "-p", "1")
+        self.fails(1, "topic other exists, and a restore from a bucket needs a cluster without topics", "restore", self.bucket)
+        member.subscribe(["other"])
+        self.until(lambda: member.poll(0.1) or member.assignment(), "the group has a member")
+        self.ok("topic", "delete", "other", "--yes")
+        self.fails(1, "stop the group's consumers", "restore", self.bucket)
+        self.ok("topic", "delete", "orders", "--yes")
+        self.fails(1, "stop the group's consumers", "restore", self.bucket)
+        self.await_object("catalog", b"orders")
+        member.close()
+        self.assertEqual(content(), before)
+        self.restore()
+        self.assertEqual(self.committed("billing"), [2])
+        self.until(lambda: self.status()["nodes"][0]["hasPermit"], "the cluster may delete objects")
+        self.assertEqual(self.lines("orders"), ["a", "b", "c"])
+
+    def test_several_archives_are_listed_and_damage_is_named(self):
+        first = self.small_archive()
+        self.produce("orders", ["d"])
+        self.await_uploads("orders")
+        second = self.small_archive("clicks")
+        self.fails(1, "needs a cluster without topics", "restore", self.bucket, "--archive", first)
+        self.new_cluster()
+        listed = self.fails(2, "has 2 archives(.|\n)*--archive ID", "restore", self.bucket).err.decode()
+        self.assertRegex(listed, first + r".* \d+ B +orders")
+        self.assertRegex(listed, second + ".* clicks")
+        self.fails(4, "has no archive", "restore", self.bucket, "--archive", "A" * 21 + "Q")
+        self.fails(2, "is no id of an archive", "restore", self.bucket, "--archive", "x")
+        self.fails(2, "restored as a whole", "restore", self.bucket, "--topic", "orders")
+        self.fails(2, f"the cluster's bucket is {self.bucket}, not s3://events/prod", "restore", "s3://events/prod")
+
+        newest = self.objects(first)[0]
+        sound = shutil.copy(newest, self.path("object"))
+        self.assertEqual([json.loads(line)["value"] for line in self.ok("set-aside", sound).out.splitlines()][-1], "d")
+        newest.write_bytes(newest.read_bytes()[:-1])
+        self.fails(1, "bytes are damaged", "set-aside", newest)
+        newest.write_bytes(newest.read_bytes()[:30])
+        self.fails(1, "no readable object", "set-aside", newest)
+        self.fails(1, f"{newest.name} .* cannot be used(.|\n)*remove it", "restore", self.bucket, "--archive", first)
+        self.assertEqual(self.ok("topic", "list", "--output", "json").json(), [])
+        newest.unlink()
+        self.restore("--archive", first)
+        self.assertEqual(self.lines("orders"), ["a", "b", "c"])
+
+    def test_an_archive_in_s3_that_still_grows_is_refused(self):
+        self.fails(4, "runs without --bucket", "restore", "s3://bucket/prod")
+        server = S3StandIn(self.addCleanup)
+        objects = server.buckets["bucket"]
+        self.address = f"s3://bucket/prod?endpoint={server.url}"
+        self.node_env = {"AWS_ACCESS_KEY_ID": server.USER, "AWS_SECRET_ACCESS_KEY": server.PASSWORD}
+        self.new_cluster()
+        self.ok("topic", "create", "orders", "-p", "1")
+        self.until(lambda: any("/catalog/" in key and b"orders" in one.body for key, one in objects.copy().items()), "it is in a catalog")
+        for value in "ab":
+            self.produce("orders", [value])
+            self.await_ends("orders")
+        self.new_cluster()
+        newest = min(key for key in objects.copy() if "/topics/" in key)
+        late, listings = objects.pop(newest), []
+
+        def upload_before_the_last_check(request):
+            if f"prefix={newest.rpartition('/')[0]}" in unquote(request.path):
+                listings.append(request)
+            if len(listings) == 3:
+                objects[newest] = late
+        server.fault = upload_before_the_last_check
+        self.fails(1, "another cluster still uploads topic orders", "restore", "s3://bucket/prod")
+        self.fails(1, "differs from the one in archive(.|\n)*delete the topic", "restore", "s3://bucket/prod")
+        self.ok("topic", "delete", "orders", "--yes")
+        self.ok("restore", "s3://bucket/prod/")
+        self.assertEqual(self.lines("orders"), ["a", "b"])
+
+
+if __name__ == "__main__":
+    unittest.main()

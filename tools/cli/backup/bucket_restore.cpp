@@ -1,0 +1,314 @@
+#include "tools/cli/backup/bucket_restore.hpp"
+
+#include "client/archive_access.hpp"
+#include "client/backup_access.hpp"
+#include "pessoa/bucket_admin.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/bucket_address.hpp"
+#include "schema/internal_topics.hpp"
+#include "tools/cli/backup/archive_plan.hpp"
+#include "tools/cli/backup/backup_directory.hpp"
+#include "tools/cli/backup/group_restore.hpp"
+#include "tools/common/program/table.hpp"
+#include "tools/common/program/values.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <thread>
+
+namespace pessoa::cli {
+
+namespace {
+
+struct catalogued_archive {
+  archive_id id;
+  archive_catalog catalog; // without the internal topics
+};
+
+client::error unreadable_archive(client::error why) {
+  if (why.code == ec::unsupported_version) return with_hint(std::move(why), "use a newer release");
+  if (why.code != ec::corrupt_data) return why;
+  why.message += "; nothing was restored";
+  return with_hint(std::move(why),
+                   "put back a sound copy of the object; or keep a copy elsewhere and remove it "
+                   "from the bucket, to restore without its content");
+}
+
+std::string some_topic_names(const archive_catalog& catalog) {
+  constexpr size_t names_max = 4;
+  std::vector<std::string> names;
+  for (const auto& topic : catalog.topics)
+    if (names.size() <= names_max) names.push_back(names.size() < names_max ? topic.name : "...");
+  return join(names, ", ");
+}
+
+class bucket_restore_run {
+public:
+  bucket_restore_run(console& term, const client::cluster& cluster, transfer_report& report)
+      : term_(term), cluster_(cluster), archives_(cluster), access_(cluster), report_(report) {}
+
+  client::result<void> run(const std::string& bucket, const std::optional<archive_id>& named,
+                           bool no_retention) {
+    PESSOA_TRY(listed_, list_archives(bucket));
+    PESSOA_TRY(present_, cluster_.topics());
+    std::erase_if(present_, [](const client::topic_info& topic) { return is_internal_topic(topic.name); });
+    if (has_topics_from(listed_.own) && named.value_or(listed_.own) == listed_.own) return finish_again();
+    const auto begun =
+        std::ranges::find_if(listed_.archives, [&](const archive_id& id) { return has_topics_from(id); });
+    const auto chosen = named || begun == listed_.archives.end() ? named : *begun;
+    PESSOA_CHECK(check_no_other_topics(chosen));
+    PESSOA_TRY(const auto archive, chosen ? read_named(*chosen) : choose_archive());
+    PESSOA_TRY(auto topics, read_topics(archive, false));
+    PESSOA_TRY(const auto groups, read_groups(archive.id));
+    const auto plan = plan_archive_restore(std::move(topics), groups, no_retention);
+    report_.note(plan.notes);
+    if (plan.topics.empty())
+      return with_hint({ec::not_found, joined("archive ", archive.id, " has no topic that can be restored")},
+                       "restore the directory that 'pessoa backup' wrote");
+    return carry_out(archive.id, plan);
+  }
+
+private:
+  // A cluster that has just been started chooses its own archive first.
+  client::result<archive_list> list_archives(const std::string& bucket) const {
+    constexpr int attempts_max = 150;
+    for (int attempt = 0; attempt < attempts_max; ++attempt) {
+      auto listed = archives_.archives();
+      const auto hint = "start all nodes with --bucket " + bucket;
+      if (!listed)
+        return listed.error().code == ec::not_found ? with_hint(listed.error(), hint) : listed.error();
+      std::error_code ignored;
+      if (listed->bucket != bucket && !std::filesystem::equivalent(listed->bucket, bucket, ignored))
+        return with_hint(
+            {ec::invalid_argument, "the cluster's bucket is " + listed->bucket + ", not " + bucket}, hint);
+      if (!listed->own.is_nil()) return listed;
+      std::this_thread::sleep_for(std::chrono::milliseconds{200});
+    }
+    return with_hint({ec::timed_out, "the cluster has not begun to use " + bucket},
+                     "'pessoa bucket' says why");
+  }
+
+  [[nodiscard]] bool has_topics_from(const archive_id& archive) const {
+    return std::ranges::count(present_, restore_source_of(archive), &client::topic_info::restore_source) > 0;
+  }
+
+  [[nodiscard]] client::result<void> check_no_other_topics(const std::optional<archive_id>& archive) const {
+    for (const auto& topic : present_)
+      if (!archive || topic.restore_source != restore_source_of(*archive))
+        return with_hint(
+            {ec::topic_exists, "topic " + topic.name
+                                   + " exists, and a restore from a bucket needs a "
+                                     "cluster without topics; nothing was restored"},
+            "start a new cluster with this bucket, and keep clients away until the restore has finished");
+    return {};
+  }
+
+  [[nodiscard]] client::result<catalogued_archive> read_archive(const archive_id& id) const {
+    auto catalog = archives_.catalog(id);
+    if (!catalog) return unreadable_archive(catalog.error());
+    std::erase_if(catalog->topics, [](const archived_topic& topic) { return is_internal_topic(topic.name); });
+    return catalogued_archive{id, std::move(*catalog)};
+  }
+
+  [[nodiscard]] client::result<catalogued_archive> read_named(const archive_id& id) const {
+    const std::string hint = "leave --archive out to see the archives";
+    if (id == listed_.own)
+      return with_hint({ec::invalid_argument, joined("archive ", id, " is this cluster's own")}, hint);
+    if (std::ranges::count(listed_.archives, id) == 0)
+      return with_hint({ec::not_found, joined(listed_.bucket, " has no archive ", id)}, hint);
+    return read_archive(id);
+  }
+
+  client::result<catalogued_archive> choose_archive() {
+    std::vector<catalogued_archive> candidates;
+    for (const auto& id : listed_.archives) {
+      if (id == listed_.own) continue;
+      auto archive = read_archive(id);
+      if (!archive && archive.error().code != ec::not_found) return archive;
+      if (!archive) report_.note(archive.error().message + ", and is left out");
+      if (archive && !archive->catalog.topics.empty()) candidates.push_back(std::move(*archive));
+    }
+    if (candidates.size() == 1) return std::move(candidates.front());
+    if (candidates.empty())
+      return with_hint({ec::not_found, listed_.bucket + " has no archive of another cluster with topics"},
+                       "check the address, also its part behind the bucket's name");
+    show(candidates);
+    return with_hint({ec::invalid_argument,
+                      joined(listed_.bucket, " has ", candidates.size(), " archives; nothing was restored")},
+                     "name one with --archive ID");
+  }
+
+  void show(const std::vector<catalogued_archive>& candidates) {
+    table text{{"archive", "cluster", "catalog written", ">topics", ">partitions", ">size", "names"}};
+    for (const auto& archive : candidates) {
+      const auto topics = read_topics(archive, false);
+      uint64_t partitions = 0, bytes = 0;
+      for (size_t i = 0; i < archive.catalog.topics.size(); ++i) {
+        partitions += static_cast<uint64_t>(archive.catalog.topics[i].partitions);
+        if (topics) bytes += (*topics)[i].bytes();
+      }
+      text.row({to_string(archive.id), to_string(archive.catalog.cluster),
+                format_time(archive.catalog.written), joined(archive.catalog.topics.size()),
+                joined(partitions), topics ? format_bytes(static_cast<double>(bytes)) : "unknown",
+                some_topic_names(archive.catalog)});
+    }
+    auto lines = text.text();
+    lines.pop_back();
+    term_.end_progress();
+    term_.say(lines);
+  }
+
+  client::result<std::vector<found_topic>> read_topics(const catalogued_archive& archive, bool numbers_only) {
+    constexpr size_t keys_per_call = archived_partitions_max / 2;
+    std::vector<partition_key> keys;
+    for (const auto& topic : archive.catalog.topics)
+      for (int32_t i = 0; i < topic.partitions; ++i)
+        keys.push_back({topic.id, partition_id{i}});
+    std::vector<archived_partition> all;
+    while (all.size() < keys.size()) {
+      report_.show_progress(numbers_only ? "checking" : "reading", all.size(), keys.size(), 0);
+      const auto part =
+          std::span{keys}.subspan(all.size(), std::min(keys_per_call, keys.size() - all.size()));
+      const auto found = archives_.partitions(archive.id, {part.begin(), part.end()}, numbers_only);
+      if (!found) return unreadable_archive(found.error());
+      all.insert(all.end(), found->begin(), found->end());
+    }
+    std::vector<found_topic> out;
+    auto next = all.begin();
+    for (const auto& topic : archive.catalog.topics) {
+      out.push_back({topic, {next, next + topic.partitions}});
+      next += topic.partitions;
+    }
+    return out;
+  }
+
+  [[nodiscard]] client::result<std::vector<archived_groups>> read_groups(const archive_id& archive) const {
+    std::vector<archived_groups> out;
+    do {
+      auto object = archives_.groups(archive, out.empty() ? "" : out.back().next);
+      if (!object) return unreadable_archive(object.error());
+      out.push_back(std::move(*object));
+    } while (!out.back().next.empty());
+    return out;
+  }
+
+  // Until adopt(), the cluster changes nothing in the archive.
+  client::result<void> carry_out(const archive_id& archive, const archive_plan& plan) {
+    PESSOA_CHECK(check_unchanged(archive, plan, "stop that cluster, and run the command again"));
+    std::vector<client::topic_info> created;
+    for (const auto& found : plan.topics) {
+      report_.show_progress("restoring", created.size(), plan.topics.size(), 0);
+      PESSOA_TRY(auto topic, create(archive, found));
+      created.push_back(std::move(topic));
+    }
+    for (const auto& [group, offsets] : plan.groups) {
+      PESSOA_CHECK(restore_group(access_, group, offsets));
+      report_.finished_group(group);
+    }
+    PESSOA_CHECK(check_unchanged(
+        archive, plan, "stop that cluster, delete the topics of this one, and run the command again"));
+    const auto adopted = archives_.adopt(archive, static_cast<uint32_t>(created.size()));
+    if (!adopted && adopted.error().code == ec::topic_exists)
+      return with_hint(adopted.error(),
+                       "stop the client that has created it, delete it, and run the command again");
+    PESSOA_CHECK(adopted);
+    for (const auto& found : plan.topics)
+      report_.finished_topic(found.partitions.size(), found.bytes());
+    return finish(created);
+  }
+
+  client::result<void> check_unchanged(const archive_id& archive, const archive_plan& plan,
+                                       const std::string& hint) {
+    catalogued_archive planned{archive, {}};
+    for (const auto& found : plan.topics)
+      planned.catalog.topics.push_back(found.topic);
+    PESSOA_TRY(const auto now, read_topics(planned, true));
+    const auto number = [](const archived_partition& partition) { return partition.origin.object; };
+    for (size_t i = 0; i < now.size(); ++i)
+      if (!std::ranges::equal(now[i].partitions, plan.topics[i].partitions, {}, number, number))
+        return with_hint({ec::directory_in_use, joined("another cluster still uploads topic ",
+                                                       now[i].topic.name, " to archive ", archive)},
+                         hint);
+    return {};
+  }
+
+  [[nodiscard]] client::result<client::topic_info> create(const archive_id& archive,
+                                                          const found_topic& found) const {
+    archive_origin origin{archive};
+    for (const auto& partition : found.partitions)
+      origin.partitions.push_back(partition.origin);
+    auto created = archives_.begin_restore(found.topic, restore_source_of(archive), origin);
+    if (created || created.error().code != ec::topic_exists) return created;
+    return with_hint(created.error(), "delete the topic in this cluster, and run the command again");
+  }
+
+  client::result<void> finish_again() {
+    report_.note(joined("archive ", listed_.own, " was restored before, and its topics stay as they are"));
+    std::erase_if(present_, [&](const client::topic_info& topic) {
+      return topic.restore_source != restore_source_of(listed_.own);
+    });
+    for (const auto& topic : present_)
+      report_.finished_topic(topic.partitions.size(), 0);
+    return finish(present_);
+  }
+
+  // Only a partition whose leader has opened it counts as restored.
+  client::result<void> finish(const std::vector<client::topic_info>& topics) {
+    const std::string hint =
+        "'pessoa bucket' and 'pessoa cluster health' say why; then run the command again";
+    const auto claimed = client::bucket_admin{cluster_}.claim();
+    if (!claimed) return with_hint(claimed.error(), hint);
+    std::vector<client::partition_ref> partitions;
+    uint64_t short_of_nodes = 0;
+    for (const auto& topic : topics) {
+      for (const auto& partition : topic.partitions)
+        partitions.push_back({&topic, partition.index});
+      if (std::ssize(topic.partitions.front().replicas) < topic.wanted_replicas) ++short_of_nodes;
+    }
+    if (const auto ends = access_.offsets(partitions, client::log_bound::high_watermark); !ends)
+      return with_hint(ends.error(), hint);
+    if (short_of_nodes > 0)
+      report_.note("the cluster has fewer nodes than the replicas of " + counted(short_of_nodes, "topic")
+                   + ": the others follow when nodes join");
+    return {};
+  }
+
+  console& term_;
+  const client::cluster cluster_;
+  const client::archive_access archives_;
+  const client::backup_access access_;
+  transfer_report& report_;
+  archive_list listed_;
+  std::vector<client::topic_info> present_;
+};
+
+} // namespace
+
+bool names_a_bucket(const std::string& source) {
+  namespace fs = std::filesystem;
+  if (is_s3_address(source)) return true;
+  std::error_code failed;
+  if (fs::exists(fs::path{source} / "manifest.json", failed)) return false;
+  for (fs::directory_iterator at{source, failed}, end; !failed && at != end; at.increment(failed))
+    if (std::error_code ignored; parse_uuid(at->path().filename().string()) && at->is_directory(ignored))
+      return true;
+  return false;
+}
+
+client::result<void> restore_bucket(console& term, const backup_options& source,
+                                    const bucket_restore_options& options, transfer_report& report) {
+  PESSOA_TRY(const auto address, parse_bucket_address(source.directory));
+  std::optional<archive_id> named;
+  if (options.archive) {
+    const auto id = parse_uuid(*options.archive);
+    if (!id)
+      return with_hint({ec::invalid_argument, pessoa::quoted(*options.archive) + " is no id of an archive"},
+                       "leave --archive out to see the archives");
+    named = archive_id{*id};
+  }
+  PESSOA_TRY(const auto cluster, connect(source.connection, term));
+  announce(term, cluster);
+  return bucket_restore_run{term, cluster, report}.run(address.name(), named, options.no_retention);
+}
+
+} // namespace pessoa::cli
