@@ -273,6 +273,8 @@ follower_effects partition_follower::hear(const peer::replica_diverged& diverged
     return {
         complain{{ec::corrupt_message, joined("no log begins at offset ",
                                               diverged.log_start < offset{0} ? diverged.log_start : begin)}}};
+  // It has begun at the local start, with the leader's epochs. An answer that finds a difference is about the log before.
+  if (begun_at_ > log_start_) return begin > log_end_ ? begin_anew(diverged) : follower_effects{};
   // The next record has left the leader's disk. Records here that differ from the bucket's are set aside first.
   if (begin > log_end_ && is_covered(diverged)) return begin_anew(diverged);
   if (matched_) return {}; // the answer to a fetch that was sent twice

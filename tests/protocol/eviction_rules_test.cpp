@@ -268,6 +268,8 @@ TEST_CASE_METHOD(evicting_follower,
   CHECK(said<peer::replica_fetch>().last_epoch == leader_epoch{4});
   diverged(1, 7, 2); // about the log that is gone
   CHECK(last.empty());
+  note(follower->hear(outrun(7), now)); // its fetch was sent twice
+  CHECK(last.empty());
   auto first = news(30, 30);
   first.purged_end = offset{35}; // the topic was compacted once
   note(follower->hear(first, now));
