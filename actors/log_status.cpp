@@ -36,8 +36,11 @@ void answer_status(const ptr<status_query>& query, partition_status status, log_
         status.times.push_back(no_record_follows);
         continue;
       }
-      auto there = log->measure(at, status.high_watermark);
-      status.times.push_back(there ? there->first_time : no_timestamp);
+      if (const auto there = log->measure(at, status.high_watermark))
+        status.times.push_back(there->first_time);
+      else // a lag is not worth a download: the record is at least as old as the youngest evicted one
+        status.times.push_back(at >= log->log_start() && at < log->local_start() ? log->evicted_time()
+                                                                                 : no_timestamp);
     }
     log = nullptr;
     query->reply->answer(std::move(status));

@@ -26,8 +26,6 @@ constexpr ignored_config_key ignored_keys[] = {
     {"follower.replication.throttled.replicas", k::list},
     {"index.interval.bytes", k::int32},
     {"leader.replication.throttled.replicas", k::list},
-    {"local.retention.bytes", k::int64},
-    {"local.retention.ms", k::int64},
     {"max.decompressed.message.bytes", k::int64},
     {"message.downconversion.enable", k::boolean},
     {"message.format.version", k::string},
@@ -36,7 +34,6 @@ constexpr ignored_config_key ignored_keys[] = {
     {"remote.copy.lag.ms", k::int64},
     {"remote.log.copy.disable", k::boolean},
     {"remote.log.delete.on.disable", k::boolean},
-    {"remote.storage.enable", k::boolean, "false"},
     {"segment.index.bytes", k::int32},
 };
 
@@ -80,6 +77,10 @@ bool set_beyond_range(topic_config& config, std::string_view name, std::string_v
     config.min_insync_replicas = static_cast<int32_t>(std::min<int64_t>(*number, INT16_MAX));
   else if (name == "retention.bytes" && *number < 0)
     config.retention_bytes = -1;
+  else if (name == "local.retention.bytes") // below -2; earlier releases stored any number
+    config.local_retention_bytes = -1;
+  else if (name == "local.retention.ms")
+    config.local_retention_ms = -1;
   else
     return false;
   return true;
@@ -100,6 +101,14 @@ const ignored_config_key* find_ignored_config_key(std::string_view name) {
 
 bool is_setting_name(std::string_view name) {
   return find_native_key(name) != nullptr || find_ignored_config_key(name) != nullptr;
+}
+
+bool is_bucket_setting(std::string_view name) {
+  return name == remote_storage_setting || name == "local.retention.bytes" || name == "local.retention.ms";
+}
+
+bool asks_for_bucket(std::string_view name, std::string_view value) {
+  return name == remote_storage_setting && lower_case(trim_setting(value)) == "true";
 }
 
 result<setting_kind> set_kafka_setting(topic_config& config, std::string_view name, std::string_view value) {

@@ -19,6 +19,12 @@ struct ignored_config_key {
 // Whether topics have a setting of this name, with or without effect.
 [[nodiscard]] bool is_setting_name(std::string_view name);
 
+inline constexpr std::string_view remote_storage_setting = "remote.storage.enable";
+// Whether the setting has an effect only with a bucket. Releases of feature level 2 store these too, as ignored ones ...
+[[nodiscard]] bool is_bucket_setting(std::string_view name);
+// ... except for this value.
+[[nodiscard]] bool asks_for_bucket(std::string_view name, std::string_view value);
+
 enum class setting_kind : uint8_t {
   native,    // topic_config::set() takes it
   mapped,    // it counts as the nearest value that is implemented

@@ -21,7 +21,8 @@ setting_unit unit_of_setting(std::string_view key) {
 
 // Kafka writes "no limit" as -1 for retention, and as the largest number elsewhere.
 std::string unlimited_value(std::string_view key) {
-  return key.starts_with("retention.") ? "-1" : std::to_string(INT64_MAX);
+  return key.starts_with("retention.") || key.starts_with("local.retention.") ? "-1"
+                                                                              : std::to_string(INT64_MAX);
 }
 
 } // namespace

@@ -149,6 +149,13 @@ result<void> set_leader_rack(topic_config& config, std::string_view name, std::s
   return {};
 }
 
+result<void> set_remote_storage(topic_config& config, std::string_view name, std::string_view text) {
+  if (text != "true" && text != "false")
+    return error{ec::invalid_config, std::string{name} + '=' + quoted(text) + " is not true or false"};
+  config.remote_storage = text == "true";
+  return {};
+}
+
 // A key with one value, the only one that exists here. Refusing others is better than a setting without effect.
 template <const std::string_view& Value>
 row fixed(topic_config_key key) {
@@ -226,6 +233,26 @@ const std::vector<row>& rows() {
         .feature_level = feature_level_3},
        set_leader_rack,
        [](const topic_config& config) { return config.leader_rack; }},
+      number<&t::local_retention_bytes, -2, no_maximum>(
+          {.name = "local.retention.bytes",
+           .type = "bytes",
+           .about = "with a bucket: a partition's size on a disk above which its oldest uploaded records are "
+                    "evicted (-1: no limit; -2: as retention.bytes)",
+           .kafka_type = k::int64,
+           .broker_name = "log.local.retention.bytes",
+           .tiny = "10000",
+           .huge = "1099511627776",
+           .feature_level = feature_level_3}),
+      number<&t::local_retention_ms, -2, no_maximum>(
+          {.name = "local.retention.ms",
+           .type = "ms",
+           .about = "with a bucket: the age at which uploaded records are evicted from the disks (-1: never; "
+                    "-2: as retention.ms)",
+           .kafka_type = k::int64,
+           .broker_name = "log.local.retention.ms",
+           .tiny = "500",
+           .huge = "315360000000",
+           .feature_level = feature_level_3}),
       number<&t::max_compaction_lag_ms, 1, no_maximum>(
           {.name = "max.compaction.lag.ms",
            .type = "ms",
@@ -292,6 +319,16 @@ const std::vector<row>& rows() {
                   .kafka_type = k::boolean,
                   .broker_name = "log.preallocate",
                   .ignored = {"true"}}),
+      {{.name = remote_storage_setting,
+        .type = "one of true, false",
+        .about = "with a bucket: whether records are uploaded (never those of a compacted topic)",
+        .kafka_type = k::boolean,
+        .broker_name = {},
+        .tiny = "false",
+        .huge = "true",
+        .feature_level = feature_level_3},
+       set_remote_storage,
+       [](const topic_config& config) { return std::string{config.remote_storage ? "true" : "false"}; }},
       number<&t::retention_bytes, -1, no_maximum>(
           {.name = "retention.bytes",
            .type = "bytes",

@@ -11,6 +11,8 @@ namespace {
 
 // However many partitions share the budget, a fetch asks for this much.
 constexpr size_t fetch_bytes_min = 64u << 10;
+// A download from the bucket that takes longer is among the troubles.
+constexpr duration slow_download_time = std::chrono::seconds{2};
 
 // Once around a line, from behind `start`. The part that was taken may leave the line.
 template <class Line>
@@ -148,6 +150,8 @@ void fetch_plan::forget(part& p) {
   p.dead = p.wants_start = false;
   p.failures = 0;
   p.empty = 0;
+  p.downloading_since.reset();
+  p.is_download_slow = false;
   p.not_before = {};
   p.fetch_epoch = -1;
   p.at_end_as_of.reset();
@@ -161,6 +165,24 @@ void fetch_plan::nothing_new(part& p, instant now, random_source& random) {
       p.asked_at
       + std::max(std::min(settings_.backoff.pause(++p.empty, random), settings_.wait), backoff_policy::least);
   if (again > now) p.not_before = again;
+}
+
+void fetch_plan::note_download(part& p, const fetched& answer, instant now) {
+  if (!answer.downloading)
+    p.downloading_since.reset();
+  else if (!p.downloading_since)
+    p.downloading_since = p.asked_at;
+  p.is_download_slow = p.downloading_since && now - *p.downloading_since >= slow_download_time;
+}
+
+std::vector<std::string> fetch_plan::troubles() const {
+  auto all = troubles_;
+  const auto slow = std::ranges::find_if(
+      parts_, [](const auto& entry) { return entry.second.is_download_slow && !entry.second.paused; });
+  if (slow != parts_.end())
+    all.add(to_string(slow->first) + ": the records at offset " + std::to_string(slow->second.fetch_next)
+            + " have not come from the bucket yet; 'pessoa bucket' tells more");
+  return all.list();
 }
 
 void fetch_plan::settle_at(part& p, int64_t offset) {
@@ -357,6 +379,7 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
   const bool forward = answer->next_offset > from;
   if (forward) p.fetch_next = answer->next_offset;
   note_end(p, *answer, now);
+  note_download(p, *answer, now);
   if (p.asked_target.follower) {
     p.replica.follower_answered();
   } else if (answer->read_replica && answer->batches.empty() && !forward && p.asked_target.names_rack) {
@@ -428,6 +451,7 @@ fetch_plan::effect fetch_plan::not_asked(uint64_t id, const error& why, instant 
 fetch_plan::effect fetch_plan::failed(part& p, const topic_partition& at, const error& e, instant now,
                                       random_source& random) {
   troubles_.add(to_string(at) + ": " + to_string(e));
+  note_download(p, {}, now);
   auto step = judge(e);
   if (step == next_step::give_up || step == next_step::end) {
     p.failure = e;

@@ -53,6 +53,7 @@ struct fetched {
   int32_t last_epoch = -1;             // leader epoch of the last batch in it
   int64_t readable_end = -1;           // the last stable offset of a committed fetch, else the high watermark
   std::optional<int32_t> read_replica; // the follower to read from; then there are no batches
+  bool downloading = false;            // no batches, because they are still to come from the bucket
 };
 
 // A piece of a partition that was fetched: whole batches, of which records below `from` are to be left out.
@@ -137,7 +138,7 @@ public:
   std::optional<error> take_error();
   // Instead of the four above: the chunk counts as handed out and released. The partition's error comes once.
   result<partition_read> take_from(const topic_partition& at);
-  [[nodiscard]] std::vector<std::string> troubles() const { return troubles_.list(); }
+  [[nodiscard]] std::vector<std::string> troubles() const;
   [[nodiscard]] size_t buffered_bytes() const { return buffered_; }
 
   // The first broken invariant in words.
@@ -171,8 +172,10 @@ private:
     instant asked_end_at{};
     size_t reserved = 0;
     uint32_t failures = 0;
-    uint32_t empty = 0;  // answers without records since the last with some
-    uint32_t resets = 0; // likewise: positions that were out of range
+    uint32_t empty = 0;                       // answers without records since the last with some
+    uint32_t resets = 0;                      // likewise: positions that were out of range
+    std::optional<instant> downloading_since; // the node's, of the records at fetch_next
+    bool is_download_slow = false;
     instant not_before{};
     int32_t leader_epoch = -1;
     int32_t asked_epoch = -1; // the leader that was asked
@@ -204,6 +207,7 @@ private:
   part* answering_end(uint64_t id);
   void note_end(part& p, const fetched& answer, instant now);
   static void compare_with_leader_end(part& p);
+  static void note_download(part& p, const fetched& answer, instant now);
   void nothing_new(part& p, instant now, random_source& random);
   effect failed(part& p, const topic_partition& at, const error& e, instant now, random_source& random);
   [[nodiscard]] place_to_find reset_place() const;

@@ -76,6 +76,7 @@ result<fetched> consumer_engine::read_fetched(fetch_call& call, wire::Fetched::R
   out.next_offset = in.getNextOffset();
   out.last_epoch = last_epoch_in(out.batches);
   if (in.getReadReplica() >= 0) out.read_replica = in.getReadReplica();
+  out.downloading = in.getDownloading();
   return out;
 }
 

@@ -46,7 +46,7 @@ std::string with_parts(std::string_view now, std::string_view change, config_ope
 result<std::string> value_of(const config_change& in, const actors::topic_route& topic) {
   if (!in.value) return error{ec::invalid_argument, quoted(in.name) + " has no value"};
   if (in.operation == config_operation::set) return *in.value;
-  for (auto& setting : show_settings(topic.config, topic.chosen, 1)) {
+  for (auto& setting : show_settings(topic.config, topic.chosen, 1, false)) {
     if (setting.name != in.name) continue;
     if (setting.type == config_type::list) return with_parts(setting.value, *in.value, in.operation);
     return error{ec::invalid_config,
@@ -65,7 +65,8 @@ result<void> add(const config_change& in, const actors::topic_route& topic, int3
     // Any name may be deleted: MirrorMaker deletes all that are at their default in a newer Kafka.
     const bool may_be_stored =
         is_setting_name(in.name)
-        && (feature_level >= feature_level_2 || find_ignored_config_key(in.name) == nullptr);
+        && (feature_level >= feature_level_2
+            || (find_ignored_config_key(in.name) == nullptr && !is_bucket_setting(in.name)));
     if (may_be_stored) out.config[in.name] = ""; // back to the default
     return {};
   }

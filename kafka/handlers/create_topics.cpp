@@ -94,7 +94,8 @@ void describe(const open_request& r, const create_topic_request& made, topic_ent
     return;
   }
   out.configs.emplace();
-  for (auto& setting : show_settings(config, chosen, static_cast<size_t>(out.replication_factor))) {
+  for (auto& setting :
+       show_settings(config, chosen, static_cast<size_t>(out.replication_factor), r.x.to().has_bucket())) {
     auto& entry = out.configs->emplace_back();
     entry.name = setting.name;
     entry.value = setting.value;

@@ -44,9 +44,9 @@ void add_synonym(config_entry& to, std::string_view name, std::string value, con
 // -- topics ---
 
 void describe(const describe_configs_request& asked, const resource_question& in,
-              const actors::topic_route& topic, resource_entry& out) {
+              const actors::topic_route& topic, bool has_bucket, resource_entry& out) {
   auto replicas = topic.partitions.empty() ? size_t{1} : topic.partitions.front().replicas.size();
-  for (auto& setting : show_settings(topic.config, topic.chosen, replicas)) {
+  for (auto& setting : show_settings(topic.config, topic.chosen, replicas, has_bucket)) {
     if (!wants(in, setting.name)) continue;
     auto source = setting.chosen ? config_source::topic : config_source::default_value;
     auto entry = entry_of(asked, setting.name, setting.value, source, setting.type, setting.about);
@@ -129,7 +129,7 @@ void describe(const exchange& x, const describe_configs_request& asked, const re
         "how long a replica may be behind before it leaves the in-sync set");
   }
   // The defaults of topics, the same for every node.
-  for (auto& setting : show_settings({}, {}, 1))
+  for (auto& setting : show_settings({}, {}, 1, x.to().has_bucket()))
     if (!setting.broker_name.empty())
       add(setting.broker_name, setting.default_value, s::default_value, setting.type, setting.about);
 }
@@ -156,7 +156,7 @@ result<void> describe_resource(const exchange& x, const describe_configs_request
   case topic_resource: {
     PESSOA_CHECK(check_topic_name(in.resource_name));
     PESSOA_TRY(auto* topic, routes.topic_named(in.resource_name));
-    describe(asked, in, *topic, out);
+    describe(asked, in, *topic, x.to().has_bucket(), out);
     return {};
   }
   case broker_resource:

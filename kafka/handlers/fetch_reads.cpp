@@ -20,6 +20,13 @@ kj::Promise<void> all_of(std::vector<kj::Promise<void>> promises) {
   return kj::joinPromises(list.finish());
 }
 
+// A read of evicted records ends with its block, so waiting brings no more.
+bool has_evicted_batches(const api::front& to, const partition_read& read) {
+  if (read.got.batches.empty()) return false;
+  const auto known = to.readable_offsets({read.topic, read.partition});
+  return known && read.from < known->local_start;
+}
+
 } // namespace
 
 std::shared_ptr<actors::fetch_command> partition_read::command(size_t bytes, instant deadline) const {
@@ -78,7 +85,8 @@ size_t fetch_reads::count_open() const {
 bool fetch_reads::done() const {
   return rounds_left_ == 0 || late_ || held_back_ || count_open() < all_.size()
          || (all_.empty() && !bounds_.interruption) || bytes() >= bounds_.bytes_min
-         || to_.time().now() >= bounds_.deadline;
+         || to_.time().now() >= bounds_.deadline
+         || std::ranges::any_of(all_, [this](const auto& p) { return has_evicted_batches(to_, p); });
 }
 
 kj::Promise<void> fetch_reads::gather() {
@@ -180,7 +188,7 @@ kj::Promise<void> fetch_reads::hand_out_room(bool first_pass, size_t measured_ma
   bool first = true;
   std::vector<kj::Promise<void>> asked;
   for (auto& p : all_) {
-    if (!p.has_data()) continue;
+    if (!p.has_data() || p.got.downloading) continue;
     bool must_give = std::exchange(first, false);
     if (p.read || !p.got.batches.empty()) continue;
     auto given = std::min(p.bytes_max, room);

@@ -8,6 +8,8 @@
 // together: each wakes at its part of the missing bytes, so that their sum is noticed. Nothing is held while
 // it waits. Record bytes are what the log was read into, never copied.
 //
+// A round never waits for the bucket: it starts the download, and passes the partition over. The block's arrival ends the wait.
+//
 // Lives on one loop. Dropping the promise of gather() abandons all that waits.
 #pragma once
 

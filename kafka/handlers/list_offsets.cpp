@@ -1,6 +1,6 @@
 // ListOffsets: where a partition begins (-2), where it ends for readers (-1), the record with the largest time (-3), and the
 // first record that is not older than a time. For read_committed the end is the last stable
-// offset. There is no tiered storage: all records are local (-4), and none are remote (-5).
+// offset. With a bucket, the first offset on the disks (-4) and the last one that is uploaded (-5) are of interest too.
 #include "kafka/handlers/handlers.hpp"
 
 #include <limits>
@@ -46,8 +46,12 @@ result<std::shared_ptr<actors::offset_query>> read(const partition_question& in,
   using place = actors::offset_query::place;
   if (in.timestamp == latest) {
     query->at = place::end;
-  } else if (in.timestamp == earliest || in.timestamp == earliest_local || in.timestamp == latest_tiered) {
+  } else if (in.timestamp == earliest) {
     query->at = place::start;
+  } else if (in.timestamp == earliest_local) {
+    query->at = place::local_start;
+  } else if (in.timestamp == latest_tiered) {
+    query->at = place::uploaded;
   } else if (in.timestamp == newest) {
     query->at = place::newest;
   } else {
@@ -80,7 +84,6 @@ partition_entry entry_of(const exchange& x, const partition_question& in,
     out.error_code = x.number_of(outcome.error().code);
     return out;
   }
-  if (in.timestamp == latest_tiered) return out; // the partition is here, and nothing of it elsewhere
   out.offset = outcome->at.value();
   out.leader_epoch = outcome->epoch.value();
   if (in.timestamp >= 0 || in.timestamp == newest) out.timestamp = outcome->time.value();

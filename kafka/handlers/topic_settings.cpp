@@ -22,11 +22,17 @@ std::string effective_insync(size_t replicas) { return std::to_string(replicas <
 } // namespace
 
 std::vector<shown_setting> show_settings(const topic_config& config,
-                                         const std::map<std::string, std::string>& chosen, size_t replicas) {
+                                         const std::map<std::string, std::string>& chosen, size_t replicas,
+                                         bool has_bucket) {
   auto now = config.entries(), by_default = topic_config{}.entries();
   std::vector<shown_setting> out;
   for (auto& key : topic_config_keys()) {
     std::string name{key.name};
+    if (!has_bucket && is_bucket_setting(name)) {
+      if (chosen.contains(name))
+        out.push_back({key.name, chosen.at(name), key.kafka_type, no_effect_note, {}, {}, true});
+      continue;
+    }
     auto& entry = out.emplace_back();
     entry.name = key.name;
     entry.type = key.kafka_type;
@@ -57,7 +63,9 @@ result<void> permit_settings(const api::front& to, const api::needs& operation, 
 }
 
 bool should_store(std::string_view name, std::string_view value, int32_t feature_level) {
-  return feature_level >= feature_level_2 || !has_no_effect(name, value);
+  if (feature_level >= feature_level_2) return true;
+  if (is_bucket_setting(name)) return asks_for_bucket(name, value) || !classify_setting(name, value);
+  return !has_no_effect(name, value);
 }
 
 } // namespace pessoa::kafka

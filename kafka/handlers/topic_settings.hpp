@@ -27,9 +27,10 @@ struct shown_setting {
 };
 
 // In order of name, with the values as they were given; settings without effect only if they were given.
-// `chosen` is what was set; `replicas` how many copies a partition has.
+// `chosen` is what was set; `replicas` how many copies a partition has. Without a bucket, its settings have no effect.
 std::vector<shown_setting> show_settings(const topic_config& config,
-                                         const std::map<std::string, std::string>& chosen, size_t replicas);
+                                         const std::map<std::string, std::string>& chosen, size_t replicas,
+                                         bool has_bucket);
 
 // Whether the controller is to be given this setting. During an upgrade, one without effect is accepted and dropped,
 // because older nodes could not open its topic. The controller reports invalid ones.

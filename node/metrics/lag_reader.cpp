@@ -68,8 +68,14 @@ kj::Promise<void> lag_reader::find_times(ranges wanted) {
         for (auto& status : statuses) {
           auto offsets = queries.find(status.key);
           if (offsets == queries.end() || status.times.size() != offsets->second.size()) continue;
-          for (size_t i = 0; i < status.times.size(); ++i)
-            times_[{status.key, offsets->second[i]}] = {status.times[i], status.high_watermark};
+          for (size_t i = 0; i < status.times.size(); ++i) {
+            const first_record found{status.times[i], status.high_watermark};
+            auto& known = times_.try_emplace({status.key, offsets->second[i]}, found).first->second;
+            // The time of an evicted record is an upper bound, which rises with each eviction.
+            const bool is_closer = offsets->second[i] < status.local_start && known.time != no_timestamp
+                                   && known.time < found.time;
+            known = {is_closer ? known.time : found.time, found.end};
+          }
         }
       });
 }

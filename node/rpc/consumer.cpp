@@ -42,6 +42,7 @@ void write_records(const api::fetched_records& fetched, const fetch_request& req
   out.setHighWatermark(fetched.high_watermark.value());
   out.setLogStart(fetched.log_start.value());
   out.setLastStable(fetched.last_stable.value());
+  out.setDownloading(fetched.downloading);
 }
 
 void write_aborted(const std::vector<aborted_range>& ranges, wire::Fetched::Builder out) {
@@ -96,6 +97,7 @@ struct fetch_kind {
     out.setNextOffset(read.next.value());
     out.setLastStable(read.stable_end().value());
     out.setReadReplica(read.read_replica.value());
+    out.setDownloading(read.downloading);
     write_aborted(read.aborted, out);
   }
 };

@@ -120,11 +120,12 @@ private:
     out.setMore(found->more);
     out.setProduceQuota(caller_->to.quota_rate(quota_kind::produce_bytes).value_or(0));
     auto topics = out.initTopics(static_cast<unsigned>(found->topics.size()));
+    const bool has_bucket = caller_->to.has_bucket();
     unsigned i = 0;
     for (auto& [name, route] : found->topics) {
       auto entry = topics[i++];
       if (route != nullptr) {
-        write_topic(*route, entry);
+        write_topic(*route, has_bucket, entry);
         continue;
       }
       entry.setName(text(*name));

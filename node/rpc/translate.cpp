@@ -1,7 +1,7 @@
 #include "node/rpc/translate.hpp"
 
 #include "api/health.hpp"
-#include "schema/topic_config.hpp"
+#include "schema/kafka_topic_config.hpp"
 #include "schema/wire/backup_codec.hpp"
 
 namespace pessoa::node {
@@ -34,7 +34,7 @@ void write_settings(const std::map<std::string, std::string>& settings,
   }
 }
 
-void write_topic(const actors::topic_route& topic, wire::Topic::Builder out) {
+void write_topic(const actors::topic_route& topic, bool has_bucket, wire::Topic::Builder out) {
   out.setName(text(topic.name));
   wire::write(topic.id, out.initId());
   out.setWantedReplicas(topic.wanted_replicas);
@@ -42,6 +42,7 @@ void write_topic(const actors::topic_route& topic, wire::Topic::Builder out) {
   for (unsigned i = 0; i < partitions.size(); ++i)
     write_partition(static_cast<int32_t>(i), topic.partitions[i], partitions[i]);
   auto entries = topic.config.entries();
+  if (!has_bucket) std::erase_if(entries, [](const auto& entry) { return is_bucket_setting(entry.first); });
   write_settings(entries, out.initConfig(static_cast<unsigned>(entries.size())));
   out.setRestoreSource(topic.restore.source);
   out.setRestoring(topic.restore.running);

@@ -28,7 +28,8 @@ void write_lines(const std::vector<std::string>& lines, capnp::List<capnp::Text>
 void write_partition(int32_t index, const actors::partition_route& route, wire::Partition::Builder out);
 void write_settings(const std::map<std::string, std::string>& settings,
                     capnp::List<wire::Setting>::Builder out);
-void write_topic(const actors::topic_route& topic, wire::Topic::Builder out);
+// With the settings in force, to which those of a bucket belong only if there is one.
+void write_topic(const actors::topic_route& topic, bool has_bucket, wire::Topic::Builder out);
 // About how many bytes write_topic() takes in a message.
 size_t wire_bytes(const actors::topic_route& topic);
 void write_nodes(const actors::routing_snapshot& routes, capnp::List<wire::Node>::Builder out);

@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
+#include "schema/kafka_topic_config.hpp"
 
 #include <algorithm>
 
@@ -56,6 +57,9 @@ result<void> check_settings_readable(const std::map<std::string, std::string>& c
     auto wanted = config.find(std::string{setting.name});
     if (image.feature_level() >= setting.feature_level || wanted == config.end()) continue;
     if (auto old = before.find(wanted->first); old != before.end() && old->second == wanted->second) continue;
+    if (image.feature_level() >= feature_level_2 && is_bucket_setting(setting.name)
+        && !asks_for_bucket(setting.name, wanted->second))
+      continue;
     return check_level(setting.feature_level, joined(setting.name, " can be set"), image);
   }
   return {};

@@ -383,6 +383,8 @@ TEST_CASE("mirror: settings are those in force, but for the destination's own", 
                            {"min.insync.replicas", "3"},
                            {"flush.messages", "9223372036854775807"},
                            {"remote.storage.enable", "true"},
+                           {"local.retention.ms", "-2"},
+                           {"local.retention.bytes", "1000"},
                            {"unclean.leader.election.enable", "true"},
                            {"vendor.setting", "x"}})
             .value()

@@ -35,6 +35,7 @@ TEST_CASE("setting units: a wrong unit, a fraction and an overflow are refused",
 TEST_CASE("setting units: a value that is shown can be typed again", "[cli][units]") {
   CHECK(setting_with_unit("retention.ms", "90000") == "90s");
   CHECK(setting_with_unit("segment.bytes", "1073741824") == "1GiB");
+  CHECK(setting_without_unit("local.retention.ms", "unlimited").value() == "-1");
   for (auto& [key, value] : topic_config{}.entries())
     CHECK(setting_without_unit(key, setting_with_unit(key, value)).value() == value);
 }

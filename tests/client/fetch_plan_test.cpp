@@ -351,6 +351,33 @@ TEST_CASE("fetch plan: gaps at the end of a fetch move the position on", "[clien
   CHECK_FALSE(plan.take().has_value());
 }
 
+TEST_CASE("fetch plan: a download is not the end, and a slow one is among the troubles",
+          "[client][consumer]") {
+  fetch_plan plan{{}};
+  seeded_random random{1};
+  instant now{1s};
+  plan.assign(partitions(2));
+  plan.seek(t0, 7);
+  plan.seek({"t", 1}, 0);
+  const auto answer_all = [&](const fetched& first) {
+    for (const auto& q : plan.questions(now))
+      (void)plan.fetch_answered(q.id, q.at == t0 ? first : fetched{.next_offset = 0, .readable_end = 0},
+                                now + 500ms, random);
+    now += 1s;
+  };
+  const fetched downloading{.next_offset = 7, .readable_end = 9, .downloading = true};
+  answer_all(downloading);
+  CHECK(plan.troubles().empty());
+  answer_all(downloading);
+  answer_all(downloading);
+  REQUIRE(plan.troubles().size() == 1);
+  CHECK_THAT(plan.troubles().front(), Catch::Contains("offset 7 have not come from the bucket"));
+  CHECK(plan.position(t0) == 7);
+  CHECK(!plan.take_from(t0)->at_end_as_of);
+  answer_all({.batches = bytes::copy(as_bytes("x")), .next_offset = 9, .readable_end = 9});
+  CHECK(plan.troubles().empty());
+}
+
 TEST_CASE("fetch plan: a partition is at its end as of the fetch that reached the stable end",
           "[client][consumer]") {
   fetch_plan plan{{}};

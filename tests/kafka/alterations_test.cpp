@@ -161,7 +161,7 @@ TEST_CASE("kafka: a change of settings that cannot be is refused by itself and i
       {changes("t", {{"min.compaction.lag.ms", put, "2"}, {"max.compaction.lag.ms", put, "1"}}), 40,
        "is above"},
       {changes("t", {{"max.message.bytes", put, "2147483648"}}), 40, "whole number"},
-      {changes("t", {{"remote.storage.enable", put, "true"}}), 40, "only false"},
+      {changes("t", {{"remote.storage.enable", put, "true"}}), 40, "needs a bucket"},
       {changes("t", {{"segment.index.bytes", put, "large"}}), 40, "whole number"},
       {changes("t", {{"retention.ms", 4, "1"}}), 42, "not one of set (0)"},
       {changes("t", {{"retention.ms", -1, "1"}}), 42, "not one of set (0)"},

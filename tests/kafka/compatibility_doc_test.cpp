@@ -58,11 +58,11 @@ std::string settings_table() {
          "|\n|---|---|---|---|---|---|\n";
   auto default_of = [](const shown_setting& s) {
     if (s.name != "min.insync.replicas") return s.default_value;
-    auto with_three = show_settings({}, {}, 3);
+    auto with_three = show_settings({}, {}, 3, true);
     return s.default_value + " with one or two replicas, else a majority: "
            + std::ranges::find(with_three, s.name, &shown_setting::name)->default_value + " with three";
   };
-  for (auto& s : show_settings({}, {}, 1))
+  for (auto& s : show_settings({}, {}, 1, true))
     out << "| `" << s.name << "` | " << type(s.type) << " | " << values.at(s.name) << " | " << default_of(s)
         << " | " << (s.broker_name.empty() ? "none" : '`' + std::string{s.broker_name} + '`') << " | "
         << s.about << " |\n";

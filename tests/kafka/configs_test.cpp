@@ -1,3 +1,4 @@
+#include "schema/kafka_topic_config.hpp"
 #include "tests/kafka/kafka_fixture.hpp"
 
 using namespace pessoa;
@@ -31,6 +32,11 @@ const entry::config& setting(const entry& in, std::string_view name) {
 
 constexpr int8_t topic = 2, broker = 4;
 
+size_t settings_without_bucket() {
+  return static_cast<size_t>(std::ranges::count_if(
+      topic_config_keys(), [](const auto& key) { return !is_bucket_setting(key.name); }));
+}
+
 } // namespace
 
 TEST_CASE("kafka: a topic's settings are told with where they come from", "[kafka]") {
@@ -44,7 +50,7 @@ TEST_CASE("kafka: a topic's settings are told with where they come from", "[kafk
     CHECK(told.error_code == 0);
     CHECK(told.resource_type == topic);
     CHECK(told.resource_name == "t");
-    CHECK(told.configs.size() == topic_config_keys().size());
+    CHECK(told.configs.size() == settings_without_bucket());
     auto& retention = setting(told, "retention.ms");
     CHECK(retention.value == "60000");
     CHECK_FALSE(retention.read_only);
@@ -94,7 +100,7 @@ TEST_CASE("kafka: synonyms and documentation are told when they are asked for", 
   REQUIRE(segment.synonyms.size() == 1);
   CHECK(segment.synonyms[0].name == "log.roll.ms");
   // No keys mean all, as null does.
-  CHECK(describe(c, of(topic, "t", std::vector<std::string>{})).configs.size() == topic_config_keys().size());
+  CHECK(describe(c, of(topic, "t", std::vector<std::string>{})).configs.size() == settings_without_bucket());
 }
 
 TEST_CASE("kafka: a node tells what exists here under Kafka's names", "[kafka]") {

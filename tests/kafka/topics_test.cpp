@@ -130,7 +130,7 @@ TEST_CASE("kafka: settings are taken under Kafka's names, or refused by name", "
                        {"preallocate", "yes", "true or false"},
                        {"min.cleanable.dirty.ratio", "half", "a number from 0 to 1"},
                        {"retention.msec", "1", "did you mean retention.ms"},
-                       {"remote.storage.enable", "true", "only false is"},
+                       {"remote.storage.enable", "TRUE", "needs a bucket"},
                        {"max.message.bytes", "-1", "whole number"}};
   for (auto& r : refused) {
     CAPTURE(r.name);

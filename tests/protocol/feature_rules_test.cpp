@@ -137,3 +137,21 @@ TEST_CASE_METHOD(upgrade_fixture, "feature level: the schema store and guards wa
   must(set("value.schema.ids", "1:1"));
   CHECK(image.find(schemas_topic)->settings.retention_ms == -1);
 }
+
+TEST_CASE_METHOD(upgrade_fixture, "feature level: level 2 takes the settings of a bucket that it can store",
+                 "[metadata]") {
+  form(0);
+  start(1, feature_level_1);
+  create_topic_request topic;
+  topic.name = "log";
+  must(create_topic(topic, image, random));
+  CHECK_THAT(set("local.retention.ms", "5").error().message, Catch::Contains("upgrade node 1"));
+  start(1, feature_level_2);
+  must(set("local.retention.ms", "5"));
+  must(set("local.retention.bytes", "-2"));
+  must(set("remote.storage.enable", "false"));
+  CHECK_THAT(set("remote.storage.enable", "True").error().message, Catch::Contains("upgrade node 1"));
+  start(1, feature_level_3);
+  must(set("remote.storage.enable", "True"));
+  CHECK(image.find("log")->settings.uploads());
+}

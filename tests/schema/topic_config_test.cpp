@@ -1,6 +1,8 @@
 #include "schema/topic_config.hpp"
 
 #include "schema/feature_level.hpp"
+#include "schema/internal_topics.hpp"
+#include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
 
 #include <catch2/catch.hpp>
@@ -32,6 +34,8 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
                                               {"flush.ms", "1000"},
                                               {"key.schema.ids", ""},
                                               {"leader.rack", ""},
+                                              {"local.retention.bytes", "-2"},
+                                              {"local.retention.ms", "21600000"},
                                               {"max.compaction.lag.ms", "9223372036854775807"},
                                               {"max.message.bytes", "1048588"},
                                               {"message.timestamp.after.max.ms", "3600000"},
@@ -41,6 +45,7 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
                                               {"min.compaction.lag.ms", "0"},
                                               {"min.insync.replicas", "0"},
                                               {"preallocate", "false"},
+                                              {"remote.storage.enable", "true"},
                                               {"retention.bytes", "-1"},
                                               {"retention.ms", "604800000"},
                                               {"segment.bytes", "1073741824"},
@@ -53,7 +58,9 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
     names.emplace_back(key.name);
     CHECK_FALSE(key.type.empty());
     CHECK_FALSE(key.about.empty());
-    CHECK(key.broker_name.empty() == (key.name.ends_with(".schema.ids") || key.name == "leader.rack"));
+    CHECK(key.broker_name.empty()
+          == (key.name.ends_with(".schema.ids") || key.name == "leader.rack"
+              || key.name == remote_storage_setting));
   }
   CHECK(std::is_sorted(names.begin(), names.end()));
   CHECK(names.size() == entries.size());
@@ -95,6 +102,27 @@ TEST_CASE("topic config: a leader rack is a short line of text", "[schema][confi
   for (const auto& wrong : {std::string(513, 'x'), std::string{"a\x1b[2J"}})
     CHECK(config.set("leader.rack", wrong).error().code == ec::invalid_config);
   CHECK(config.leader_rack == "eu-west 1");
+}
+
+TEST_CASE("topic config: which topics upload and evict", "[schema][config]") {
+  CHECK(settings_in_force("t", {})->evicts());
+  CHECK_FALSE(settings_in_force("t", {{"remote.storage.enable", "false"}})->uploads());
+  CHECK_FALSE(settings_in_force("t", {{"cleanup.policy", "compact,delete"}})->uploads());
+  for (const auto internal : {offsets_topic, transactions_topic})
+    CHECK_FALSE(settings_in_force(internal, {{"cleanup.policy", "delete"}})->uploads());
+  CHECK(settings_in_force(schemas_topic, {})->uploads());
+  CHECK_FALSE(settings_in_force(schemas_topic, {})->evicts());
+  CHECK(refused("remote.storage.enable", "yes", "is not true or false"));
+}
+
+TEST_CASE("topic config: settings of a bucket that earlier releases have stored are read",
+          "[schema][config]") {
+  const auto config = topic_config::from(
+      {{"remote.storage.enable", "FALSE"}, {"local.retention.ms", "-7"}, {"local.retention.bytes", "-3"}});
+  REQUIRE(config.ok());
+  CHECK_FALSE(config->remote_storage);
+  CHECK(config->local_retention_ms == -1);
+  CHECK(config->local_retention_bytes == -1);
 }
 
 TEST_CASE("topic config: what is set is held, shown and read back", "[schema][config]") {
@@ -155,6 +183,8 @@ TEST_CASE("topic config: each number has its range, ends included", "[schema][co
   };
   const range ranges[] = {{"retention.ms", -1, INT64_MAX},
                           {"retention.bytes", -1, INT64_MAX},
+                          {"local.retention.ms", -2, INT64_MAX},
+                          {"local.retention.bytes", -2, INT64_MAX},
                           {"segment.bytes", 16384, INT32_MAX},
                           {"segment.ms", 1, INT64_MAX},
                           {"segment.jitter.ms", 0, INT64_MAX},

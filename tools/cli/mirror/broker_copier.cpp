@@ -167,9 +167,10 @@ private:
     else if (from >= answer.last_stable)
       copy.succeed();
     else if (is_idle)
-      copy.progress.obstruct(joined("the source returns no batch at offset ", from,
-                                    ", below its end: write a record to that partition"),
-                             now_ms);
+      copy.progress.obstruct(
+          joined("the source returns no batch at offset ", from,
+                 ", below its end: check its bucket, or else write a record to that partition"),
+          now_ms);
     return has_batches;
   }
 

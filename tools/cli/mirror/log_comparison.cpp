@@ -1,5 +1,6 @@
 #include "tools/cli/mirror/log_comparison.hpp"
 
+#include "schema/base/joined.hpp"
 #include "schema/batch/stored_batches.hpp"
 
 namespace pessoa::cli {
@@ -10,13 +11,19 @@ constexpr int32_t compared_bytes = 256 << 10;
 
 client::result<copied_batches> read_at_source(mirror_context& mirror, const source_place& place,
                                               int64_t from) {
-  PESSOA_TRY(const auto answer, mirror.source->fetch({.broker = place.leader,
-                                                      .items = {{place, from}},
-                                                      .wait_max = {},
-                                                      .bytes_max = compared_bytes,
-                                                      .partition_bytes_max = compared_bytes}));
-  if (const auto& failure = answer.front().error) return *failure;
-  return copy_batches(answer.front(), from);
+  // Records that are in the source's bucket come only to a fetch that waits.
+  for (const int64_t wait_ms : {int64_t{0}, mirror_patience_ms}) {
+    PESSOA_TRY(const auto answers, mirror.source->fetch({.broker = place.leader,
+                                                         .items = {{place, from}},
+                                                         .wait_max = std::chrono::milliseconds{wait_ms},
+                                                         .bytes_max = compared_bytes,
+                                                         .partition_bytes_max = compared_bytes}));
+    const auto& answer = answers.front();
+    if (answer.error) return *answer.error;
+    if (!answer.batches.empty() || from >= answer.last_stable) return copy_batches(answer, from);
+  }
+  return {ec::leader_not_available,
+          joined("the source returns no batch at offset ", from, ", below its end")};
 }
 
 client::result<std::optional<int64_t>> last_time_before(const copied_batches& read, int64_t end) {

@@ -1,5 +1,6 @@
 #include "tools/cli/mirror/topic_copier.hpp"
 
+#include "pessoa/bucket_admin.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
@@ -188,6 +189,21 @@ private:
     return {};
   }
 
+  // As retention.bytes counts them.
+  client::result<uint64_t> retained_bytes(const source_place& place,
+                                          const client::partition_description& found) {
+    if (found.local_start <= found.log_start) return found.bytes;
+    if (!bucket_) {
+      PESSOA_TRY(bucket_, client::bucket_admin{mirror_.destination}.status());
+    }
+    const auto uploaded =
+        std::ranges::find(bucket_->partitions, client::topic_partition{place.topic, place.index},
+                          &client::bucket_partition::at);
+    if (uploaded == bucket_->partitions.end() || uploaded->uploaded_end < 0)
+      return {ec::leader_not_available, "its size in the bucket is not known yet"};
+    return uploaded->bucket_bytes + uploaded->waiting_bytes;
+  }
+
   // Each cluster applies retention in its own time, so the copy may be the first to remove records.
   client::result<void> check_early_start(const source_place& place,
                                          const client::partition_description& found,
@@ -199,7 +215,8 @@ private:
     if (!time) return {ec::leader_not_available, reason_of(time.error())};
     const auto& time_ms = *time;
     if (!time_ms) return {};
-    if (!are_expired(settings, mirror_time_ms() - std::max<int64_t>(*time_ms, 0), found.bytes))
+    PESSOA_TRY(const auto bytes, retained_bytes(place, found));
+    if (!are_expired(settings, mirror_time_ms() - std::max<int64_t>(*time_ms, 0), bytes))
       return with_hint(
           {ec::topic_exists, joined("the offsets ", start, " to ", found.log_start - 1, " of partition ",
                                     place.index, " were removed here, and the source keeps them")},
@@ -232,6 +249,7 @@ private:
   const missing_topics missing_;
   std::map<std::string, client::topic_info> present_;
   std::optional<client::error> unanswered_; // each further creation would wait as long, as with a full disk
+  std::optional<client::bucket_status> bucket_; // of the destination, once it is needed
   topic_pass out_;
 };
 

@@ -18,7 +18,7 @@ namespace {
 constexpr std::array<std::string_view, 3> brokers_topics{"__cluster_metadata", "__remote_log_metadata",
                                                          "__share_group_state"};
 
-// The rest is about replicas, syncing and racks, or has no effect.
+// The rest is about replicas, syncing, racks and the bucket, or has no effect.
 bool follows_source(std::string_view setting) {
   constexpr std::array<std::string_view, 7> own{"compression.type",
                                                 "flush.messages",
@@ -27,7 +27,7 @@ bool follows_source(std::string_view setting) {
                                                 "min.insync.replicas",
                                                 "preallocate",
                                                 "unclean.leader.election.enable"};
-  return std::ranges::count(own, setting) == 0
+  return std::ranges::count(own, setting) == 0 && !is_bucket_setting(setting)
          && std::ranges::count(topic_config_keys(), setting, &topic_config_key::name) > 0;
 }
 

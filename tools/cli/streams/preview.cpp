@@ -44,6 +44,8 @@ public:
   client::result<void> run(streams::test_driver& driver) {
     for (auto advanced_to = steady_clock::now(); !signals_.raised() && !term_.reader_gone();) {
       PESSOA_TRY(const auto records, reader_.poll(milliseconds{100}));
+      empty_polls_ = records.empty() ? empty_polls_ + 1 : 0;
+      report_troubles();
       for (const auto& record : records)
         if (const std::string topic{record.topic};
             !options_.ends || record.offset < ends_.at({topic, record.partition}))
@@ -83,6 +85,14 @@ public:
   }
 
 private:
+  void report_troubles() {
+    constexpr int64_t quiet_polls = 10;
+    if (empty_polls_ == 0 || empty_polls_ % quiet_polls != 0) return;
+    if (const auto troubles = reader_.troubles();
+        !troubles.empty() && std::exchange(last_trouble_, troubles.back()) != troubles.back())
+      term_.warn("waiting: " + last_trouble_);
+  }
+
   bool at_end() {
     return std::ranges::all_of(ends_, [this](const auto& end) {
       const auto position = reader_.position(end.first);
@@ -97,6 +107,8 @@ private:
   record_decoding decoding_;
   std::map<client::topic_partition, int64_t> ends_;
   std::string early_end_; // the warning, if an open transaction hides records
+  std::string last_trouble_;
+  int64_t empty_polls_ = 0;
 };
 
 void report_skipped(const streams::metrics& counted, console& term) {

@@ -1,8 +1,8 @@
 // pessoa topic: its commands, and the code that they share.
 #include "tools/cli/topic/topic.hpp"
 
+#include "schema/kafka_topic_config.hpp"
 #include "schema/setting_units.hpp"
-#include "schema/topic_config.hpp"
 
 namespace pessoa::cli {
 
@@ -60,6 +60,13 @@ void tell_of_late_syncs(console& term, const client::topic_info& topic) {
   term.say("acknowledged means in the memory of each in-sync replica, and on disk "
            + std::to_string(settings.flush_ms)
            + " ms later: a power failure may lose such records (flush.messages, flush.ms)");
+}
+
+void warn_of_missing_bucket(console& term, const std::map<std::string, std::string>& given,
+                            const client::topic_info& topic) {
+  for (const auto& [key, value] : given)
+    if (is_bucket_setting(key) && !value.empty() && !topic.config.contains(key))
+      term.warn(key + " is stored, but has no effect until the nodes are started with --bucket");
 }
 
 void add_topic(command root, invocation& inv) {

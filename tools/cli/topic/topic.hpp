@@ -26,6 +26,9 @@ std::string settings_footer();
 
 // Says so when the topic's records are acknowledged before they are synced.
 void tell_of_late_syncs(console& term, const client::topic_info& topic);
+// Warns if `given` has settings of a bucket, and the cluster has none.
+void warn_of_missing_bucket(console& term, const std::map<std::string, std::string>& given,
+                            const client::topic_info& topic);
 
 // Creates it and prints notes about it (one consumer per group; how long records are kept).
 client::result<client::topic_info> create_topic(console& term, const client::cluster& cluster,

@@ -32,6 +32,7 @@ int alter(console& term, const alter_options& o) {
     if (now != altered->config.end()) term.say("  " + entry.first + " is " + now->second);
   }
   warn_of_ignored_codec(term, o.config);
+  warn_of_missing_bucket(term, o.config, *altered);
   if (o.partitions)
     term.say("  " + std::to_string(altered->partitions.size())
              + " partitions: from now on some keys go to other partitions than before");

@@ -71,6 +71,7 @@ client::result<client::topic_info> create_topic(console& term, const client::clu
   if (replicas == 2) term.say("  while one of the two is down, acknowledged means one disk");
   tell_of_late_syncs(term, *created);
   warn_of_ignored_codec(term, wanted.config);
+  warn_of_missing_bucket(term, wanted.config, *created);
   return created;
 }
 

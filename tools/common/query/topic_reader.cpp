@@ -145,6 +145,8 @@ client::result<void> topic_reader::explain_wait() {
       blocked.push_back({waiting[i], {stable[i].end, end}});
   if (!blocked.empty() && !std::exchange(has_explained_, true))
     say_("waiting for open transactions: " + describe_blocked(client::admin{cluster_}, blocked));
+  if (const auto troubles = committed_.troubles(); !troubles.empty() && !std::exchange(has_explained_, true))
+    say_("waiting: " + troubles.back());
   return {};
 }
 
