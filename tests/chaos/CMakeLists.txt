@@ -53,14 +53,15 @@ set_tests_properties("chaos: mixed judge" PROPERTIES TIMEOUT 60 LABELS chaos)
 if(TARGET pessoa_python AND NOT PESSOA_SANITIZE) # an interpreter without the sanitizer's runtime cannot load the module
   add_test(NAME "chaos: mixed" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py)
   add_test(NAME "chaos: mixed sites" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py --sites)
-  set_tests_properties("chaos: mixed" "chaos: mixed sites" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS "chaos;long"
+  add_test(NAME "chaos: mixed bucket" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py --bucket)
+  set_tests_properties("chaos: mixed" "chaos: mixed sites" "chaos: mixed bucket" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS "chaos;long"
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_BINARY_DIR}/python/package")
 endif()
 
 # These have librdkafka, a package of Debian's own Python, in their process, and send Kafka requests of their own.
 set(producers abort_after_lost_answer abort_before_late_request retry_at_new_replica overtaken_first_batch coordinator_behind
   topic_created_again end_at_marker replaced_at_same_address)
-set(full_disks filled_by_transaction last_byte group_reads)
+set(full_disks filled_by_transaction last_byte group_reads evicted)
 set(path ${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/kafka:${CMAKE_SOURCE_DIR}/third_party/python)
 foreach(kind producers full_disks)
   foreach(scenario ${${kind}})
@@ -79,4 +80,4 @@ pessoa_long_tests(
   "chaos: stale_disks offsets_removed" "chaos: fenced_disk" "chaos: scaling grow_and_shrink"
   "chaos: producers coordinator_behind" "chaos: full_disks filled_by_transaction" "chaos: full_disks last_byte"
   "chaos: full_disks group_reads" "chaos: producers abort_after_lost_answer" "chaos: producers abort_before_late_request"
-  "chaos: backup other_sizes" "chaos: sites for ten minutes")
+  "chaos: full_disks evicted" "chaos: backup other_sizes" "chaos: sites for ten minutes")

@@ -64,6 +64,18 @@ def cut_site(world: World, choice: random.Random) -> Iterator[list[Node]]:
 
 
 @contextmanager
+def bucket_outage(world: World, choice: random.Random) -> Iterator[list[Node]]:
+    """In half of the cases nodes are killed, and start again without their bucket."""
+    away = world.store.rename(world.root / "away")
+    nodes: list[Node] = []
+    if choice.random() < 0.5:
+        with kill(world, choice) as nodes:
+            world.idle(1)
+    yield nodes
+    away.rename(world.store)
+
+
+@contextmanager
 def full_disks(nodes: list[Node], free: int) -> Iterator[list[Node]]:
     for node in nodes:
         small_disks.fill(node, free)

@@ -18,7 +18,7 @@ from typing import Any
 import network
 from cluster import Trouble
 from disks import expect
-from mixed_faults import FAULTS, OPERATIONS, cut_site, delete_records
+from mixed_faults import FAULTS, OPERATIONS, bucket_outage, cut_site, delete_records
 from mixed_judge import LEDGER, PLAIN, History, judge
 from mixed_world import COPIES, WRITTEN, Client, World
 
@@ -98,6 +98,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--without", nargs="+", default=[], choices=[fault.__name__ for fault in FAULTS], help="faults to leave out")
     parser.add_argument("--sites", action="store_true", help="three racks, of which one leads; consumers read in the others")
+    parser.add_argument("--bucket", action="store_true", help="with a bucket that has outages; records are evicted after a second")
     options = parser.parse_args()
     if obstacle := network.enter("net"):
         print(f"chaos: mixed: skipped: {obstacle}")
@@ -110,12 +111,15 @@ def main() -> int:
         root = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="pessoa-mixed-")))
         os.environ.update(HOME=str(root), TMPDIR=str(root), XDG_CONFIG_HOME=str(root / "config"))
         try:
-            world = World(root, nodes, cleanup, options.sites)
+            world = World(root, nodes, cleanup, options.sites, options.bucket)
             world.await_progress()
             faults = [fault for fault in FAULTS if fault.__name__ not in options.without]
             if options.sites:
                 world.await_nearby_reads()
                 faults += [cut_site] * 3
+            if options.bucket:
+                world.await_eviction()
+                faults += [bucket_outage] * 3
             strike(world, faults, float(os.environ.get("PESSOA_CHAOS_SECONDS", "60")), choice)
             conclude(world)
         except (Trouble, subprocess.TimeoutExpired) as trouble:

@@ -30,6 +30,7 @@ ATTEMPT_SECONDS = 5  # for an operation during a fault
 NODE_FLAGS = ("--offsets-partitions", str(PARTITIONS), "--upkeep-interval", "1s", "--coordinator-log-records", "300",
               "--replica-lag-max", "3s", "--workers", "2")
 SITE_FLAGS = ("--round-trip", "80ms", "--leader-rack", SITES[0], "--metrics-open", "on")
+EVICTION = ("-c", "local.retention.ms=1000")  # so soon that the groups, too, read from the bucket after a fault
 
 
 class Client:
@@ -71,14 +72,17 @@ class Client:
 
 
 class World:
-    def __init__(self, root: Path, nodes: int, cleanup: ExitStack, has_sites: bool) -> None:
-        self.root = root
+    def __init__(self, root: Path, nodes: int, cleanup: ExitStack, has_sites: bool, has_bucket: bool) -> None:
+        self.root, self.has_bucket = root, has_bucket
+        self.store = root / "store"  # around the bucket, which a starting node would otherwise create anew in an outage
+        self.store.mkdir()
+        bucket = ("--bucket", str(self.store / "bucket"), "--bucket-interval", "500ms") if has_bucket else ()
         login = ("--secret-file", str(root / "secret"))
         places = small_disks.mount(str(root), network.places(nodes), cleanup)
         if has_sites:
             places = [replace(place, inside=(*place.inside, "env", f"PESSOA_RACK={SITES[index % len(SITES)]}"))
                       for index, place in enumerate(places)]
-        self.cluster = Cluster(str(root), places, [*NODE_FLAGS, *(SITE_FLAGS if has_sites else ()), *login])
+        self.cluster = Cluster(str(root), places, [*NODE_FLAGS, *(SITE_FLAGS if has_sites else ()), *bucket, *login])
         cleanup.callback(self.cluster.close)
         self.cluster.login = login
         self.nodes = self.cluster.nodes
@@ -106,11 +110,18 @@ class World:
 
         self.wait(lambda: all(map(serves, SITES[1:])), "both libraries read from followers")
 
+    def await_eviction(self) -> None:
+        def has_evicted(topic: str) -> bool:
+            described = json.loads(self.insist("topic", "describe", topic, "--output", "json"))
+            return all("localStart" in each for each in described["partitions"])
+
+        self.wait(lambda: all(map(has_evicted, (PLAIN, LEDGER, *COPIES))), "all partitions evict records")
+
     def prepare(self) -> None:
         for topic in TOPICS:
             compaction = ("-c", "cleanup.policy=compact", "-c", "min.cleanable.dirty.ratio=0.01") if topic == COMPACTED else ()
             self.insist("topic", "create", topic, "-p", str(self.partitions(topic)), "-r", "3", "-c",
-                        f"segment.bytes={16384 if compaction else 65536}", *compaction)
+                        f"segment.bytes={16384 if compaction else 65536}", *compaction, *(EVICTION if self.has_bucket else ()))
         (self.root / "password").write_text(PASSWORD)
         rights = [word for topic in TOPICS for word in ("--produce", topic, "--consume", topic)]
         (self.root / "app.profile").write_text(self.insist("user", "create", USER, "--password-file", str(self.root / "password"), "--for",

@@ -18,14 +18,14 @@ RESERVE = 16 * MIB
 PAGE = 4096
 
 
-def mount(root: str, places: Sequence[Place], cleanup: ExitStack) -> list[Place]:
+def mount(root: str, places: Sequence[Place], cleanup: ExitStack, size: int = SIZE) -> list[Place]:
     """The places, with their data on these disks and with RESERVE as their reserve."""
     assert os.environ.get(network.MARK)
     mounted = []
     for number, place in enumerate(places, 1):
         disk = os.path.join(root, f"disk-{number}")
         os.mkdir(disk)
-        network.run("mount", "-t", "tmpfs", "-o", f"size={SIZE}", "pessoa-chaos", disk)
+        network.run("mount", "-t", "tmpfs", "-o", f"size={size}", "pessoa-chaos", disk)
         cleanup.callback(network.run, "umount", "--lazy", disk)
         mounted.append(replace(place, data=os.path.join(disk, "data"), inside=(*place.inside, "env", f"PESSOA_DISK_RESERVE={RESERVE}")))
     return mounted
