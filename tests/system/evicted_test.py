@@ -109,6 +109,11 @@ class OneNode(EvictedWorld):
         self.start_with_bucket()
         self.node = self.running[1]
 
+    def append(self, records, partition=0):
+        """One batch. The partition may not be open yet."""
+        asked = {"name": "t", "index": partition, "acks": -1, "timeout_ms": FOR_EVER, "records": records}
+        self.until(lambda: self.ask(self.node, "produce", 9, **asked)["error_code"] == [0], "the batch")
+
     def test_a_restart_keeps_the_log_start(self):
         self.create("t")
         self.ok("produce", "t", "-f", "%d %v\n", stdin=b"1000 a\n3000 b\n2000 c\n")
@@ -193,7 +198,7 @@ class OneNode(EvictedWorld):
         self.create("t", "-c", "cleanup.policy=compact", "-c", "min.cleanable.dirty.ratio=0", "-c", "segment.ms=100")
         for number in range(12):
             keys = [b"kept%d" % number] if number % 5 == 0 else [b"same"] * 20
-            self.ask(self.node, "produce", 9, name="t", acks=-1, timeout_ms=FOR_EVER, records=batch_of([(key, b"v" * 500) for key in keys]))
+            self.append(batch_of([(key, b"v" * 500) for key in keys]))
         self.until(lambda: self.ok("produce", "t", "-k", "same", stdin=b"last\n") and b"v" not in self.ok(
             "consume", "t", "-e", "-o", "1:81").out, "compaction")
         self.assertEqual(self.objects("t"), [])
@@ -238,13 +243,14 @@ class OneNode(EvictedWorld):
             consumer.assign([confluent_kafka.TopicPartition(topic, 0, 1)])
             self.assertEqual(consumer.poll(PATIENCE).error().code(), CORRUPT_MESSAGE)
             consumer.unassign()
-
             file.write_bytes(intact)
-            self.until(lambda: self.run_command("consume", topic, "-e").out == b"a\nb\nc\n", "the mended object")  # noqa: B023
+        self.until(lambda: all(self.run_command("consume", topic, "-e").out == b"a\nb\nc\n" for topic in ("damaged", "missing")),
+                   "the mended objects")
 
     def test_one_fetch_serves_all_evicted_partitions(self):
         self.create("t", "-p", "4")
-        self.ok("produce", "t", "-f", "%p %v\n", stdin=b"".join(b"%d %01000d\n" % (number % 4, number) for number in range(8)))
+        for index in range(4):
+            self.append(batch_of([(None, bytes(1000))] * 2), index)
         self.await_eviction("t")
         from_start = dict.fromkeys(range(4), 0)
         # An answer does not wait for bytes that no block has, nor does the size of a batch hold it up.
@@ -260,7 +266,7 @@ class OneNode(EvictedWorld):
 
     def test_readers_wait_out_an_outage_or_fail(self):
         self.create("t", "-p", "2")
-        self.ask(self.node, "produce", 9, name="t", acks=-1, timeout_ms=FOR_EVER, records=batch_of([(None, b'{"n":1}')] * 3, age=3600))
+        self.append(batch_of([(None, b'{"n":1}')] * 3, age=3600))
         self.ok("group", "seek", "g", "--topic", "t", "--to", "start")
         self.await_eviction("t")
         Path(self.path("settings")).write_text("default.api.timeout.ms=1500\n")
@@ -281,7 +287,7 @@ class OneNode(EvictedWorld):
 
             self.assertNotEqual(failing[0].wait(PATIENCE), 0)
             self.assertIn("have not come from the bucket", failing[2].read_text())
-            warning = "t[0]: the records at offset 0 have not come from the bucket"
+            warning = "t-0: the records at offset 0 have not come from the bucket"
             self.until(lambda: all(warning in err.read_text() for _, _, err in waiting), "warnings")
             self.assertEqual([process.poll() for process, _, _ in waiting], [None, None])
         self.assertEqual([process.wait(PATIENCE) for process, _, _ in waiting], [0, 0])
