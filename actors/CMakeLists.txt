@@ -8,10 +8,31 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     leader_offsets.cpp
     log_loan.cpp
     log_status.cpp
+    archive/archiver.cpp
+    archive/block_loader.cpp
+    archive/bucket.cpp
+    archive/bucket_catalogs.cpp
+    archive/bucket_claim.cpp
+    archive/bucket_commands.cpp
+    archive/bucket_context.cpp
+    archive/bucket_folders.cpp
+    archive/bucket_founder.cpp
+    archive/bucket_groups.cpp
+    archive/bucket_report.cpp
+    archive/bucket_search.cpp
+    archive/evicted_fetches.cpp
+    archive/object_chain.cpp
+    archive/object_reader.cpp
+    archive/object_sweeper.cpp
+    archive/partition_archive.cpp
+    archive/path_retention.cpp
+    archive/evictor.cpp
+    archive/uploader.cpp
     broker/broker.cpp
     broker/broker_queues.cpp
     broker/broker_state.cpp
     broker/broker_storage.cpp
+    broker/restored_log.cpp
     broker/route_book.cpp
     compaction/compactor.cpp
     controller/controller.cpp
@@ -28,9 +49,11 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     gateway/gateway.cpp
     group/group_coordinator.cpp
     group/group_coordinator_state.cpp
+    leader/archiver_link.cpp
     leader/consumer_read.cpp
     leader/failed_read.cpp
     leader/leader.cpp
+    leader/leader_bucket.cpp
     leader/leader_followers.cpp
     leader/leader_state.cpp
     leader/leader_state_invariants.cpp
@@ -38,6 +61,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     leader/newest_record.cpp
     leader/restore_checks.cpp
     leader/tail_cache.cpp
+    leader/time_search.cpp
     member/member.cpp
     member/member_monitor.cpp
     peer/peer.cpp
@@ -60,5 +84,6 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     transaction/transaction_watch.cpp
   LINK pessoa_routing pessoa_protocol pessoa_persistence pessoa_wire pessoa_caf)
 
-# The routing snapshot, for readers that do without CAF.
-pessoa_library(pessoa_routing PLANTED SOURCES routing.cpp LINK pessoa_protocol)
+# The routing snapshot and the node's bucket, for readers that do without CAF.
+pessoa_library(pessoa_routing PLANTED SOURCES routing.cpp archive/block_cache.cpp archive/node_bucket.cpp archive/queued_store.cpp archive/upload_slots.cpp
+  LINK pessoa_protocol)

@@ -44,6 +44,7 @@ struct fetched {
   std::vector<aborted_range> aborted = {}; // if asked for: those that overlap the batches
   bool cold = false;                       // read from behind the page cache's budget
   node_id read_replica{-1}; // not -1: nothing was read, and the client is to fetch from this follower
+  bool downloading = false; // nothing was read, because the records are still to come from the bucket
 
   [[nodiscard]] offset stable_end() const { return last_stable == no_offset ? high_watermark : last_stable; }
 };
@@ -86,11 +87,15 @@ struct fetch_abandoned {
 };
 
 struct offset_query {
-  enum class place : uint8_t { start, end, time, newest } at = place::end; // newest: the largest time
+  // newest: the largest time. local_start: the first offset on the disks. uploaded: the last offset in the bucket, or -1.
+  enum class place : uint8_t { start, end, time, newest, local_start, uploaded } at = place::end;
   timestamp time = no_timestamp;
   std::optional<leader_epoch> known_epoch;
   responder_ptr<struct offset_answer> reply;
   bool committed = false; // the end is the last stable offset
+  // The partition's own: the bucket has been searched below this offset, and that was the best record there.
+  offset searched_end{0};
+  std::optional<persistence::partition_log::time_position> found_in_bucket = {};
 };
 struct offset_answer {
   offset at = no_offset; // -1: no record is that young
@@ -118,6 +123,7 @@ struct partition_status {
   int64_t lag = 0;                   // from a follower: the committed records that it lacks
   std::shared_ptr<const producer_table> producers = nullptr; // from a leader, if asked for
   std::optional<protocol::partition_cut> cut = {};           // likewise, if the followers have confirmed it
+  offset local_start{0}; // records from the log start to here are in the bucket only
 };
 struct status_query {
   responder_ptr<partition_status> reply;

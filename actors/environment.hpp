@@ -35,6 +35,7 @@ class set_aside_store;
 namespace pessoa::actors {
 
 class event_log;
+class node_bucket;
 class node_queues;
 class peer_sender;
 struct controller_command;
@@ -153,6 +154,7 @@ struct environment {
   protocol::transaction_settings transactions;
   transaction_watch open_transactions;
   std::shared_ptr<node_queues> queues;         // actors/queue/node_queues.hpp; null in tests without queues
+  std::shared_ptr<node_bucket> bucket;         // actors/archive/node_bucket.hpp; null without --bucket
   std::atomic<uint64_t> kafka_connections{0};  // so far: each has its number
   int64_t coordinator_log_records = 10'000;    // in a coordinator's partition, before it may be shortened
   uint64_t coordinator_log_bytes = 64U << 20U; // or this many bytes: the records of queues can be large

@@ -29,6 +29,7 @@ using scrub_atom = caf::atom_constant<caf::atom("scrub")>;   // INTERNAL: the ne
 using disk_atom = caf::atom_constant<caf::atom("disk")>;     // free space may have changed
 using poll_atom = caf::atom_constant<caf::atom("poll")>;     // INTERNAL: look at the free space again
 using routes_atom = caf::atom_constant<caf::atom("routes")>; // leaders, links or coordinators have changed
+using make_room_atom = caf::atom_constant<caf::atom("make_room")>; // the disk fills up: upload and evict now
 using rebalance_atom = caf::atom_constant<caf::atom("rebalance")>; // the group of a member rebalances
 
 /// The PEER: stands for one process of another node while that is reachable. Controller and broker monitor it.
@@ -64,6 +65,14 @@ struct worker_command {
   member_actor member; // of the connection that it came on
   responder_ptr<protocol::worker_answer> reply;
 };
+// Between a leader and its archiver, see actors/archive/archiver_messages.hpp.
+struct log_changed;
+struct evicted_fetch;
+struct archive_request;
+// INTERNAL: an answer of the bucket, the log or the controller, see actors/archive/bucket_answer.hpp.
+struct bucket_answer;
+struct bucket_command; // see actors/archive/bucket_command.hpp
+
 struct task_finished; // INTERNAL, see actors/queue/dispatcher.hpp
 
 // One message a line:
@@ -85,6 +94,9 @@ using leader_actor = caf::typed_actor<
   caf::reacts_to<ptr<delete_records_command>>,
   caf::reacts_to<ptr<settings_change>>,
   caf::reacts_to<upkeep_atom>,
+  caf::reacts_to<make_room_atom>,
+  // Its archiver needs the log, or has found that a start may move.
+  caf::reacts_to<ptr<archive_request>>,
   // The replica has read the log for its table.
   caf::reacts_to<log_used_atom>,
   // A follower's fetch or progress.
@@ -110,6 +122,21 @@ using leader_actor = caf::typed_actor<
   caf::reacts_to<ptr<proposal_answered>>,
   caf::reacts_to<tick_atom>>;
 
+/// The ARCHIVER: copies the committed records of one partition to the bucket, reads them back, and deletes them there. It
+/// lives as long as its leader, which monitors it.
+using archiver_actor = caf::typed_actor<
+  // The offsets and settings of the leader's log.
+  caf::reacts_to<ptr<log_changed>>,
+  // Reads below the local start; answered with data, or empty at its deadline.
+  caf::reacts_to<ptr<evicted_fetch>>,
+  caf::reacts_to<ptr<fetch_abandoned>>,
+  // Searches by time; the query then goes back to the leader.
+  caf::reacts_to<ptr<offset_query>>,
+  caf::reacts_to<retire_atom>,
+  // INTERNAL
+  caf::reacts_to<ptr<bucket_answer>>,
+  caf::reacts_to<tick_atom>>;
+
 /// The REPLICA: owns one copy of a partition's log for as long as this node hosts it; lends it to the leading epoch, or
 /// follows the leader with it.
 using replica_actor = caf::typed_actor<
@@ -118,6 +145,7 @@ using replica_actor = caf::typed_actor<
   caf::reacts_to<ptr<status_query>>,
   caf::reacts_to<ptr<settings_change>>,
   caf::reacts_to<upkeep_atom>,
+  caf::reacts_to<make_room_atom>,
   // Messages of the leader to this follower.
   caf::reacts_to<ptr<peer_word>>,
   // A new link to the leader's node: requests over the old one are lost.
@@ -158,6 +186,8 @@ using broker_actor = caf::typed_actor<
   caf::reacts_to<ptr<replica_failed>>,
   caf::reacts_to<ptr<replica_released>>,
   caf::reacts_to<disk_atom>,
+  // INTERNAL, with a bucket: look whether logs have to make room.
+  caf::reacts_to<make_room_atom>,
   // A link to another node stands. A lost node is the `down` of its peer actor.
   caf::reacts_to<ptr<peer_linked>>,
   // Passed on to the queue's dispatcher, which is started if need be.
@@ -249,13 +279,24 @@ using dispatcher_actor = caf::typed_actor<
   caf::reacts_to<ptr<task_finished>>,
   caf::reacts_to<tick_atom>>;
 
+/// The BUCKET: reads the catalogs for the permit, and saves the offsets of the groups that this node coordinates. On the
+/// controller's node it chooses the archive, writes the catalogs, and removes deleted topics. Only with --bucket.
+using bucket_actor = caf::typed_actor<
+  // Of an operator or a restore.
+  caf::reacts_to<ptr<bucket_command>>,
+  // The node stops.
+  caf::reacts_to<retire_atom>,
+  // INTERNAL
+  caf::reacts_to<ptr<bucket_answer>>,
+  caf::reacts_to<tick_atom>>;
+
 /// The GATEWAY: hands out producer ids.
 using gateway_actor = caf::typed_actor<
   caf::reacts_to<ptr<producer_id_request>>,
   // INTERNAL: the next block of ids arrived.
   caf::reacts_to<ptr<producer_ids_arrived>>>;
 
-/// The SUPERVISOR: the root of a node's actors. It monitors broker, controller and gateway, and stops them in order.
+/// The SUPERVISOR: the root of a node's actors. It monitors bucket, broker, controller and gateway, and stops them in order.
 using supervisor_actor = caf::typed_actor<
   // Answered when all logs are closed. Sent once.
   caf::reacts_to<ptr<node_stop>>>;

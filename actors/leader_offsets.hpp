@@ -17,6 +17,7 @@ namespace pessoa::actors {
 struct readable_offsets {
   leader_epoch epoch = no_epoch;
   offset log_start{0}, last_stable{0}, high_watermark{0};
+  offset local_start{0}; // a fetch below it waits for the bucket
 };
 
 class leader_offsets {

@@ -7,6 +7,15 @@ pessoa_library(pessoa_protocol PLANTED
     access/decision.cpp
     access/quota_rules.cpp
     access/sasl_server.cpp
+    archive/block_reads.cpp
+    archive/bucket_listing.cpp
+    archive/catalog_duties.cpp
+    archive/catalog_format.cpp
+    archive/catalog_watch.cpp
+    archive/chain_rules.cpp
+    archive/object_format.cpp
+    archive/restore_origin.cpp
+    archive/object_path.cpp
     coordinator/log_shortening.cpp
     coordinator/record_queue.cpp
     forming/founding.cpp
@@ -30,10 +39,12 @@ pessoa_library(pessoa_protocol PLANTED
     group/stored_groups.cpp
     group/topic_pattern.cpp
     hosting/hosted_replicas.cpp
+    hosting/room_watch.cpp
     hosting/disk_watch.cpp
     liveness/node_leases.cpp
     liveness/node_liveness.cpp
     liveness/reachability.cpp
+    metadata/bucket_choice.cpp
     metadata/candidates.cpp
     metadata/controller_rules.cpp
     metadata/election_rules.cpp

@@ -53,6 +53,8 @@ using topic_id = uuid_of<struct topic_id_tag>;
 using cluster_id = uuid_of<struct cluster_id_tag>;
 // Of the moment of a cluster that a backup has saved.
 using cut_id = uuid_of<struct cut_id_tag>;
+// Of the folder of a bucket that belongs to one cluster.
+using archive_id = uuid_of<struct archive_id_tag>;
 // one per data directory, for as long as its contents live
 using directory_id = uuid_of<struct directory_id_tag>;
 

@@ -44,6 +44,12 @@ struct topic_config {
   // Clients' keys and values must be null, or begin with one of these schema ids.
   std::optional<schema_guard> key_guard = {}, value_guard = {};
   std::string leader_rack = {}; // its replicas lead if they can; empty: the nodes' --leader-rack
+  // With a bucket: whether records are uploaded, and how long they stay on the disks as well. -1: no limit; -2: as retention.
+  bool remote_storage = true;
+  int64_t local_retention_ms = 6ll * 3600 * 1000;
+  int64_t local_retention_bytes = -2;
+  // Not a setting. The topic belongs to coordinators.
+  bool is_internal = false;
   // Not a setting. The topic is the schema store, whose readers must all see the same records, for ever.
   bool holds_schemas = false;
   // Not a setting. Transactions must end on a full disk, because retention waits for them.
@@ -61,6 +67,10 @@ struct topic_config {
   [[nodiscard]] bool removes() const {
     return cleanup == cleanup_policy::remove || cleanup == cleanup_policy::compact_and_remove;
   }
+
+  // Whether new records go to the cluster's bucket, if it has one; and whether they then leave the disks.
+  [[nodiscard]] bool uploads() const { return remote_storage && !compacts() && !is_internal; }
+  [[nodiscard]] bool evicts() const { return uploads() && !holds_schemas; }
 
   // Sets one key from its text. Errors: invalid_config, with the nearest known key or the allowed range.
   result<void> set(std::string_view key, std::string_view value);

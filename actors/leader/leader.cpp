@@ -19,6 +19,8 @@ leader_actor::behavior_type leader(leader_actor::stateful_pointer<leader_state> 
       [self](const ptr<delete_records_command>& m) { self->state.delete_records(m); },
       [self](const ptr<settings_change>& m) { self->state.apply(m->config); },
       [self](upkeep_atom) { self->state.upkeep(); },
+      [self](make_room_atom) { self->state.make_room(); },
+      [self](const ptr<archive_request>& m) { self->state.serve(*m); },
       [self](log_used_atom) { self->state.note_log_used(); },
       [self](const ptr<peer_word>& m) { self->state.hear(*m); },
       [self](const ptr<role_command>& m) { self->state.learn(*m); },

@@ -1,10 +1,11 @@
 #include "actors/leader/leader_state.hpp"
 
 #include "actors/events.hpp"
+#include "actors/leader/archiver_link.hpp"
 #include "actors/leader/consumer_read.hpp"
 #include "actors/leader/failed_read.hpp"
-#include "actors/leader/newest_record.hpp"
 #include "actors/leader/restore_checks.hpp"
+#include "actors/leader/time_search.hpp"
 #include "actors/log_status.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/probes.hpp"
@@ -32,6 +33,7 @@ void leader_state::start(leader_options options) {
   begin.key = log_->key();
   begin.epoch = options.epoch;
   begin.log_start = log_->log_start();
+  begin.local_start = log_->local_start();
   begin.log_end = log_->log_end();
   config_ = options.config;
   begin.settings = settings(config_);
@@ -43,7 +45,7 @@ void leader_state::start(leader_options options) {
   begin.now = env_->time->now();
   begin.producers = log_->producers();
   leader_.emplace(std::move(begin));
-  leader_->compacted(log_->compacted_end());
+  leader_->compacted(may_be_in_bucket(*env_, config_, archiver_.get()) ? offset{0} : log_->compacted_end());
   log_->marks().note_high_watermark(leader_->high_watermark());
   compactor_.emplace(compactor_options{
       env_, log_,
@@ -55,6 +57,7 @@ void leader_state::start(leader_options options) {
   reporter_->update(leader_->transactions());
   publisher_.emplace(env_->offsets_of_leaders, leader_->key());
   publish_offsets();
+  start_archiver();
   tell_of_late_syncs();
   env_->counters->leaderships.fetch_add(1, std::memory_order_relaxed);
   record_leadership(*env_, event_kind::elected, leader_->key(), leader_->epoch());
@@ -113,11 +116,14 @@ void leader_state::fetch(const ptr<fetch_command>& command) {
   command->id = id;
   open_.emplace(id, open_request{command});
   env_->counters->fetches.fetch_add(1, std::memory_order_relaxed);
+  if (archiver_ != nullptr) follow_log_start();
   carry_out(leader_->fetch(input_of(*command), env_->time->now()));
 }
 
 void leader_state::abandon(const ptr<fetch_command>& command) {
   auto found = open_.find(command->id);
+  if (found == open_.end() && archiver_ != nullptr && command->from < leader_->local_start())
+    self->send(archiver_->actor(), std::make_shared<fetch_abandoned>(fetch_abandoned{command}));
   if (found == open_.end()) return; // answered, or being read
   auto* open = std::get_if<ptr<fetch_command>>(&found->second.command);
   if (open == nullptr || *open != command) return;
@@ -129,7 +135,9 @@ void leader_state::abandon(const ptr<fetch_command>& command) {
 void leader_state::query(const ptr<offset_query>& query) {
   if (auto checked = leader_->check_epoch(query->known_epoch); !checked)
     return query->reply->answer(checked.error());
-  const bool start = query->at == offset_query::place::start;
+  using place = offset_query::place;
+  const bool start =
+      query->at == place::start || query->at == place::local_start || query->at == place::uploaded;
   // A leader that reaches too few replicas can still read, and without a majority no successor will come.
   if (leader_->hands_over() && !(start && leader_->hands_over_for_links()))
     return query->reply->answer(
@@ -142,7 +150,12 @@ void leader_state::query(const ptr<offset_query>& query) {
 // The log refuses reads below its new start while the job that moved it is still deleting files. A reader that was
 // refused must not be told the old start.
 void leader_state::follow_log_start() {
-  if (upkeep_running_) perform(leader_->start_moved(log_->log_start()));
+  if (upkeep_running_) follow_both_starts();
+}
+
+void leader_state::follow_both_starts() {
+  perform(leader_->start_moved(log_->log_start()));
+  if (archiver_ != nullptr) perform(leader_->local_start_moved(log_->local_start(), env_->time->now()));
 }
 
 void leader_state::answer(const ptr<offset_query>& query, const result<void>& confirmed) {
@@ -150,8 +163,11 @@ void leader_state::answer(const ptr<offset_query>& query, const result<void>& co
   auto log_end = leader_->log_end();
   const auto limit = query->committed ? leader_->last_stable() : leader_->high_watermark();
   switch (query->at) {
+  case offset_query::place::uploaded:
+    return answer_uploaded(*query);
+  case offset_query::place::local_start:
   case offset_query::place::start: {
-    auto start = leader_->log_start();
+    auto start = query->at == offset_query::place::start ? leader_->log_start() : leader_->local_start();
     query->reply->answer(offset_answer{start, no_timestamp, protocol::epoch_at(lineage(), start), log_end});
     return;
   }
@@ -165,16 +181,19 @@ void leader_state::answer(const ptr<offset_query>& query, const result<void>& co
     break;
   }
   used_since_upkeep_ = files_open_ = true;
-  env_->reads->post([log = log_, query, limit, log_end, env = env_, replica = replica_] {
-    auto found = query->at == offset_query::place::newest ? newest_record(*log, limit)
-                                                          : log->offset_for_time(query->time, limit);
-    if (!found) return query->reply->answer(after_failed_read(found.error(), log->key(), *env, replica));
+  env_->reads->post([log = log_, query, limit, log_end, env = env_, replica = replica_,
+                     archiver = archiver_ != nullptr ? archiver_->actor() : archiver_actor{},
+                     no_bucket = no_bucket()] {
+    const auto search = search_by_time(*log, *query, limit);
+    if (!search) return query->reply->answer(after_failed_read(search.error(), log->key(), *env, replica));
+    if (search->needs_bucket)
+      return archiver != nullptr ? caf::anon_send(archiver, query) : query->reply->answer(no_bucket);
     offset_answer answer;
     answer.log_end = log_end;
-    if (found->has_value()) {
-      answer.at = (*found)->at;
-      answer.time = (*found)->time;
-      answer.epoch = (*found)->epoch;
+    if (const auto& found = search->found) {
+      answer.at = found->at;
+      answer.time = found->time;
+      answer.epoch = found->epoch;
     }
     query->reply->answer(answer);
   });
@@ -221,7 +240,8 @@ void leader_state::answer(const ptr<status_query>& query, const result<void>& co
           copied_end(),
           0,
           query->with_producers ? std::make_shared<const producer_table>(leader_->producers()) : nullptr,
-          query->with_cut && high_watermark != no_offset ? std::optional{leader_->cut()} : std::nullopt},
+          query->with_cut && high_watermark != no_offset ? std::optional{leader_->cut()} : std::nullopt,
+          leader_->local_start()},
       log_, *env_->reads);
 }
 
@@ -231,6 +251,7 @@ void leader_state::apply(const topic_config& config) {
   const bool released = config_.held_for_backup && !config.held_for_backup;
   new_config_ = config_ = config;
   if (synced_before) tell_of_late_syncs();
+  if (archiver_ != nullptr) archiver_->tell();
   carry_out(released ? leader_->tick(env_->time->now(), env_->time->wall()) : protocol::effects{});
   if (released) compact();
 }
@@ -243,6 +264,8 @@ void leader_state::carry_out(protocol::effects effects) {
   tail_.drop_below(leader_->high_watermark());
   log_->marks().note_high_watermark(leader_->high_watermark());
   reporter_->update(leader_->transactions());
+  if (archiver_ != nullptr) archiver_->update();
+  if (leader_->take_room_request()) make_room();
   next_job();
   if (commits_ == 0) late_sync_->look(env_->time->now());
   schedule_tick();
@@ -251,7 +274,7 @@ void leader_state::carry_out(protocol::effects effects) {
 void leader_state::publish_offsets() {
   if (!leader_->serves() || !leader_->check_epoch(std::nullopt)) return publisher_->publish(std::nullopt);
   publisher_->publish(readable_offsets{leader_->epoch(), leader_->log_start(), leader_->last_stable(),
-                                       leader_->high_watermark()});
+                                       leader_->high_watermark(), leader_->local_start()});
 }
 
 void leader_state::perform(protocol::effects effects) {
@@ -342,6 +365,9 @@ void leader_state::perform(read_log& read) {
   env_->reads->post([log = log_, command, read, env = env_, replica = replica_, me = leader_actor{self}] {
     const auto began = env->time->now();
     auto data = read_for_consumer(*log, read, *command);
+    // The records were evicted after the read was decided.
+    if (!data && log->log_start() <= read.from && read.from < log->local_start())
+      return caf::anon_send(me, command);
     if (!data) {
       env->counters->fetch_errors.fetch_add(1, std::memory_order_relaxed);
       return command->reply->answer(after_failed_read(data.error(), log->key(), *env, replica));
@@ -393,6 +419,7 @@ void leader_state::next_job() {
   if (!log_->failed()) delete_waiting();
   if (!upkeep_running_ && !log_->failed() && retention_ && *retention_ <= leader_->removable())
     retire_records();
+  if (!upkeep_running_ && !log_->failed() && has_eviction_work()) evict();
   if (!upkeep_running_ && std::exchange(upkeep_due_, false)) look_after();
   if (!upkeep_running_ && !log_->failed() && compactor_->wants_to_be_alone()) compact_alone();
   if (!upkeep_running_) write_waiting();
@@ -401,7 +428,7 @@ void leader_state::next_job() {
 // Not while other work waits for the log, or that would never get its turn.
 bool leader_state::may_write_on() const {
   return !refusal_ && !new_config_ && waiting_deletes_.empty() && !retention_ && !upkeep_due_
-         && !compactor_->wants_to_be_alone();
+         && !compactor_->wants_to_be_alone() && !has_eviction_work();
 }
 
 std::vector<persistence::frame_input> leader_state::take_waiting() {
@@ -466,6 +493,10 @@ void leader_state::upkeep() {
   if (auto why = log_->failed(); why && commits_ == 0 && !upkeep_running_ && !leader_->failure())
     return log_failed(*why);
   upkeep_due_ = true;
+  if (archiver_ != nullptr) {
+    archiver_->retry_eviction();
+    archiver_->tell();
+  }
   carry_out(leader_->tick(env_->time->now(), env_->time->wall()));
   compact();
 }
@@ -473,7 +504,7 @@ void leader_state::upkeep() {
 // -- compaction ---
 
 void leader_state::compact() {
-  leader_->compacted(log_->compacted_end());
+  leader_->compacted(may_be_in_bucket(*env_, config_, archiver_.get()) ? offset{0} : log_->compacted_end());
   compactor_->go_on(config_, leader_->last_stable(), leader_->cleaned_by_all());
   next_job();
 }
@@ -504,6 +535,9 @@ void leader_state::compact_alone() {
 void leader_state::look_after() {
   auto start =
       log_->failed() ? std::nullopt : log_->retention_start(env_->time->wall(), leader_->last_stable());
+  if (archiver_ != nullptr && !log_->failed()
+      && archiver_->wanted_log_start() > start.value_or(log_->log_start()))
+    start = archiver_->wanted_log_start();
   if (start) {
     // A replica that cannot remove them (its disk is full) holds the others up for one round.
     const bool waited = retention_.has_value();
@@ -596,7 +630,7 @@ void leader_state::upkeep_finished(const upkeep_done& done) {
     return carry_out({});
   }
   // Also after a failure halfway: the log start may have moved, and clients must be told the true one.
-  perform(leader_->start_moved(log_->log_start()));
+  follow_both_starts();
   if (!done.freed_bytes) {
     auto& why = done.freed_bytes.error();
     if (done.reply) done.reply->answer(why);
@@ -638,6 +672,7 @@ void leader_state::schedule_tick() {
 
 void leader_state::retire() {
   perform(leader_->end());
+  if (archiver_ != nullptr) self->send(archiver_->actor(), retire_atom::value);
   self->quit();
 }
 

@@ -3,7 +3,7 @@
 //
 // Holds per open request its responder and, until it is handed to the commit service, its batch. Up to two
 // commits or one upkeep job are in flight, never both kinds. Work for the writer is done in
-// this order: new settings, DeleteRecords, upkeep, compaction, batches; so upkeep is not starved by a busy
+// this order: new settings, DeleteRecords, eviction, upkeep, compaction, batches; so upkeep is not starved by a busy
 // partition. Reads for followers need no turn. Old records go last here: first the in-sync replicas remove them.
 #pragma once
 
@@ -23,6 +23,8 @@
 #include <vector>
 
 namespace pessoa::actors {
+
+class archiver_link;
 
 struct leader_options {
   environment* env = nullptr;
@@ -67,6 +69,10 @@ struct leader_state {
   // -- transaction coordinators (leader_transactions.cpp) ---
   void receive(const transaction_message& message);
   void on_routes();
+
+  // -- the bucket (leader_bucket.cpp) ---
+  void serve(archive_request& request);
+  void make_room();
 
   // -- from the commit service and the pool ---
   void on_written(offset end);
@@ -113,12 +119,14 @@ private:
   void answer(const ptr<offset_query>& query, const result<void>& confirmed);
   void answer(const ptr<status_query>& query, const result<void>& confirmed);
   void follow_log_start();
+  void follow_both_starts();
   void publish_offsets();
   void carry_out(protocol::effects effects);
   void perform(protocol::effects effects);
   void perform(protocol::append_batch& decided);
   void perform(protocol::answer_produce& answer);
   void perform(protocol::read_log& read);
+  void perform(protocol::read_evicted& read);
   void perform(protocol::answer_fetch& answer);
   void perform(protocol::tell_offsets& told);
   void perform(protocol::read_for_follower& read);
@@ -150,6 +158,12 @@ private:
   void run_upkeep(std::function<result<uint64_t>()> job, responder_ptr<offset> reply);
   void schedule_tick();
 
+  void start_archiver();
+  [[nodiscard]] error no_bucket() const;
+  void answer_uploaded(const offset_query& query);
+  [[nodiscard]] bool has_eviction_work() const;
+  void evict();
+
   pointer self;
   environment* env_ = nullptr;
   replica_actor replica_;
@@ -173,6 +187,8 @@ private:
   std::optional<topic_config> new_config_; // for the log, which takes no settings beside a writer
   bool upkeep_due_ = false;
   topic_config config_;
+  std::shared_ptr<archiver_link> archiver_; // null without a bucket
+  bool roll_due_ = false;                   // to make room
   std::optional<compactor> compactor_;
   std::optional<late_sync> late_sync_;
   std::optional<transaction_watch::reporter> reporter_;

@@ -135,6 +135,9 @@ struct AskController {
     describeController @20 :Void;
     changeAccess @21 :Client.AccessChange;
     changeHold @22 :ChangeHold;
+    chooseBucket @23 :ChooseBucket;
+    recordLeaderLoss @24 :RecordLeaderLoss;
+    adoptArchive @25 :AdoptArchive;
   }
 }
 struct CreateTopic {
@@ -147,7 +150,10 @@ struct CreateTopic {
   restoreSource @6 :UInt64;
   origins @7 :List(Client.TopicOrigin);
   mirror @8 :Bool;
+  id @9 :Client.Uuid;
+  archived @10 :Client.ArchiveOrigin;
 }
+struct AdoptArchive { archive @0 :Client.Uuid; topics @1 :UInt32; }
 struct AlterTopic {
   name @0 :Text;
   partitions @1 :Int32;
@@ -166,6 +172,8 @@ struct MovePartition {
   keepSize @4 :Bool;
 }
 struct ChangeHold { action @0 :Client.HoldAction; hold @1 :Int64; released @2 :List(Client.Uuid); }
+struct ChooseBucket { archive @0 :Client.Uuid; bucket @1 :Text; replaces @2 :Client.Uuid; claims @3 :Bool; }
+struct RecordLeaderLoss { loss @0 :Data; leader @1 :Int32; epoch @2 :Int32; }  # `loss` as in recordLoss
 struct ConfigureMoves { pause @0 :Bool; resume @1 :Bool; bytesPerSecond @2 :UInt64; }
 struct ElectLeader { topic @0 :Text; partition @1 :Int32; unclean @2 :Bool; node @3 :Int32; validateOnly @4 :Bool; }
 struct DrainNode { node @0 :Int32; drain @1 :Bool; force @2 :Bool; keepMs @3 :Int64; }
@@ -218,6 +226,8 @@ struct ReplicaFetch {
   removed @8 :Bool;
   number @9 :Int64;                # 0: of a release that does not number its fetches
   windowBytes @10 :UInt32;         # 0: one answer only
+  toldLocalStart @11 :Int64;
+  wantsRoom @12 :Bool;
 }
 struct ReplicaData {               # the batches stand behind the message
   key @0 :PartitionKey;
@@ -234,7 +244,10 @@ struct ReplicaData {               # the batches stand behind the message
   fetchNumber @11 :Int64;          # 0: of a release that does not say it
   staysParked @12 :Bool;
   consumerStable @13 :Int64 = -1;  # -1: of a release whose followers serve no consumers
+  localStart @14 :Int64;           # 0: no record is evicted
+  evictedTime @15 :Int64 = -1;
 }
+struct EpochStart { epoch @0 :Int32; start @1 :Int64; }
 struct ReplicaDiverged {           # the last markers stand behind the message
   key @0 :PartitionKey;
   epoch @1 :Int32;
@@ -242,7 +255,10 @@ struct ReplicaDiverged {           # the last markers stand behind the message
   lastEpoch @3 :Int32;
   end @4 :Int64;
   logStart @5 :Int64;
-  producers @6 :Data;              # below logStart, as a producer snapshot
+  producers @6 :Data;              # below logStart or localStart, as a producer snapshot
+  localStart @7 :Int64;            # 0: no record is evicted
+  evictedTime @8 :Int64 = -1;
+  epochs @9 :List(EpochStart);     # that began below localStart
 }
 struct ReplicaRefused { key @0 :PartitionKey; epoch @1 :Int32; life @2 :Int64; why @3 :Client.Error; index @4 :Int64; }
 struct ReplicaProgress {
@@ -254,6 +270,7 @@ struct ReplicaProgress {
   round @5 :Int64 = -1;            # -1: of a release that does not know ReplicaConfirm
   compactedEnd @6 :Int64 = -1;     # -1: of a release that does not say it
   hasConsumers @7 :Bool;
+  localStart @8 :Int64;            # 0: no record is evicted
 }
 struct ReplicaConfirm { key @0 :PartitionKey; epoch @1 :Int32; life @2 :Int64; round @3 :Int64; }
 

@@ -1,6 +1,8 @@
 pessoa_test(actors CAF
   SOURCES
     broker_test.cpp
+    bucket_actor_test.cpp
+    bucket_memory_test.cpp
     consumer_read_test.cpp
     controller_cluster_test.cpp
     controller_test.cpp
@@ -10,6 +12,7 @@ pessoa_test(actors CAF
     group_coordinator_test.cpp
     log_verification_test.cpp
     metadata_snapshots_test.cpp
+    partition_archive_test.cpp
     peer_supervision_test.cpp
     replica_test.cpp
     replication_test.cpp

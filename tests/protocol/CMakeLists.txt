@@ -3,10 +3,14 @@ pessoa_test(protocol
     access_rules_test.cpp
     append_checks_test.cpp
     balance_test.cpp
+    catalog_rules_test.cpp
+    chain_rules_test.cpp
     cold_read_pacer_test.cpp
+    object_format_test.cpp
     compaction_test.cpp
     controller_rules_test.cpp
     epoch_rules_test.cpp
+    eviction_rules_test.cpp
     feature_rules_test.cpp
     forming_test.cpp
     queue_delivery_test.cpp

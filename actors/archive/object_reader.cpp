@@ -1,0 +1,310 @@
+#include "actors/archive/object_reader.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/probes.hpp"
+
+namespace pessoa::actors {
+
+using protocol::object_number;
+
+namespace {
+
+constexpr duration memory_poll_interval = std::chrono::milliseconds{250};
+constexpr size_t damages_max = 100, damages_logged_max = 5;
+
+result<std::vector<cached_block>> decode_blocks(const protocol::object_header& object, size_t first,
+                                                size_t count, const bytes& data) {
+  std::vector<cached_block> out;
+  for (auto index = first; index < first + count; ++index) {
+    const auto& entry = object.blocks[index];
+    const auto position = std::min<size_t>(entry.position - object.blocks[first].position, data.size());
+    const auto part = data.slice(position, std::min<size_t>(entry.size, data.size() - position));
+    // A copy, so that each block frees its own memory.
+    PESSOA_TRY(auto content, protocol::decode_block(count > 1 ? bytes::copy(part) : part, entry));
+    out.push_back({object.number, object.begin(index), entry.end, std::move(content)});
+  }
+  return out;
+}
+
+uint64_t size_of_blocks(const protocol::object_header& object, size_t first, size_t count) {
+  const auto& last = object.blocks[first + count - 1];
+  return uint64_t{last.position} + last.size - object.blocks[first].position;
+}
+
+} // namespace
+
+struct object_reader::running_search {
+  protocol::path_search rules;
+  bound reaches;
+  answer<path_boundary> done;
+  path_boundary found = {};
+  std::map<object_number, error> unreadable = {};
+};
+
+object_reader::object_reader(const archive_context& context)
+    : context_(context), cache_(context.bucket().blocks()), owner_(cache_.new_owner()) {}
+
+object_reader::~object_reader() { cache_.forget(owner_); }
+
+std::string object_reader::key_of(object_number number) const {
+  return protocol::object_key(context_.archive, context_.key, number);
+}
+
+error object_reader::described(object_number number, offset begin, offset end, const error& why) const {
+  const auto part = begin < end ? joined(" (offsets ", begin, " to ", end - 1, ")") : "";
+  return {why.code, joined("the object ", key_of(number), " in ", context_.bucket().store().name(), part,
+                           why.code == ec::not_found ? " is missing" : " is damaged: " + why.message)};
+}
+
+std::optional<error> object_reader::damage() const {
+  if (gap_ && damaged_.contains({gap_->first, offset{0}})
+      && (newest_ == nullptr || gap_->first >= newest_->first))
+    return gap_->second;
+  for (const auto& [place, why] : damaged_) {
+    const auto [number, end] = place;
+    const bool on_path = newest_ == nullptr
+                         || (number >= newest_->first && !protocol::is_abandoned(newest_->abandoned, number));
+    if (on_path && (end == offset{0} || end > context_.log.bounds.log_start))
+      return error{ec::corrupt_data, why.message};
+  }
+  return std::nullopt;
+}
+
+bool object_reader::damage_is_near(object_number number) const {
+  constexpr object_number distance_max = 12;
+  const auto found = damaged_.lower_bound({number, offset{0}});
+  return found != damaged_.end() && found->first.first <= number + distance_max;
+}
+
+// -- the newest object ---
+
+void object_reader::read_newest(answer<header_ptr> done) { list_newest(true, std::move(done)); }
+
+void object_reader::list_newest(bool again, answer<header_ptr> done) {
+  const auto folder = protocol::partition_folder(context_.archive, context_.key);
+  const auto known = newest_; // a listing that began earlier may end later
+  auto listed = [this, again, folder, known, done = std::move(done)](result<object_listing> listing) {
+    if (!listing) return done(listing.error());
+    std::optional<object_number> number;
+    if (!listing->objects.empty()) {
+      const auto& key = listing->objects.front().key;
+      number = protocol::number_of_key(folder, key);
+      if (!number)
+        return done(error{ec::invalid_config,
+                          joined(pessoa::quoted(key, 200), " in ", context_.bucket().store().name(),
+                                 " is no object of Pessoa: remove it")});
+    }
+    if (known != nullptr && number == known->number) return done(known);
+    if (known != nullptr && number < known->number) {
+      // Objects were taken from the bucket, so their numbers will be used again.
+      cache_.forget(std::exchange(owner_, cache_.new_owner()));
+      newest_ = nullptr;
+      damaged_.clear();
+    }
+    if (!number) return done(header_ptr{});
+    get_header(*number, [this, again, number = *number, done](result<header_ptr> header) {
+      if (!header && is_damage(header.error()))
+        return again
+                   ? list_newest(false, done)
+                   : done(error{
+                       ec::corrupt_data,
+                       described(number, offset{0}, offset{0}, header.error()).message
+                           + "; it is the partition's newest, so put a sound copy back, or else remove it"});
+      if (header && (newest_ == nullptr || newest_->number < number)) newest_ = *header;
+      done(std::move(header));
+    });
+  };
+  context_.bucket().store().list(folder, "", 1, context_.then<object_listing>(std::move(listed)));
+}
+
+void object_reader::read_newest_intact(answer<header_ptr> done) {
+  constexpr size_t candidates = 10;
+  context_.bucket().store().list(
+      protocol::partition_folder(context_.archive, context_.key), "", candidates,
+      context_.then<object_listing>([this, done = std::move(done)](result<object_listing> listing) {
+        listing ? first_intact(std::move(listing->objects), done) : done(listing.error());
+      }));
+}
+
+void object_reader::first_intact(std::vector<listed_object> objects, answer<header_ptr> done) {
+  const auto folder = protocol::partition_folder(context_.archive, context_.key);
+  const auto number = objects.empty() ? std::nullopt : protocol::number_of_key(folder, objects.front().key);
+  if (!number) return done(header_ptr{});
+  objects.erase(objects.begin());
+  get_header(*number,
+             [this, objects = std::move(objects), done = std::move(done)](const result<header_ptr>& header) {
+               !header&& is_damage(header.error()) ? first_intact(objects, done) : done(header);
+             });
+}
+
+// -- one object ---
+
+void object_reader::note_outcome(object_number number, offset begin, offset end,
+                                 const result<void>& outcome) {
+  if (outcome) {
+    damaged_.erase({number, offset{0}});
+    damaged_.erase(damaged_.upper_bound({number, begin}), damaged_.upper_bound({number, end}));
+  } else if (is_damage(outcome.error())) {
+    if (damaged_.size() >= damages_max) damaged_.erase(damaged_.begin());
+    if (damaged_.try_emplace({number, end}, outcome.error()).second && damaged_.size() <= damages_logged_max)
+      context_.env->log->fail("bucket", outcome.error().message);
+  }
+}
+
+void object_reader::try_twice(object_number number, offset begin, offset end, const attempt& read,
+                              answer<void> done) {
+  const answer<void> finish = [this, number, begin, end, done = std::move(done)](result<void> outcome) {
+    if (!outcome && is_damage(outcome.error())) outcome = described(number, begin, end, outcome.error());
+    note_outcome(number, begin, end, outcome);
+    done(std::move(outcome));
+  };
+  read([this, number, read, finish](result<void> first) {
+    if (first || !is_damage(first.error())) return finish(std::move(first));
+    PESSOA_PROBE("object_read_again");
+    if (first.error().code == ec::corrupt_data) return read(finish);
+    // This leader, or its successor, may have deleted it meanwhile.
+    read_newest([number, read, finish](result<header_ptr> newest) {
+      if (!newest && !is_damage(newest.error())) return finish(newest.error());
+      if (newest && *newest != nullptr && number < (*newest)->first)
+        return finish(error{ec::offset_out_of_range,
+                            joined("the records below offset ", (*newest)->start, " have been deleted")});
+      read(finish);
+    });
+  });
+}
+
+void object_reader::get_header(object_number number, answer<header_ptr> done) {
+  auto got = [this, number, owner = owner_, done = std::move(done)](result<bytes> data) {
+    if (!data) return done(data.error());
+    auto header = protocol::decode_object_header(*data);
+    if (!header) return done(header.error());
+    if (header->archive != context_.archive || header->key != context_.key || header->number != number)
+      return done(error{ec::corrupt_data, "it was written under another key"});
+    const auto shared = std::make_shared<const protocol::object_header>(std::move(*header));
+    if (owner == owner_) cache_.add_header(owner_, shared);
+    done(shared);
+  };
+  context_.bucket().store().read(key_of(number), 0, protocol::object_header_bytes_max,
+                                 context_.then<bytes>(std::move(got)));
+}
+
+void object_reader::read_header(object_number number, answer<header_ptr> done) {
+  if (newest_ != nullptr && newest_->number == number) return done(newest_);
+  if (auto known = cache_.find_header(owner_, number)) return done(std::move(known));
+  auto& waiting = reading_[number];
+  waiting.push_back(std::move(done));
+  if (waiting.size() > 1) return;
+  const auto header = std::make_shared<header_ptr>();
+  const auto read = [this, number, header](answer<void> tried) {
+    get_header(number, [header, tried = std::move(tried)](result<header_ptr> got) {
+      if (!got) return tried(got.error());
+      *header = *got;
+      tried({});
+    });
+  };
+  try_twice(number, offset{0}, offset{0}, read, [this, number, header](const result<void>& outcome) {
+    const auto answers = std::move(reading_.extract(number).mapped());
+    for (const auto& each : answers)
+      each(outcome ? result<header_ptr>{*header} : outcome.error());
+  });
+}
+
+void object_reader::check(const protocol::object_header& object, answer<void> done) {
+  const auto read = [this, number = object.number](answer<void> tried) {
+    get_header(number, [tried = std::move(tried)](const result<header_ptr>& got) {
+      tried(got ? result<void>{} : got.error());
+    });
+  };
+  try_twice(object.number, object.begin(), object.end, read, std::move(done));
+}
+
+// Checksums are computed on the store's thread.
+void object_reader::get_blocks(const header_ptr& object, size_t first, size_t count,
+                               const block_cache::reservation& reserved, answer<void> done) {
+  auto decoded = context_.then<std::vector<cached_block>>(
+      [this, owner = owner_, reserved, done = std::move(done)](auto blocks) {
+        if (!blocks) return done(blocks.error());
+        if (owner == owner_) cache_.add(owner_, std::move(*blocks), reserved);
+        done({});
+      });
+  context_.bucket().store().read(
+      key_of(object->number), object->encoded_size() + object->blocks[first].position,
+      size_of_blocks(*object, first, count),
+      [object, first, count, decoded = std::move(decoded)](const result<bytes>& data) {
+        decoded(data ? decode_blocks(*object, first, count, *data) : data.error());
+      });
+}
+
+void object_reader::download(const header_ptr& object, size_t first, size_t count,
+                             block_cache::reservation reserved, answer<void> done) {
+  if (reserved != nullptr) {
+    return try_twice(
+        object->number, object->begin(first), object->blocks[first + count - 1].end,
+        [this, object, first, count, reserved](answer<void> tried) {
+          get_blocks(object, first, count, reserved, std::move(tried));
+        },
+        std::move(done));
+  }
+  if (awaiting_memory_++ == 0) next_expiry_ = context_.now() + memory_poll_interval;
+  cache_.reserve(size_of_blocks(*object, first, count),
+                 context_.then<block_cache::reservation>(
+                     [this, object, first, count, done = std::move(done)](auto granted) {
+                       --awaiting_memory_;
+                       download(object, first, count, std::move(*granted), done);
+                     }));
+}
+
+std::optional<instant> object_reader::next_deadline() const {
+  return awaiting_memory_ > 0 ? std::optional{next_expiry_} : std::nullopt;
+}
+
+void object_reader::tick() {
+  if (awaiting_memory_ == 0 || context_.now() < next_expiry_) return;
+  next_expiry_ = context_.now() + memory_poll_interval;
+  cache_.expire();
+}
+
+// -- a path ---
+
+void object_reader::search(protocol::object_path path, bound reaches, answer<path_boundary> done) {
+  go_on(std::make_shared<running_search>(
+      running_search{protocol::path_search{std::move(path)}, std::move(reaches), std::move(done)}));
+}
+
+// The headers that are lost had the offsets, so their neighbours have to tell them.
+void object_reader::name_gap(running_search& search) {
+  auto& found = search.found;
+  const auto& [number, why] =
+      *search.unreadable.upper_bound(found.below != nullptr ? found.below->number : -1);
+  auto message = why.message;
+  if (found.reached != nullptr)
+    message += joined("; offsets ", found.below != nullptr ? found.below->end : context_.log.bounds.log_start,
+                      " to ", found.reached->begin() - 1, " cannot be read from the bucket");
+  found.unreadable = error{ec::corrupt_data, message};
+  gap_ = {number, *found.unreadable};
+}
+
+void object_reader::go_on(const std::shared_ptr<running_search>& search) {
+  const auto number = search->rules.next();
+  if (!number) {
+    if (!search->rules.is_exact()) name_gap(*search);
+    return search->done(std::move(search->found));
+  }
+  read_header(*number, [this, search, number = *number](const result<header_ptr>& header) {
+    if (header) {
+      const bool reached = search->reaches(**header);
+      (reached ? search->found.reached : search->found.below) = *header;
+      search->rules.saw(reached);
+    } else if (header.error().code == ec::offset_out_of_range) {
+      search->rules.saw(false);
+    } else if (is_damage(header.error())) {
+      search->unreadable.emplace(number, header.error());
+      search->rules.could_not_read();
+    } else {
+      return search->done(header.error());
+    }
+    go_on(search);
+  });
+}
+
+} // namespace pessoa::actors

@@ -1,0 +1,94 @@
+// Reads the objects of one partition, verifies every byte, and keeps headers and blocks in the node's cache.
+//
+// A missing or damaged object is read once more. Errors, beside those of the store: corrupt_data; not_found, for an object
+// that should be there; offset_out_of_range, for one that a leader has deleted by the rules. An answer comes in the actor, and
+// one from the cache before the call returns.
+#pragma once
+
+#include "actors/archive/archive_context.hpp"
+
+#include <map>
+
+namespace pessoa::actors {
+
+// The boundary that a search of a path has found.
+struct path_boundary {
+  header_ptr below,
+      reached; // the last object below the bound, and the first that reaches it; each may be null
+  std::optional<error> unreadable = {}; // objects between the two are missing or damaged
+};
+
+[[nodiscard]] inline bool is_damage(const error& why) {
+  return why.code == ec::corrupt_data || why.code == ec::not_found;
+}
+
+class object_reader {
+public:
+  template <class T>
+  using answer = std::function<void(result<T>)>;
+  using bound = std::function<bool(const protocol::object_header&)>;
+
+  explicit object_reader(const archive_context& context);
+  ~object_reader();
+  object_reader(const object_reader&) = delete;
+  object_reader& operator=(const object_reader&) = delete;
+
+  // By a new listing. Null: the partition has no object.
+  void read_newest(answer<header_ptr> done);
+  // Of the few newest. Null: none of them has a sound header.
+  void read_newest_intact(answer<header_ptr> done);
+  void read_header(protocol::object_number number, answer<header_ptr> done);
+  // Reads a known header again.
+  void check(const protocol::object_header& object, answer<void> done);
+  // `reaches` is false for the first objects of the path, and true for the rest.
+  void search(protocol::object_path path, bound reaches, answer<path_boundary> done);
+
+  // Puts `count` blocks into the cache, with one request. Without a reservation it waits for memory.
+  void download(const header_ptr& object, size_t first, size_t count, block_cache::reservation reserved,
+                answer<void> done);
+  [[nodiscard]] std::shared_ptr<const cached_block> cached(offset at) const {
+    return cache_.find(owner_, at);
+  }
+  [[nodiscard]] bool is_cached(offset at) const { return cache_.has(owner_, at); }
+  void mark_read(const cached_block& block) const { cache_.mark_read(owner_, block.end); }
+  // While a download waits for memory, tick() has to run now and then.
+  [[nodiscard]] std::optional<instant> next_deadline() const;
+  void tick();
+
+  // Of an object that is still wanted.
+  [[nodiscard]] std::optional<error> damage() const;
+  // In this object or one of the next few.
+  [[nodiscard]] bool damage_is_near(protocol::object_number number) const;
+
+private:
+  struct running_search;
+  using attempt = std::function<void(answer<void>)>;
+
+  void list_newest(bool again, answer<header_ptr> done);
+  void first_intact(std::vector<listed_object> objects, answer<header_ptr> done);
+  void get_header(protocol::object_number number, answer<header_ptr> done);
+  void get_blocks(const header_ptr& object, size_t first, size_t count,
+                  const block_cache::reservation& reserved, answer<void> done);
+  // [begin, end): the offsets of the blocks that are read; empty for the header.
+  void try_twice(protocol::object_number number, offset begin, offset end, const attempt& read,
+                 answer<void> done);
+  void note_outcome(protocol::object_number number, offset begin, offset end, const result<void>& outcome);
+  void name_gap(running_search& search);
+  void go_on(const std::shared_ptr<running_search>& search);
+  [[nodiscard]] std::string key_of(protocol::object_number number) const;
+  [[nodiscard]] error described(protocol::object_number number, offset begin, offset end,
+                                const error& why) const;
+
+  const archive_context& context_;
+  block_cache& cache_;
+  block_cache::owner owner_;
+  header_ptr newest_; // of all listings so far
+  std::map<protocol::object_number, std::vector<answer<header_ptr>>> reading_;
+  std::map<std::pair<protocol::object_number, offset>, error> damaged_; // with the end of the blocks, or 0
+  std::optional<std::pair<protocol::object_number, error>>
+      gap_; // the last of them whose offsets a search has found
+  size_t awaiting_memory_ = 0;
+  instant next_expiry_{};
+};
+
+} // namespace pessoa::actors

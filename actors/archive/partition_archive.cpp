@@ -1,0 +1,48 @@
+#include "actors/archive/partition_archive.hpp"
+
+namespace pessoa::actors {
+
+void partition_archive::advance() {
+  uploads.advance();
+  chain.advance();
+  trim();
+  sweeper.advance();
+}
+
+std::optional<instant> partition_archive::next_deadline() const {
+  auto due = chain.next_deadline();
+  for (const auto next :
+       {uploads.next_deadline(), eviction.next_deadline(), sweeper.next_deadline(), objects.next_deadline()})
+    due = earlier_of(due, next);
+  return due;
+}
+
+void partition_archive::trim() {
+  const auto& log = context.log;
+  if (chain.head() == nullptr || !log.serves) return;
+  retention.advance();
+  if (log.config.evicts() && !chain.tip().is_forked() && chain.head()->start <= log.bounds.log_start
+      && context.access().may_upload)
+    eviction.advance();
+}
+
+void partition_archive::fill(archive_report& report) const {
+  report.what = uploads.state();
+  report.failure = chain.failure()     ? chain.failure()
+                   : uploads.failure() ? uploads.failure()
+                                       : sweeper.failure();
+  if (report.failure && report.what != archive_report::state::stuck)
+    report.what = archive_report::state::failing;
+  report.damage = objects.damage();
+  report.waiting_since = uploads.waiting_since();
+  if (report.waiting_since) report.waiting_bytes = chain.backlog().bytes;
+  const auto& head = chain.readable();
+  if (head == nullptr) return;
+  report.uploaded_end = head->end;
+  report.objects = static_cast<uint64_t>(protocol::object_path{*head}.size());
+  report.bucket_bytes = head->total_bytes - head->removed_bytes;
+  for (const auto& range : head->abandoned)
+    report.abandoned_objects += static_cast<uint64_t>(range.last - range.first + 1);
+}
+
+} // namespace pessoa::actors
