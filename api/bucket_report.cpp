@@ -69,10 +69,14 @@ std::string give_up_command(const std::string& topic, partition_id partition) {
 
 std::string why_stuck(const actors::archive_report& report, const std::string& topic,
                       partition_id partition) {
-  return joined("uploads have stopped, because the bucket lacks evicted records at offsets ",
-                report.log_start, " to ", report.local_start.value() - 1,
-                ": put the objects back, or delete these records with '", give_up_command(topic, partition),
-                "'");
+  const bool has_intact = report.uploaded_end > report.log_start && report.uploaded_end < report.local_start;
+  return joined(
+      "uploads have stopped, because the bucket lacks evicted records at offsets ",
+      has_intact ? report.uploaded_end : report.log_start, " to ", report.local_start.value() - 1,
+      has_intact
+          ? ": put the objects back, or copy the earlier records and then delete all evicted ones with '"
+          : ": put the objects back, or delete these records with '",
+      give_up_command(topic, partition), "'");
 }
 
 std::string describe_damage(const error& damage, const std::string& topic, partition_id partition) {

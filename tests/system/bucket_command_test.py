@@ -118,11 +118,13 @@ class BucketCommand(BucketCommandWorld):
         self.fails(4, r"no partition orders\[7\]", "bucket", "give-up", "orders", "-p", "7", "--yes")
         files = self.objects("orders")
         self.numbered[1].end()
-        for file in files:
+        for file in files[1:]:
             file.unlink()
         node = self.start_numbered(1, *self.bucket_flags())
         self.ok("produce", "orders", stdin=b"kept\n")
-        self.all_nodes_say(rf"orders\[0\]: uploads have stopped.* offsets 0 to {RECORDS - 1}.*'pessoa bucket give-up orders -p 0'")
+        intact = self.eventually(lambda: self.status()["partitions"][0], lambda first: first["state"] == "stuck")["uploadedEnd"]
+        self.assertEqual(len(self.ok("consume", "orders", "-n", str(intact)).out.split()), intact)
+        self.all_nodes_say(rf"orders\[0\]: uploads have stopped.* {intact} to {RECORDS - 1}.*copy.*'pessoa bucket give-up orders -p 0'")
         self.assertEqual((self.run_command("bucket").status, node.metric(r'pessoa_bucket_partitions\{state="stuck"\}')), (3, 1))
         self.fails(2, f"(?s)would delete .* 0 to {RECORDS - 1} .*--yes", "bucket", "give-up", "orders", "-p", "0")
         self.assertEqual(self.status()["partitions"][0]["logStart"], 0)

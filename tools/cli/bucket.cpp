@@ -204,13 +204,15 @@ int give_up_records(console& term, const bucket_options& o, const client::cluste
                        "'pessoa bucket' names the partitions that lack objects");
   if (!is_stuck && !o.before) return term.usage(name + ": " + found->damage, "pessoa bucket give-up");
   const auto end = o.before.value_or(found->local_start);
-  if (end <= found->log_start || end > found->local_start)
-    return term.usage(joined("--before must be above ", found->log_start, " and at most ", found->local_start,
-                             ", because only evicted records can be given up"),
+  const auto end_max = std::max(found->local_start, found->uploaded_end);
+  if (end <= found->log_start || end > end_max)
+    return term.usage(joined("--before must be above ", found->log_start, " and at most ", end_max,
+                             ", because only uploaded records can be given up"),
                       "pessoa bucket give-up");
   const auto records = joined("the records of ", name, " at offsets ", found->log_start, " to ", end - 1);
   if (!o.yes)
-    return ask_for_yes(term, "this would delete " + records + " for ever, also those in intact objects");
+    return ask_for_yes(term, "this would delete " + records
+                                 + " for ever, also those that can still be read: copy them first");
   if (const auto done = client::admin{cluster}.delete_records(at, end); !done)
     return fail_at_runtime(term, done.error());
   term.say(records + " are deleted");
