@@ -27,6 +27,7 @@ pessoa_library(pessoa_sim_core PLANTED PRECOMPILED pessoa_actor_headers
     run/fault.cpp
     run/injector.cpp
     run/targets.cpp
+    world/bucket.cpp
     world/connection.cpp
     world/net.cpp
     world/node_flags.cpp
@@ -43,7 +44,10 @@ pessoa_library(pessoa_sim_core PLANTED PRECOMPILED pessoa_actor_headers
 # Clients, drawn faults and checkers in that world. Planted libraries as above.
 pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
   SOURCES
+    check/archived_objects.cpp
     check/backup_check.cpp
+    check/bucket_checks.cpp
+    check/bucket_checks_at_rest.cpp
     check/client_checks.cpp
     check/cluster_checks.cpp
     check/copies.cpp
@@ -69,9 +73,11 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     run/faults.cpp
     run/faults_of_disks.cpp
     run/faults_of_processes.cpp
+    run/faults_of_the_bucket.cpp
     run/features.cpp
     run/forming_run.cpp
     run/knobs.cpp
+    run/loss_run.cpp
     run/mixed.cpp
     run/operator_actions.cpp
     run/restores.cpp
@@ -117,6 +123,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/reader.cpp
     workload/stream_application.cpp
     workload/stream_model.cpp
+    workload/time_searcher.cpp
     workload/transaction_clients.cpp
     workload/transaction_history.cpp
     workload/transaction_writer.cpp

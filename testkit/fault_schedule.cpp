@@ -31,6 +31,7 @@ result<sim::fault> parse_fault(const fault& what, duration span) {
   const bool of_disk = out.action == fault_action::slow_disk || out.action == fault_action::hung_disk
                        || out.action == fault_action::full_disk;
   if (of_disk && program_in(what.who)) return invalid_fault("faults of disks strike nodes only");
+  if (out.action == fault_action::bucket_down) return invalid_fault("the test kit's cluster has no bucket");
   if (out.span < 0) return invalid_fault("its span is negative");
   if (out.span == 0 && !sim::ends_process(out.action)) return invalid_fault("it needs a span, such as 5s");
   if (out.delay < sim::millisecond || out.delay > sim::second)

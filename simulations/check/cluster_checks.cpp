@@ -43,6 +43,9 @@ void cluster_checks::look_at(const protocol::metadata_image& image, const node_p
 
 void cluster_checks::learn(const protocol::metadata_image& image) {
   newest_ = image.last();
+  topics_.clear();
+  for (const auto& [id, topic] : image.topics())
+    topics_.insert(id);
   for (auto& [id, node] : image.nodes())
     if (!node.fenced && node.registration.feature_level < image.feature_level())
       world_.fail("the_oldest_sets_the_level", "the cluster has feature level "

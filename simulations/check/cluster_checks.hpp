@@ -17,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,8 @@ public:
   [[nodiscard]] restore_checks& restores() { return restores_; }
   [[nodiscard]] replica_damage& damaged_replicas() { return damaged_replicas_; }
 
+  // Whether the newest metadata that any node has applied has the topic.
+  [[nodiscard]] bool has_topic(const topic_id& id) const { return topics_.contains(id); }
   // The highest high watermark of the partition that was shown to a client.
   [[nodiscard]] offset shown(const partition_key& key) const;
   // The highest epoch in which a node has led the partition "TOPICID-INDEX"; no_epoch if none has.
@@ -91,6 +94,7 @@ private:
   // Topics of which each replica takes old records away at its own times. True: also by age, whatever their keys.
   std::map<topic_id, bool> compacted_;
   metadata_index newest_{-1};
+  std::set<topic_id> topics_;
   std::map<node_id, const node_place*> places_;
   std::map<const node_place*, durability_check> disks_;
   quorum_checks quorum_;

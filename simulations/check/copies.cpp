@@ -77,6 +77,13 @@ void each_frame(const node_place& node, const std::string& directory, const part
   }
 }
 
+replica_starts starts_on_disk(const node_place& node, const partition_key& key) {
+  const auto data = node.disk().content(node.settings().data + "/topics/" + to_string(key) + "/state");
+  const auto state = persistence::log_state::decode(data.value_or(byte_view{}));
+  if (!state) return {};
+  return {state->log_start, state->local_start()};
+}
+
 std::optional<std::string> difference(const partition_key& key, const node_place& one,
                                       const node_place& other, offset end) {
   auto first = batches_on(one, key), second = batches_on(other, key);

@@ -15,6 +15,12 @@ using frame_taker = std::function<void(const persistence::frame_view& frame, byt
 void each_frame(const node_place& node, const std::string& directory, const partition_key& key,
                 const frame_taker& take);
 
+// As the replica's `state` file has them; 0 if that cannot be read.
+struct replica_starts {
+  offset log_start{0}, local_start{0};
+};
+replica_starts starts_on_disk(const node_place& node, const partition_key& key);
+
 // Where the copies differ below `end`, in words; nullopt: nowhere.
 [[nodiscard]] std::optional<std::string> difference(const partition_key& key, const node_place& one,
                                                     const node_place& other, offset end);

@@ -32,6 +32,11 @@ constexpr world_time stall_max = 14 * second;
 
 } // namespace
 
+const protocol::partition_leader* leader_that_ran(const process& ran) {
+  const auto* partition = quick_cast<const leader_self>(ran.ran_actor());
+  return partition != nullptr ? partition->state.leader() : nullptr;
+}
+
 node_checks::node_checks(world& of, node_place& node, cluster_checks& together,
                          std::function<damage(const partition_key&)> damaged)
     : world_(of), node_(node), together_(together), damaged_(std::move(damaged)),

@@ -23,6 +23,9 @@ struct leader_state;
 
 namespace pessoa::sim {
 
+// The leader whose step the last one was; null after any other step.
+const protocol::partition_leader* leader_that_ran(const process& ran);
+
 class node_checks {
 public:
   // Lives as long as the world runs.

@@ -13,18 +13,12 @@ std::string replica_folder(const node_place& node, const partition_key& key) {
   return node.settings().data + "/topics/" + to_string(key);
 }
 
-offset log_start_on_disk(const node_place& node, const partition_key& key) {
-  const auto data = node.disk().content(replica_folder(node, key) + "/state");
-  const auto state = persistence::log_state::decode(data.value_or(byte_view{}));
-  return state ? state->log_start : offset{0};
-}
-
 } // namespace
 
 std::optional<std::string> replica_damage::strike(node_place& node, const partition_key& key,
                                                   offset committed_end, random_source& random) {
   const auto folder = replica_folder(node, key);
-  const auto start = log_start_on_disk(node, key);
+  const auto start = starts_on_disk(node, key).local_start;
   std::vector<std::pair<offset, std::vector<uint8_t>>> committed;
   each_frame(node, folder, key, [&](const persistence::frame_view& frame, byte_view batch) {
     if (frame.header.base >= start && frame.header.base < committed_end && !batch.empty())
@@ -61,7 +55,7 @@ bool replica_damage::has(const node_place& node, const partition_key& key) const
 
 std::optional<std::string> replica_damage::unrepaired() const {
   for (const auto& one : flips_)
-    if (!one.node->retired() && one.remains() && one.base >= log_start_on_disk(*one.node, one.key))
+    if (!one.node->retired() && one.remains() && one.base >= starts_on_disk(*one.node, one.key).local_start)
       return one.path + " of " + one.node->name() + " is still damaged";
   return std::nullopt;
 }

@@ -1,6 +1,8 @@
 #include "simulations/check/resources.hpp"
 
 #include "actors/controller/controller_state.hpp"
+#include "actors/routing.hpp"
+#include "schema/internal_topics.hpp"
 #include "simulations/world/quick_cast.hpp"
 
 #include <caf/local_actor.hpp>
@@ -119,6 +121,11 @@ void resources::judge_rest(world_time span) {
   auto files = node_.disk().open_files();
   const auto logs = node_.settings().data + "/topics/";
   std::erase_if(files, [&](auto& path) { return !path.starts_with(logs); });
+  // The groups' offsets are read once in each bucket interval, which may be too short to close their logs.
+  const auto routes = node_.environment()->routes->load();
+  if (const auto* offsets = routes->find(offsets_topic);
+      offsets != nullptr && !node_.settings().bucket.empty())
+    std::erase_if(files, [&](auto& path) { return path.starts_with(logs + to_string(offsets->id)); });
   if (!files.empty()) world_.fail(rest, "a node without clients holds files of logs open: " + named(files));
 }
 

@@ -4,6 +4,7 @@
 #include "persistence/data_directory.hpp"
 #include "persistence/log/log_files.hpp"
 #include "schema/base/joined.hpp"
+#include "simulations/check/archived_objects.hpp"
 #include "simulations/check/copies.hpp"
 
 #include <algorithm>
@@ -57,6 +58,17 @@ std::set<restore_checks::batch> restore_checks::on_disks(where which) const {
   return out;
 }
 
+// Abandoned objects are set aside.
+std::set<restore_checks::batch> restore_checks::kept(where which) const {
+  auto out = on_disks(which);
+  for (const auto& [key, objects] : archived_partitions(world_.bucket()))
+    for (const auto& [number, object] : objects)
+      if (which == where::anywhere || is_on_path(objects.rbegin()->second.header, number))
+        for (const auto& header : batches_of(object).value_or(std::vector<batch_header>{}))
+          out.emplace(key, header.base_offset, header.epoch, header.crc);
+  return out;
+}
+
 // Of two batches at one offset, the one of the later epoch has replaced the other.
 std::set<restore_checks::batch> restore_checks::committed_on_disks() const {
   std::set<batch> out;
@@ -80,7 +92,7 @@ void restore_checks::before_restore(bool detectable) {
 void restore_checks::after_restore(const std::vector<node_place*>& restored) {
   for (auto* node : restored)
     applied_.erase(node);
-  auto left = on_disks(where::anywhere);
+  auto left = kept(where::anywhere);
   std::erase_if(must_stay_, [&](const batch& one) { return !left.contains(one); });
 }
 
@@ -101,7 +113,7 @@ void restore_checks::judge() {
     return joined("the committed batch at offset ", std::get<offset>(one), " of ",
                   to_string(std::get<partition_key>(one)));
   };
-  auto anywhere = on_disks(where::anywhere), in_logs = on_disks(where::logs);
+  auto anywhere = kept(where::anywhere), in_logs = kept(where::logs);
   for (auto& one : must_stay_)
     if (!anywhere.contains(one) && !may_be_removed(one))
       return world_.fail(last_disk, name(one) + " was on a disk after the restore, and is on none now");

@@ -41,6 +41,8 @@ private:
   enum class where : uint8_t { logs, anywhere };
 
   [[nodiscard]] std::set<batch> on_disks(where which) const;
+  // On a disk or in the bucket.
+  [[nodiscard]] std::set<batch> kept(where which) const;
   [[nodiscard]] std::set<batch> committed_on_disks() const;
   // Retention, compaction or a deletion may have removed it.
   [[nodiscard]] bool may_be_removed(const batch& one) const;

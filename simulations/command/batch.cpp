@@ -205,7 +205,8 @@ scenario scenario_of(const batch_options& options, uint64_t seed) {
   static const auto together = scenarios_where([](auto& known) { return known.nodes > 1; });
   seeded_random random{seed ^ 0x5ca1ab1e};
   auto& one = *alone[random.below(alone.size())];
-  return random.below(seeds_a_cluster) == 0 ? *together[random.below(together.size())] : one;
+  return concrete_scenario(
+      random.below(seeds_a_cluster) == 0 ? *together[random.below(together.size())] : one, seed);
 }
 
 judged judge_seed(const batch_options& options, uint64_t seed) {

@@ -23,7 +23,8 @@ workload = { writers = 2, plain_writers = 0, readers = 2 }
 # client = { linger.ms = 20 }
 
 # at:         from the start of the load
-# do:         kill, stop, power, pause, cut_off, cut_link, slow_link, slow_disk, hung_disk, full_disk
+# do:         kill, stop, power, pause, cut_off, cut_link, slow_link, slow_disk, hung_disk, full_disk,
+#             bucket_down (beside bucket = true)
 # who:        node 2, leader t1/0, follower t1/0, controller, coordinator g, site east, all
 # for, until: when that same node is healed. Without them, kill, stop and power restart it at once
 timeline = [

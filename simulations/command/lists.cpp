@@ -1,6 +1,7 @@
 #include "simulations/command/lists.hpp"
 
 #include "simulations/check/backup_check.hpp"
+#include "simulations/check/bucket_checks.hpp"
 #include "simulations/check/cut_check.hpp"
 #include "simulations/check/durability.hpp"
 #include "simulations/check/expectations.hpp"
@@ -28,6 +29,7 @@
 #include "simulations/workload/mirror_client.hpp"
 #include "simulations/workload/queue_history.hpp"
 #include "simulations/workload/stream_application.hpp"
+#include "simulations/workload/time_searcher.hpp"
 #include "simulations/workload/transaction_history.hpp"
 
 namespace pessoa::sim {
@@ -151,6 +153,7 @@ const named_list& checkers() {
          "a leader whose disk is stalled asks for a successor, if enough replicas are in sync"},
         {faults::target_check, "every step of a timeline finds the node that it is aimed at"},
         {"stored_once", "a record of an idempotent producer is stored once"},
+        {time_searcher::check, time_searcher::about},
         {progress_check::name, progress_check::about},
         {"the_deposed_step_down", "a leader of the metadata log steps down when it cannot reach a majority"},
         {"the_oldest_sets_the_level", "a cluster has no higher feature level than each of its nodes"},
@@ -164,6 +167,7 @@ const named_list& checkers() {
         {"terms_are_won", "a node that could not win an election of the metadata log begins no term"},
         {"what_stands_is_found", "no producer is told that there is no topic that was there before it asked"},
     };
+    out.insert(out.end(), bucket_checks::all.begin(), bucket_checks::all.end());
     out.insert(out.end(), storage_checkers().begin(), storage_checkers().end());
     return out;
   }();

@@ -152,6 +152,18 @@ const named_list& probes() {
       {"queue_store_timed_out", "a request waited in vain for the store of a queue's progress"},
       {"queue_surplus_returned", "our worker gave back jobs that its program did not want"},
       {"queue_worker_lost", "a worker's last connection ended while it held records"},
+      // -- the bucket ---
+      {"abandoning_refused", "a leader that lacks the bucket's records did not get the controller's consent"},
+      {"blocks_read_ahead", "blocks were downloaded before a consumer asked for them"},
+      {"bucket_lacks_evicted_records", "a leader found no object for records that it has evicted"},
+      {"dead_object_deleted", "an object below the newest one's path was deleted"},
+      {"fetch_served_from_bucket", "a fetch was answered from a downloaded block"},
+      {"leader_evicted", "a leader raised its local start"},
+      {"log_start_published_alone", "an object without records was uploaded"},
+      {"object_number_taken", "an upload found that its number was used"},
+      {"object_read_again", "an object that was missing or damaged was read once more"},
+      {"objects_abandoned", "a leader began an object that abandons those of a lost history"},
+      {"time_searched_in_bucket", "a search by time looked at objects"},
       // -- the world ---
       {"kafka_incremental_fetch", "a Kafka client continued a fetch session"},
       {"idle_partition_woken", "an idle partition of a fetch session became active"},

@@ -64,7 +64,7 @@ std::optional<shrunk> shrink(const batch_options& options, uint64_t seed) {
   auto whole = spelled_out(scenario_of(options, seed));
   auto first = run_seed(whole, seed);
   if (first.verdict != verdict::failed) return std::nullopt;
-  if (whole.founders > 0) return shrunk{whole, std::move(first), 1};
+  if (whole.founders > 0 || whole.loss) return shrunk{whole, std::move(first), 1};
   if (whole.directories > 0) {
     whole.first_directory = *first.failed_directory;
     whole.directories = 1;
@@ -142,6 +142,10 @@ std::string to_toml(const scenario& what) {
   if (what.founders > 0)
     return fmt::format("title = \"{}\"\ncluster = {{ nodes = {}, founders = {}, seconds = {} }}\n",
                        what.title, what.nodes, what.founders, what.seconds);
+  if (what.loss)
+    return fmt::format(
+        "title = \"{}\"\ncluster = {{ nodes = {}, seconds = {}, partitions = {} }}\nloss = \"{}\"\n",
+        what.title, what.nodes, what.seconds, what.partitions, loss_kinds[static_cast<size_t>(*what.loss)]);
   auto given = [](const char* name, int32_t value) {
     return value == 0 ? "" : fmt::format("{} = {}, ", name, value);
   };
@@ -159,6 +163,7 @@ std::string to_toml(const scenario& what) {
                          "workload = {{ {} }}\ndraw = {{ node = {}, topics = {}, clients = {} }}\n",
                          what.title, of_nodes, what.seconds, what.topics, what.partitions, workload,
                          what.draw_node, what.draw_topics, what.draw_clients);
+  if (what.bucket_percent > 0) out += fmt::format("bucket = {}\n", what.bucket_percent);
   out += table_of("node", what.node) + table_of("topic", what.topic) + table_of("client", what.client);
   out += table_of(what.expect) + fmt::format("final_crash = {}\n", what.final_crash);
   if (what.all_faults) return out;
@@ -179,7 +184,7 @@ std::string as_timeline(scenario what, const outcome& run) {
   const std::set<std::string> expressible{
       "kill",     "power",     "restart",   "early_stop",    "stop",       "pause",     "cut_off",
       "cut_link", "unheard",   "slow_link", "slow_disk",     "stuck_disk", "hung_disk", "full_disk",
-      "kill_all", "power_all", "hostile",   "below_reserve", "last_byte",  "site_cut"};
+      "kill_all", "power_all", "hostile",   "below_reserve", "last_byte",  "site_cut",  "bucket_down"};
   const auto calm = what.calm_begins();
   what.all_faults = false;
   what.faults.clear();

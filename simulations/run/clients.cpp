@@ -154,6 +154,12 @@ void clients::add_reader(const std::string& name, const std::vector<std::string>
   in.connect([r = readers_.back().get()] { r->start(); });
 }
 
+void clients::add_time_searcher(const std::string& name) {
+  auto& in = add(name);
+  searchers_.push_back(std::make_unique<time_searcher>(in, history_, topics_));
+  in.connect([searcher = searchers_.back().get()] { searcher->start(); });
+}
+
 void clients::add_administrator() {
   administrator_options options;
   options.kept = topics_;
@@ -161,6 +167,7 @@ void clients::add_administrator() {
   options.partitions = what_.partitions;
   options.resizes = what_.resizers > 0;
   options.removes = what_.removers > 0;
+  options.has_bucket = what_.has_bucket();
   // As in Kafka, the successor of a static group leader does not assign partitions that its predecessor has missed.
   options.adds_partitions = what_.group_static_members == 0;
   if (transactions_) options.trimmed = {trimmed_topic};
@@ -207,6 +214,8 @@ void clients::work() {
   for (int32_t i = 1; i <= what_.readers; ++i)
     add_reader("reader" + std::to_string(i), topics_);
   if (!churning_.empty()) add_reader("churn reader", churning_, 50);
+  for (int32_t i = 1; i <= what_.time_searchers; ++i)
+    add_time_searcher("time searcher" + std::to_string(i));
   write_compacted();
   if (what_.administrators > 0) add_administrator();
   foreign_ = std::make_unique<foreign_clients>(world_, history_, topics_, "10.0.2.");
@@ -333,6 +342,7 @@ void clients::end() {
   if (queue_) queued_records_ = queue_->acknowledged_records();
   queue_.reset();
   if (transactions_) transactions_->end();
+  searchers_.clear();
   readers_.clear();
   writers_.clear();
   processes_.clear();

@@ -14,6 +14,7 @@
 #include "simulations/workload/queue_clients.hpp"
 #include "simulations/workload/reader.hpp"
 #include "simulations/workload/stream_application.hpp"
+#include "simulations/workload/time_searcher.hpp"
 #include "simulations/workload/transaction_clients.hpp"
 #include "simulations/workload/writer.hpp"
 
@@ -76,6 +77,7 @@ private:
                   std::map<std::string, std::string> settings = {});
   void add_reader(const std::string& name, const std::vector<std::string>& topics,
                   uint32_t begin_per_mille = 0);
+  void add_time_searcher(const std::string& name);
   void add_administrator();
   void add_group();
 
@@ -88,6 +90,7 @@ private:
   std::vector<std::unique_ptr<client_process>> processes_;
   std::vector<std::unique_ptr<writer>> writers_;
   std::vector<std::unique_ptr<reader>> readers_;
+  std::vector<std::unique_ptr<time_searcher>> searchers_;
   std::unique_ptr<administrator> administrator_;
   std::unique_ptr<foreign_clients> foreign_;
   std::unique_ptr<group_churn> group_;

@@ -15,9 +15,9 @@ namespace {
 using step_keys = std::map<std::string, std::string>;
 
 // In the order of fault_action.
-const std::vector<std::string_view> action_names{"kill",      "stop",     "power",     "pause",
-                                                 "cut_off",   "cut_link", "slow_link", "slow_disk",
-                                                 "hung_disk", "full_disk"};
+const std::vector<std::string_view> action_names{"kill",      "stop",      "power",      "pause",
+                                                 "cut_off",   "cut_link",  "slow_link",  "slow_disk",
+                                                 "hung_disk", "full_disk", "bucket_down"};
 constexpr world_time span_max = 3600 * second;
 
 error invalid(std::string message) { return {ec::invalid_argument, std::move(message)}; }

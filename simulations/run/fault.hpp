@@ -27,6 +27,7 @@ enum class fault_action : uint8_t {
   slow_disk,
   hung_disk,
   full_disk,
+  bucket_down,
 };
 std::string_view to_string(fault_action action);
 // Error: invalid_argument, with the valid names.

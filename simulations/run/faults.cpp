@@ -68,6 +68,11 @@ const std::vector<fault_kind>& fault_kinds() {
       {"last_byte", "the disks of one, some or all nodes have no free byte for a while", 0},
       {"drift", "a machine's clock runs too fast or too slow"},
       {"wall_jump", "a machine's wall clock jumps"},
+      {"bucket_down", "one node, or all, cannot reach the bucket for a while"},
+      {"bucket_errors", "requests to the bucket fail now and then, before or after their effect"},
+      {"bucket_late", "requests to the bucket are slow or fail, and changes take effect long after that"},
+      {"bucket_damage", "a read of an object returns a wrong bit, once"},
+      {"bucket_slow", "all requests to the bucket take long"},
   };
   return kinds;
 }
@@ -101,6 +106,7 @@ faults::faults(world& of, const scenario& what, world_time begin, world_time end
   arrange_damage(what);
   arrange_network(what);
   arrange_clocks(what);
+  if (what.has_bucket()) arrange_bucket(what);
   if (world_.nodes().size() > 1) arrange_cluster(what);
   if (world_.nodes().size() > 2) arrange_restores(what);
 }
@@ -126,6 +132,8 @@ std::string faults::why_none_struck() const {
     lines += "\n  " + kind;
     if (kind == "site_cut" && world_.net().sites().racks.size() < 2)
       lines += R"( needs sites: cluster = { nodes = 3, sites = ["east", "west", "north"] })";
+    else if (strikes_bucket(kind) && !streams_.contains(kind))
+      lines += " needs a bucket: bucket = true";
     else if (!streams_.contains(kind))
       lines += " needs more nodes: cluster = { nodes = 3 }";
     else if (switched_off_.contains(kind))
@@ -376,6 +384,7 @@ void faults::calm() {
   calm_ = true;
   restores_.calm();
   injector_.calm();
+  world_.bucket().calm();
   auto& net = world_.net();
   net.options() = net_options{};
   net.unblock_all();

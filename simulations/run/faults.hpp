@@ -77,6 +77,7 @@ private:
   bool cut_clients(random_source& random);
   void arrange_cluster(const scenario& what);
   void arrange_clocks(const scenario& what);
+  void arrange_bucket(const scenario& what);
   void arrange_restores(const scenario& what);
   void came(const std::string& kind) { ++counts_[kind]; }
   // The one that is aimed at. Else in a cluster one that already is in trouble, when as many are as the scenario allows at a time.

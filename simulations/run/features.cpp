@@ -15,7 +15,7 @@ const std::vector<std::string>& feature_names() {
                                  "delete_records",    "recreated_topics", "moves",
                                  "internal_moves",    "drains",           "removed_nodes",
                                  "backups",           "queues",           "mirrors",
-                                 "follower_reads",    "round_trip"};
+                                 "follower_reads",    "round_trip",       "eviction"};
     out.insert(out.end(), mixed_fault_kinds().begin(), mixed_fault_kinds().end());
     return out;
   }();

@@ -214,22 +214,8 @@ private:
   }
 
   outcome summarize() {
-    outcome out;
-    out.scenario = what_.name;
-    out.seed = world_.seed();
-    out.trace = world_.tracing().value();
-    out.virtual_seconds = static_cast<double>(world_.now()) / second;
-    out.steps = world_.steps();
-    out.steps_of = world_.steps_of();
+    auto out = outcome_of(world_, what_.name);
     out.faults = faults_;
-    if (const auto& failed = world_.failed()) {
-      out.verdict = verdict::failed;
-      out.reason = failed->check;
-      out.why = failed->why;
-    }
-    for (const auto& [name, passed] : passed_probes())
-      out.probes[std::string{name}] = passed;
-    out.story = world_.story().lines();
     out.settings = knobs_.drawn();
     return out;
   }

@@ -42,6 +42,10 @@ result<void> injector::apply(const fault& what) {
     case fault_action::full_disk:
       impair_disk(what, *node);
       break;
+    case fault_action::bucket_down:
+      if (node->settings().bucket.empty()) return error{ec::not_found, "the cluster has no bucket"};
+      cut_off_bucket(what, *node);
+      break;
     }
   }
   return {};
@@ -124,6 +128,12 @@ void injector::impair_disk(const fault& what, node_place& node) {
     });
   }
   node.set_speed(speed);
+}
+
+void injector::cut_off_bucket(const fault& what, node_place& node) {
+  report(what, node, "cannot reach the bucket");
+  world_.bucket().cut_off(node.on().address(),
+                          heal_later(what, node, node.name() + " reaches the bucket again", nullptr));
 }
 
 void injector::report(const fault& what, node_place& node, const std::string& rest, node_place* other) {

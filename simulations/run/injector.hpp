@@ -32,6 +32,7 @@ private:
   void pause(const fault& what, node_place& node);
   void impair_links(const fault& what, node_place& node, const nodes& others);
   void impair_disk(const fault& what, node_place& node);
+  void cut_off_bucket(const fault& what, node_place& node);
 
   // "node 3, leader of t1/0, " and the rest.
   void report(const fault& what, node_place& node, const std::string& rest, node_place* other = nullptr);

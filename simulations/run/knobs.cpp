@@ -3,7 +3,9 @@
 #include "client/core/client_config.hpp"
 #include "schema/base/assert.hpp"
 #include "schema/base/crc32c.hpp"
+#include "schema/kafka_topic_config.hpp"
 #include "schema/topic_config.hpp"
+#include "simulations/world/bucket.hpp"
 #include "simulations/world/node_flags.hpp"
 #include "simulations/world/streams.hpp"
 
@@ -36,7 +38,7 @@ node::node_settings knobs::of_node(const std::string& address, const std::string
   auto flags = node_flags(address, join);
   what_.sites.add_flags(index, flags);
   for (auto& info : node::setting_table()) {
-    if (info.tiny.empty()) continue;
+    if (info.tiny.empty() || (info.name.starts_with("bucket-") && !what_.has_bucket())) continue;
     // Counters in offsets have to outlast the run, and a partition refuses transactional producers beyond its limit.
     if (what_.has_transactions() && (info.name == "offsets-retention" || info.name == "producers-max"))
       continue;
@@ -46,10 +48,14 @@ node::node_settings knobs::of_node(const std::string& address, const std::string
   }
   for (auto& [name, value] : what_.node)
     flags[name] = value;
+  if (what_.has_bucket()) flags["bucket"] = sim_bucket::address;
   note("node " + address, flags);
   if (what_.founders == 0) flags.emplace("listen-first", "off");
   auto loaded = node::load_settings({flags, {}, std::nullopt});
   PESSOA_ASSERT(loaded.ok(), loaded.error());
+  // The records of a run would never fill the smallest memory that the setting allows.
+  if (!what_.node.contains("bucket-memory") && draw(what_.has_bucket(), address, "bucket-memory") == tiny)
+    loaded->settings.bucket_memory_bytes = 512U << 10U;
   return std::move(loaded->settings);
 }
 
@@ -75,6 +81,7 @@ std::map<std::string, std::string> knobs::of_topic(const std::string& name, bool
   std::map<std::string, std::string> out;
   for (auto& key : topic_config_keys()) {
     if (key.tiny.empty() || (!may_shrink && key.name.starts_with("retention."))) continue;
+    if (is_bucket_setting(key.name) && !what_.has_bucket()) continue;
     auto drawn = draw(what_.draw_topics, name, key.name);
     if (drawn != usual) out.emplace(key.name, drawn == tiny ? key.tiny : key.huge);
   }

@@ -87,7 +87,7 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
 
 // Kills, full disks and lost answers are the most frequent, because most recovery code runs after them.
 int32_t mixed_percent(const std::string& kind) {
-  if (kind == "kill") return 60;
+  if (kind == "kill" || strikes_bucket(kind)) return 60;
   constexpr std::string_view frequent[] = {"below_reserve", "last_byte", "replica_damage",
                                            "client_cut",    "pause",     "site_cut"};
   return std::ranges::count(frequent, std::string_view{kind}) > 0 ? 25 : 12;
@@ -96,7 +96,8 @@ int32_t mixed_percent(const std::string& kind) {
 void mix_faults(const mixed_draws& draws, scenario& into) {
   into.all_faults = false;
   for (const auto& kind : mixed_fault_kinds())
-    if (draws.has(kind, mixed_percent(kind))) into.faults.push_back({kind, 100});
+    if (draws.has(kind, mixed_percent(kind)) && (into.has_bucket() || !strikes_bucket(kind)))
+      into.faults.push_back({kind, 100});
   into.final_crash = true;
   into.expect.recovery_within = 150 * second;
 }
@@ -120,6 +121,42 @@ void mix_settings(const mixed_draws& draws, scenario& into) {
   if (into.loses_copies() || into.leaving > 0) into.topic["min.insync.replicas"] = "2";
 }
 
+// The settings with which records reach the bucket and leave the disks within seconds, unless the scenario has others.
+void mix_bucket_settings(const mixed_draws& draws, scenario& into) {
+  constexpr const char* intervals[] = {"200ms", "200ms", "500ms", "1s"};
+  into.node.emplace("bucket-interval", intervals[draws.number("bucket-interval", 0, 3)]);
+  into.node.emplace("upkeep-interval", "200ms"); // the permit takes ten of them
+  into.topic.emplace("segment.bytes", "16384");
+  into.topic.emplace("remote.storage.enable", "true");
+  if (into.topic.contains("local.retention.ms") || into.topic.contains("local.retention.bytes")) return;
+  constexpr std::pair<const char*, const char*> limits[] = {{"local.retention.ms", "1"},
+                                                            {"local.retention.ms", "2000"},
+                                                            {"local.retention.bytes", "1"},
+                                                            {"local.retention.bytes", "20000"}};
+  into.topic.emplace(limits[draws.number("local.retention", 0, 3)]);
+}
+
+void mix_bucket(const mixed_draws& draws, scenario& into) {
+  if (into.bucket_percent == 100) return;
+  into.bucket_percent = draws.has("bucket", static_cast<int32_t>(into.bucket_percent)) ? 100 : 0;
+  if (into.has_bucket()) into.time_searchers = std::max(into.time_searchers, 1);
+}
+
+scenario mixed_scenario(const std::string& name, uint64_t seed) {
+  const mixed_draws draws{seed};
+  scenario out;
+  out.name = name;
+  out.title = "seed " + std::to_string(seed) + " of a mixed scenario";
+  out.bucket_percent = 30;
+  mix_bucket(draws, out);
+  mix_cluster(draws, out);
+  mix_workload(draws, out);
+  mix_faults(draws, out);
+  mix_settings(draws, out);
+  mix_sites(draws, out);
+  return out;
+}
+
 } // namespace
 
 const std::vector<std::string>& mixed_fault_kinds() {
@@ -136,16 +173,10 @@ const std::vector<std::string>& mixed_fault_kinds() {
 }
 
 scenario concrete_scenario(const scenario& what, uint64_t seed) {
-  if (!what.mixed) return what;
   const mixed_draws draws{seed};
-  scenario out;
-  out.name = what.name;
-  out.title = "seed " + std::to_string(seed) + " of a mixed scenario";
-  mix_cluster(draws, out);
-  mix_workload(draws, out);
-  mix_faults(draws, out);
-  mix_settings(draws, out);
-  mix_sites(draws, out);
+  auto out = what.mixed ? mixed_scenario(what.name, seed) : what;
+  mix_bucket(draws, out);
+  if (out.has_bucket()) mix_bucket_settings(draws, out);
   return out;
 }
 

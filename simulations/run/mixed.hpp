@@ -10,7 +10,8 @@ namespace pessoa::sim {
 // The kinds of faults that it draws from: all after which every checker stays on.
 const std::vector<std::string>& mixed_fault_kinds();
 
-// The scenario that the seed draws if `what` is mixed, and else `what` itself. The result is never mixed.
+// The scenario that the seed draws if `what` is mixed, and else `what` itself; in both cases with a bucket and its settings, or
+// without one. The result is never mixed, and is its own concrete scenario.
 scenario concrete_scenario(const scenario& what, uint64_t seed);
 
 } // namespace pessoa::sim

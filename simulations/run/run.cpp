@@ -1,6 +1,7 @@
 #include "simulations/run/run.hpp"
 
 #include "schema/probes.hpp"
+#include "simulations/check/bucket_checks.hpp"
 #include "simulations/check/client_checks.hpp"
 #include "simulations/check/cluster_checks.hpp"
 #include "simulations/check/expectations.hpp"
@@ -17,6 +18,7 @@
 #include "simulations/run/features.hpp"
 #include "simulations/run/forming_run.hpp"
 #include "simulations/run/knobs.hpp"
+#include "simulations/run/loss_run.hpp"
 #include "simulations/run/mixed.hpp"
 #include "simulations/run/operator_actions.hpp"
 #include "simulations/storage/storage_run.hpp"
@@ -94,6 +96,7 @@ private:
   std::vector<std::unique_ptr<survival>> survivals_;
   std::map<const node_place*, full_disk_check> full_disk_checks_;
   std::optional<reserve_check> reserve_;
+  std::optional<bucket_checks> bucket_;
   recreation_check recreation_{world_};
   operations_watch operations_{world_};
   std::set<std::string> workloads_; // that took effect
@@ -133,6 +136,10 @@ void run::add_nodes() {
   };
   together_ = std::make_unique<cluster_checks>(world_, damage_of);
   if (what_.expect.recovery_within) reserve_.emplace(world_, *together_);
+  if (what_.has_bucket())
+    bucket_.emplace(
+        world_, [this](const topic_id& id) { return together_->has_topic(id); },
+        [this](const partition_key& key) { return history_.is_damaged(to_string(key)); });
   for (auto& node : world_.nodes()) {
     checks_.push_back(std::make_unique<node_checks>(world_, node, *together_, damage_of));
     resources_.push_back(std::make_unique<resources>(world_, node));
@@ -332,7 +339,9 @@ void run::rest() {
     site_checks::await_leaders(world_);
     site_checks::watch_calm(world_, world_.now() + 5 * second);
   }
-  if (!world_.failed()) resources::watch_rest(world_, resources_, busy_after_clients());
+  if (bucket_ && !world_.failed()) bucket_->await_rest();
+  const bool retries_uploads = bucket_ && history_.any_damaged(); // of records that cannot be read
+  if (!world_.failed() && !retries_uploads) resources::watch_rest(world_, resources_, busy_after_clients());
   if (!world_.failed() && what_.backups > 0) backup_client::await_end_of_holds(world_);
   // Only what was acknowledged in the last moment may be on no disk (flush.ms).
   if (!world_.failed() && what_.topic.count("flush.messages") > 0) world_.run_until(world_.now() + second);
@@ -400,6 +409,7 @@ outcome run::go() {
     workloads_ = clients_.features();
     if (!world_.failed()) rest();
     if (!world_.failed()) read_everything();
+    if (bucket_ && !world_.failed()) bucket_->await_rest();
   }
   if (!world_.failed()) together_->restores().judge();
   if (!world_.failed()) check_expectations(world_, what_.expect, history_, load_began_);
@@ -415,22 +425,17 @@ std::set<std::string> run::features(const outcome& of) const {
   if (of.probes.contains("segment_removed_by_retention")) out.insert("retention");
   if (of.probes.contains("follower_served_read")) out.insert("follower_reads");
   if (what_.sites.round_trip > 0) out.insert("round_trip");
+  if (bucket_ && bucket_->saw_eviction()) out.insert("eviction");
   return out;
 }
 
 outcome run::summarize() {
-  outcome out;
-  out.scenario = what_.name;
-  out.seed = world_.seed();
-  out.trace = world_.tracing().value();
-  out.virtual_seconds = static_cast<double>(world_.now()) / second;
+  auto out = outcome_of(world_, what_.name);
   out.load_seconds = load_seconds_;
   for (auto& node : world_.nodes()) {
     out.batches += node.batches();
     out.addresses[node.name()] = node.on().address();
   }
-  out.steps = world_.steps();
-  out.steps_of = world_.steps_of();
   out.acknowledged = history_.acknowledged_count() + clients_.committed_records();
   out.unknown = history_.unknown_count();
   out.refused = history_.failed_count();
@@ -445,11 +450,10 @@ outcome run::summarize() {
     out.all_read_back = !history_.any_damaged() && !faults_->majority_went_back();
   }
   if (what_.hostile > 0) out.faults["hostile"] = static_cast<uint64_t>(what_.hostile);
-  if (auto& failed = world_.failed()) {
-    out.verdict = verdict::failed;
-    out.reason = failed->check;
-    out.why = failed->why;
-  } else if (out.acknowledged < what_.expect.acknowledged_min.value_or(acknowledged_min)) {
+  out.features = features(out);
+  out.settings = knobs_.drawn();
+  if (world_.failed()) return out;
+  if (out.acknowledged < what_.expect.acknowledged_min.value_or(acknowledged_min)) {
     out.verdict = verdict::idle;
     out.reason = "only " + std::to_string(out.acknowledged) + " records were acknowledged";
   } else if (out.faults.empty() && what_.wants_faults()) {
@@ -457,21 +461,36 @@ outcome run::summarize() {
     out.reason = "no fault took effect";
     out.why = faults_->why_none_struck();
   }
-  for (auto& [name, count] : passed_probes())
-    out.probes[std::string{name}] = count;
-  out.features = features(out);
-  out.story = world_.story().lines();
-  out.settings = knobs_.drawn();
   return out;
 }
 
 } // namespace
 
-outcome run_seed(const scenario& what, uint64_t seed) {
-  if (what.mixed) return run_seed(concrete_scenario(what, seed), seed);
+outcome outcome_of(world& ended, const std::string& scenario_name) {
+  outcome out;
+  out.scenario = scenario_name;
+  out.seed = ended.seed();
+  out.trace = ended.tracing().value();
+  out.virtual_seconds = static_cast<double>(ended.now()) / second;
+  out.steps = ended.steps();
+  out.steps_of = ended.steps_of();
+  if (const auto& failed = ended.failed()) {
+    out.verdict = verdict::failed;
+    out.reason = failed->check;
+    out.why = failed->why;
+  }
+  for (const auto& [name, count] : passed_probes())
+    out.probes[std::string{name}] = count;
+  out.story = ended.story().lines();
+  return out;
+}
+
+outcome run_seed(const scenario& given, uint64_t seed) {
+  const auto what = concrete_scenario(given, seed);
   passed_probes().clear();
   if (what.directories > 0) return run_directories(what, seed);
   if (what.founders > 0) return run_forming(what, seed);
+  if (what.loss) return run_loss(what, seed);
   run one{what, seed};
   return one.go();
 }

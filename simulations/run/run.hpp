@@ -16,6 +16,8 @@
 
 namespace pessoa::sim {
 
+class world;
+
 enum class verdict : uint8_t { ok, failed, idle };
 const char* to_string(verdict v);
 
@@ -48,6 +50,9 @@ struct outcome {
 // Below this the seed has shown nothing.
 inline constexpr uint64_t acknowledged_min = 200;
 
-outcome run_seed(const scenario& what, uint64_t seed);
+// As far as the world knows it: time, steps, the failure, probes and the story.
+outcome outcome_of(world& ended, const std::string& scenario_name);
+
+outcome run_seed(const scenario& given, uint64_t seed);
 
 } // namespace pessoa::sim

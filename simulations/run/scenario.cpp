@@ -92,6 +92,9 @@ result<void> read_settings(std::string_view file, const toml::node& value,
 }
 
 result<void> check_node_setting(const std::string& name, const std::string& value) {
+  if (name == "bucket" || name == "bucket-credentials")
+    return error{ec::invalid_argument,
+                 "simulated nodes reach no real bucket: write bucket = true beside 'node'"};
   PESSOA_CHECK(node::load_settings({{{"data", "data"}, {name, value}}, {}, std::nullopt}));
   return {};
 }
@@ -222,6 +225,33 @@ result<void> read_sites(std::string_view file, const toml::table& cluster, scena
   return {};
 }
 
+result<void> read_bucket(std::string_view file, const toml::node& value, scenario& into) {
+  const auto percent = value.is_boolean() ? (value.value_or(false) ? 100 : 0) : value.value_or(int64_t{-1});
+  if (percent < 0 || percent > 100)
+    return wrong(file, value.source(), "bucket is true, false, or the percentage of the seeds that have one");
+  into.bucket_percent = static_cast<uint32_t>(percent);
+  return {};
+}
+
+// After all other keys.
+result<void> read_loss(std::string_view file, const toml::table& all, scenario& into) {
+  const auto& value = *all.get("loss");
+  const auto name = value.value_or(std::string{});
+  const auto* found = std::ranges::find(loss_kinds, name);
+  if (found == std::end(loss_kinds))
+    return wrong(file, value.source(),
+                 unknown_name("loss", name, {std::begin(loss_kinds), std::end(loss_kinds)}));
+  if (into.nodes != 3 || into.founders > 0 || all.size() > (all.contains("title") ? 3U : 2U))
+    return wrong(
+        file, value.source(),
+        "a scenario with a loss has its own clients and faults: it needs cluster = { nodes = 3 }, and "
+        "beside that there may be a title only");
+  into.loss = static_cast<loss_kind>(found - std::begin(loss_kinds));
+  into.bucket_percent = 100;
+  into.draw_node = into.draw_topics = into.draw_clients = false;
+  return {};
+}
+
 // The defaults that depend on which keys a file has.
 void set_defaults(const toml::table& all, scenario& into) {
   auto* drawn = all["fault"].as_array();
@@ -245,6 +275,7 @@ world_time scenario::calm_begins() const {
 const std::vector<client_count>& client_counts() {
   static const std::vector<client_count> all{
       {"hostile", &scenario::hostile, 10},
+      {"time_searchers", &scenario::time_searchers, 10},
       {"group_watchers", &scenario::group_watchers, 100},
       {"group_members", &scenario::group_members, 100},
       {"group_kafka_members", &scenario::group_kafka_members, 100},
@@ -337,14 +368,17 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
       out.mixed = value.value_or(false);
     } else if (key == "expect") {
       PESSOA_CHECK(read_expectations(name, value, out.expect));
-    } else if (key != "timeline") {
+    } else if (key == "bucket") {
+      PESSOA_CHECK(read_bucket(name, value, out));
+    } else if (key != "timeline" && key != "loss") {
       return wrong(name, value.source(),
                    unknown_name("key", key.str(),
                                 {"title", "cluster", "workload", "timeline", "expect", "fault", "draw",
-                                 "node", "topic", "client", "final_crash", "mixed"}));
+                                 "node", "topic", "client", "final_crash", "mixed", "bucket", "loss"}));
     }
   }
   if (parsed.table().contains("timeline")) PESSOA_CHECK(read_timeline(name, parsed.table(), out));
+  if (parsed.table().contains("loss")) PESSOA_CHECK(read_loss(name, parsed.table(), out));
   if (out.mixed && parsed.table().size() > (parsed.table().contains("title") ? 2u : 1u))
     return wrong(name, parsed.table().source(),
                  "a mixed scenario draws everything: beside mixed there may be a title only");

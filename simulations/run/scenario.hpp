@@ -48,6 +48,8 @@ struct scenario {
   int32_t founders = 0; // of them, those in the --join list of all; not 0: only forming is simulated
   int32_t struck = 0;   // nodes that may be in trouble at a time; 0: as many as leave a majority
   site_layout sites;
+  uint32_t bucket_percent = 0;   // of the seeds; concrete_scenario() makes it 0 or 100
+  std::optional<loss_kind> loss; // only this loss of records is simulated, with a bucket
   int32_t topics = 2, partitions = 3;
   int32_t writers = 2, plain_writers = 1, readers = 2; // plain: without idempotence
   int32_t administrators = 0, churning_topics = 0; // clients that change topics, and topics that come and go
@@ -56,6 +58,7 @@ struct scenario {
   int32_t operators = 0; // moves partitions, drains nodes and changes replication factors
   int32_t kafka_writers = 0, kafka_readers = 0; // clients that speak Kafka's protocol
   int32_t kafka_short_writers = 0;              // they take a new producer id after each acknowledgement
+  int32_t time_searchers = 0;                   // ask for the offsets of times that readers have seen
   int32_t hostile = 0;                          // clients that mean no good
   int32_t group_members = 0, group_kafka_members = 0; // of one consumer group, which come and go
   int32_t group_static_members = 0;   // likewise, and each has a name that its next process takes
@@ -87,6 +90,7 @@ struct scenario {
   [[nodiscard]] bool wants_faults() const {
     return all_faults || !faults.empty() || (timeline && !timeline->empty());
   }
+  [[nodiscard]] bool has_bucket() const { return bucket_percent > 0; }
   [[nodiscard]] bool has_transactions() const {
     return transactors + kafka_old_transactors + kafka_transactors + backups > 0;
   }

@@ -1,5 +1,6 @@
 #include "simulations/workload/administrator.hpp"
 
+#include "schema/kafka_topic_config.hpp"
 #include "schema/topic_config.hpp"
 
 #include <algorithm>
@@ -120,7 +121,9 @@ void administrator::grow(const std::string& name) {
 }
 
 void administrator::reconfigure(const std::string& name) {
-  auto& keys = topic_config_keys();
+  auto keys = topic_config_keys();
+  if (!options_.has_bucket)
+    std::erase_if(keys, [](const auto& each) { return is_bucket_setting(each.name); });
   auto& key = keys[random().below(keys.size())];
   if (key.tiny.empty()) return;
   if (std::ranges::any_of(options_.fixed_settings, [&](auto& fixed) { return key.name.starts_with(fixed); }))

@@ -23,6 +23,7 @@ struct administrator_options {
   bool come_by_writing = false; // the node makes topics that are written to: none is promised to be absent
   std::vector<std::string> trimmed; // topics of other workloads, of which `removes` also removes records
   world_time empties_until = 0;     // until then, some removals take all records of a partition
+  bool has_bucket = false;          // else it draws no settings of the bucket
   std::vector<std::string> fixed_settings; // prefixes of the keys that it leaves alone
 };
 

@@ -239,6 +239,20 @@ std::vector<place> history::places() const {
   return out;
 }
 
+void history::begin_anew(const std::function<int64_t(const place&)>& end_of) {
+  for (auto& [name, what] : records_) {
+    if (what.is != state::refused) what.is = state::unknown;
+    what.at.reset();
+  }
+  for (auto& [at, known] : partitions_) {
+    const auto removed = std::min(known.removed_below, end_of(at));
+    known = {};
+    known.removed_below = removed;
+  }
+  pending_ = 0;
+  producer_ids_.clear();
+}
+
 // -- the end ---
 
 void history::read_whole(const place& at, int64_t start, int64_t end) {

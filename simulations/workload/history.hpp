@@ -64,6 +64,10 @@ public:
   // -- readers ---
   // Offsets of one reader's partition come in ascending order, without a gap unless the start has moved.
   void read(const place& at, int64_t offset, const std::string& name);
+  // The record that it has read there has this time.
+  void read_time(const place& at, int64_t offset, int64_t time) { partitions_[at].times[offset] = time; }
+  // By offset, as far as they are known.
+  [[nodiscard]] const std::map<int64_t, int64_t>& times(const place& at) { return partitions_[at].times; }
   // A reader was given the record there. `shown` knows the highest high watermark that a partition's leaders have had.
   void seen(const partition_key& key, int64_t offset);
   // The offset behind the newest record that any reader was given; 0 where such records may be lost.
@@ -96,6 +100,10 @@ public:
   void start_told(const place& at, int64_t start, int64_t before);
   // A removal was answered: no later leader may have the records below it.
   void stays_removed(const place& at, int64_t below);
+
+  // Committed records were lost on purpose: no earlier statement binds later ones. `end_of` tells where a partition ends now; its
+  // start may pass earlier removals up to there. Requires: all clients have gone.
+  void begin_anew(const std::function<int64_t(const place&)>& end_of);
 
   // -- the end: a reader looks at the partition from its start, and has seen [start, end) whole ---
   void begin_whole(const place& at) { partitions_[at].seen.clear(); }
@@ -145,6 +153,7 @@ private:
   };
   struct partition {
     std::map<int64_t, std::string> known; // offset -> name, from acknowledgements and reads
+    std::map<int64_t, int64_t> times;     // by offset
     std::set<int64_t> seen;               // in the last whole read
     int64_t removed_below = 0;
     int64_t gone_below = 0; // answered

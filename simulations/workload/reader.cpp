@@ -122,6 +122,7 @@ void reader::take() {
     if (whole_ && record.offset > known->second) bounds_[at].first = record.offset; // removed meanwhile
     known->second = record.offset + 1;
     history_.read(at, record.offset, std::string{record.value.value_or("")});
+    history_.read_time(at, record.offset, record.timestamp_ms);
     for (auto& [assigned, id] : assigned_)
       if (assigned.topic == at.topic && assigned.partition == at.partition)
         history_.seen({id, partition_id{at.partition}}, record.offset);

@@ -1,6 +1,7 @@
 #include "simulations/world/node_process.hpp"
 
 #include "schema/base/assert.hpp"
+#include "simulations/world/bucket.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/exit_reason.hpp>
@@ -46,6 +47,12 @@ void node_process::begin() {
                                           [this](std::function<void()> work) { add_io(std::move(work)); });
     drop_pools_.push_back(made->dropper());
     return made;
+  };
+  seams.make_store = [this](const node::node_settings&) -> result<std::unique_ptr<object_store>> {
+    auto made = options_.bucket->connect(on().address(),
+                                         [this](std::function<void()> answer) { add_io(std::move(answer)); });
+    drop_pools_.push_back(std::move(made.drop));
+    return std::move(made.store);
   };
   seams.configure_actors = [](caf::actor_system_config& config) { coordinator::install(config); };
   seams.born = [this](const caf::actor_addr& who) { actors_.push_back(who); };

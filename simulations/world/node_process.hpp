@@ -14,12 +14,15 @@
 
 namespace pessoa::sim {
 
+class sim_bucket;
+
 class node_process final : public process, private log_sink {
 public:
   struct options {
     node::node_settings settings;
     io_speed speed;
     int32_t feature_level = newest_feature_level; // of its release
+    sim_bucket* bucket = nullptr;                 // if the settings name one
   };
   node_process(timeline& time, machine& on, sim_net& net, sim_disk& disk, random_streams& random,
                options options);

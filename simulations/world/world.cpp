@@ -25,27 +25,23 @@ const actors::environment* node_place::environment() const {
   return services != nullptr ? services->env : nullptr;
 }
 
+node_process::options node_place::process_options() {
+  return {settings_, speed_, feature_level_, &world_.bucket()};
+}
+
 void node_place::start() {
   if (life_ || stranger_ || retired_ || !powered_ || world_.now() < held_until_) return;
   ++lives_;
   troubles_before_ = disk_.troubles();
   events_read_ = 0;
   world_.say(name() + " starts");
-  node_process::options options;
-  options.settings = settings_;
-  options.speed = speed_;
-  options.feature_level = feature_level_;
   life_ = std::make_unique<node_process>(world_.time(), on_, world_.net(), disk_, world_.random(),
-                                         std::move(options));
+                                         process_options());
   life_->begin();
 }
 
 std::optional<error> node_place::start_twice() {
-  node_process::options options;
-  options.settings = settings_;
-  options.speed = speed_;
-  options.feature_level = feature_level_;
-  node_process second{world_.time(), on_, world_.net(), disk_, world_.random(), std::move(options)};
+  node_process second{world_.time(), on_, world_.net(), disk_, world_.random(), process_options()};
   second.begin();
   auto why = second.failed_start();
   if (!why) second.die(false);
@@ -61,6 +57,7 @@ void node_place::lend(world_time until) {
   options.settings = settings_;
   options.settings.begin_new = true;
   options.settings.join.clear();
+  options.settings.bucket.clear();
   options.settings.kafka_listen
       .reset(); // Kafka's clients would believe it: they do not check the cluster's id
   stranger_ = std::make_unique<node_process>(world_.time(), on_, world_.net(), *strange_disk_,

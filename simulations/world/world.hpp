@@ -10,6 +10,7 @@
 // It knows no workload and no checker: those hang on `after_step` and on the timeline.
 #pragma once
 
+#include "simulations/world/bucket.hpp"
 #include "simulations/world/net.hpp"
 #include "simulations/world/node_process.hpp"
 #include "simulations/world/scheduling.hpp"
@@ -101,6 +102,7 @@ private:
   friend class world;
   // Buries what has ended by itself; called between steps.
   void look_after();
+  [[nodiscard]] node_process::options process_options();
   void collect_events();
   void end_life(bool power);
   void end_by_itself(const char* how, std::string why);
@@ -161,6 +163,7 @@ public:
   [[nodiscard]] trace& tracing() { return trace_; }
   [[nodiscard]] story_log& story() { return story_; }
   [[nodiscard]] sim_net& net() { return net_; }
+  [[nodiscard]] sim_bucket& bucket() { return bucket_; }
   [[nodiscard]] std::list<node_place>& nodes() { return nodes_; }
   [[nodiscard]] std::list<machine>& machines() { return machines_; }
   [[nodiscard]] const std::vector<process*>& programs() const { return others_; } // that are no nodes
@@ -184,6 +187,7 @@ private:
   scheduling scheduling_;
   std::list<machine> machines_;
   sim_net net_;
+  sim_bucket bucket_{time_, trace_, seed_};
   std::list<node_place> nodes_;
   std::vector<process*> others_;
   std::vector<process::item> items_; // scratch

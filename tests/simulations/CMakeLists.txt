@@ -1,5 +1,6 @@
 pessoa_test(simulations
   SOURCES
+    bucket_test.cpp
     disk_leveldb_test.cpp
     disk_test.cpp
     foreign_clients_test.cpp

@@ -36,7 +36,12 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "progress_beyond_the_log", "retry_mark_stands_still", "retry_before_its_store", "retried_record_passes_a_hold",
                   "unanswered_job_is_confirmed", "acknowledgement_not_repeated", "follower_ignores_open_transactions",
                   "follower_says_out_of_range", "follower_serves_uncommitted", "answers_to_old_fetches", "sent_counts_as_synced",
-                  "restore_after_promotion"]
+                  "restore_after_promotion", "objects_overwritten", "upload_answer_replaces_listing", "uncommitted_records_uploaded",
+                  "objects_deleted_before_publishing", "dead_objects_swept_once", "deposed_leader_abandons", "higher_epoch_fits",
+                  "start_at_the_head_unpublished", "abandoned_objects_swept", "lost_start_passes_the_fork",
+                  "head_compared_by_epoch_alone", "permit_beside_foreign_catalogs", "evicted_producers_not_handed_over",
+                  "local_start_becomes_log_start", "blocks_without_aborted_ranges", "eviction_passes_the_head",
+                  "search_skips_an_object", "repeated_answer_is_a_divergence", "deleted_folders_checked_once", "catalog_misses_topics"]
 
 
 def sim(*arguments):
