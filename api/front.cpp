@@ -52,7 +52,7 @@ result<void> refuse_kafka_only_settings(const caller& who, const actors::routing
   return {};
 }
 
-// Whoever asks for uploads must not believe that they happen. A topic that has the value keeps it.
+// A user who asks for uploads must not believe that they happen. A topic that has the value keeps it.
 result<void> refuse_uploads_without_bucket(const front& node, const std::string& topic,
                                            const std::map<std::string, std::string>& config) {
   const auto given = config.find(std::string{remote_storage_setting});

@@ -6,13 +6,15 @@ object_chain::object_chain(const archive_context& context, object_reader& object
     : context_(context), objects_(objects), pause_(context.bucket().settings().interval / 120) {}
 
 void object_chain::advance() {
-  if (!is_current_ && !listing_ && pause_.is_over(context_.now())) list();
+  if (!is_current() && !listing_ && pause_.is_over(context_.now())) list();
   announce();
   if (!measuring_ && context_.log.serves && (head_ != nullptr || context_.log.config.uploads())) measure();
 }
 
 void object_chain::list() {
   listing_ = true;
+  is_current_ = false;
+  compared_start_ = context_.log.bounds.log_start;
   objects_.read_newest([this](const result<header_ptr>& newest) {
     if (!newest && newest.error().code == ec::corrupt_data && readable() == nullptr)
       return objects_.read_newest_intact([this, why = newest.error()](const result<header_ptr>& intact) {

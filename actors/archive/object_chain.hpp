@@ -18,7 +18,10 @@ public:
   void invalidate() { is_current_ = false; }
 
   [[nodiscard]] bool is_known() const { return is_known_; }
-  [[nodiscard]] bool is_current() const { return is_current_; }
+  // An object that did not fit may do so once the log start has passed it.
+  [[nodiscard]] bool is_current() const {
+    return is_current_ && (head_ == newest_ || compared_start_ == context_.log.bounds.log_start);
+  }
   [[nodiscard]] const header_ptr& newest() const { return newest_; }
   [[nodiscard]] const header_ptr& head() const { return head_; }
   // The head. Without one, the newest intact object of this log's history, whose path can still be read.
@@ -53,6 +56,7 @@ private:
   object_reader& objects_;
   header_ptr newest_, head_, readable_;
   instant listed_at_{};
+  offset compared_start_{0};
   bool is_announced_ = true;
   bool is_known_ = false, is_current_ = false, listing_ = false;
   std::optional<error> failure_;

@@ -179,7 +179,9 @@ void uploader::report_loss() {
 void uploader::begin(upload_slots::ticket slot) {
   const auto tip = chain_.tip();
   const auto access = context_.access();
-  const auto next = access.may_upload && (access.has_permit || !tip.is_forked()) ? plan() : std::nullopt;
+  const bool may_abandon = tip.is_forked() && access.has_permit && confirmed_loss_ == tip.newest->number;
+  const auto next =
+      chain_.is_current() && access.may_upload && (may_abandon || !tip.is_forked()) ? plan() : std::nullopt;
   if (!next || (!has_records() && !protocol::has_news(*next, tip))) return void(running_ = false);
 
   const auto bytes_max = context_.bucket().uploads().object_bytes();

@@ -49,7 +49,7 @@ TEST_CASE("object keys: a listing begins with the newest", "[bucket]") {
 TEST_CASE("objects: header and blocks are read as they were written", "[bucket]") {
   object_header header;
   const auto object = object_of_two_blocks(header);
-  CHECK(decode_object_header(object).value() == header);
+  CHECK((decode_object_header(object).value() == header));
   CHECK(header.end == offset{14});
   CHECK(header.total_bytes == 1000 + object.size() - header.encoded_size());
   CHECK(header.max_time == timestamp{300});
