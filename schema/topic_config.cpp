@@ -1,5 +1,6 @@
 #include "schema/topic_config.hpp"
 
+#include "schema/base/text.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
@@ -436,6 +437,10 @@ result<topic_config> topic_config::from(const std::map<std::string, std::string>
   topic_config config;
   for (auto& [key, value] : entries)
     PESSOA_CHECK(set_kafka_setting(config, key, value));
+  // Kafka's way to stop the uploads of a topic.
+  if (const auto stop = entries.find("remote.log.copy.disable");
+      stop != entries.end() && lower_case(trim_setting(stop->second)) == "true")
+    config.remote_storage = false;
   return config;
 }
 

@@ -29,8 +29,7 @@ struct evicted_fetch {
 struct log_block {
   protocol::object_block content; // no batches: the limit is reached
   timestamp append_time = no_timestamp;
-  offset limit{0};         // as asked, or the last stable offset
-  offset rewritten_end{0}; // for protocol::mark_of()
+  offset limit{0}; // as asked, or the last stable offset
 };
 
 struct log_backlog {

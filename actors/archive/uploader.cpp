@@ -15,6 +15,7 @@ struct uploader::upload {
   offset next{0};
   offset limit{0}; // at first without bound: the leader's last stable offset replaces it
   instant began;
+  bytes last_batch = {};
   bytes content = {};
 
   // On a storage thread. False: the object is complete.
@@ -23,7 +24,7 @@ struct uploader::upload {
     const auto size = block.content.batches.size();
     if (size == 0 || (blocks.blocks() > 0 && blocks.batch_bytes() + size > bytes_max)) return false;
     blocks.add(block.content, block.append_time);
-    header.last = protocol::mark_of(blocks.last_batch(), block.rewritten_end);
+    last_batch = block.content.batches.slice(size - blocks.last_batch().size(), blocks.last_batch().size());
     next = blocks.last_batch().next_offset();
     return next < limit && blocks.blocks() < protocol::object_blocks_max
            && blocks.batch_bytes() + protocol::block_bytes_max <= bytes_max;
@@ -227,6 +228,8 @@ void uploader::send(const upload_ptr& object) {
     return pause_.begin(context_.now());
   }
   if (object->blocks.blocks() == 0) PESSOA_PROBE("log_start_published_alone");
+  if (!object->last_batch.empty())
+    object->header.last = protocol::mark_of(std::exchange(object->last_batch, {}));
   object->content = std::move(object->blocks).finish(object->header);
   // The slot lasts as long as the bytes.
   context_.bucket().store().create(

@@ -94,22 +94,15 @@ void archiver_link::retry_eviction() {
       config_.evicts() && rules_.local_start() < eviction_.before && eviction_.before <= rules_.last_stable();
 }
 
-// A replica may have cut the front off the batch at the log start.
-offset archiver_link::rewritten_end() const {
-  if (config_.compacts()) return offset{INT64_MAX};
-  return std::max(log_->compacted_end(), rules_.log_start() > offset{0} ? rules_.log_start() + 1 : offset{0});
-}
-
 void archiver_link::read_block(archive_request::read_block request) {
   request.limit = std::min(request.limit, rules_.last_stable());
   offered_end_ = std::max(offered_end_, request.limit);
-  env_.reads->post([log = log_, request = std::move(request), rewritten = rewritten_end(), env = &env_,
-                    replica = replica_]() mutable {
+  env_.reads->post([log = log_, request = std::move(request), env = &env_, replica = replica_]() mutable {
     auto read = log->read_with_aborted(request.from, request.limit, request.bytes_max);
     const auto key = std::exchange(log, nullptr)->key();
     if (!read) return request.done(after_failed_read(read.error(), key, *env, replica));
-    request.done(log_block{
-        {std::move(read->data), std::move(read->aborted)}, read->append_time, request.limit, rewritten});
+    request.done(
+        log_block{{std::move(read->data), std::move(read->aborted)}, read->append_time, request.limit});
   });
 }
 
@@ -136,13 +129,12 @@ bool archiver_link::compare(archive_request::compare request,
   const auto fit = protocol::check_fit(*request.object, own, std::max(rules_.begin(), offered_end_), lineage);
   if (fit != protocol::object_fit::if_same_batch)
     return request.done(fit == protocol::object_fit::yes), false;
-  env_.reads->post([log = log_, request = std::move(request), rewritten = rewritten_end(), env = &env_,
-                    replica = replica_] {
+  env_.reads->post([log = log_, request = std::move(request), env = &env_, replica = replica_] {
     const auto read = log->read(request.object->end - 1, log->log_end(), 1);
     if (!read) return request.done(after_failed_read(read.error(), log->key(), *env, replica));
-    const auto batch = parse_batch_header(read->data);
-    if (!batch) return request.done(error{ec::leader_not_available, "the log is still being written"});
-    request.done(protocol::has_same_batch(*request.object, *batch, rewritten));
+    if (read->data.empty())
+      return request.done(error{ec::leader_not_available, "the log is still being written"});
+    request.done(protocol::has_same_batch(*request.object, read->data));
   });
   return true;
 }

@@ -45,7 +45,6 @@ public:
 private:
   [[nodiscard]] protocol::log_bounds bounds() const;
   [[nodiscard]] log_changed view() const;
-  [[nodiscard]] offset rewritten_end() const;
   void read_block(archive_request::read_block request);
   void measure(archive_request::measure request) const;
   bool compare(archive_request::compare request, const std::vector<protocol::epoch_begin>& lineage);

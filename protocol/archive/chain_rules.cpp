@@ -1,5 +1,7 @@
 #include "protocol/archive/chain_rules.hpp"
 
+#include "schema/base/crc32c.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/batch/batch_filter.hpp"
 
 #include <algorithm>
@@ -10,6 +12,16 @@ namespace {
 
 bool ends_below_local_start(const object_header& object, const log_bounds& log) {
   return log.has_evicted() && object.end < log.local_start;
+}
+
+uint32_t checksum_of_record(const record_view& record) {
+  std::array<uint8_t, sizeof(int64_t)> time{};
+  store_le(time.data(), record.time.value());
+  auto sum =
+      crc32c(record.value.value_or(byte_view{}), crc32c(record.key.value_or(byte_view{}), crc32c(time)));
+  for (const auto& header : record.headers)
+    sum = crc32c(header.value.value_or(byte_view{}), crc32c(as_bytes(header.key), sum));
+  return sum;
 }
 
 std::vector<abandoned_range> merged_ranges(std::vector<abandoned_range> ranges) {
@@ -65,17 +77,22 @@ object_fit check_fit(const object_header& object, const log_bounds& log, offset 
   return object.end > log.local_start && object.last.checksum ? object_fit::if_same_batch : object_fit::yes;
 }
 
-bool has_same_batch(const object_header& object, const batch_header& own, offset rewritten_end) {
-  if (is_gap(own)) return true; // it may stand for several batches
-  const auto checksum = mark_of(own, rewritten_end).checksum;
-  return own.next_offset() == object.end && (!checksum || checksum == object.last.checksum);
+bool has_same_batch(const object_header& object, byte_view own) {
+  const auto header = parse_batch_header(own).value();
+  if (is_gap(header)) return true; // it may stand for several batches
+  const auto checksum = mark_of(own).checksum;
+  return header.next_offset() == object.end && (!checksum || checksum == object.last.checksum);
 }
 
-batch_mark mark_of(const batch_header& batch, offset rewritten_end) {
-  const bool lacks_records = batch.record_count != batch.last_offset_delta + 1;
-  if (batch.base_offset < rewritten_end || lacks_records || delete_horizon(batch))
-    return {batch.epoch, std::nullopt};
-  return {batch.epoch, batch.crc};
+batch_mark mark_of(byte_view batch) {
+  const auto header = parse_batch_header(batch).value();
+  auto records = batch_reader::open(batch);
+  while (records) {
+    const auto next = records->next();
+    if (!next || !*next) break;
+    if ((*next)->at == header.last_offset()) return {header.epoch, checksum_of_record((*next)->record)};
+  }
+  return {header.epoch, std::nullopt};
 }
 
 object_number candidate_before(const object_header& object, const log_bounds& log) {

@@ -26,9 +26,10 @@ enum class object_fit : uint8_t { no, yes, if_same_batch };
 [[nodiscard]] object_fit check_fit(const object_header& object, const log_bounds& log, offset log_end,
                                    const std::vector<epoch_begin>& lineage);
 // Decides `if_same_batch`. `own`: the log's batch that has the object's last offset.
-[[nodiscard]] bool has_same_batch(const object_header& object, const batch_header& own, offset rewritten_end);
-// Batches that begin below `rewritten_end` may differ between the replicas.
-[[nodiscard]] batch_mark mark_of(const batch_header& batch, offset rewritten_end);
+[[nodiscard]] bool has_same_batch(const object_header& object, byte_view own);
+// The checksum is that of the batch's last record, which stays the same when a replica cuts the
+// front off the batch or compacts it. Without that record there is none.
+[[nodiscard]] batch_mark mark_of(byte_view batch);
 // The next candidate for the head, after `object` did not fit. May be below the newest object's `first`.
 [[nodiscard]] object_number candidate_before(const object_header& object, const log_bounds& log);
 

@@ -48,17 +48,16 @@ TEST_CASE("chain: which objects fit a log", "[bucket]") {
   CHECK(fit(later, 30, 30) == object_fit::no);
 }
 
-TEST_CASE("chain: checksums are compared unless a batch may have been rewritten", "[bucket]") {
-  const auto batch = parse_batch_header(test::timed_batch(48, {1, 2}, 1)).value();
+TEST_CASE("chain: the last record is compared, also in a batch that has lost its front", "[bucket]") {
+  const auto batch = test::timed_batch(47, {1, 2, 3}, 1);
   auto object = numbered_object(4);
-  CHECK_FALSE(has_same_batch(object, batch, offset{0}));
-  CHECK(has_same_batch(object, batch, offset{49}));
-  CHECK(has_same_batch(object, parse_batch_header(make_gap(offset{40}, offset{60}, leader_epoch{1})).value(),
-                       offset{0}));
-  object.last = mark_of(batch, offset{0});
-  CHECK(has_same_batch(object, batch, offset{48}));
-  object.end = offset{49};
-  CHECK_FALSE(has_same_batch(object, batch, offset{49}));
+  object.last = mark_of(batch);
+  CHECK(has_same_batch(object, batch));
+  CHECK(has_same_batch(object, without_front(batch, offset{49}).value()));
+  CHECK(has_same_batch(object, make_gap(offset{40}, offset{60}, leader_epoch{1})));
+  CHECK_FALSE(has_same_batch(object, test::timed_batch(49, {4}, 1)));
+  CHECK_FALSE(has_same_batch(object, test::timed_batch(49, {3}, 1, 11)));
+  CHECK_FALSE(has_same_batch(object, test::timed_batch(49, {3, 3}, 1)));
 }
 
 TEST_CASE("chain: a higher start needs the permit and all in-sync replicas", "[bucket]") {

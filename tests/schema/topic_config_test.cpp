@@ -107,6 +107,8 @@ TEST_CASE("topic config: a leader rack is a short line of text", "[schema][confi
 TEST_CASE("topic config: which topics upload and evict", "[schema][config]") {
   CHECK(settings_in_force("t", {})->evicts());
   CHECK_FALSE(settings_in_force("t", {{"remote.storage.enable", "false"}})->uploads());
+  CHECK_FALSE(settings_in_force("t", {{"remote.log.copy.disable", "True"}, {"remote.storage.enable", "true"}})
+                  ->uploads());
   CHECK_FALSE(settings_in_force("t", {{"cleanup.policy", "compact,delete"}})->uploads());
   for (const auto internal : {offsets_topic, transactions_topic})
     CHECK_FALSE(settings_in_force(internal, {{"cleanup.policy", "delete"}})->uploads());
