@@ -79,9 +79,16 @@ std::string why_stuck(const actors::archive_report& report, const std::string& t
       give_up_command(topic, partition), "'");
 }
 
-std::string describe_damage(const error& damage, const std::string& topic, partition_id partition) {
-  return joined(store_text(damage.message),
-                ": put the object back, or delete the records up to its end with '",
+std::string describe_damage(const error& damage, const actors::archive_report& report,
+                            const std::string& topic, partition_id partition) {
+  const auto on_disks = report.local_start < report.uploaded_end
+                            ? joined("; no record from offset ", report.local_start,
+                                     " on is lost, because the disks have them, but eviction stops before a "
+                                     "missing object, so they may fill up")
+                            : std::string{};
+  return joined(store_text(damage.message), on_disks,
+                ": put the object back, wait for retention, or copy the readable records and then delete all "
+                "up to its end with '",
                 give_up_command(topic, partition), " --before OFFSET'");
 }
 
@@ -125,7 +132,7 @@ bucket_partition_report local_partition(const node_view& view, const actors::top
   if (report->waiting_since)
     out.waiting_ms = std::max<int64_t>(
         0, std::chrono::duration_cast<std::chrono::milliseconds>(view.now - *report->waiting_since).count());
-  if (report->damage) out.damage = describe_damage(*report->damage, topic.name, index);
+  if (report->damage) out.damage = describe_damage(*report->damage, *report, topic.name, index);
   return out;
 }
 
@@ -240,7 +247,8 @@ void add_partition_problems(const node_view& view, bool names_failures, std::vec
     if (report.what == archive_state::stuck) {
       if (++troubles <= named_max) out.push_back(name + why_stuck(report, topic, key.index));
     } else if (report.damage) {
-      if (++troubles <= named_max) out.push_back(name + describe_damage(*report.damage, topic, key.index));
+      if (++troubles <= named_max)
+        out.push_back(name + describe_damage(*report.damage, report, topic, key.index));
     } else if (++failing == 1 && report.failure) {
       failure = name + store_text(report.failure->message);
     }

@@ -124,7 +124,8 @@ class BucketRestore(BackupWorld):
         self.assertEqual([report[key] for key in ("topics", "partitions", "groups", "bytesCopied")], [3, 4, 2, 0])
         self.assertAlmostEqual(report["bytes"], size, delta=size / 100)
         for pattern in ("topic prices is left out: it is compacted", "topic idle has no object", "group 'ahead' was beyond",
-                        "queues, .* are left out", "retention goes on in 1 topic"):
+                        "queues, .* are left out", "retention goes on in 1 topic.*--no-retention", "repeat recent deletions",
+                        "pessoa group seek"):
             self.assert_note(report, pattern)
         after = self.describe("orders")
         self.assertEqual([after[key] for key in ("id", "config")], [before[key] for key in ("id", "config")])
@@ -140,6 +141,9 @@ class BucketRestore(BackupWorld):
         self.assertEqual(self.kafka_values("orders", 0, len(values)), values)
         self.assertEqual(self.kafka_values("orders", 1, 2), ["commit", "new"])
         self.assert_note(self.restore(), "was restored before")
+        self.assertEqual(self.describe("orders")["config"]["retention.ms"], "86400000")
+        self.restore("--no-retention")
+        self.assertEqual(self.describe("orders")["config"]["retention.ms"], "-1")
 
     def test_a_restored_cluster_goes_on_and_is_restored_again(self):
         self.small_archive()
@@ -199,10 +203,34 @@ class BucketRestore(BackupWorld):
         self.await_object("catalog", b"orders")
         member.close()
         self.assertEqual(content(), before)
-        self.restore()
+        self.restore("--no-retention")
+        self.assertEqual(self.describe("orders")["config"]["retention.ms"], "-1")
         self.assertEqual(self.committed("billing"), [2])
         self.until(lambda: self.status()["nodes"][0]["hasPermit"], "the cluster may delete objects")
         self.assertEqual(self.lines("orders"), ["a", "b", "c"])
+
+    def test_objects_that_an_old_catalog_lacks_are_restored_or_named(self):
+        catalogs = self.bucket / self.small_archive() / "catalog"
+        name, old = next((file.name, file.read_bytes()) for file in sorted(catalogs.iterdir(), reverse=True))
+        self.ok("topic", "alter", "orders", "-p", "3")
+        self.ok("topic", "create", "late", "-p", "1")
+        self.ok("produce", "orders", "-p", "2", stdin=b"d\n")
+        self.produce("late", ["e"])
+        self.await_uploads("orders", "late")
+        late = self.describe("late")["id"]
+        self.ok("backup", self.path("saved"))
+        self.new_cluster()
+        for file in catalogs.iterdir():
+            file.unlink()
+        self.fails(4, "has no catalog(.|\n)*put the catalog back", "restore", self.bucket)
+        (catalogs / name).write_bytes(old[:-1])
+        self.fails(1, "cannot be used(.|\n)*keep the archive's last catalog", "restore", self.bucket)
+        (catalogs / name).write_bytes(old)
+        self.fails(1, f"(?s)orders has objects for 3 partitions.*1 other topic.*{late}.*set-aside", "restore", self.bucket)
+        self.assertEqual(sorted(self.lines("orders", "%p %v")), ["0 a", "0 b", "0 c", "2 d"])
+        self.fails(1, late, "restore", self.bucket)
+        self.assertIn(b"may have the only copy", self.ok("bucket").out)
+        self.assertNotIn(b"delete the topic", self.fails(1, "also delete its records in the bucket", "restore", self.path("saved")).err)
 
     def test_several_archives_are_listed_and_damage_is_named(self):
         first = self.small_archive()

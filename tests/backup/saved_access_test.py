@@ -51,6 +51,11 @@ class SavedAccess(SecuredWorld):
         as_app = {"PESSOA_SECRET_FILE": ""}
         self.assertEqual(self.ok("consume", "orders", "-e", "--client-settings", self.path("app.profile"), env=as_app).out, b"record\n")
         self.assertIn("added 0 users, 0 access rules and 0 quotas", self.notes("restore", "--access"))
+        self.ok("topic", "delete", "orders", "--yes")
+        self.ok("topic", "create", "orders")
+        self.ok("user", "delete", "app")
+        self.assertIn("added 1 user", self.notes("restore", "--access-only"))
+        self.fails(2, "restores no topic", "restore", self.directory, "--access-only", "--topic", "orders")
 
     def test_a_backup_says_what_it_has_left_out(self):
         self.fill_cluster()

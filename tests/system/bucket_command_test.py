@@ -149,6 +149,24 @@ class BucketCommand(BucketCommandWorld):
         self.ok("cluster", "health", "-e")
         self.assertEqual(self.ok("consume", "orders", "-e").out.split(), [b"%d" % number for number in range(end, RECORDS)])
 
+    def test_no_records_are_given_up_for_an_object_that_the_disks_or_a_copy_can_replace(self):
+        self.start_numbered(1, *self.bucket_flags())
+        self.ok("topic", "create", "orders", "-p", "1")
+        for end in 1, 2, 3:
+            self.ok("produce", "orders", stdin=b"a\n")
+            self.eventually(lambda: self.status()["partitions"][0], lambda first, end=end: first["uploadedEnd"] == end)
+        _, middle, newest = self.objects("orders")
+        self.numbered[1].end()
+        middle.unlink()
+        self.start_numbered(1, *self.bucket_flags())
+        self.ok("topic", "alter", "orders", "-c", "local.retention.ms=1")
+        self.all_nodes_say("is missing.*no record from offset 1 on is lost.*eviction stops.*copy the readable records")
+        self.numbered[1].end()
+        newest.write_bytes(newest.read_bytes()[:30])
+        self.start_numbered(1, *self.bucket_flags())
+        self.all_nodes_say("the partition's newest")
+        self.fails(3, "the partition's newest, so put a sound copy back", "bucket", "give-up", "orders", "-p", "0", "--yes")
+
     def test_health_says_where_records_are_that_older_disks_lack(self):
         self.start_numbered(1, *self.bucket_flags())
         self.evict("orders")

@@ -88,8 +88,10 @@ std::vector<std::string> bucket_notes(const client::bucket_status& status) {
                            " with records that its log has lost: 'pessoa set-aside FILE' prints a "
                            "downloaded one"));
   for (const auto& id : status.folders)
-    out.push_back(joined("folder ", id, " belongs to no topic of this cluster: 'pessoa bucket purge ", id,
-                         "' deletes it"));
+    out.push_back(joined("folder ", id,
+                         " belongs to no topic of this cluster, but may have the only copy of a former one: "
+                         "'pessoa set-aside FILE' prints a downloaded object, and 'pessoa bucket purge ",
+                         id, "' deletes all"));
   for (const auto& id : status.other_archives)
     out.push_back(joined("archive ", id, " is not this cluster's, and another cluster may use it"));
   if (status.survey_error)
@@ -148,7 +150,7 @@ std::string effect_of_claim(const client::bucket_status& status) {
   if (std::ranges::count(status.nodes, "no_catalog", &client::bucket_node::state) > 0)
     return "this would accept " + status.bucket
            + " although it has no catalog of this cluster. Evicted records that it lacks stay lost: check "
-             "the address first";
+             "the address first, and that a directory's file system is mounted";
   return "no node sees a catalog of another cluster in " + status.bucket
          + ", so there is nothing to claim now";
 }
@@ -198,6 +200,9 @@ int give_up_records(console& term, const bucket_options& o, const client::cluste
                        joined("the leader of ", name, " cannot use the bucket: ", leader->problem),
                        "mend that first, because the objects may still exist");
   const bool is_stuck = found->state == "stuck";
+  if (found->state == "failing" && found->damage.empty())
+    return term.refuse(exit_unhealthy, name + ": " + found->reason,
+                       "mend that first, because the objects may still exist");
   if (!is_stuck && found->damage.empty())
     return term.refuse(exit_failed,
                        name + " is not stuck, and has no damaged object: its state is " + found->state,

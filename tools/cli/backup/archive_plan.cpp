@@ -93,15 +93,20 @@ void note_archive_limits(archive_plan& plan) {
            && std::ranges::any_of(found.partitions, has_archived_records);
   });
   if (expiring > 0)
-    plan.notes.push_back(
-        joined("retention goes on in ", counted(static_cast<uint64_t>(expiring), "topic"),
-               ": records that were written longer ago than retention.ms are removed at once"));
+    plan.notes.push_back(joined("retention goes on in ", counted(static_cast<uint64_t>(expiring), "topic"),
+                                ": records that were written longer ago than retention.ms are removed at "
+                                "once, unless you give --no-retention"));
   if (!plan.topics.empty() && plan.topics.front().topic.name == schemas_topic)
     plan.notes.emplace_back("if schemas were registered after the last upload, register them again first, in "
                             "their order: their ids are free now");
   plan.notes.emplace_back(
       "each partition ends with its last upload, so a transaction may have only a part of "
       "its records");
+  plan.notes.emplace_back(
+      "records that were deleted after their partition's last upload are back: repeat recent deletions");
+  if (!plan.groups.empty())
+    plan.notes.emplace_back("a group may be past records whose results were not uploaded: if it writes to "
+                            "other topics, move it back with 'pessoa group seek GROUP --to @TIME'");
   plan.notes.emplace_back(
       "queues, transactional ids, users, access rules and quotas are left out: the bucket "
       "does not have them");

@@ -34,6 +34,14 @@ client::error unreadable_archive(client::error why) {
                    "from the bucket, to restore without its content");
 }
 
+client::error unreadable_catalog(client::error why) {
+  if (why.code != ec::corrupt_data) return unreadable_archive(std::move(why));
+  why.message += "; nothing was restored";
+  return with_hint(std::move(why),
+                   "put back a sound copy, and keep the archive's last catalog: without one, none of its "
+                   "topics can be restored. If you want another archive, name it with --archive ID");
+}
+
 std::string some_topic_names(const archive_catalog& catalog) {
   constexpr size_t names_max = 4;
   std::vector<std::string> names;
@@ -49,6 +57,7 @@ public:
 
   client::result<void> run(const std::string& bucket, const std::optional<archive_id>& named,
                            bool no_retention) {
+    no_retention_ = no_retention;
     PESSOA_TRY(listed_, list_archives(bucket));
     PESSOA_TRY(present_, cluster_.topics());
     std::erase_if(present_, [](const client::topic_info& topic) { return is_internal_topic(topic.name); });
@@ -57,7 +66,9 @@ public:
         std::ranges::find_if(listed_.archives, [&](const archive_id& id) { return has_topics_from(id); });
     const auto chosen = named || begun == listed_.archives.end() ? named : *begun;
     PESSOA_CHECK(check_no_other_topics(chosen));
-    PESSOA_TRY(const auto archive, chosen ? read_named(*chosen) : choose_archive());
+    PESSOA_TRY(auto archive, chosen ? read_named(*chosen) : choose_archive());
+    for (auto& topic : archive.catalog.topics)
+      PESSOA_CHECK(add_later_partitions(archive.id, topic));
     PESSOA_TRY(auto topics, read_topics(archive, false));
     PESSOA_TRY(const auto groups, read_groups(archive.id));
     const auto plan = plan_archive_restore(std::move(topics), groups, no_retention);
@@ -65,7 +76,8 @@ public:
     if (plan.topics.empty())
       return with_hint({ec::not_found, joined("archive ", archive.id, " has no topic that can be restored")},
                        "restore the directory that 'pessoa backup' wrote");
-    return carry_out(archive.id, plan);
+    PESSOA_CHECK(carry_out(archive.id, plan));
+    return check_no_folder_is_left(archive.catalog.topics);
   }
 
 private:
@@ -105,7 +117,7 @@ private:
 
   [[nodiscard]] client::result<catalogued_archive> read_archive(const archive_id& id) const {
     auto catalog = archives_.catalog(id);
-    if (!catalog) return unreadable_archive(catalog.error());
+    if (!catalog) return unreadable_catalog(catalog.error());
     std::erase_if(catalog->topics, [](const archived_topic& topic) { return is_internal_topic(topic.name); });
     return catalogued_archive{id, std::move(*catalog)};
   }
@@ -121,17 +133,21 @@ private:
 
   client::result<catalogued_archive> choose_archive() {
     std::vector<catalogued_archive> candidates;
+    bool lacks_catalog = false;
     for (const auto& id : listed_.archives) {
       if (id == listed_.own) continue;
       auto archive = read_archive(id);
       if (!archive && archive.error().code != ec::not_found) return archive;
       if (!archive) report_.note(archive.error().message + ", and is left out");
+      lacks_catalog |= !archive;
       if (archive && !archive->catalog.topics.empty()) candidates.push_back(std::move(*archive));
     }
     if (candidates.size() == 1) return std::move(candidates.front());
     if (candidates.empty())
       return with_hint({ec::not_found, listed_.bucket + " has no archive of another cluster with topics"},
-                       "check the address, also its part behind the bucket's name");
+                       lacks_catalog ? "put the catalog back; 'pessoa set-aside FILE' prints the records of "
+                                       "a downloaded object without one"
+                                     : "check the address, also its part behind the bucket's name");
     show(candidates);
     return with_hint({ec::invalid_argument,
                       joined(listed_.bucket, " has ", candidates.size(), " archives; nothing was restored")},
@@ -156,6 +172,28 @@ private:
     lines.pop_back();
     term_.end_progress();
     term_.say(lines);
+  }
+
+  // Only the controller writes the catalog, so other leaders may have uploaded partitions that it lacks.
+  client::result<void> add_later_partitions(const archive_id& archive, archived_topic& topic) {
+    constexpr int32_t empty_in_a_row_max = 16;
+    const auto catalogued = topic.partitions;
+    for (int32_t first = 0; first != topic.partitions;) {
+      first = topic.partitions;
+      std::vector<partition_key> keys;
+      keys.reserve(empty_in_a_row_max);
+      for (int32_t i = 0; i < empty_in_a_row_max; ++i)
+        keys.push_back({topic.id, partition_id{first + i}});
+      const auto found = archives_.partitions(archive, keys, true);
+      if (!found) return unreadable_archive(found.error());
+      for (size_t i = 0; i < found->size(); ++i)
+        if ((*found)[i].origin.object >= 0) topic.partitions = first + static_cast<int32_t>(i) + 1;
+    }
+    if (topic.partitions > catalogued)
+      report_.note(joined("topic ", topic.name, " has objects for ", topic.partitions,
+                          " partitions, and the catalog knows only ", catalogued,
+                          ": it gets them all, but check its settings, and whether it had more partitions"));
+    return {};
   }
 
   client::result<std::vector<found_topic>> read_topics(const catalogued_archive& archive, bool numbers_only) {
@@ -201,6 +239,7 @@ private:
       PESSOA_TRY(auto topic, create(archive, found));
       created.push_back(std::move(topic));
     }
+    PESSOA_CHECK(end_retention(created));
     for (const auto& [group, offsets] : plan.groups) {
       PESSOA_CHECK(restore_group(access_, group, offsets));
       report_.finished_group(group);
@@ -242,14 +281,59 @@ private:
     return with_hint(created.error(), "delete the topic in this cluster, and run the command again");
   }
 
+  // An earlier run may have created them without --no-retention.
+  [[nodiscard]] client::result<void> end_retention(const std::vector<client::topic_info>& topics) const {
+    if (!no_retention_) return {};
+    const client::admin admin{cluster_};
+    for (const auto& topic : topics) {
+      const auto kept = topic.config.find("retention.ms");
+      if (topic.name == schemas_topic || (kept != topic.config.end() && kept->second == "-1")) continue;
+      client::topic_change change;
+      change.name = topic.name;
+      change.config["retention.ms"] = "-1";
+      PESSOA_CHECK(admin.alter_topic(change));
+    }
+    return {};
+  }
+
+  // The nodes list the folders of their own archive only, so this follows adopt().
+  [[nodiscard]] client::result<void>
+  check_no_folder_is_left(const std::vector<archived_topic>& catalogued) const {
+    constexpr int attempts_max = 40;
+    const client::bucket_admin bucket{cluster_};
+    auto status = bucket.status(/*survey=*/true);
+    for (int attempt = 1; attempt < attempts_max && status && status->survey_error; ++attempt) {
+      std::this_thread::sleep_for(std::chrono::milliseconds{200});
+      status = bucket.status(/*survey=*/true);
+    }
+    if (!status || status->survey_error)
+      return with_hint(
+          status ? *status->survey_error : status.error(),
+          "the catalog's topics are restored; run the command again to see whether the archive has others");
+    auto folders = status->folders;
+    for (const auto& topic : catalogued)
+      std::erase(folders, to_string(topic.id));
+    if (folders.empty()) return {};
+    return with_hint({ec::corrupt_data, "the catalog's topics are restored, but the archive has objects of "
+                                            + counted(folders.size(), "other topic") + ", in "
+                                            + status->archive + "/topics/: " + join(folders, ", ")},
+                     "such a topic is newer than the catalog, or was deleted. Download its objects, and "
+                     "print their records with 'pessoa set-aside FILE'");
+  }
+
   client::result<void> finish_again() {
-    report_.note(joined("archive ", listed_.own, " was restored before, and its topics stay as they are"));
+    report_.note(joined(
+        "archive ", listed_.own, " was restored before",
+        no_retention_ ? ": its topics get retention.ms=-1, but records that have been removed since stay so"
+                      : ", and its topics stay as they are"));
     std::erase_if(present_, [&](const client::topic_info& topic) {
       return topic.restore_source != restore_source_of(listed_.own);
     });
     for (const auto& topic : present_)
       report_.finished_topic(topic.partitions.size(), 0);
-    return finish(present_);
+    PESSOA_CHECK(end_retention(present_));
+    PESSOA_CHECK(finish(present_));
+    return check_no_folder_is_left({});
   }
 
   // Only a partition whose leader has opened it counts as restored.
@@ -278,6 +362,7 @@ private:
   const client::archive_access archives_;
   const client::backup_access access_;
   transfer_report& report_;
+  bool no_retention_ = false;
   archive_list listed_;
   std::vector<client::topic_info> present_;
 };

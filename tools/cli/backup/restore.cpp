@@ -1,5 +1,7 @@
 // pessoa restore DIR [--topic PATTERN] [--access] [--no-schemas]
+// pessoa restore DIR --access-only
 // pessoa restore BUCKET [--archive ID] [--no-retention]
+#include "pessoa/bucket_admin.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/backup/access_backup.hpp"
@@ -17,7 +19,7 @@ namespace pessoa::cli {
 namespace {
 
 struct restore_options : backup_options {
-  bool with_access = false, without_schemas = false;
+  bool with_access = false, only_access = false, without_schemas = false;
   bucket_restore_options bucket;
 };
 
@@ -30,7 +32,7 @@ int64_t batch_bytes_max_of(const saved_topic& saved) {
 class restore_run {
 public:
   restore_run(const client::cluster& cluster, const backup_directory& directory, transfer_report& report)
-      : admin_(cluster), access_(cluster), directory_(directory), report_(report),
+      : admin_(cluster), bucket_(cluster), access_(cluster), directory_(directory), report_(report),
         queues_(cluster, *directory.finished(), report) {}
 
   // Nothing is created unless every topic and queue can be.
@@ -121,8 +123,15 @@ private:
         return with_hint(
             {ec::topic_exists,
              "topic " + saved->name + " exists, and is not from this backup; nothing was restored"},
-            "a restore never overwrites: delete the topic, or choose the others with --topic");
+            hint_for_taken_name());
     return {};
+  }
+
+  [[nodiscard]] std::string hint_for_taken_name() const {
+    if (const auto status = bucket_.status(); !status || status->bucket.empty())
+      return "a restore never overwrites: delete the topic, or choose the others with --topic";
+    return "a restore never overwrites: choose the others with --topic, or use --access-only. Deleting the "
+           "topic would also delete its records in the bucket, which the backup may lack";
   }
 
   client::result<void> verify_files(const std::vector<const saved_topic*>& topics) {
@@ -182,6 +191,7 @@ private:
   }
 
   const client::admin admin_;
+  const client::bucket_admin bucket_;
   const client::backup_access access_;
   const backup_directory& directory_;
   transfer_report& report_;
@@ -202,9 +212,10 @@ client::result<void> restore_backup(console& term, const restore_options& o, tra
   PESSOA_TRY(const auto cluster, connect(o.connection, term));
   announce(term, cluster);
   access_changed missing;
-  if (o.with_access) {
+  if (o.with_access || o.only_access) {
     PESSOA_TRY(missing, find_missing_access(cluster, directory, report));
   }
+  if (o.only_access) return restore_access(cluster, std::move(missing), report);
   const auto& saved = directory.finished()->topics;
   const auto store = saved.find(std::string{schemas_topic});
   const bool with_schemas = store != saved.end() && !o.without_schemas;
@@ -225,9 +236,12 @@ client::result<void> restore_backup(console& term, const restore_options& o, tra
 
 int restore_backup_or_bucket(console& term, const restore_options& o) {
   const bool is_bucket = o.bucket.archive || names_a_bucket(o.directory);
-  if (is_bucket && (!o.patterns.empty() || o.with_access || o.without_schemas))
-    return term.usage("--topic, --access and --no-schemas are for a backup: a bucket is restored as a whole",
-                      "pessoa restore");
+  if (is_bucket && (!o.patterns.empty() || o.with_access || o.only_access || o.without_schemas))
+    return term.usage(
+        "--topic, --access, --access-only and --no-schemas are for a backup: a bucket is restored as a whole",
+        "pessoa restore");
+  if (o.only_access && !o.patterns.empty())
+    return term.usage("--access-only restores no topic: use --access with --topic", "pessoa restore");
   if (!is_bucket && o.bucket.no_retention)
     return term.usage("--no-retention is for a bucket, and " + pessoa::quoted(o.directory) + " is none",
                       "pessoa restore");
@@ -251,6 +265,7 @@ void add_restore(command root, invocation& inv) {
                      "The directory of the backup, or the bucket: s3://NAME/PREFIX or its directory");
   app.add_flag("--access", o->with_access,
                "Also add the saved users, access rules and quotas that the cluster lacks");
+  app.add_flag("--access-only", o->only_access, "Add only those, and no topic, schema or queue");
   app.add_flag("--no-schemas", o->without_schemas,
                "Leave out the saved schemas, which otherwise come also with --topic");
   app.add_text("--archive", o->bucket.archive, "The id of one of the bucket's archives, if it has several");
