@@ -57,6 +57,10 @@ struct reports_fixture : api_fixture, api::other_nodes {
     if (other == node_id{3} && from < differences_end) report.digest = 9;
     return result<actors::verified_log>{report};
   }
+  kj::Promise<result<std::shared_ptr<api::bucket_report>>>
+  bucket_reports(node_id, const std::vector<partition_key>&) override {
+    return result<std::shared_ptr<api::bucket_report>>{ec::not_found, "it has no bucket"};
+  }
 };
 
 } // namespace
