@@ -131,8 +131,8 @@ uint64_t restore_source_of(const archive_id& archive) {
 archive_plan plan_archive_restore(std::vector<found_topic> topics, const std::vector<archived_groups>& groups,
                                   bool no_retention) {
   archive_plan out;
-  std::ranges::stable_partition(topics,
-                                [](const found_topic& found) { return found.topic.name == schemas_topic; });
+  std::stable_partition(topics.begin(), topics.end(),
+                        [](const found_topic& found) { return found.topic.name == schemas_topic; });
   for (auto& found : topics) {
     if (!admit_archived_topic(found, out.notes)) continue;
     if (no_retention && found.topic.name != schemas_topic) found.topic.config["retention.ms"] = "-1";
