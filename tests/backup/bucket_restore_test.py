@@ -191,17 +191,24 @@ class BucketRestore(BackupWorld):
         def content():
             return {file: file.read_bytes() for file in (self.bucket / archive).rglob("*") if file.is_file()}
         before = content()
-        member = Consumer({"bootstrap.servers": self.node.kafka, "group.id": "billing", "log_level": 0})
         self.ok("topic", "create", "other", "-p", "1")
         self.fails(1, "topic other exists, and a restore from a bucket needs a cluster without topics", "restore", self.bucket)
-        member.subscribe(["other"])
-        self.until(lambda: member.poll(0.1) or member.assignment(), "the group has a member")
         self.ok("topic", "delete", "other", "--yes")
-        self.fails(1, "stop the group's consumers", "restore", self.bucket)
-        self.ok("topic", "delete", "orders", "--yes")
-        self.fails(1, "stop the group's consumers", "restore", self.bucket)
-        self.await_object("catalog", b"orders")
-        member.close()
+        with Connection(self.node.kafka) as connection:  # librdkafka can hang in close() after its topic is deleted
+            def join():
+                connection.ask("find_coordinator", 0, key="billing")
+                answer = connection.ask("join_group", 3, group_id="billing", member_id="", protocol_type="other", name="any",
+                                        session_timeout_ms=300_000, rebalance_timeout_ms=300_000)
+                member.update(member_id=answer["member_id"][0])
+                return answer["error_code"] == [0]
+            member = {"group_id": "billing"}
+            self.until(join, "the group has a member")
+            connection.ask("sync_group", 2, generation_id=1, **member)
+            self.fails(1, "stop the group's consumers", "restore", self.bucket)
+            self.ok("topic", "delete", "orders", "--yes")
+            self.fails(1, "stop the group's consumers", "restore", self.bucket)
+            self.await_object("catalog", b"orders")
+            self.assertEqual(connection.ask("leave_group", 2, **member)["error_code"], [0])
         self.assertEqual(content(), before)
         self.restore("--no-retention")
         self.assertEqual(self.describe("orders")["config"]["retention.ms"], "-1")
