@@ -23,7 +23,8 @@ std::string describe_resource(resource_kind kind, std::string_view name) {
 } // namespace
 
 error no_security() {
-  return {ec::denied, "this cluster has no secret, and so neither users nor access rules: see --secret-file"};
+  return {ec::denied,
+          "this cluster has no secret, and so neither users nor access rules: its nodes need --secret-file"};
 }
 
 result<void> front::authenticate(const std::string& user, const std::string& credential,

@@ -1,3 +1,4 @@
+#include "schema/base/local_path.hpp"
 #include "schema/base/text.hpp"
 #include "schema/bucket_address.hpp"
 #include "schema/host_port.hpp"
@@ -127,6 +128,7 @@ result<bucket_address> parse_bucket_address(std::string_view text) {
     return bad_bucket(
         "the address must begin with s3://, or be the path of a directory; a server is given as "
         "s3://BUCKET/PREFIX?endpoint=URL");
+  if (const auto why = why_no_local_path(text)) return bad_bucket("the directory " + *why);
   std::error_code trouble;
   bucket_address out;
   out.directory = without_final_slashes(std::filesystem::absolute(text, trouble).lexically_normal().string());

@@ -21,7 +21,7 @@ constexpr error_info table[] = {
   {ec::invalid_topic_name, "invalid_topic_name", 17, c::request,
    "use 1 to 249 of the characters a-z A-Z 0-9 . _ - (and not \".\" or \"..\")"},
   {ec::invalid_config, "invalid_config", 40, c::request,
-   "correct the setting; 'pessoa topic create --help' lists those of topics, 'pessoa start --help' those of nodes, and docs/reference/client-settings.md those of clients"},
+   "correct the setting; 'pessoa topic create --help' lists those of topics, 'pessoa queue create --help' those of queues, 'pessoa start --help' those of nodes, and docs/reference/client-settings.md those of clients"},
   {ec::invalid_partitions, "invalid_partitions", 37, c::request, "choose 1 to 10000 partitions; they can be added, not removed"},
   {ec::invalid_replication_factor, "invalid_replication_factor", 38, c::request, "choose at most as many replicas as there are nodes"},
   {ec::invalid_record, "invalid_record", 87, c::request, "correct the record as the message says, or check the library that built the batch"},

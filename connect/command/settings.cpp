@@ -2,6 +2,7 @@
 
 #include "pessoa/connect/connector.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/local_path.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/program/files.hpp"
 #include "tools/common/program/values.hpp"
@@ -155,7 +156,10 @@ std::string settings::directory() const {
 }
 
 std::string settings::path(const std::string& key) {
-  return has(key) ? std::string{std::filesystem::path{directory()} / text(key)} : "";
+  if (!has(key)) return "";
+  const auto given = text(key);
+  if (const auto why = why_no_local_path(given)) refuse(key, *why);
+  return std::filesystem::path{directory()} / given;
 }
 
 std::optional<secret> settings::secret(const std::string& key) {

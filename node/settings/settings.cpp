@@ -3,6 +3,7 @@
 #include "kafka/codec/advertised.hpp"
 #include "node/settings/listener_urls.hpp"
 #include "node/settings/settings_values.hpp"
+#include "schema/base/local_path.hpp"
 #include "schema/base/text.hpp"
 #include "schema/base/units.hpp"
 #include "schema/bucket_address.hpp"
@@ -539,6 +540,9 @@ result<loaded_settings> load_settings(const settings_sources& sources) {
   PESSOA_CHECK(check_bucket_directory(out));
   if (!out.bucket_credentials.empty() && !is_s3_address(out.bucket))
     loaded.warnings.emplace_back("bucket-credentials is ignored, because bucket is no address with s3://");
+  // No error, since a node of an earlier release may have its records there.
+  if (const auto why = why_no_local_path(out.data))
+    loaded.warnings.push_back("data " + *why + ", so it is taken as a path below the working directory");
   auto by_default = [&](const char* name) { return loaded.origin[name] == "default"; };
   if (by_default("listen")) out.listen.host = out.host;
   if (by_default("peer-listen")) out.peer_listen.host = out.host;

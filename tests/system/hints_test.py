@@ -1,4 +1,5 @@
 """Hints name commands that exist and remedies that help, and settings are taken as people spell them."""
+import os
 import re
 import subprocess
 import unittest
@@ -67,6 +68,36 @@ class Remedies(World):
         self.assertNotIn(b"try:", self.fails(2, "not a valid name", "topic", "list", "--profile", "a b").err)
         Path(self.path("node.toml")).write_text("kafka-listen = 9092\n")
         self.fails(2, "the host is missing, as in 127.0.0.1:9092", "start", "--config", self.path("node.toml"), "--print-config")
+
+    def test_help_is_a_command_too(self):
+        for command in (), ("topic", "create"), ("sql",):
+            self.assertEqual(self.ok("help", *command).out, self.ok(*command, "--help").out)
+        self.assertIn(b"Usage: pessoa dev run", self.ok("help", "dev", "run", "--", "false").out)
+
+    def test_a_program_with_flags_needs_two_hyphens(self):
+        self.fails(2, "'-c' .*write -- before", "queue", "work", "mail", "wc", "-c")
+        self.assertNotIn(b"write --", self.fails(2, "did you mean --from", "queue", "work", "mail", "--form").err)
+
+    def test_a_scheme_is_not_taken_for_an_ipv6_address(self):
+        self.fails(2, "leave out 'PLAINTEXT://'", "mirror", "run", "--from", "PLAINTEXT://127.0.0.1:1")
+
+    def test_an_address_or_a_tilde_does_not_become_a_local_directory(self):
+        self.start()
+        self.ok("produce", "logs", "--create", stdin=b"line\n")
+        place = Path(self.path("place"))
+        place.mkdir()
+        self.addCleanup(os.chdir, os.getcwd())
+        os.chdir(place)
+        for path, why in ("s3://lake/logs", "is an address"), ("ana@host:/logs", "is an address"), ("~/logs", "begins with ~"):
+            self.fails(2, why, "backup", path)
+            for connector in (f'[sink.a]\ntype = "file"\ntopics = ["logs"]\ndirectory = "{path}"\n',
+                              f'[source.a]\ntype = "file"\ntopic = "logs"\npaths = ["{path}"]\n'):
+                Path("c.toml").write_text(connector)
+                self.fails(2, f"line 4: .*{why}", "connect", "run", "c.toml", "-e")
+            self.assertIn(f"data {why}", self.ok("start", "--data", path, "--print-config").err.decode())
+        self.fails(2, "begins with ~", "start", "--data", "data", "--bucket", "~/bucket", "--print-config")
+        self.assertEqual(os.listdir(), ["c.toml"])
+        self.ok("backup", "./monday:/at-10:00")
 
     def test_an_existing_user_and_a_wrong_certificate_get_no_hint_about_something_else(self):
         self.env["PESSOA_SECRET_FILE"] = self.path("secret")

@@ -2,6 +2,7 @@
 #include "connect/connectors/built_in.hpp"
 #include "connect/connectors/file/file_tracker.hpp"
 #include "connect/connectors/names.hpp"
+#include "schema/base/local_path.hpp"
 #include "schema/base/result.hpp"
 
 #include <algorithm>
@@ -57,8 +58,10 @@ std::map<std::string, file_position> decode_positions(const positions& committed
 class file_source final : public source {
 public:
   explicit file_source(settings& given) : topic_(read_topic_pattern(given)) {
-    for (const auto& pattern : given.texts("paths"))
+    for (const auto& pattern : given.texts("paths")) {
+      if (const auto why = why_no_local_path(pattern)) given.refuse("paths", "has an entry that " + *why);
       patterns_.push_back(absolute_glob(pattern, given.directory()));
+    }
   }
 
   [[nodiscard]] std::string guarantee() const override {

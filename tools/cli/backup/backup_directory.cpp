@@ -1,5 +1,6 @@
 #include "tools/cli/backup/backup_directory.hpp"
 
+#include "schema/base/local_path.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/backup/access_file.hpp"
 #include "tools/common/program/files.hpp"
@@ -58,6 +59,9 @@ client::result<backup_directory> backup_directory::open(const std::string& path,
   const std::string hint = how == access::write ? "name a directory that you may write to"
                                                 : "name the directory that 'pessoa backup' wrote";
   if (path.empty()) return with_hint({ec::invalid_argument, "the path of the backup is empty"}, hint);
+  if (const auto why = why_no_local_path(path))
+    return with_hint({ec::invalid_argument, "the directory of the backup " + *why},
+                     "give the path of a directory; another tool can copy it to or from other storage");
   if (how == access::write)
     if (auto made = make_directories(path); !made) return with_hint(made.error(), hint);
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -4,6 +4,8 @@
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/schema/schema.hpp"
 
+#include <algorithm>
+
 namespace pessoa::cli {
 
 void add_commands(command root, invocation& inv) {
@@ -40,8 +42,14 @@ void add_commands(command root, invocation& inv) {
 }
 
 int run_command(const std::vector<std::string>& arguments, console& term) {
+  auto words = arguments;
+  if (!words.empty() && words.front() == "help") {
+    words.erase(words.begin());
+    // Before any --, behind which it would be an argument of a program to run.
+    words.insert(std::ranges::find(words, "--"), "--help");
+  }
   return run_program("pessoa", "Pessoa: an event-streaming platform in which every role is an actor.",
-                     add_commands, arguments, term);
+                     add_commands, words, term);
 }
 
 } // namespace pessoa::cli

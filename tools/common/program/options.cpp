@@ -63,6 +63,12 @@ std::vector<std::string> command_names(const CLI::App& app) {
   return out;
 }
 
+bool has_begun_program(const CLI::App& app) {
+  return std::ranges::any_of(app.get_options(), [](const CLI::Option* option) {
+    return option->get_positional() && option->count() > 0 && option->get_description().ends_with("after --");
+  });
+}
+
 // The error for an unexpected word.
 std::string unknown_word(const std::string& word, const CLI::App& app, const std::string& command) {
   if (word.size() > 1 && word.front() == '-') {
@@ -71,6 +77,7 @@ std::string unknown_word(const std::string& word, const CLI::App& app, const std
     // Kafka's tools write verbs as flags: --list, --describe.
     if (name.starts_with("--") && near.empty()) near = suggest(name.substr(2), command_names(app));
     return "unknown flag " + pessoa::quoted(name) + " of '" + command + "'"
+           + (has_begun_program(app) ? "; write -- before a program that has flags" : "")
            + (near.empty() ? "" : "; did you mean " + near + "?");
   }
   auto commands = command_names(app);
