@@ -57,6 +57,10 @@ class SchemaCommand(RegistryWorld):
         self.fails(2, "give --type", "schema", "add", "s", "-", stdin=b"{}")
         self.fails(4, "cannot open", "schema", "add", "s", self.path("none.avsc"))
         self.fails(1, "type must be(.|\n)*--type", *add, stdin=json.dumps(ORDER).encode())
+        with open(self.path("order.json"), "w") as file:
+            json.dump(ORDER, file)
+        for verb in "add", "check":
+            self.fails(1, "Avro needs --type avro", "schema", verb, "s", self.path("order.json"))
         self.fails(1, "more than 1048576 bytes", *add, stdin=b" " * (1 << 20) + b"{}")
         self.fails(1, "UTF-8", *add, stdin=b'{"title":"\xff"}')
         self.fails(2, "NAME=SUBJECT", *add, "--reference", "a")

@@ -38,6 +38,11 @@ class Consume(Records):
             self.ok("produce", kind, "-f", "csv", "--key-field", "id", "--encode-keys", stdin=b"id,a\n123,1\n")
             self.assertEqual(self.ok("consume", kind, "-e", "--decode", "-f", r"%k\n").out.decode().split(), [printed] * 2)
 
+    def test_a_table_of_values_that_are_not_decoded_names_the_flag(self):
+        self.write("orders", self.record("a", 1), self.record("b", 2))
+        self.assertEqual(self.ok("consume", "orders", "-e", "-f", "csv").err.count(b"--decode prints it as JSON"), 1)
+        self.assertEqual(self.ok("consume", "orders", "-e", "-f", "csv", "--decode").err, b"")
+
     def test_every_format_prints_the_json(self):
         self.write("orders", self.record("a", 2**63 - 1), (b"plain", b'{"id":2,"shop":"Faro"}'), (self.record("a", 0)[0], None))
         first, second = '{"id":9223372036854775807,"shop":"Porto"}', '{"id":2,"shop":"Faro"}'
@@ -128,6 +133,14 @@ class Produce(Records):
                               {"zip": "", "count": -1, "paid": False, "weight": 1.5, "tags": [1, 2]}])
             self.fails(1, "line 4: the value cannot be encoded.*count", "produce", "orders", "-f", "csv", *flags,
                        stdin=table + b"1,1.5,true,,[]\n")
+
+    def test_warnings_say_what_is_encoded_and_what_is_not_validated(self):
+        self.add_schema("loose", {"type": "object", "required": ["id"]}, "--type", "json")
+        self.assertIn(b"not validated", self.ok("produce", "orders", "--encode=loose", stdin=b"{}\n").err)
+        with open(self.path("orders.json"), "w") as file:
+            file.write('{"id":1,"shop":"Porto"}\n')
+        said = self.ok("produce", "orders", "--encode", self.path("orders.json")).err
+        self.assertEqual((b"each line of orders.json is encoded" in said, b"not validated" in said), (True, False))
 
     def test_a_bad_line_ends_the_input(self):
         lines = json_lines([{"id": 1, "shop": "Porto"}, {"id": 2, "shop": 5}, {"id": 3, "shop": "Porto"}])

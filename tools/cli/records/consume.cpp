@@ -2,6 +2,7 @@
 #include "tools/cli/records/consume.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/records/consume_plan.hpp"
+#include "tools/cli/records/early_end.hpp"
 #include "tools/cli/records/growth_watch.hpp"
 #include "tools/cli/records/latest_records.hpp"
 #include "tools/cli/records/transaction_watch.hpp"
@@ -287,8 +288,12 @@ int consume_alone(console& term, const consume_options& o) {
 
   interrupts signals;
   consume_run run{term, o, opened->reader, schemas->decoding};
+  const auto succeed = [&] {
+    if (signals.raised() && (o.stop_at_end || o.range.to)) term.warn(interrupted_warning);
+    return exit_ok;
+  };
   if (auto ready = run.prepare(*opened, signals); !ready)
-    return signals.raised() ? exit_ok : fail(term, ready.error());
+    return signals.raised() ? succeed() : fail(term, ready.error());
   auto ended = [&] {
     std::optional<growth_watch> growth;
     if (run.grows()) growth.emplace(opened->cluster, o.topics);
@@ -300,7 +305,7 @@ int consume_alone(console& term, const consume_options& o) {
   }();
   if (!ended && !signals.raised()) return fail(term, ended.error());
   run.conclude();
-  return exit_ok;
+  return succeed();
 }
 
 } // namespace pessoa::cli

@@ -36,7 +36,9 @@ result<output_format> output_format::parse(std::string_view spec) {
 
 consume_printer::consume_printer(console& term, const print_options& o, const decoding_setup& decoding)
     : term_(term), o_(o), decoding_(decoding, [&term](const std::string& text) { term.warn(text); }),
-      explain_tombstone_(term.error_is_terminal() && !o.null_text && o.format.printer.has_verb('v')) {
+      explain_tombstone_(term.error_is_terminal() && !o.null_text && o.format.printer.has_verb('v')),
+      explain_frame_(!decoding_.parts().any()
+                     && (term.error_is_terminal() || o.format.is == output_format::syntax::csv)) {
   if (o.format.is == output_format::syntax::csv)
     table_.emplace(o.columns, o.null_text, o.exact_cells ? csv_cells::exact : csv_cells::guarded);
 }
@@ -82,6 +84,12 @@ client::result<bool> consume_printer::append(std::string& out, const client::rec
     if (const auto decoded = decode(r, view, placed); !decoded) return locate(decoded.error(), r);
   const auto appended = append_view(out, placed);
   has_printed_ = true;
+  if (appended && explain_frame_ && r.value && registry::framed_id(*r.value)) {
+    explain_frame_ = false;
+    term_.say(fmt::format(
+        "the value at offset {} of {}-{} seems to begin with a schema id; --decode prints it as JSON",
+        r.offset, r.topic, r.partition));
+  }
   if (appended) return true;
   client::error why{ec::invalid_record,
                     fmt::format("offset {} of {}-{} cannot be printed as {}: {}", r.offset, r.topic,

@@ -53,6 +53,7 @@ private:
   record_decoding decoding_;
   std::optional<csv_writer> table_;
   bool explain_tombstone_; // the first one that looks like an empty value
+  bool explain_frame_;     // the first value with a schema id that is not decoded
   bool has_printed_ = false;
   uint64_t omitted_tombstones_ = 0;
 };

@@ -1,9 +1,11 @@
-// The warning of a command that reads to the end of a topic, and finds an open transaction before it.
+// The warnings of a command that is to read to the end of a topic, and stops before it.
 #pragma once
 
 #include "tools/common/reports/open_transactions.hpp"
 
 namespace pessoa::cli {
+
+inline constexpr const char* interrupted_warning = "interrupted before the end, so the output is incomplete";
 
 // Requires: `blocked` is not empty. It ends with a remedy, to which a command may add its own.
 inline std::string early_end_warning(const client::cluster& cluster,

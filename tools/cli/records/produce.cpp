@@ -285,7 +285,7 @@ int conclude(console& term, const produce_options& o, const summary& s, const st
 }
 
 // Without -f every line is a record, which is hardly meant for a table or a JSON document.
-void warn_of_file_types(console& term, const std::vector<std::string>& files) {
+void warn_of_file_types(console& term, const std::vector<std::string>& files, bool is_encoded) {
   for (const auto& file : files) {
     std::error_code unknown;
     const auto path =
@@ -293,8 +293,8 @@ void warn_of_file_types(console& term, const std::vector<std::string>& files) {
                     : std::filesystem::path{file};
     const auto extension = lower_case(path.extension().string());
     if (extension != ".csv" && extension != ".tsv" && extension != ".json") continue;
-    term.warn(fmt::format("each line of {} is stored as it is{}; -f '%v\\n' says that lines are meant",
-                          path.filename().string(),
+    term.warn(fmt::format("each line of {} is {}{}; -f '%v\\n' says that lines are meant",
+                          path.filename().string(), is_encoded ? "encoded as one record" : "stored as it is",
                           extension == ".json" ? "; -f jsonl stores each JSON object"
                                                : ", its header too; -f csv reads it as a table"));
     return;
@@ -350,7 +350,8 @@ int produce(console& term, produce_options& o) {
   if (o.files.empty()) o.files.emplace_back("-");
   auto format = input_format::choose(o.format, o.input);
   if (!format) return term.usage(format.error().message, "pessoa produce");
-  if (!o.format && format->is(input_format::syntax::text)) warn_of_file_types(term, o.files);
+  if (!o.format && format->is(input_format::syntax::text))
+    warn_of_file_types(term, o.files, o.schemas.encode.values.has_value());
   o.format = *format;
   if (o.key && (o.format->is(input_format::syntax::json) || o.format->reads('k') || o.input.key_field))
     return term.usage("-k gives every record one key, but the format reads keys from the input",

@@ -91,13 +91,21 @@ int fail_to_read(console& term, const error& why) {
                                                        : "check the file's name and permissions");
 }
 
+// Avro schemas are often saved as .json too.
+int fail_for_file(console& term, const registration_options& o, registry::refusal why) {
+  if (why.code == registry::refusal_code::invalid_schema && !o.format
+      && lower_case(o.file).ends_with(".json"))
+    why.message += "; a .json file is read as JSON Schema, so Avro needs --type avro";
+  return fail(term, why);
+}
+
 int register_schema(console& term, const registration_options& o) {
   const auto schema = read_schema(term, o);
   if (!schema) return fail_to_read(term, schema.error());
   const auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
   const auto added = registry::store{*cluster}.add({o.subject, *schema});
-  if (!added) return fail(term, added.error());
+  if (!added) return fail_for_file(term, o, added.error());
   if (o.as_json)
     term.line(print({{"subject", o.subject},
                      {"version", added->version},
@@ -126,7 +134,7 @@ int check_schema(console& term, const registration_options& o) {
         return verdict{std::string{to_string(view.state.level_of(o.subject))},
                        view.state.find_version(o.subject, registry::latest_version).ok(), std::move(reasons)};
       });
-  if (!found) return fail(term, found.error());
+  if (!found) return fail_for_file(term, o, found.error());
   const bool is_compatible = found->reasons.empty();
   if (!found->has_versions)
     term.warn("subject " + for_terminal(o.subject) + " has no version to compare with");

@@ -53,9 +53,9 @@ std::string as_ranges(const std::vector<int64_t>& numbers) {
 }
 
 std::string subject_table(const json& subjects, bool with_deleted) {
-  std::vector<std::string> columns{"SUBJECT",       "TYPE", "VERSIONS",   ">LATEST-ID",
-                                   "COMPATIBILITY", "MODE", "REQUIRED-BY"};
-  if (with_deleted) columns.emplace_back("DELETED");
+  std::vector<std::string> columns{"subject",       "type", "versions",   ">latest id",
+                                   "compatibility", "mode", "required by"};
+  if (with_deleted) columns.emplace_back("deleted");
   table out{columns};
   for (const auto& each : subjects) {
     const auto text = [&](const char* name) {

@@ -14,6 +14,8 @@ client::result<record_schemas> open_record_schemas(const schema_flags& flags, co
   if (!flags.decode.any() && !flags.encode.any()) return record_schemas{};
   PESSOA_TRY(auto source, open_schemas(flags.registry, cluster, term));
   PESSOA_TRY(auto encoders, make_encoders(flags.encode, *source, target));
+  if (encoders.values && encoders.values->schema().format() == registry::schema_format::json)
+    term.warn("values are not validated against a JSON Schema: only their outermost type is checked");
   return record_schemas{{std::move(source), flags.decode}, std::move(encoders)};
 }
 
