@@ -45,12 +45,25 @@ value metadata_of(const client::received& record, const record_parts& parts, con
   }
 }
 
+// The PostgreSQL source marks the rows of every snapshot but its first.
+bool is_sent_again(const client::received& record) {
+  const auto& headers = record.headers;
+  return headers.size() >= 3 && headers[0].key == "op" && headers[0].value == "snapshot"
+         && headers[2].key == "again";
+}
+
 std::string list_names(const named_values& members) {
   std::string out;
   size_t count = 0;
   for (const auto& [name, member] : members)
     if (++count <= listed_names_max) out += (count == 1 ? "; the first record has " : ", ") + describe(name);
   return count > listed_names_max ? out + " and more" : out;
+}
+
+// The expressions of streams and connectors have these names without an underscore.
+std::string suggest_record_column(std::string_view name) {
+  if (name != "key" && name != "value" && name != "timestamp") return {};
+  return joined("; a record's own ", name, " is _", name == "timestamp" ? "time" : name);
 }
 
 } // namespace
@@ -86,7 +99,9 @@ bool row_reader::read(const client::received& record, source_row& out) {
     out.columns[slot] = metadata_of(record, parts, source_.fields[slot]);
   if (++records_ == 1 && !in_value_.empty()) first_value_ = *parts.value;
   if (records_ == sampled_records) found_in_sample_ = found_;
-  return all_hold(source_.filter, alone(out));
+  if (!all_hold(source_.filter, alone(out))) return false;
+  if (!source_.is_table && !first_repeat_ && is_sent_again(record)) first_repeat_ = out.origin;
+  return true;
 }
 
 row row_reader::alone(const source_row& of) const {
@@ -97,6 +112,11 @@ row row_reader::alone(const source_row& of) const {
 
 std::vector<std::string> row_reader::take_warnings(bool at_end) {
   std::vector<std::string> out;
+  if (first_repeat_ && !std::exchange(has_named_repeat_, true))
+    out.push_back(describe(source_.topic, *first_repeat_)
+                  + ": a new snapshot has sent the table's rows again, so this query can count them twice. "
+                    "For exact results, read the topic as a table in a SELECT that ends; or start over: run "
+                    "'pessoa connect reset' and 'pessoa streams reset', and delete their topics");
   if (has_warned_ || records_ < (at_end ? 1 : sampled_records)) return out;
   has_warned_ = true;
   const auto& found = records_ < sampled_records ? found_ : found_in_sample_;
@@ -112,7 +132,8 @@ std::vector<std::string> row_reader::take_warnings(bool at_end) {
     if (!found[slot])
       out.push_back(joined(source_.fields[slot].name, " is NULL so far: the first ", count,
                            count == 1 ? " record of " : " records of ", source_.topic,
-                           count == 1 ? " has" : " have", " no such member", list_names(members)));
+                           count == 1 ? " has" : " have", " no such member", list_names(members),
+                           suggest_record_column(source_.fields[slot].name)));
   first_value_ = {};
   return out;
 }

@@ -83,7 +83,11 @@ result<bool> table_snapshot::step(source_batch& batch, size_t bytes) {
     stage_ = stage::reading;
     return false;
   case stage::reading: {
-    PESSOA_TRY(const bool has_ended, reader_->read(batch, bytes, changed_keys_));
+    const auto first = batch.records.size();
+    const auto outcome = reader_->read(batch, bytes, changed_keys_);
+    for (auto index = first; index < batch.records.size(); ++index)
+      batch.records[index].record.headers.push_back({"again", "true"});
+    PESSOA_TRY(const bool has_ended, outcome);
     if (!has_ended) return false;
     reader_.reset();
     changed_keys_.clear();
