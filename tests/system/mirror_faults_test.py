@@ -61,24 +61,30 @@ class MirrorFaults(MirrorWorld):
     def test_removed_offsets_and_lost_reports_make_a_copy_incomplete_for_good(self):
         self.create("trimmed", "forgotten")
         self.at_source("topic", "create", "empty", "-p", "1")
+        repartitions = ("app.words.repartition", "app-words-repartition", "expiring.repartition")
+        for topic, retention in zip(repartitions, ("-1", "-1", "1d")):
+            self.at_source("topic", "create", topic, "-p", "1", "-c", f"retention.ms={retention}")
+            self.write(topic, 10)
         mirror = self.mirror()
-        self.until_copied("trimmed", "forgotten", "empty")
+        self.until_copied("trimmed", "forgotten", "empty", *repartitions)
         copied_at = time.time()
         self.until_state("empty", "copying", since=copied_at + 1)
         self.assertEqual(mirror.stop(), 0)
-        for topic in "trimmed", "empty":
+        for topic in "trimmed", "empty", *repartitions:
             self.write(topic, 20)
             self.trim(topic, 15)
         self.ok("group", "delete", "__mirror", "--topic", "forgotten", "--yes")
 
         mirror = self.mirror()
-        self.until_copied("trimmed", "empty")
+        self.until_copied("trimmed", "empty", *repartitions)
         mirror.process.kill()
         began = time.time()
         self.mirror()
         self.until_state("trimmed", "incomplete", "offsets 10 to 14", since=began)
         self.until_state("empty", "incomplete", "offsets 0 to 14", since=began)
         self.until_state("forgotten", "incomplete", "lost its report", since=began)
+        for topic, state in zip(repartitions, ("copying", "copying", "incomplete")):
+            self.until_state(topic, state, since=began)
         self.fails(3, r"trimmed\[0\] is incomplete", *self.promotion())
         self.assertEqual(self.records(self.node, "trimmed")[-15:], self.records(self.source, "trimmed"))
         self.assertIn(b"trimmed[0] is incomplete", self.ok("mirror", "promote", "--force", "--topic", "trimmed").out)

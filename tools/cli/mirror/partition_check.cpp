@@ -1,11 +1,19 @@
 #include "tools/cli/mirror/partition_check.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
 #include "tools/cli/mirror/log_comparison.hpp"
 
 namespace pessoa::cli {
 
 namespace {
+
+// Our stream applications and Kafka's delete from a repartition topic the records that they have processed, and nothing else does.
+bool sheds_only_processed_records(std::string_view name, const std::map<std::string, std::string>& settings) {
+  const auto config = topic_config::from(settings);
+  return (name.ends_with(".repartition") || name.ends_with("-repartition")) && config
+         && config->retention_ms < 0 && config->retention_bytes < 0;
+}
 
 struct partition_survey {
   partition_copy_ptr copy;
@@ -13,6 +21,7 @@ struct partition_survey {
   bool is_suspect = false; // the failure stops the partition if it lasts
   source_place place = {};
   std::optional<int64_t> delete_retention_ms = {};
+  bool needs_removed_records = true;
   int64_t source_start = 0, source_end = 0, start = 0;
   std::optional<int64_t> end = {};
 
@@ -79,6 +88,7 @@ private:
     PESSOA_CHECK(given);
     PESSOA_TRY(const auto settings, mirrored_settings(*given));
     survey.delete_retention_ms = delete_retention_of(settings);
+    survey.needs_removed_records = !sheds_only_processed_records(survey.copy->topic->info.name, settings);
     return {};
   }
 
@@ -123,7 +133,8 @@ private:
     const bool is_compacted = copy.topic->delete_retention_ms.has_value();
     copy.progress.moved_to(end);
     // The stored report says whether a start above the position is a loss.
-    if (!copy.progress.awaits_report()) copy.progress.saw_start(survey.source_start);
+    if (!copy.progress.awaits_report() && survey.needs_removed_records)
+      copy.progress.saw_start(survey.source_start);
     if (copy.progress.awaits_report() || !copy.is_active()) {
       copy.progress.saw_end(survey.source_end, 0);
       copy.phase = copy_phase::unchecked;
