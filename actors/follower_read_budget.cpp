@@ -1,6 +1,7 @@
 #include "actors/follower_read_budget.hpp"
 
-#include <deque>
+#include "actors/memory_waiters.hpp"
+
 #include <map>
 #include <mutex>
 #include <utility>
@@ -24,34 +25,23 @@ struct follower_read_budget::share {
 };
 
 struct follower_read_budget::accounts : std::enable_shared_from_this<accounts> {
-  struct waiting_read {
-    size_t size = 0;
-    std::function<void(ticket)> admitted;
-  };
   struct account {
     size_t used = 0;
-    std::deque<waiting_read> waiting;
-    bool admitting = false; // a ticket that is dropped at once must not lead to recursion
+    memory_waiters<ticket> waiting;
   };
 
   explicit accounts(size_t bytes_per_node) : limit(bytes_per_node) {}
 
-  [[nodiscard]] bool fits(const account& of, size_t size) const {
-    return of.used == 0 || of.used + size <= limit;
+  ticket take_if_room(node_id follower, size_t size) {
+    auto& used = by_node[follower].used;
+    if (used > 0 && used + size > limit) return nullptr;
+    used += size;
+    return std::make_shared<share>(weak_from_this(), follower, size);
   }
 
   void admit_waiting(node_id follower, std::unique_lock<std::mutex>& lock) {
-    auto& of = by_node[follower];
-    if (std::exchange(of.admitting, true)) return;
-    while (!of.waiting.empty() && fits(of, of.waiting.front().size)) {
-      auto [size, admitted] = std::move(of.waiting.front());
-      of.waiting.pop_front();
-      of.used += size;
-      lock.unlock();
-      std::exchange(admitted, nullptr)(std::make_shared<share>(weak_from_this(), follower, size));
-      lock.lock();
-    }
-    of.admitting = false;
+    by_node[follower].waiting.grant(lock,
+                                    [this, follower](size_t size) { return take_if_room(follower, size); });
   }
 
   const size_t limit;
@@ -74,10 +64,7 @@ follower_read_budget::follower_read_budget(size_t bytes_per_node)
 
 follower_read_budget::ticket follower_read_budget::try_take(node_id follower, size_t size) {
   const std::lock_guard lock{accounts_->mutex};
-  auto& of = accounts_->by_node[follower];
-  if (!of.waiting.empty() || !accounts_->fits(of, size)) return nullptr;
-  of.used += size;
-  return std::make_shared<share>(accounts_, follower, size);
+  return accounts_->by_node[follower].waiting.empty() ? accounts_->take_if_room(follower, size) : nullptr;
 }
 
 follower_read_budget::ticket follower_read_budget::try_take_first(node_id follower, size_t size) {
@@ -91,16 +78,16 @@ follower_read_budget::ticket follower_read_budget::try_take_first(node_id follow
 void follower_read_budget::take(node_id follower, size_t size, std::function<void(ticket)> admitted) {
   std::unique_lock lock{accounts_->mutex};
   if (accounts_->closed) return;
-  accounts_->by_node[follower].waiting.push_back({size, std::move(admitted)});
+  accounts_->by_node[follower].waiting.add(size, std::move(admitted));
   accounts_->admit_waiting(follower, lock);
 }
 
 void follower_read_budget::close() {
-  std::vector<std::deque<accounts::waiting_read>> dropped; // after the lock
+  std::vector<std::deque<memory_waiters<ticket>::waiter>> dropped; // after the lock
   const std::lock_guard lock{accounts_->mutex};
   accounts_->closed = true;
   for (auto& [follower, of] : accounts_->by_node)
-    dropped.push_back(std::exchange(of.waiting, {}));
+    dropped.push_back(of.waiting.take_all());
 }
 
 bytes follower_read_budget::attach(const bytes& data, ticket room) {

@@ -1,6 +1,7 @@
 #include "actors/archive/block_cache.hpp"
 
-#include <deque>
+#include "actors/memory_waiters.hpp"
+
 #include <list>
 #include <map>
 #include <mutex>
@@ -22,10 +23,6 @@ public:
   struct header_slot {
     header_ptr header;
     std::list<header_key>::iterator place;
-  };
-  struct waiting_download {
-    uint64_t size = 0;
-    std::function<void(reservation)> granted;
   };
   struct reserved_bytes {
     reserved_bytes(std::weak_ptr<state> cache, uint64_t bytes) : of(std::move(cache)), size(bytes) {}
@@ -93,17 +90,10 @@ public:
 
   // A block that is larger than the whole memory is downloaded alone.
   void grant(lock_type& lock) {
-    if (waiting.empty() || std::exchange(granting, true)) return;
-    end_safe_times();
-    while (!waiting.empty() && (pinned_bytes == 0 || pinned_bytes + waiting.front().size <= blocks_limit)) {
-      auto next = std::move(waiting.front());
-      waiting.pop_front();
-      auto reserved = pin(next.size);
-      lock.unlock();
-      std::exchange(next.granted, nullptr)(std::move(reserved));
-      lock.lock();
-    }
-    granting = false;
+    waiting.grant(lock, [this](uint64_t size) {
+      end_safe_times();
+      return pinned_bytes == 0 || pinned_bytes + size <= blocks_limit ? pin(size) : nullptr;
+    });
   }
 
   const uint64_t headers_limit, blocks_limit;
@@ -117,8 +107,7 @@ public:
   std::map<header_key, header_slot> headers;
   std::list<header_key> header_order;
   uint64_t header_bytes = 0;
-  std::deque<waiting_download> waiting;
-  bool granting = false; // a reservation that is dropped at once must not lead to recursion
+  memory_waiters<reservation> waiting;
   bool closed = false;
 };
 
@@ -147,10 +136,10 @@ void block_cache::forget(owner whose) {
 }
 
 void block_cache::close() {
-  std::deque<state::waiting_download> dropped;
+  std::deque<memory_waiters<reservation>::waiter> dropped;
   const std::lock_guard lock{state_->mutex};
   state_->closed = true;
-  dropped.swap(state_->waiting);
+  dropped = state_->waiting.take_all();
 }
 
 // -- headers ---
@@ -181,7 +170,7 @@ void block_cache::add_header(owner whose, header_ptr header) {
 void block_cache::reserve(uint64_t size, std::function<void(reservation)> granted) {
   state::lock_type lock{state_->mutex};
   if (state_->closed) return;
-  state_->waiting.push_back({size, std::move(granted)});
+  state_->waiting.add(size, std::move(granted));
   state_->grant(lock);
 }
 

@@ -1,9 +1,9 @@
 #include "actors/archive/upload_slots.hpp"
 
+#include "actors/memory_waiters.hpp"
 #include "protocol/archive/object_format.hpp"
 
 #include <algorithm>
-#include <deque>
 #include <mutex>
 
 namespace pessoa::actors {
@@ -20,15 +20,15 @@ public:
   void take(std::function<void(ticket)> granted) {
     std::unique_lock lock{mutex_};
     if (closed_) return;
-    waiting_.push_back(std::move(granted));
+    waiting_.add(1, std::move(granted));
     grant(lock);
   }
 
   void close() {
-    decltype(waiting_) dropped;
+    std::deque<memory_waiters<ticket>::waiter> dropped;
     const std::lock_guard lock{mutex_};
     closed_ = true;
-    dropped.swap(waiting_);
+    dropped = waiting_.take_all();
   }
 
 private:
@@ -39,25 +39,19 @@ private:
   }
 
   void grant(std::unique_lock<std::mutex>& lock) {
-    if (std::exchange(granting_, true)) return;
-    while (!waiting_.empty() && used_ < slots_) {
-      auto granted = std::move(waiting_.front());
-      waiting_.pop_front();
+    waiting_.grant(lock, [this](uint64_t /*one*/) -> ticket {
+      if (used_ == slots_) return nullptr;
       ++used_;
-      lock.unlock();
-      std::exchange(granted, nullptr)(ticket{this, [me = weak_from_this()](void* /*unowned*/) {
-                                               if (const auto self = me.lock()) self->release();
-                                             }});
-      lock.lock();
-    }
-    granting_ = false;
+      return {this, [me = weak_from_this()](void* /*unowned*/) {
+                if (const auto self = me.lock()) self->release();
+              }};
+    });
   }
 
   const size_t slots_;
   mutable std::mutex mutex_;
   size_t used_ = 0;
-  std::deque<std::function<void(ticket)>> waiting_;
-  bool granting_ = false; // a ticket that is dropped at once must not lead to recursion
+  memory_waiters<ticket> waiting_;
   bool closed_ = false;
 };
 
