@@ -1,6 +1,7 @@
 // `pessoa bucket claim`: this cluster, and no other history, is to own the archive.
 #include "actors/archive/bucket_commands.hpp"
 
+#include "protocol/archive/object_path.hpp"
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
@@ -9,18 +10,12 @@ namespace pessoa::actors {
 
 namespace {
 
-// Of the path of the newest object. `numbers` descend.
-std::optional<protocol::object_number> missing_object(const protocol::object_header& newest,
-                                                      const std::vector<protocol::object_number>& numbers) {
-  for (auto number = newest.number; number >= newest.first; --number) {
-    const auto abandoned = std::ranges::find_if(
-        newest.abandoned, [&](const auto& range) { return range.first <= number && number <= range.last; });
-    if (abandoned != newest.abandoned.end())
-      number = abandoned->first;
-    else if (!std::ranges::binary_search(numbers, number, std::greater{}))
-      return number;
-  }
-  return std::nullopt;
+// `numbers` descend.
+bool lists_whole_path(const protocol::object_path& path,
+                      const std::vector<protocol::object_number>& numbers) {
+  for (int64_t index = 0; index < path.size(); ++index)
+    if (!std::ranges::binary_search(numbers, path.at(index), std::greater{})) return false;
+  return true;
 }
 
 } // namespace
@@ -93,7 +88,8 @@ void bucket_commands::search_gaps(const std::shared_ptr<gap_search>& search) {
     const auto partition = std::move(search->partitions.front());
     search->partitions.pop_front();
     const auto header = protocol::decode_object_header(data);
-    if (header && !missing_object(*header, partition.numbers)) return search_gaps(search);
+    if (header && lists_whole_path(protocol::object_path{*header}, partition.numbers))
+      return search_gaps(search);
     end(error{ec::invalid_argument,
               joined("the bucket has no catalog, and objects of ", partition.name,
                      " are missing or damaged: put them back, or move folder ", running_->archive,

@@ -48,7 +48,7 @@ struct block_entry {
 // Identifies the batch that ends at some offset.
 struct batch_mark {
   leader_epoch epoch = no_epoch;         // no_epoch: the writer did not have it
-  std::optional<uint32_t> checksum = {}; // nullopt: it may have been rewritten
+  std::optional<uint32_t> checksum = {}; // of the record at its last offset; nullopt: that is gone
   friend bool operator==(const batch_mark&, const batch_mark&) = default;
 };
 

@@ -110,6 +110,21 @@ class Catalogs(BucketCommandWorld):
         self.ok("bucket", "give-up", "evicted", "-p", "0", "--yes")
         self.ok("cluster", "health", "-e")
 
+    def test_a_bucket_without_catalogs_is_claimed_only_with_all_its_objects(self):
+        self.start_numbered(1, *self.bucket_flags())
+        self.evict("orders")
+        objects, catalogs = self.objects("orders"), self.topics_folder().parent / "catalog"
+        self.numbered[1].end()
+        shutil.rmtree(catalogs)
+        self.start_numbered(1, *self.bucket_flags())
+        self.wait_for_nodes(state="no_catalog")
+        for missing in objects[:2]:
+            away = missing.rename(self.path("away"))
+            self.fails(1, "objects of orders/0 are missing", "bucket", "claim", "--yes")
+            away.rename(missing)
+        self.assertIn(b"objects, but no catalog", self.ok("bucket", "claim", "--yes").err)
+        self.assertEqual(self.read("orders"), ALL)
+
     def test_a_copy_of_a_running_cluster_deletes_nothing_of_the_original(self):
         original = self.start_numbered(1, *self.bucket_flags())
         for topic in "trimmed", "deleted":
