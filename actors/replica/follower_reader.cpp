@@ -3,6 +3,7 @@
 #include "actors/leader/consumer_read.hpp"
 #include "actors/routing.hpp"
 #include "actors/type_ids.hpp"
+#include "protocol/partition/follower_refusal.hpp"
 #include "schema/base/joined.hpp"
 
 #include <caf/send.hpp>
@@ -23,8 +24,7 @@ error after_failed_follower_read(const error& why, const partition_key& key, con
                      std::make_shared<epoch_failed>(epoch_failed{why, why.code == ec::corrupt_data}));
     }
   }
-  return {ec::not_leader,
-          joined("this follower of ", to_string(key), " cannot serve the fetch: ", why.message)};
+  return protocol::follower_refusal(key, why.message);
 }
 
 } // namespace

@@ -1,5 +1,6 @@
 #include "protocol/partition/follower_reads.hpp"
 
+#include "protocol/partition/follower_refusal.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/probes.hpp"
 
@@ -22,9 +23,7 @@ offset limit_of(const parked_fetch& fetch, const follower_view& view) {
 
 } // namespace
 
-error follower_reads::refusal(const std::string& why) const {
-  return {ec::not_leader, joined("this follower of ", to_string(key_), " cannot serve the fetch: ", why)};
-}
+error follower_reads::refusal(const std::string& why) const { return follower_refusal(key_, why); }
 
 result<void> follower_reads::check_serves(const follower_view& view) const {
   if (!view.replica.may_serve()) return refusal("it is not in sync");

@@ -1,5 +1,6 @@
 #include "registry/import/import_plan.hpp"
 
+#include "registry/store/written_alike.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
 
@@ -40,13 +41,7 @@ schema_text with_reference_ids(schema_text schema, const foreign_topic& topic) {
 }
 
 bool has_schema(const store_view& store, int32_t id, const schema_text& wanted) {
-  const auto& stored = store.state.schemas().at(id);
-  const auto is_same = [](const reference& a, const reference& b) {
-    return a.name == b.name && a.subject == b.subject && a.version == b.version;
-  };
-  if (stored.format == wanted.format && stored.text == wanted.text
-      && std::ranges::equal(stored.references, wanted.references, is_same))
-    return true;
+  if (is_written_alike(store.state.schemas().at(id), wanted)) return true;
   const auto parsed = parse_candidate(store.state, wanted, true);
   return parsed && store.cache.is_equal(store.state, id, *parsed);
 }

@@ -1,5 +1,6 @@
 #include "registry/store/rules.hpp"
 
+#include "registry/store/written_alike.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
@@ -39,14 +40,8 @@ std::optional<subject_version> newest_equal(const store_view& store, const std::
 // An imported schema that we cannot parse is still found by its text, so that its producers go on.
 std::optional<subject_version> newest_with_text(const store_state& state, const std::string& subject,
                                                 const schema_text& wanted, bool with_deleted) {
-  const auto is_same = [](const reference& a, const reference& b) {
-    return a.name == b.name && a.subject == b.subject && a.version == b.version;
-  };
-  return newest_match(state, subject, with_deleted, [&](int32_t id) {
-    const auto& stored = state.schemas().at(id);
-    return stored.format == wanted.format && stored.text == wanted.text
-           && std::ranges::equal(stored.references, wanted.references, is_same);
-  });
+  return newest_match(state, subject, with_deleted,
+                      [&](int32_t id) { return is_written_alike(state.schemas().at(id), wanted); });
 }
 
 bool is_transitive(compatibility level) {
