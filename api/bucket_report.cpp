@@ -2,6 +2,7 @@
 
 #include "api/rights.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/utf8.hpp"
 #include "schema/internal_topics.hpp"
 
 #include <kj/vector.h>
@@ -18,7 +19,7 @@ using bucket_state = actors::bucket_status::state;
 // Parts of a message come from the store's server.
 std::string store_text(std::string text) {
   constexpr size_t bytes_max = 700;
-  if (text.size() > bytes_max) text.replace(bytes_max, std::string::npos, "...");
+  text = abbreviated(text, bytes_max);
   std::ranges::replace_if(
       text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
   return text;

@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/base/utf8.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -18,9 +19,7 @@ std::string encoded_report_text(std::string_view text) {
   constexpr std::string_view kept = ":,;/()'";
   std::string out;
   while (!text.empty()) {
-    size_t size = 1;
-    while (size < text.size() && (static_cast<uint8_t>(text[size]) & 0xC0U) == 0x80U)
-      ++size;
+    const auto size = first_characters(text, 1).size();
     const auto character = text.front() == ' ' ? "+" : percent_encode(text.substr(0, size), kept);
     if (out.size() + character.size() > report_text_bytes_max) return out + "...";
     out += character;

@@ -20,9 +20,7 @@ constexpr size_t queue_page_partitions_max = 2'000, queue_page_bytes = 4U << 20U
 
 result<void> check_queue_call(rpc_caller& caller, const std::string& queue) {
   PESSOA_CHECK(api::check_upgraded(*caller.to.routes(), feature_level_3));
-  if (!queue.empty() && queue.size() <= protocol::group_id_bytes_max) return {};
-  return {ec::invalid_argument,
-          joined("the name of a queue has 1 to ", protocol::group_id_bytes_max, " bytes")};
+  return check_queue_name(queue);
 }
 
 result<void> check_is_here(const coordinator_route& route) {
@@ -156,6 +154,12 @@ result<protocol::seek_queue> read_restored(capnp::List<wire::QueuePartition>::Re
 }
 
 } // namespace
+
+result<void> check_queue_name(std::string_view queue) {
+  if (!queue.empty() && queue.size() <= protocol::group_id_bytes_max) return {};
+  return {ec::invalid_argument,
+          joined("the name of a queue has 1 to ", protocol::group_id_bytes_max, " bytes")};
+}
 
 kj::Promise<void> create_queue(rpc_caller& caller, create_queue_context context) {
   return at_coordinator(caller, context, true, [&caller, context](const std::string& queue) mutable {

@@ -17,6 +17,8 @@ using delete_queue_context =
 using restore_queue_context =
     capnp::CallContext<wire::Admin::RestoreQueueParams, wire::Admin::RestoreQueueResults>;
 
+result<void> check_queue_name(std::string_view queue);
+
 kj::Promise<void> create_queue(rpc_caller& caller, create_queue_context context);
 kj::Promise<void> open_queue(rpc_caller& caller, open_queue_context context);
 kj::Promise<void> describe_queue(rpc_caller& caller, describe_queue_context context);

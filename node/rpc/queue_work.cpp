@@ -1,9 +1,11 @@
 #include "node/rpc/queue_work.hpp"
 
 #include "api/rights.hpp"
+#include "node/rpc/queue_admin.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/utf8.hpp"
 
 namespace pessoa::node {
 
@@ -14,18 +16,8 @@ using protocol::queue_error;
 constexpr size_t acknowledgements_per_call_max = 50'000;
 constexpr int64_t queue_offset_max = INT64_MAX / 2;
 
-result<std::string> read_queue_name(capnp::Text::Reader in) {
-  if (in.size() > 0 && in.size() <= protocol::group_id_bytes_max) return text_of(in);
-  return error{ec::invalid_argument,
-               joined("the name of a queue has 1 to ", protocol::group_id_bytes_max, " bytes")};
-}
-
-// It ends before a UTF-8 sequence that the limit would split.
 std::string read_reason(capnp::Text::Reader in) {
-  auto size = std::min(in.size(), death_reason_bytes_max);
-  while (size > 0 && size < in.size() && (static_cast<uint8_t>(in[size]) & 0xc0U) == 0x80U)
-    --size;
-  return {in.cStr(), size};
+  return std::string{whole_characters({in.cStr(), in.size()}, death_reason_bytes_max)};
 }
 
 result<protocol::acknowledgement> read_acknowledgement(wire::Acknowledgement::Reader in) {
@@ -136,8 +128,8 @@ void write_worked(const partition_key& key, protocol::partition_answer& part,
 kj::Promise<void> work(const std::shared_ptr<rpc_caller>& caller,
                        capnp::CallContext<wire::Consumer::WorkParams, wire::Consumer::WorkResults> context) {
   const auto in = context.getParams().getRequest();
-  const auto queue = read_queue_name(in.getQueue());
-  if (!queue) return fail(context, queue.error());
+  const auto queue = text_of(in.getQueue());
+  if (auto valid = check_queue_name(queue); !valid) return fail(context, valid.error());
   auto asked = read_work_request(in, caller->to);
   if (!asked) return fail(context, asked.error());
   // A delayed answer would use up the locks of its records, so a quota delays the next fetch.
@@ -152,7 +144,7 @@ kj::Promise<void> work(const std::shared_ptr<rpc_caller>& caller,
   if (!parked) return fail(context, parked.error());
   context.releaseParams();
   const bool closes = asked->epoch == protocol::worker_request::closes && asked->acknowledgements.empty();
-  return caller->to.ask_dispatcher(*queue, std::move(*asked))
+  return caller->to.ask_dispatcher(queue, std::move(*asked))
       .then([caller, context, closes,
              idle_until](result<protocol::worker_answer> done) mutable -> kj::Promise<void> {
         if (!done) return fail(context, done.error());
@@ -176,8 +168,8 @@ kj::Promise<void> retry_letters(
     rpc_caller& caller,
     capnp::CallContext<wire::Consumer::RetryLettersParams, wire::Consumer::RetryLettersResults> context) {
   const auto in = context.getParams();
-  const auto queue = read_queue_name(in.getQueue());
-  if (!queue) return fail(context, queue.error());
+  const auto queue = text_of(in.getQueue());
+  if (auto valid = check_queue_name(queue); !valid) return fail(context, valid.error());
   if (std::ssize(in.getLetters()) > open_records_max)
     return fail(context,
                 {ec::invalid_argument, joined("one call has at most ", open_records_max, " letters")});
@@ -195,7 +187,7 @@ kj::Promise<void> retry_letters(
   }
   auto parked = caller.park();
   if (!parked) return fail(context, parked.error());
-  return caller.to.ask_dispatcher(*queue, std::move(asked))
+  return caller.to.ask_dispatcher(queue, std::move(asked))
       .then([context](const result<protocol::worker_answer>& done) mutable {
         if (!done) return refuse(context, done.error());
         const auto* part = done->partitions.empty() ? nullptr : &done->partitions.begin()->second;

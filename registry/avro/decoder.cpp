@@ -8,6 +8,7 @@
 #include "schema/base/crypto.hpp"
 #include "schema/base/endian.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_string.hpp"
 #include "schema/base/text.hpp"
 #include "schema/base/varint.hpp"
 

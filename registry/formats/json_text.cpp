@@ -21,15 +21,6 @@ void append_real(std::string& json, Real number) {
   if (text.find_first_of(".e") == std::string_view::npos) json += ".0";
 }
 
-void append_escape(std::string& json, unsigned char byte) {
-  constexpr std::string_view plain = "\"\\\n\r\t", escaped = "\"\\nrt", hex = "0123456789abcdef";
-  json += '\\';
-  if (const auto at = plain.find(static_cast<char>(byte)); at != std::string_view::npos)
-    json += escaped[at];
-  else
-    json.append("u00").append({hex[byte >> 4U], hex[byte & 15U]});
-}
-
 } // namespace
 
 bool is_nested_deeper(std::string_view json, int depth_max) {
@@ -47,20 +38,6 @@ bool is_nested_deeper(std::string_view json, int depth_max) {
       --depth;
   }
   return false;
-}
-
-void append_json_string(std::string& json, std::string_view text) {
-  json += '"';
-  size_t copied = 0;
-  for (size_t at = 0; at < text.size(); ++at) {
-    const auto byte = static_cast<unsigned char>(text[at]);
-    if (byte >= ' ' && byte != '"' && byte != '\\' && byte != 0x7f) continue;
-    json += text.substr(copied, at - copied);
-    append_escape(json, byte);
-    copied = at + 1;
-  }
-  json += text.substr(copied);
-  json += '"';
 }
 
 void append_json_number(std::string& json, double number) { append_real(json, number); }

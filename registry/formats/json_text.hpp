@@ -9,9 +9,6 @@ namespace pessoa::registry {
 // Whether arrays and objects are nested deeper than `depth_max`. It takes any text, and does not recurse.
 bool is_nested_deeper(std::string_view json, int depth_max);
 
-// With quotes and escapes. Requires: UTF-8.
-void append_json_string(std::string& json, std::string_view text);
-
 // The shortest number that reads back as the same value, with ".0" if it is whole. JSON has no numbers for "NaN",
 // "Infinity" and "-Infinity", so these are strings.
 void append_json_number(std::string& json, double number);

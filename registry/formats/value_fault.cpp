@@ -1,7 +1,7 @@
 #include "registry/formats/value_fault.hpp"
 
-#include "registry/formats/json_text.hpp"
-#include "sql/text/utf8.hpp"
+#include "schema/base/json_string.hpp"
+#include "schema/base/utf8.hpp"
 
 #include <algorithm>
 
@@ -14,7 +14,7 @@ constexpr size_t characters_max = 100;
 } // namespace
 
 std::string shortened(std::string_view text) {
-  const auto front = sql::first_characters(text, characters_max);
+  const auto front = first_characters(text, characters_max);
   return std::string{front} + (front.size() < text.size() ? "..." : "");
 }
 

@@ -1,25 +1,18 @@
 #include "registry/json_schema/json_value.hpp"
 
-#include "registry/formats/json_text.hpp"
 #include "registry/formats/parsed_schema.hpp"
 #include "registry/json_schema/exact_number.hpp"
+#include "schema/base/json_string.hpp"
 #include "schema/base/text.hpp"
+#include "schema/base/utf8.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 namespace pessoa::registry::json_schema {
 
 namespace {
 
 using kind = json_value::kind;
-
-void append_utf8(std::string& text, uint32_t code) {
-  const unsigned tail = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  text += static_cast<char>(tail == 0 ? code : (0xff80U >> tail) | (code >> (6 * tail)));
-  for (unsigned left = tail; left > 0; --left)
-    text += static_cast<char>(0x80U | ((code >> (6 * (left - 1))) & 0x3fU));
-}
 
 // Checks the text. It copies the tokens to `compact`, and fills a value, where these are not null.
 class json_reader {
@@ -154,25 +147,16 @@ private:
     return true;
   }
 
+  // Starts behind the backslash.
   std::optional<uint32_t> read_escape() {
     constexpr std::string_view letters = "\"\\/bfnrt", meanings = "\"\\/\b\f\n\r\t";
     if (const auto index = letters.find(next()); index != std::string_view::npos) {
       ++at_;
       return static_cast<uint32_t>(meanings[index]);
     }
-    const auto high = read_code_unit();
-    if (!high || *high < 0xd800 || *high > 0xdfff) return high;
-    const auto low = *high < 0xdc00 && take('\\') ? read_code_unit() : std::nullopt;
-    if (!low || *low < 0xdc00 || *low > 0xdfff) return std::nullopt;
-    return 0x10000 + ((*high - 0xd800) << 10U) + (*low - 0xdc00);
-  }
-
-  std::optional<uint32_t> read_code_unit() {
-    if (!take('u') || text_.size() - at_ < 4) return std::nullopt;
-    uint32_t code = 0;
-    const char* start = text_.data() + at_;
-    if (std::from_chars(start, start + 4, code, 16).ptr != start + 4) return std::nullopt;
-    at_ += 4;
+    auto rest = text_.substr(at_ - 1);
+    const auto code = take_unicode_escape(rest);
+    if (code) at_ = text_.size() - rest.size();
     return code;
   }
 
@@ -228,13 +212,7 @@ result<json_value> parse_json(std::string_view text) {
   return value;
 }
 
-std::string excerpt(std::string_view text) {
-  size_t size = 200;
-  if (text.size() <= size) return std::string{text};
-  while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xc0U) == 0x80U)
-    --size;
-  return std::string{text.substr(0, size)} + "...";
-}
+std::string excerpt(std::string_view text) { return abbreviated(text, 200); }
 
 std::string quoted_excerpt(std::string_view text) {
   std::string json;

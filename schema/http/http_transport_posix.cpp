@@ -1,3 +1,4 @@
+#include "schema/base/utf8.hpp"
 #include "schema/http/http_transport.hpp"
 
 #include "schema/base/joined.hpp"
@@ -135,7 +136,7 @@ std::string http_response::summary(const std::set<std::string>& secrets) const {
     for (auto at = shown.find(text); !text.empty() && at != shown.npos;
          at = shown.find(text, at + mask.size()))
       shown.replace(at, text.size(), mask);
-  if (shown.size() > summary_bytes_max) shown.replace(summary_bytes_max, shown.npos, "...");
+  shown = abbreviated(shown, summary_bytes_max);
   std::ranges::replace_if(
       shown, [](char c) { return std::iscntrl(static_cast<unsigned char>(c)) != 0; }, ' ');
   return joined("HTTP ", status, shown.empty() ? "" : ": ", shown);

@@ -1,11 +1,11 @@
 // The functions that a statement can call, but for aggregates and windows.
 #include "schema/base/text.hpp"
+#include "schema/base/utf8.hpp"
 #include "sql/evaluator/operators.hpp"
 #include "sql/evaluator/patterns.hpp"
 #include "sql/evaluator/text_functions.hpp"
 #include "sql/evaluator/time_functions.hpp"
 #include "sql/text/time_text.hpp"
-#include "sql/text/utf8.hpp"
 
 namespace pessoa::sql {
 

@@ -1,10 +1,11 @@
 #include "sql/execution/group.hpp"
 
+#include "schema/base/json_string.hpp"
+#include "schema/base/utf8.hpp"
 #include "sql/evaluator/text_functions.hpp"
 #include "sql/execution/result_row.hpp"
 #include "sql/execution/row_reader.hpp"
 #include "sql/text/time_text.hpp"
-#include "sql/text/utf8.hpp"
 #include "sql/values/comparison.hpp"
 #include "sql/values/value_codec.hpp"
 

@@ -1,5 +1,6 @@
 #include "sql/execution/result_row.hpp"
 
+#include "schema/base/json_string.hpp"
 #include "schema/base/text.hpp"
 #include "sql/evaluator/text_functions.hpp"
 #include "sql/values/comparison.hpp"

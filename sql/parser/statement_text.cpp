@@ -2,7 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
-#include "sql/text/utf8.hpp"
+#include "schema/base/utf8.hpp"
 
 #include <algorithm>
 

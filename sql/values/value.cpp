@@ -1,5 +1,7 @@
 #include "sql/values/value.hpp"
 
+#include "schema/base/json_string.hpp"
+#include "schema/base/utf8.hpp"
 #include "schema/topic_config.hpp"
 #include "sql/text/time_text.hpp"
 
@@ -100,21 +102,6 @@ std::string to_text(const value& of) {
   return span != nullptr ? format_interval(span->micros) : std::string{};
 }
 
-void append_json_string(std::string& out, std::string_view text) {
-  constexpr std::string_view short_forms = "\"\\\n\r\t", letters = "\"\\nrt", hex = "0123456789abcdef";
-  out += '"';
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte >= ' ' && c != '"' && c != '\\')
-      out += c;
-    else if (const auto at = short_forms.find(c); at != std::string_view::npos)
-      out.append({'\\', letters[at]});
-    else
-      out.append("\\u00").append({hex[byte >> 4], hex[byte & 15]});
-  }
-  out += '"';
-}
-
 void append_json(std::string& out, const value& of) {
   if (const auto* text = std::get_if<std::string>(&of))
     append_json_string(out, *text);
@@ -131,7 +118,7 @@ std::string describe(const value& of) {
   auto text = is_null(of) ? "NULL" : to_text(of);
   if (std::holds_alternative<std::string>(of) || std::holds_alternative<json_tree>(of))
     return pessoa::quoted(text, shown_bytes_max);
-  return text.size() > shown_bytes_max ? text.substr(0, shown_bytes_max) + "..." : text;
+  return abbreviated(text, shown_bytes_max);
 }
 
 size_t heap_bytes(const std::string& of) {

@@ -55,7 +55,6 @@ value convert(const value& from, type to, const time_zone& zone);
 std::string to_text(const value& of);
 // Requires: text is UTF-8.
 void append_json(std::string& out, const value& of);
-void append_json_string(std::string& out, std::string_view text);
 // Shortened, for a message.
 std::string describe(const value& of);
 

@@ -86,14 +86,14 @@ class Http(ConnectWorld):
         self.assertEqual((checked.status, self.requests), (1, []))
 
     def test_retry_after_is_honoured_and_a_bad_record_is_sent_once(self):
-        script = [(200, ""), (429, "", {"Retry-After": "1"}), (503, ""), (200, ""), (422, "no good"), (200, "")]
+        script = [(200, ""), (429, "", {"Retry-After": "1"}), (503, ""), (200, ""), (422, "no good: " + "é" * 300), (200, "")]
         self.serve(lambda _: script.pop(0))
         self.produce("events", ["a", "b", "c", "d"])
         self.catch_up(self.sink(on_bad_record="dead-letter"))
         self.assertEqual([request.body for request in self.requests], [b"a", b"b", b"b", b"b", b"c", b"d"])
         self.assertGreaterEqual(self.requests[2].time - self.requests[1].time, 1)
         self.assertEqual([(each["value"], each["headers"]["pessoa.reason"]) for each in self.records("connect.hook.dead")],
-                         [("c", "HTTP 422: no good")])
+                         [("c", "HTTP 422: no good: " + "é" * 195 + "...")])
         headers = self.records("connect.hook.dead")[0]["headers"]
         self.assertEqual([headers[f"pessoa.{name}"] for name in ("topic", "partition", "offset", "origin")],
                          ["events", "0", "2", "topic events, partition 0, offset 2"])

@@ -1,5 +1,7 @@
+#include "schema/base/json_string.hpp"
 #include "schema/base/prometheus_text.hpp"
 #include "schema/base/text.hpp"
+#include "schema/base/utf8.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -12,6 +14,36 @@ TEST_CASE("text: lower case changes only ASCII letters", "[schema][text]") {
 TEST_CASE("text: a split keeps empty parts", "[schema][text]") {
   CHECK(split_at(",a,,b,", ',') == std::vector<std::string>{"", "a", "", "b", ""});
   CHECK(split_at("", ',') == std::vector<std::string>{""});
+}
+
+TEST_CASE("text: a cut never splits a character", "[schema][text]") {
+  const std::string text = "a\xf0\x9f\x98\x80";
+  for (size_t bytes_max = 1; bytes_max < text.size(); ++bytes_max)
+    CHECK(abbreviated(text, bytes_max) == "a...");
+  CHECK(abbreviated(text, text.size()) == text);
+  CHECK(whole_characters(text, 0).empty());
+  CHECK(whole_characters(std::string(20, '\x80'), 10).size() == 7);
+}
+
+TEST_CASE("text: an escape is a whole character, or is not taken", "[schema][text]") {
+  std::string_view escapes = R"(\u0041\u00e9\u20AC\ud83d\ude00.)";
+  std::string characters;
+  while (const auto code = take_unicode_escape(escapes))
+    append_utf8(characters, *code);
+  CHECK(characters == "A\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80");
+  CHECK(escapes == ".");
+  for (const std::string_view bad :
+       {R"(\u004)", R"(\u-041)", R"(\ud83d)", R"(\ud83d\u0041)", R"(\ude00\ude00)"}) {
+    auto rest = bad;
+    CHECK_FALSE(take_unicode_escape(rest).has_value());
+    CHECK(rest == bad);
+  }
+}
+
+TEST_CASE("text: a string of JSON has no control character", "[schema][text]") {
+  std::string json;
+  append_json_string(json, "a\"\\\n\r\t\x1b\x7f\xc3\xa9");
+  CHECK(json == "\"a\\\"\\\\\\n\\r\\t\\u001b\\u007f\xc3\xa9\"");
 }
 
 TEST_CASE("text: percent encoding keeps the unreserved and the named characters", "[schema][text]") {

@@ -6,6 +6,7 @@
 #include "connect/connectors/names.hpp"
 #include "connect/runtime/resuming_sink.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_string.hpp"
 #include "schema/base/result.hpp"
 #include "schema/base/text.hpp"
 #include "tools/common/formats/json_members.hpp"
@@ -35,9 +36,9 @@ result<void> append_action(std::string& body, const index_claim& index, const si
   PESSOA_TRY(const auto document,
              record.value ? cli::validate_json_object(*record.value) : std::string_view{});
   body += record.value ? R"({"index":{"_index":)" : R"({"delete":{"_index":)";
-  cli::append_json_string(body, index.name());
+  append_json_string(body, index.name());
   body += R"(,"_id":)";
-  cli::append_json_string(body, id);
+  append_json_string(body, id);
   body += R"(,"version_type":"external","version":)" + std::to_string(record.offset) + "}}\n";
   if (!record.value) return {};
   // Valid JSON has line breaks only between its tokens.

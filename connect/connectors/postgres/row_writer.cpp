@@ -3,6 +3,7 @@
 #include "registry/record_codec.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_string.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "sql/text/number_text.hpp"
@@ -107,9 +108,9 @@ result<std::string> row_writer::key_object(const client::received& tombstone) co
   if (table_.key.size() > 1 || !is_utf8(*tombstone.key))
     return bad_row("its key is no JSON object with the primary key's columns");
   std::string out = "{";
-  cli::append_json_string(out, table_.columns[table_.key.front()].name);
+  append_json_string(out, table_.columns[table_.key.front()].name);
   out += ':';
-  cli::append_json_string(out, *tombstone.key);
+  append_json_string(out, *tombstone.key);
   return out + '}';
 }
 
@@ -118,7 +119,7 @@ result<std::string> row_writer::with_hex_bytes(std::string object) const {
   std::string out = "{";
   for (const auto& member : cli::json_members(object)) {
     if (out.size() > 1) out += ',';
-    cli::append_json_string(out, member.name);
+    append_json_string(out, member.name);
     out += ':';
     const auto* column = table_.column_named(member.name);
     if (column == nullptr || !holds_bytes(*column))
@@ -138,7 +139,7 @@ std::string row_writer::with_spelling_of_key(std::string object, const client::r
   std::string out = "{";
   for (const auto& member : cli::json_members(object)) {
     if (out.size() > 1) out += ',';
-    cli::append_json_string(out, member.name);
+    append_json_string(out, member.name);
     const auto in_key = std::ranges::find(key_members, member.name, &cli::json_member::name);
     const auto* column = table_.column_named(member.name);
     const auto number = in_key != key_members.end() && column != nullptr && column->base_type == "numeric"

@@ -3,6 +3,7 @@
 #include "connect/connectors/postgres/column_types.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "schema/base/utf8.hpp"
 #include "tools/common/program/values.hpp"
 
 #include <algorithm>
@@ -31,10 +32,7 @@ std::string grant_changes(const target_table& table) {
 
 // Leaves room for the suffix within the 63 bytes of a name.
 std::string unused_name(const target_table& table, std::string stem) {
-  size_t size = std::min<size_t>(stem.size(), 52);
-  while (size > 0 && (static_cast<unsigned char>(stem[size]) & 0xc0) == 0x80)
-    --size;
-  stem.resize(size);
+  stem.resize(whole_characters(stem, 52).size());
   for (int number = 1;; ++number)
     if (auto name = joined(stem, "_old", number); table.column_named(name) == nullptr) return name;
 }

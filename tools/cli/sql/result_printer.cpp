@@ -1,8 +1,8 @@
 #include "tools/cli/sql/result_printer.hpp"
 
+#include "schema/base/utf8.hpp"
 #include "schema/topic_config.hpp"
 #include "sql/execution/result_row.hpp"
-#include "sql/text/utf8.hpp"
 #include "tools/common/program/values.hpp"
 
 #include <fmt/format.h>
@@ -48,7 +48,7 @@ std::string table_line(const std::vector<std::string>& cells, const std::vector<
   std::string line;
   for (size_t i = 0; i < cells.size(); ++i) {
     const auto [width, is_right] = columns[i];
-    const auto padding = width - std::min(width, sql::count_characters(cells[i]));
+    const auto padding = width - std::min(width, count_characters(cells[i]));
     line.append(i > 0 ? 2 : 0, ' ').append(is_right ? padding : 0, ' ').append(cells[i]);
     if (!is_right && i + 1 < cells.size()) line.append(padding, ' ');
   }
@@ -108,8 +108,7 @@ void result_printer::print_table() {
   std::vector<table_column> columns(names.size());
   auto widen = [&columns](const std::vector<std::string>& cells) {
     for (size_t i = 0; i < cells.size(); ++i)
-      columns[i].width =
-          std::max(columns[i].width, std::min(sql::count_characters(cells[i]), padded_width_max));
+      columns[i].width = std::max(columns[i].width, std::min(count_characters(cells[i]), padded_width_max));
   };
   std::ranges::transform(names, names.begin(), visible);
   widen(names);

@@ -1,5 +1,6 @@
 #include "tools/common/formats/csv_table.hpp"
 
+#include "schema/base/json_string.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/formats/csv_numbers.hpp"
 #include "tools/common/formats/record_format.hpp"

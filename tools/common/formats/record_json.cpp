@@ -1,6 +1,7 @@
 #include "tools/common/formats/record_json.hpp"
 
 #include "schema/base/crypto.hpp"
+#include "schema/base/json_string.hpp"
 #include "tools/common/formats/embedded_json.hpp"
 
 #include <charconv>
@@ -26,41 +27,6 @@ bool append_decoded(std::string& out, const std::optional<byte_view>& data) {
 }
 
 } // namespace
-
-void append_json_string(std::string& out, std::string_view text) {
-  static constexpr char hex[] = "0123456789abcdef";
-  out.push_back('"');
-  size_t plain = 0; // begin of what needs no escape
-  for (size_t i = 0; i < text.size(); ++i) {
-    auto c = static_cast<unsigned char>(text[i]);
-    if (c >= 0x20 && c != '"' && c != '\\' && c != 0x7f) continue;
-    out.append(text.substr(plain, i - plain));
-    plain = i + 1;
-    switch (c) {
-    case '"':
-      out.append("\\\"");
-      break;
-    case '\\':
-      out.append("\\\\");
-      break;
-    case '\n':
-      out.append("\\n");
-      break;
-    case '\r':
-      out.append("\\r");
-      break;
-    case '\t':
-      out.append("\\t");
-      break;
-    default: {
-      char escape[] = {'\\', 'u', '0', '0', hex[c >> 4], hex[c & 15]};
-      out.append(escape, sizeof escape);
-    }
-    }
-  }
-  out.append(text.substr(plain));
-  out.push_back('"');
-}
 
 void append_json_bytes(std::string& out, const std::optional<byte_view>& data) {
   if (!data) {

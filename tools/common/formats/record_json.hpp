@@ -13,8 +13,6 @@
 
 namespace pessoa::cli {
 
-// With the quotation marks. Requires: is_utf8(text).
-void append_json_string(std::string& out, std::string_view text);
 // null, a string, or {"base64":...}.
 void append_json_bytes(std::string& out, const std::optional<byte_view>& data);
 // With the newline.

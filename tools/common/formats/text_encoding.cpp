@@ -1,5 +1,7 @@
 #include "tools/common/formats/text_encoding.hpp"
 
+#include "schema/base/utf8.hpp"
+
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
@@ -12,25 +14,6 @@ constexpr size_t piece_bytes = 64 << 10;
 
 error damaged(std::string what) {
   return {ec::invalid_argument, "the input is UTF-16 and damaged: " + std::move(what)};
-}
-
-void append_utf8(std::string& out, uint32_t c) {
-  auto add = [&](uint32_t byte) { out.push_back(static_cast<char>(byte)); };
-  if (c < 0x80) {
-    add(c);
-  } else if (c < 0x800) {
-    add(0xc0 | c >> 6);
-    add(0x80 | (c & 0x3f));
-  } else if (c < 0x10000) {
-    add(0xe0 | c >> 12);
-    add(0x80 | (c >> 6 & 0x3f));
-    add(0x80 | (c & 0x3f));
-  } else {
-    add(0xf0 | c >> 18);
-    add(0x80 | (c >> 12 & 0x3f));
-    add(0x80 | (c >> 6 & 0x3f));
-    add(0x80 | (c & 0x3f));
-  }
 }
 
 } // namespace

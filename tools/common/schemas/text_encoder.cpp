@@ -1,5 +1,6 @@
 #include "tools/common/schemas/text_encoder.hpp"
 
+#include "schema/base/json_string.hpp"
 #include "tools/common/formats/csv_numbers.hpp"
 #include "tools/common/formats/json_members.hpp"
 #include "tools/common/formats/record_json.hpp"

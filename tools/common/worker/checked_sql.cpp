@@ -1,5 +1,6 @@
 #include "tools/common/worker/checked_sql.hpp"
 
+#include "schema/base/utf8.hpp"
 #include "sql/text/number_text.hpp"
 
 #include <fmt/format.h>
@@ -21,13 +22,10 @@ constexpr std::string_view index_characters = name_characters.substr(0, 10);
 // Cut short, because operands nest and each of them is quoted.
 std::string source_literal(std::string_view source) {
   constexpr size_t size_max = 80;
-  auto size = std::min(source.size(), size_max);
-  while (size > 0 && size < source.size() && (source[size] & 0xc0) == 0x80)
-    --size;
   std::string out = "'";
-  for (const char c : source.substr(0, size))
+  for (const char c : abbreviated(source, size_max))
     out.append(c == '\'' ? 2 : 1, c == '\n' ? ' ' : c);
-  return out + (size < source.size() ? "...'" : "'");
+  return out + "'";
 }
 
 bool is_string_literal(const sql_operand& operand) {

@@ -2,6 +2,7 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_string.hpp"
 #include "sql/execution/result_grid.hpp"
 #include "sql/parser/parser.hpp"
 #include "tools/console/api/without_flags.hpp"
@@ -62,7 +63,7 @@ void append_rows(std::string& out, const sql::result_grid& grid, bool has_text_c
       const auto size_before = out.size();
       if (out.back() != '[') out += ',';
       if (has_text_cells && !sql::is_null(cell))
-        sql::append_json_string(out, sql::to_text(cell));
+        append_json_string(out, sql::to_text(cell));
       else
         sql::append_json(out, cell);
       memory.grow(2 * (out.size() - size_before)); // it is copied once, as it grows or is sent

@@ -2,6 +2,8 @@
 
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_string.hpp"
+#include "schema/base/utf8.hpp"
 #include "tools/common/formats/csv_output.hpp"
 #include "tools/common/formats/record_json.hpp"
 #include "tools/common/program/values.hpp"
@@ -13,15 +15,6 @@ namespace pessoa::cli::web {
 namespace {
 
 using optional_text = std::optional<std::string_view>;
-
-// Never within a character of UTF-8, which would make text look binary.
-std::string_view front_of(std::string_view text, size_t bytes_max) {
-  if (text.size() <= bytes_max) return text;
-  auto size = bytes_max;
-  while (size > 0 && bytes_max - size < 3 && (static_cast<unsigned char>(text[size]) & 0xc0U) == 0x80U)
-    --size;
-  return text.substr(0, size);
-}
 
 std::string readable(const optional_text& bytes) {
   const auto text = bytes.value_or("");
@@ -42,7 +35,7 @@ void append_record_line(std::string& out, const shown_record& line, std::optiona
   const auto shown = [&](const optional_text& text) {
     if (!text) return std::optional<byte_view>{};
     truncated = truncated || text->size() > bytes_max;
-    return std::optional{as_bytes(front_of(*text, bytes_max))};
+    return std::optional{as_bytes(whole_characters(*text, bytes_max))};
   };
   record_view view{timestamp{record.timestamp_ms}, shown(record.key), shown(record.value), {}};
   size_t header_bytes = 0;
@@ -73,7 +66,7 @@ bool write_record_line(const shown_record& line, const body_writer& write) {
   const bool is_text = is_utf8(*record.value);
   if (!write(frame.substr(0, at) + (is_text ? "\"" : "{\"base64\":\""))) return false;
   for (auto rest = *record.value; !rest.empty();) {
-    const auto slice = is_text ? front_of(rest, slice_bytes) : rest.substr(0, slice_bytes);
+    const auto slice = is_text ? whole_characters(rest, slice_bytes) : rest.substr(0, slice_bytes);
     rest.remove_prefix(slice.size());
     std::string quoted;
     if (is_text) append_json_string(quoted, slice);

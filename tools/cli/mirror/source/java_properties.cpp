@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/base/utf8.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -29,30 +30,6 @@ bool take_prefix(std::string_view& text, std::string_view prefix) {
   return true;
 }
 
-void append_code_point(std::string& out, uint32_t code) {
-  const unsigned following = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  out += static_cast<char>(following == 0 ? code : 0xff80U >> following | code >> 6 * following);
-  for (auto left = following; left-- > 0;)
-    out += static_cast<char>(0x80U | (code >> 6 * left & 0x3fU));
-}
-
-std::optional<uint32_t> take_utf16_unit(std::string_view& text) {
-  uint32_t unit = 0;
-  if (text.size() < 4 || std::from_chars(text.data(), text.data() + 4, unit, 16).ptr != text.data() + 4)
-    return std::nullopt;
-  text.remove_prefix(4);
-  return unit;
-}
-
-// After "\u".
-std::optional<uint32_t> take_code_point(std::string_view& text) {
-  const auto first = take_utf16_unit(text);
-  if (!first || *first < 0xd800 || *first > 0xdfff) return first;
-  const auto second = take_prefix(text, "\\u") ? take_utf16_unit(text) : std::nullopt;
-  if (*first > 0xdbff || !second || *second < 0xdc00 || *second > 0xdfff) return std::nullopt;
-  return 0x10000 + ((*first - 0xd800) << 10U) + (*second - 0xdc00);
-}
-
 char escaped_character(char letter, std::string_view letters, std::string_view meanings) {
   const auto at = letters.find(letter);
   return at == letters.npos ? letter : meanings[at];
@@ -62,10 +39,10 @@ char escaped_character(char letter, std::string_view letters, std::string_view m
 std::optional<std::string> take_unescaped(std::string_view& text, std::string_view ends) {
   std::string out;
   while (!text.empty() && ends.find(text.front()) == ends.npos) {
-    if (take_prefix(text, "\\u")) {
-      const auto code = take_code_point(text);
+    if (text.starts_with("\\u")) {
+      const auto code = take_unicode_escape(text);
       if (!code) return std::nullopt;
-      append_code_point(out, *code);
+      append_utf8(out, *code);
       continue;
     }
     const bool is_escaped = text.size() > 1 && take_prefix(text, "\\");
@@ -122,7 +99,7 @@ std::optional<std::string> take_jaas_token(std::string_view& text) {
     const auto digits =
         std::from_chars(octal.data(), octal.data() + octal.size(), code, 8).ptr - octal.data();
     if (digits > 0)
-      append_code_point(out, code);
+      append_utf8(out, code);
     else
       out += is_escaped ? escaped_character(text.front(), "abfnrtv", "\a\b\f\n\r\t\v") : text.front();
     text.remove_prefix(std::max<size_t>(static_cast<size_t>(digits), 1));
@@ -145,7 +122,7 @@ result<java_properties> parse_java_properties(std::string_view text,
   std::string converted;
   if (!is_utf8(text)) {
     for (const char c : text)
-      append_code_point(converted, static_cast<uint8_t>(c));
+      append_utf8(converted, static_cast<uint8_t>(c));
     text = converted;
   }
   java_properties out;
