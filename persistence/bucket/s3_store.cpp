@@ -146,7 +146,9 @@ private:
     const auto once = [&] {
       auto request = connection.endpoint.request_for(call, out.login.credentials);
       request.time_max = transfer_time_max(size);
-      return connection.transport.send(request);
+      auto sent = connection.transport.send(request);
+      if (sent) correct_s3_status(call, *sent);
+      return sent;
     };
     auto answer = call.body ? connection.endpoint.put(once) : once();
     const auto remedy = answer ? "" : connection.transport.remedy_for(answer.error());

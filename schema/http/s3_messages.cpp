@@ -89,6 +89,12 @@ bool s3_endpoint::may_refuse_checksum(const http_response& answer) {
              && answer.body.find("BadDigest") == answer.body.npos);
 }
 
+void correct_s3_status(const s3_call& call, http_response& answer) {
+  if (!answer.succeeded() || (call.method == "GET" && !call.key.empty())) return;
+  const bool is_foreign = call.method == "PUT" && !answer.body.empty() && answer.header("etag").empty();
+  if (is_foreign || answer.body.find("<Error>") != answer.body.npos) answer.status = 500;
+}
+
 s3_refusal read_s3_refusal(const http_response& answer, const std::string& region) {
   pugi::xml_document document;
   const auto details = document.load_buffer(answer.body.data(), answer.body.size()) ? document.child("Error")

@@ -53,6 +53,10 @@ private:
   bool takes_checksums_ = true;
 };
 
+// S3 may begin an answer with status 200, and then send an error. Such an answer gets the status 500, and so does a page
+// without an ETag in answer to a write, as from a proxy. The content of an object is taken as it comes.
+void correct_s3_status(const s3_call& call, http_response& answer);
+
 // An answer with a status of failure.
 struct s3_refusal {
   std::string code;          // "NoSuchKey"; may be empty

@@ -293,6 +293,12 @@ class WithFaults(S3World):
         self.server.fault = lambda request: ".jsonl" in request.path and script and script.pop()
         self.assertIn("1 records written", self.catch_up(sink))
 
+    def test_failure_with_status_200_is_no_upload(self):
+        script = [refusal(200, "InternalError"), (200, "<html>Sign in to this network</html>")]
+        self.server.fault = lambda request: ".jsonl" in request.path and request.method == "PUT" and script and script.pop()
+        self.archive("a")
+        self.assertEqual((script, len(self.chain())), ([], 1))
+
     def test_server_that_refuses_checksums_is_written_without(self):
         self.server.fault = lambda request: "x-amz-checksum-sha256" in request.headers and refusal(501, "NotImplemented")
         self.archive("a")

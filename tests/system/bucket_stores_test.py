@@ -199,6 +199,22 @@ class BadInput(Stores):
         until(lambda: not failures and self.run_command("cluster", "health").status == 0 and server.keys("prod/"), "it has a catalog")
 
     @on_the_stand_in
+    def test_an_upload_that_fails_with_status_200_is_repeated(self):
+        server = self.serve()
+        server.fault = lambda request: request.method == "PUT" and "/topics/" in request.path and refusal(200, "InternalError")
+        self.start_on(f"s3://bucket/prod?endpoint={server.url}", "--bucket-interval", "200ms")
+        self.ok("produce", "orders", "--create", stdin=b"one\n")
+
+        def states():
+            partitions = self.run_command("bucket", "--topic", "orders", "--json").json()["partitions"]
+            return [(each["state"], each["uploadedEnd"]) for each in partitions]
+
+        until(lambda: states() == [("failing", None)], "the failure is shown")
+        server.fault = None
+        until(lambda: states() == [("current", 1)], "the record is uploaded")
+        self.assertTrue(any("/topics/" in key for key in server.keys("prod/")))
+
+    @on_the_stand_in
     def test_a_listing_that_is_none_or_out_of_order_is_not_believed(self):
         server = self.serve()
         keys = "".join(f"<Contents><Key>{key}</Key></Contents>" for key in "ba")

@@ -57,7 +57,10 @@ result<http_response> s3_client::send(const char* method, const std::string& key
       PESSOA_TRY(credentials->session_token, client_.reveal(*session_token_));
     }
   }
-  return client_.send(endpoint_.request_for({method, key, std::move(extra), body, query}, credentials));
+  const s3_call call{method, key, std::move(extra), body, query};
+  auto answer = client_.send(endpoint_.request_for(call, credentials));
+  if (answer) correct_s3_status(call, *answer);
+  return answer;
 }
 
 result<http_response> s3_client::put(const std::string& key, const headers& extra, std::string_view body) {
