@@ -4,6 +4,7 @@
 #include "registry/formats/parsed_schema.hpp"
 
 #include "pessoa/cluster.hpp"
+#include "pessoa/record.hpp"
 
 #include <chrono>
 #include <unordered_map>
@@ -13,6 +14,7 @@ namespace pessoa::registry {
 struct identified_schema {
   int32_t id = 0;
   schema_ptr schema;
+  std::optional<std::string> writers_rule = {}; // the name of one that another registry's serializers apply
 };
 
 // A cluster's store, or somebody else's registry. Any thread may call. Errors of both functions: not_found;
@@ -34,6 +36,10 @@ std::shared_ptr<schema_source> make_store_source(std::shared_ptr<store> from);
 
 // None unless the bytes are framed. No schema has the id 0, with which small big-endian numbers begin.
 std::optional<int32_t> framed_id(std::string_view bytes);
+
+// Confluent's serializers can put the id into a header, and leave the data unframed. None unless the key or the value is such
+// data; JSON needs no schema.
+std::optional<std::string_view> unread_id_header(const client::received& record, bool of_key);
 
 // The record is at fault, so a tool's policy for bad records applies. No other error may lead to skipping a record.
 inline bool is_bad_record(const client::error& e) { return e.code == ec::invalid_record; }
@@ -63,7 +69,8 @@ private:
 // Writes by the version that was the subject's newest when it was made. Any thread may call.
 class record_encoder {
 public:
-  // `message`: see parsed_schema::encode(). Errors: invalid_argument (the message), and those of the source.
+  // `message`: see parsed_schema::encode(). Errors: invalid_argument (the message), invalid_record (the schema has a rule
+  // for writers), and those of the source.
   static client::result<record_encoder> make(schema_source& source, const std::string& subject,
                                              std::string message = {});
 

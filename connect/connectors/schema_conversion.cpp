@@ -2,6 +2,7 @@
 
 #include "connect/connectors/http/http_client.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
 #include "tools/common/formats/json_members.hpp"
 #include "tools/common/schemas/remote_registry.hpp"
 #include "tools/common/schemas/text_encoder.hpp"
@@ -63,6 +64,12 @@ public:
       : of_(std::move(of)), cluster_(std::move(cluster)) {}
 
   result<key_and_value> decode(const client::received& record) override {
+    for (const bool is_key : {true, false})
+      if (const auto header = schemas::unread_id_header(record, is_key);
+          header && (is_key ? of_.decoded.keys : of_.decoded.values))
+        return {ec::invalid_record, joined("its ", is_key ? "key" : "value",
+                                           " cannot be decoded: the schema id is in the header ", *header,
+                                           ", and must be in front of the data")};
     PESSOA_TRY(auto key, decode_part(record.key, of_.decoded.keys, "key"));
     PESSOA_TRY(auto value, decode_part(record.value, of_.decoded.values, "value"));
     // Destinations take a key for a name, such as a document's id.

@@ -48,6 +48,11 @@ class Sinks(FileWorld):
         self.assertEqual(self.written(), [("a", f'{{"id":{LARGE},"item":"tea"}}'), ("plain", '{"item":"tea"}'), ("a", None)])
         self.assertEqual(self.stored("connect.out.dead"), [(bytes_of(key), bytes_of(value)) for key, value in bad])
 
+    def test_binary_data_with_its_schema_id_in_a_header_is_bad(self):
+        headers = [{"key": "__value_schema_id", "value": "\1" + "g" * 16}]
+        self.put_records("orders", {"value": '{"item":"tea"}', "headers": headers}, {"value": "\2\6tea", "headers": headers})
+        self.is_blocked(self.sink(), "offset 1: its value cannot be decoded.*__value_schema_id")
+
     def test_values_alone_are_decoded_and_records_that_outgrow_the_memory_are_written_in_parts(self):
         wide = self.add_schema("orders-value", avro_record("Wide", **{"n" * 100_000: "long"}))
         self.put_records("orders", *((binary(999, n), binary(wide, n)) for n in range(30)))

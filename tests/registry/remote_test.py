@@ -96,6 +96,33 @@ class Mock(RecordsWorld):
             self.answer = lambda path, answer=answer: answer
             self.assertIn(b"bad records skipped: 1", self.ok(*skipping).err)
 
+    def test_a_schema_with_rules_for_writers_encodes_nothing(self):
+        self.serve()
+        produce = ("produce", "orders", "--key", "c", "--encode")
+        for kind in ("domainRules", "encodingRules"):
+            self.answer = lambda path, kind=kind: (200, {**SCHEMA[1], "id": 7, "ruleSet": {kind: [{"name": "pii", "type": "ENCRYPT"}]}})
+            self.fails(1, "rule 'pii'", *produce, stdin=LINE)
+        self.assertEqual(self.ok("consume", "orders", "-e", "--decode").out, b'{"id":0}\n' + LINE)
+        idle = {"domainRules": [{"name": "off", "disabled": True}, {"name": "in", "mode": "READ"}], "migrationRules": [{"name": "up"}]}
+        self.answer = lambda path: (200, {**SCHEMA[1], "id": 7, "ruleSet": idle})
+        self.ok(*produce, stdin=LINE)
+        self.assertEqual(self.stored("orders")[2:], [(b"c", framed(7, order(1)))])
+
+    def test_references_are_sought_in_the_context_of_their_subject(self):
+        self.serve()
+        outer = {**referring(avro_record("Outer", id="Id"), "Id")[1], "id": 8, "subject": ":.eu:outer"}
+        self.answer = lambda path: (200, outer if "outer" in path else {"schema": json.dumps(
+            avro_record("Id", n="long" if path.startswith("/subjects/%3A.eu%3AId/") else "double"))})
+        self.ok("produce", "orders", "--key", "c", "--encode=:.eu:outer", stdin=b'{"id":{"n":1}}')
+        self.assertEqual(self.stored("orders")[-1], (b"c", framed(8, b"\2")))
+
+    def test_a_schema_id_in_a_header_is_named(self):
+        self.serve()
+        for value, warns in (('{"id":1}', False), ("\2\nPorto", True)):
+            record = {"key": "c", "value": value, "headers": [{"key": "__value_schema_id", "value": "\1" + "g" * 16}]}
+            self.ok("produce", "orders", "-f", "json", stdin=json.dumps(record).encode())
+            self.assertEqual(b"__value_schema_id" in self.ok("consume", "orders", "-e", "--decode").err, warns)
+
     def test_every_reader_waits_out_an_outage(self):
         self.serve()
         self.answer = lambda path: (503, MISSING[1])

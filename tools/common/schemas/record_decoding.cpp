@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <future>
+#include <set>
 #include <thread>
 
 namespace pessoa::cli {
@@ -21,6 +22,12 @@ public:
   }
   client::result<registry::identified_schema> latest(const std::string& subject) override {
     return source_->latest(subject);
+  }
+
+  void warn_of_header(std::optional<std::string_view> name) {
+    if (name && told_headers_.insert(*name).second)
+      warn_(joined("records with a schema id in the header ", *name,
+                   " are not decoded by it; let their producer put the id in front of the data"));
   }
 
   bool are_ready(std::optional<int32_t> first, std::optional<int32_t> second) {
@@ -93,6 +100,7 @@ private:
   std::shared_ptr<schema_source> source_;
   std::function<void(const std::string&)> warn_;
   std::unordered_map<int32_t, entry> entries_;
+  std::set<std::string_view> told_headers_;
 };
 
 record_decoding::record_decoding(const decoding_setup& setup, std::function<void(const std::string&)> warn)
@@ -100,6 +108,8 @@ record_decoding::record_decoding(const decoding_setup& setup, std::function<void
       decoder_(answers_) {}
 
 bool record_decoding::is_ready(const client::received& record) {
+  if (parts_.keys) answers_->warn_of_header(registry::unread_id_header(record, true));
+  if (parts_.values) answers_->warn_of_header(registry::unread_id_header(record, false));
   return !parts_.any()
          || answers_->are_ready(parts_.keys && record.key ? registry::framed_id(*record.key) : std::nullopt,
                                 parts_.values && record.value ? registry::framed_id(*record.value)

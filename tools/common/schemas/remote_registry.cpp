@@ -27,6 +27,7 @@ struct remote_schema {
   std::optional<int32_t> id;
   std::string type, text;
   std::vector<reference> references;
+  std::optional<std::string> writers_rule = {};
 };
 
 std::string version_path(const std::string& subject, const std::string& version) {
@@ -37,6 +38,24 @@ bool has_member(const json& object, const char* name) {
   return object.contains(name) && !object[name].is_null();
 }
 
+std::optional<std::string> find_writers_rule(const json& rules) {
+  for (const auto* kind : {"domainRules", "encodingRules"}) {
+    if (!has_member(rules, kind)) continue;
+    for (const auto& rule : rules[kind])
+      if (rule.value("disabled", json{}) != true && rule.value("mode", json{}) != "READ")
+        return rule.at("name").get<std::string>();
+  }
+  return std::nullopt;
+}
+
+// A reference without a context, as in :.eu:orders, has that of the subject that refers to it.
+std::string in_context_of(const json& answer, const std::string& subject) {
+  const auto parent = has_member(answer, "subject") ? answer["subject"].get<std::string>() : "";
+  const auto end = parent.find(':', 1);
+  const bool inherits = parent.starts_with(":.") && end != parent.npos && !subject.starts_with(":.");
+  return inherits ? parent.substr(0, end + 1) + subject : subject;
+}
+
 std::optional<remote_schema> parse_answer(const std::string& body) {
   try {
     const auto answer = json::parse(body);
@@ -45,13 +64,14 @@ std::optional<remote_schema> parse_answer(const std::string& body) {
     if (has_member(answer, "id") && answer["id"].is_number_integer() && answer["id"] > 0
         && answer["id"] <= INT32_MAX)
       out.id = answer["id"].get<int32_t>();
+    if (has_member(answer, "ruleSet")) out.writers_rule = find_writers_rule(answer["ruleSet"]);
     if (!has_member(answer, "references")) return out;
     for (const auto& each : answer["references"]) {
       const auto version = each.at("version").get<int64_t>();
       // Old records may need a version that has been deleted since.
       out.references.push_back(
           {each.at("name").get<std::string>(),
-           version_path(each.at("subject").get<std::string>(),
+           version_path(in_context_of(answer, each.at("subject").get<std::string>()),
                         version == -1 ? "latest" : std::to_string(version) + "?deleted=true")});
     }
     return out;
@@ -90,7 +110,7 @@ public:
     PESSOA_TRY(const auto found, get(version_path(subject, "latest"), what));
     if (!found.id) return not_a_registry("an answer without an id");
     PESSOA_TRY(auto parsed, parse(found, what));
-    return registry::identified_schema{*found.id, std::move(parsed)};
+    return registry::identified_schema{*found.id, std::move(parsed), found.writers_rule};
   }
 
 private:
@@ -129,7 +149,8 @@ private:
     const auto answer =
         transport_.send({.method = "GET",
                          .url = where_.url + path,
-                         .headers = {{"Accept", "application/vnd.schemaregistry.v1+json, application/json"}},
+                         .headers = {{"Accept", "application/vnd.schemaregistry.v1+json, application/json"},
+                                     {"Confluent-Accept-Unknown-Properties", "true"}},
                          .user = where_.user,
                          .password = where_.password});
     if (!answer)
