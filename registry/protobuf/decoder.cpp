@@ -6,6 +6,7 @@
 #include "registry/protobuf/record_walk.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_string.hpp"
 #include "schema/base/text.hpp"
 #include "schema/base/varint.hpp"
 
@@ -86,6 +87,14 @@ private:
   std::string_view rest_;
 };
 
+const pb::Descriptor* nested_message(const pb::Descriptor& parent, int index) {
+  const auto *counted = parent.nested_type(index), *declared = declared_message(parent, index);
+  if (declared == nullptr || declared == counted) return counted;
+  if (counted->map_key() != nullptr) return declared;
+  throw bad_record{joined("the message indexes name ", counted->full_name(), " or ", declared->full_name(),
+                          ", depending on the serializer: declare both at the top level")};
+}
+
 const pb::Descriptor& read_message_indexes(const pb::FileDescriptor& file, wire_reader& in) {
   const auto count = unzigzag(in.varint());
   if (count < 0 || count > nesting_max) throw bad_record{"the message indexes are malformed"};
@@ -97,11 +106,11 @@ const pb::Descriptor& read_message_indexes(const pb::FileDescriptor& file, wire_
       throw bad_record{joined(message != nullptr ? message->full_name() : "the schema",
                               " has no message with the index ", index)};
     const auto at = static_cast<int>(index);
-    message = message != nullptr ? message->nested_type(at) : file.message_type(at);
+    message = message != nullptr ? nested_message(*message, at) : file.message_type(at);
   } while (++level < count);
   if (message->map_key() != nullptr)
     throw bad_record{"the message indexes name the map entry " + message->full_name()
-                     + ": declare nested messages behind the maps"};
+                     + ": declare the message at the top level"};
   return *message;
 }
 

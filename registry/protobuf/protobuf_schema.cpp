@@ -4,6 +4,7 @@
 #include "registry/protobuf/encoder.hpp"
 #include "registry/protobuf/file_reader.hpp"
 #include "registry/protobuf/linker.hpp"
+#include "registry/protobuf/record_walk.hpp"
 #include "registry/protobuf/spelling.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
@@ -33,6 +34,16 @@ void list_messages(const pb::Descriptor& message, std::vector<std::string>& name
     list_messages(*message.nested_type(i), names);
 }
 
+result<void> check_indexes(const pb::Descriptor& type) {
+  for (const auto* level = &type; level->containing_type() != nullptr; level = level->containing_type())
+    if (const auto* other = declared_message(*level->containing_type(), level->index());
+        other != nullptr && other != level)
+      return error{ec::invalid_argument,
+                   joined("some readers would take ", level->full_name(), " for ", other->full_name(),
+                          ", because it is nested behind a map: declare it at the top level")};
+  return {};
+}
+
 class protobuf_schema final : public parsed_schema {
 public:
   protobuf_schema(std::unique_ptr<pb::DescriptorPool> pool, const pb::FileDescriptor& file,
@@ -59,7 +70,7 @@ public:
   }
 
   [[nodiscard]] result<void> check_message(std::string_view message) const override {
-    if (find_message(message) != nullptr) return {};
+    if (const auto* type = find_message(message)) return check_indexes(*type);
     std::vector<std::string> names;
     for (int i = 0; i < file_.message_type_count(); ++i)
       list_messages(*file_.message_type(i), names);

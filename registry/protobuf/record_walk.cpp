@@ -31,6 +31,12 @@ bool is_nullable(const pb::FieldDescriptor& field) {
   return field.has_presence() || (!field.is_repeated() && placeholder_name(field) != nullptr);
 }
 
+const pb::Descriptor* declared_message(const pb::Descriptor& parent, int64_t index) {
+  for (int i = 0; i < parent.nested_type_count(); ++i)
+    if (parent.nested_type(i)->map_key() == nullptr && index-- == 0) return parent.nested_type(i);
+  return nullptr;
+}
+
 error value_path::to_error(const bad_record& fault) const {
   value_fault located;
   located.set(fault.reason);

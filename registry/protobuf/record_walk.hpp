@@ -21,6 +21,10 @@ wire_type wire_type_of(const pb::FieldDescriptor& field);
 // Whether JSON has null for the field when it is unset.
 bool is_nullable(const pb::FieldDescriptor& field);
 
+// A descriptor counts each map as a nested message, and Confluent's Java library does not if it works from a text. This is the
+// message at an index by the second count, or null.
+const pb::Descriptor* declared_message(const pb::Descriptor& parent, int64_t index);
+
 // Thrown within the decoder and the encoder, and caught where they begin.
 struct bad_record {
   std::string reason;

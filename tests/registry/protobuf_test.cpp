@@ -332,10 +332,21 @@ TEST_CASE("protobuf: message indexes choose the message", "[protobuf]") {
   CHECK(decoded_frame(schema, bytes("04 00 00")) == "p.A has no message with the index 0");
   CHECK_THAT(decoded_frame(schema, bytes("01")), Contains("indexes are malformed"));
   CHECK_THAT(decoded_frame(schema, ""), Contains("ends within"));
-  CHECK_THAT(decoded_frame(schema, bytes("04 02 00")), Contains("the map entry p.B.MEntry"));
   CHECK(schema->check_message(""));
   CHECK_THAT(schema->check_message("C").error().message, Contains("name one of p.A, p.B, p.B.C"));
   CHECK_THAT(parsed("enum E { A = 0; }")->check_message("").error().message, Contains("no message"));
+}
+
+TEST_CASE("protobuf: serializers differ in whether indexes count maps", "[protobuf]") {
+  const auto schema =
+      message("map<int32, int32> m = 1; message A { int32 a = 1; } message B { int32 b = 1; }");
+  CHECK(decoded_frame(schema, bytes("04 00 00 08 01")) == "{'a':1}");
+  CHECK_THAT(decoded_frame(schema, bytes("04 00 02 08 01")), Contains("name M.A or M.B"));
+  CHECK(decoded_frame(schema, bytes("04 00 04 08 01")) == "{'b':1}");
+  CHECK_THAT(schema->check_message("M.A").error().message, Contains("take M.A for M.B"));
+  CHECK(schema->check_message("M.B"));
+  CHECK_THAT(decoded_frame(message("map<int32, int32> m = 1;"), bytes("04 00 00")),
+             Contains("the map entry M.MEntry"));
 }
 
 TEST_CASE("protobuf: encoding takes other spellings", "[protobuf]") {
