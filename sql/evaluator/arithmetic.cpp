@@ -106,6 +106,14 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
       continue;
     arguments[0] = compiler.coerce(std::move(arguments[0]), each.left);
     arguments[1] = compiler.coerce(std::move(arguments[1]), each.right);
+    if (each.result == type::timestamp)
+      return make_strict(
+          each.result, std::move(arguments),
+          [sign, zone = compiler.zone(), time = each.left == type::timestamp ? size_t{0} : 1](auto& given) {
+            auto moved = compute_time(sign, given[0], given[1]);
+            zone.note_move(std::get<time_value>(given[time]).micros, std::get<time_value>(moved).micros);
+            return moved;
+          });
     return make_strict(each.result, std::move(arguments),
                        [sign, apply = each.apply](auto& given) { return apply(sign, given[0], given[1]); });
   }

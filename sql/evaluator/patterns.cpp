@@ -1,12 +1,82 @@
 #include "sql/evaluator/patterns.hpp"
 
+#include "schema/base/utf8.hpp"
+#include "sql/evaluator/text_functions.hpp"
 #include "sql/parser/syntax.hpp"
-#include "sql/text/utf8.hpp"
 #include "sql/values/data_error.hpp"
 
+#include <fmt/format.h>
 #include <re2/re2.h>
 
+#include <algorithm>
+#include <map>
+#include <mutex>
+
 namespace pessoa::sql {
+
+namespace {
+
+constexpr size_t expression_bytes_max = 1 << 20;
+
+// As they are written between brackets. A ^ in front of the name gives the other characters.
+const std::string& ranges_of_class(const std::string& name) {
+  static std::mutex mutex;
+  static std::map<std::string, std::string> known;
+  const std::lock_guard lock{mutex};
+  auto& out = known[name];
+  if (!out.empty()) return out;
+  const bool is_wanted = !name.starts_with('^'), is_word = name.ends_with("word");
+  auto members = characters_of_class(is_word ? "alnum" : name.substr(is_wanted ? 0 : 1));
+  if (is_word) members['_'] = true;
+  for (auto at = members.begin(); (at = std::find(at, members.end(), is_wanted)) != members.end();) {
+    const auto first = at - members.begin();
+    at = std::find(at, members.end(), !is_wanted);
+    out += fmt::format(R"(\x{{{:x}}}-\x{{{:x}}})", first, at - members.begin() - 1);
+  }
+  return out;
+}
+
+// The bytes at the front of `rest` that belong together.
+size_t pattern_token_size(std::string_view rest, bool in_brackets) {
+  const auto up_to = [rest](std::string_view end) { return std::min(rest.find(end, 2), rest.size()) + 2; };
+  if (rest.starts_with("\\Q")) return up_to("\\E");
+  if (rest.starts_with('\\')) return 2;
+  if (!rest.starts_with('[')) return 1;
+  if (in_brackets) return rest.starts_with("[:") && rest.find(":]", 2) != rest.npos ? up_to(":]") : 1;
+  const size_t opening = rest.starts_with("[^") ? 2 : 1;
+  return opening + (rest.substr(opening).starts_with(']') ? 1 : 0);
+}
+
+// Empty unless the token is a class that has more than ASCII in PostgreSQL.
+std::string wide_class_in(std::string_view token, bool in_brackets) {
+  if (token == "\\w" || token == "\\W") return token == "\\w" ? "word" : "^word";
+  if (token == "\\s" || token == "\\S") return token == "\\s" ? "space" : "^space";
+  if (!in_brackets || !token.starts_with("[:")) return {};
+  for (const auto* narrow : {"ascii:]", "blank:]", "cntrl:]", "digit:]"})
+    if (token.ends_with(narrow)) return {};
+  return std::string{token.substr(2, token.size() - 4)};
+}
+
+// RE2's classes have only ASCII. Requires: RE2 accepts the pattern.
+std::string with_wide_classes(std::string_view pattern, size_t position) {
+  std::string out;
+  for (bool in_brackets = false; !pattern.empty() && out.size() <= expression_bytes_max;) {
+    const auto token = pattern.substr(0, pattern_token_size(pattern, in_brackets));
+    pattern.remove_prefix(token.size());
+    if (token == "\\b" || token == "\\B")
+      throw refusal{position,
+                    R"(\b and \B are not supported, since they would know only the letters of ASCII)",
+                    R"(write (^|\W) before a word, and (\W|$) behind it)"};
+    if (const auto name = wide_class_in(token, in_brackets); name.empty())
+      out += token;
+    else
+      out += in_brackets ? ranges_of_class(name) : '[' + ranges_of_class(name) + ']';
+    in_brackets = in_brackets ? token != "]" : token.starts_with('[');
+  }
+  return out;
+}
+
+} // namespace
 
 // Only the latest % ever needs to take more.
 bool is_like(std::string_view text, std::string_view pattern) {
@@ -35,16 +105,26 @@ bool is_like(std::string_view text, std::string_view pattern) {
 }
 
 regular_expression::regular_expression(const std::string& pattern, bool ignores_case, size_t position) {
-  constexpr int64_t memory_bytes_max = 1 << 20;
   RE2::Options options;
   options.set_log_errors(false);
   options.set_dot_nl(true);
   options.set_case_sensitive(!ignores_case);
-  options.set_max_mem(memory_bytes_max);
+  options.set_max_mem(expression_bytes_max);
   compiled_ = std::make_shared<const RE2>(pattern, options);
   if (!compiled_->ok())
     throw refusal{position, "the regular expression is not valid: " + compiled_->error(),
                   "use RE2's syntax, which has no back references or lookaround"};
+  std::string wide;
+  try {
+    wide = with_wide_classes(pattern, position);
+  } catch (const data_error& e) {
+    throw refusal{position, e.what(), "list the characters of a class, as in [A-Za-z0-9_]"};
+  }
+  if (wide == pattern) return;
+  compiled_ = std::make_shared<const RE2>(wide, options);
+  if (wide.size() > expression_bytes_max || !compiled_->ok())
+    throw refusal{position, "the regular expression is too large with the letters of all scripts",
+                  "repeat a class with + instead of a count, or list its characters, as in [A-Za-z0-9_]"};
 }
 
 bool regular_expression::occurs_in(const std::string& text) const {

@@ -1,7 +1,7 @@
 #include "sql/evaluator/text_functions.hpp"
 
 #include "schema/base/text.hpp"
-#include "sql/text/utf8.hpp"
+#include "schema/base/utf8.hpp"
 #include "sql/values/value.hpp"
 
 #include <clocale>
@@ -19,21 +19,19 @@ char32_t decode_character(std::string_view bytes) {
   return code;
 }
 
-void append_character(std::string& out, char32_t code) {
-  const int further = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  out += static_cast<char>((further == 0 ? 0 : 0xff80 >> further) | code >> 6 * further);
-  for (int i = further - 1; i >= 0; --i)
-    out += static_cast<char>(0x80 | (code >> 6 * i & 0x3f));
-}
-
-std::string map_case(std::string_view text, wint_t (*map)(wint_t, locale_t)) {
+locale_t unicode_locale() {
   static const auto unicode = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
   if (unicode == nullptr)
     throw data_error{"this machine lacks the locale C.UTF-8, which has the cases of letters"};
+  return unicode;
+}
+
+std::string map_case(std::string_view text, wint_t (*map)(wint_t, locale_t)) {
+  auto* const unicode = unicode_locale();
   if (!is_utf8(text)) throw data_error{describe(std::string{text}) + " is not UTF-8"};
   std::string out;
   for (; !text.empty(); text = skip_characters(text, 1))
-    append_character(out, map(decode_character(first_characters(text, 1)), unicode));
+    append_utf8(out, map(decode_character(first_characters(text, 1)), unicode));
   return out;
 }
 
@@ -46,6 +44,16 @@ void check_text_size(size_t bytes) {
 
 std::string to_lower(std::string_view text) { return map_case(text, ::towlower_l); }
 std::string to_upper(std::string_view text) { return map_case(text, ::towupper_l); }
+
+std::vector<bool> characters_of_class(const std::string& name) {
+  constexpr wint_t code_points = 0x110000;
+  auto* const unicode = unicode_locale();
+  const auto kind = ::wctype_l(name.c_str(), unicode);
+  std::vector<bool> out(code_points);
+  for (wint_t code = 0; code < code_points; ++code)
+    out[code] = ::iswctype_l(code, kind, unicode) != 0;
+  return out;
+}
 
 std::string trimmed(std::string_view text, std::string_view characters, bool at_front, bool at_back) {
   auto is_listed = [characters](std::string_view one) {

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace pessoa::sql {
 
@@ -13,6 +14,8 @@ void check_text_size(size_t bytes);
 // By Unicode's simple case mappings.
 std::string to_lower(std::string_view text);
 std::string to_upper(std::string_view text);
+// For each code point, whether a class of the C library, such as alpha, has it.
+std::vector<bool> characters_of_class(const std::string& name);
 
 std::string trimmed(std::string_view text, std::string_view characters, bool at_front, bool at_back);
 std::string replaced(std::string_view text, std::string_view wanted, std::string_view replacement);

@@ -12,7 +12,7 @@ namespace pessoa::sql {
 struct time_zone::rules {
   std::string name;
   cctz::time_zone zone = cctz::utc_time_zone();
-  std::atomic<bool> assumed = false, reported = false;
+  std::atomic<bool> has_notice = false, reported = false;
 };
 
 namespace {
@@ -69,14 +69,24 @@ std::optional<int64_t> time_zone::parse_calendar(std::string_view text) const {
   const auto time = parse_calendar_time(text);
   if (!time) return std::nullopt;
   if (time->has_zone) return time->micros;
-  if (rules_->name.empty()) rules_->assumed.store(true, std::memory_order_relaxed);
+  if (rules_->name.empty()) rules_->has_notice.store(true, std::memory_order_relaxed);
   const auto utc = to_utc(time->micros);
   if (utc < time_micros_min || utc > time_micros_max) return std::nullopt;
   return utc;
 }
 
+void time_zone::note_move(int64_t from_micros, int64_t to_micros) const {
+  if (std::abs(to_micros - from_micros) >= micros_per_day && !rules_->has_notice
+      && offset_at(from_micros) != offset_at(to_micros))
+    rules_->has_notice.store(true, std::memory_order_relaxed);
+}
+
 std::optional<std::string> time_zone::take_notice() const {
-  if (!rules_->assumed || rules_->reported.exchange(true)) return std::nullopt;
+  if (!rules_->has_notice || rules_->reported.exchange(true)) return std::nullopt;
+  if (!rules_->name.empty())
+    return "an interval has crossed a change of the clocks in " + rules_->name
+           + ", and its days have 24 hours; for the next midnight write "
+             "date_trunc('day', date_trunc('day', at) + interval '36 hours')";
   return "times without a zone are read as UTC; --time-zone chooses another";
 }
 

@@ -31,7 +31,10 @@ public:
   [[nodiscard]] std::optional<int64_t> parse_time(std::string_view text) const;
   // A calendar time alone.
   [[nodiscard]] std::optional<int64_t> parse_calendar(std::string_view text) const;
-  // The notice for the user, once, after the default has been applied to a time without a zone.
+  // An interval has moved a time. PostgreSQL would count its days by the calendar.
+  void note_move(int64_t from_micros, int64_t to_micros) const;
+  // The notice for the user, once, after the default has been applied to a time without a zone, or after days have moved a
+  // time across a change of the clocks.
   [[nodiscard]] std::optional<std::string> take_notice() const;
 
 private:

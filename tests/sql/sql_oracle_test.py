@@ -12,6 +12,8 @@ from world import BINARY, PATIENCE, Ended
 
 COUNT = int(os.environ.get("PESSOA_STATEMENTS", "400"))
 SEED = int(os.environ.get("PESSOA_SEED", "1"))
+CLASSES = [r"\w+", r"\W+", r"\S+", r"\s(.)", r"[\w.-]+$", r"[-\w]+$", r"[\W_]+", r"[^\W\d]+", r"[]\w]+\\", r"\\w", r"\[?\w{3,20}",
+           r"(?i)é\w+", "[^[:alpha:]]+", *(f"[[:{name}:]]+" for name in "alpha alnum upper lower punct space word graph print".split())]
 ATTEMPT = """CREATE FUNCTION attempt(query text) RETURNS text LANGUAGE plpgsql AS $$
     DECLARE result text;
     BEGIN EXECUTE 'SELECT coalesce(jsonb_agg(t), ''[]'') FROM (' || query || ') t' INTO result; RETURN result;
@@ -38,6 +40,12 @@ class AgainstPostgres(SqlWorld):
                                capture_output=True, timeout=PATIENCE)
         return Ended(ended.returncode, ended.stdout, ended.stderr)
 
+    def compare_classes_of_characters(self, server):
+        for text in ("São Paulo-1.b_c", "ÉVORA\u2003«Ωμέγα»]\\w", "東京 ٣ €5"):
+            query = "SELECT " + ", ".join(f"substring({quoted(text)} from {quoted(pattern)}) AS c{n}" for n, pattern in enumerate(CLASSES))
+            [theirs] = server.sql("oracle", f"SELECT attempt({quoted(query)})")
+            self.assertEqual(self.select(query), parse(theirs), text)
+
     def test_generated_statements(self):
         rng = random.Random(SEED)
         server = Postgres(self.addCleanup, "fsync=off", "timezone=UTC", "jit=off")
@@ -45,6 +53,7 @@ class AgainstPostgres(SqlWorld):
         generator = Generator(rng)
         statements = [generator.statement() for _ in range(COUNT)]
         answers = server.sql("oracle", ATTEMPT + "".join(f"SELECT attempt({quoted(each.theirs)});\n" for each in statements))
+        self.compare_classes_of_characters(server)
         differences, failures, rows = [], 0, 0
         for statement, theirs in zip(statements, map(parse, answers), strict=True):
             ours = self.run_directly(statement.ours)

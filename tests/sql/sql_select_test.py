@@ -32,9 +32,12 @@ REFUSED = [
     ("SELECT ^shop, count(*) FROM orders", "GROUP BY"), ("SELECT id FROM orders WHERE ^count(*) > 1", "HAVING"),
     ("SELECT sum(id) AS total FROM orders HAVING ^total > 1", "repeat its expression"), ("SELECT ^median(id) FROM orders", "avg"),
     ("SELECT lower(shop) ^> 5 FROM orders", "cast"), ("SELECT 1^/0 FROM orders", "division by zero"),
-    ("SELECT 1;^ SELECT 2", "one at a time"),
+    ("SELECT 1;^ SELECT 2", "one at a time"), ("SELECT ^`shop` FROM orders", "double quotes"),
+    ("SELECT id FROM orders WHERE shop = ^‘Porto’", "single quotes"), ("SELECT id FROM orders WHERE amount^\u00a0> 1", "ordinary space"),
+    ("SELECT id FROM orders WHERE amount^≥100", ">="), ("SELECT id FROM orders WHERE amount > ^–1", "write -"),
     ("SELECT shop ~ ^'(' FROM orders", "RE2"), ("SELECT id FROM orders ORDER BY ^2", "position"),
-    ("SELECT id FROM orders ^FOR UPDATE", "lock"),
+    ("SELECT id FROM orders ^FOR UPDATE", "lock"), (r"SELECT shop ~ ^'\bo' FROM orders", r"(^|\W)"),
+    (r"SELECT shop ~ ^'\w{900}' FROM orders", "[A-Za-z0-9_]"),
     ("SELECT count(*) FROM orders GROUP BY ^hop(at, '1 min', '5 min')", "every =>"), ("SELECT ^sum(DISTINCT id) FROM orders", "only count"),
     ("SELECT ^tumble(at, '1 s') FROM orders GROUP BY 1", "window_start"),
     ("INSERT INTO out SELECT id FROM orders ORDER BY ^id", "SELECT that ends"), ("INSERT INTO out SELECT ^now() FROM orders", "_time"),
@@ -46,6 +49,7 @@ REFUSED = [
 class Select(SqlWorld):
     def test_statements_outside_the_subset_are_refused_with_their_position(self):
         self.stream("orders", ["not JSON, and never read"])
+        self.stream("pairs", [{"a": 1}])
         self.table("people")
         for marked, remedy in REFUSED:
             with self.subTest(marked):
@@ -53,6 +57,8 @@ class Select(SqlWorld):
                 ended = self.fails(2, rf"line {len(before)}, column {len(before[-1]) + 1}: (?s:.*)try: ", "sql", marked.replace("^", ""))
                 self.assertIn(remedy, ended.err.decode())
         self.assertEqual(self.column("SELECT 0" + " + 1" * 990), [990])
+        self.assertEqual(self.column("SELECT '‘a’\u00a0≥' AS \"‘b’\" -- `c`"), ["‘a’\u00a0≥"])
+        self.assertIn(b"a record's own key is _key", self.ok("sql", "SELECT key FROM pairs").err)
         self.fails(2, "more than 2000 tokens", "sql", "SELECT 0" + " + 1" * 5000)
         self.fails(4, "no topic 'ordrs'", "sql", "SELECT * FROM ordrs")
         self.fails(2, "no record is late", "sql", "--grace", "1s", "SELECT 1")
@@ -134,6 +140,8 @@ class Select(SqlWorld):
         self.assertIn(b"read as UTC", self.ok("sql", "SELECT at::timestamptz FROM t").err)
         self.assertEqual(self.column("SELECT at::timestamptz, date_trunc('day', at), extract(hour from at) FROM t", "--time-zone",
                                      "Europe/Lisbon"), ["2026-06-30T23:30:00Z", "2026-06-30T23:00:00Z", 0])
+        for moved, crosses in (("at + interval '30 days'", False), ("interval '120 days' + at", True), ("at - interval '120 days'", True)):
+            self.assertEqual(b"24 hours" in self.ok("sql", "--time-zone", "Europe/Lisbon", f"SELECT {moved} FROM t").err, crosses)
         self.fails(2, "not a time zone", "sql", "--time-zone", "Lisbon", "SELECT 1")
 
     def test_a_bad_record_is_named_or_skipped_and_counted(self):
