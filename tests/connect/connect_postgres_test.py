@@ -39,6 +39,19 @@ class OnPostgres(CaptureWorld):
         self.assertEqual([row["f"] for row in rows[2:]], ["NaN", "-Infinity"])
         self.assertEqual(self.differences("typed", "typed_copy"), [])
 
+    def test_settings_of_the_database_change_no_value_and_a_json_null_is_named(self):
+        self.sql(f"""ALTER TABLE t ADD list text[], ADD part xml, ADD j json, REPLICA IDENTITY FULL;
+                     ALTER TABLE copy ADD list text[], ADD part xml, ADD j json;
+                     INSERT INTO t VALUES (1, 1, ARRAY['NULL', NULL], 'a<b/>', 'null');
+                     ALTER DATABASE {self.database} SET array_nulls = off; ALTER DATABASE {self.database} SET xmloption = document""")
+        warning = 'column "j" of "public"."t" has the JSON value null'
+        self.assertIn(warning, self.catch_up({**self.source(), **self.sink()}))
+        self.assertEqual(self.sql("SELECT list, part FROM copy"), ['{"NULL",NULL}|a<b/>'])
+        self.sql("INSERT INTO t (id, j) VALUES (2, NULL), (3, '\"null\"'), (4, '[null]')")
+        self.assertNotIn(warning, self.catch_up(self.source()))
+        self.sql("INSERT INTO t (id, j) VALUES (5, ' null ')")
+        self.assertIn(warning, self.catch_up(self.source()))
+
     def test_hostile_names_and_values_stay_data(self):
         table, copy = '"a""; DROP TABLE t; --"', '''"it's {table}"'''
         columns = r'''("k"" $1" text PRIMARY KEY, "v\'); --" text, excluded int, target int)'''

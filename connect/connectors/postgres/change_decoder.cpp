@@ -82,6 +82,16 @@ source_record change_record(const captured_table& table, const char* operation, 
   return out;
 }
 
+void warn_of_json_nulls(const captured_table& table, const row_encoder& encoder, const pgoutput::row& cells,
+                        source_batch& batch) {
+  for (const auto index : encoder.json_nulls(cells)) {
+    auto warning = "column " + quote_identifier(encoder.column_name(index)) + " of " + table.quoted_name()
+                   + " has the JSON value null, which records cannot tell from NULL, so a copy gets NULL; "
+                     "if the difference matters, store another value";
+    if (std::ranges::count(batch.warnings, warning) == 0) batch.warnings.push_back(std::move(warning));
+  }
+}
+
 result<void> change_decoder::take(pgoutput::message& message, source_batch& batch) {
   if (const auto* relation = std::get_if<pgoutput::relation>(&message)) describe(*relation);
   if (const auto* type = std::get_if<pgoutput::type>(&message))
@@ -100,7 +110,7 @@ result<void> change_decoder::take(pgoutput::message& message, source_batch& batc
   if (!open_) return unavailable("PostgreSQL has sent a change outside a transaction");
   const auto commit_lsn = open_->commit;
   if (!has_resumed_ || ++changes_ <= to_skip_) return {};
-  PESSOA_CHECK(change != nullptr ? add_change(*change) : add_truncation(*truncation, batch));
+  PESSOA_CHECK(change != nullptr ? add_change(*change, batch) : add_truncation(*truncation, batch));
   const bool is_split = position_.lsn == commit_lsn && position_.changes > 0;
   if (is_split || held_.bytes > whole_transaction_bytes_max) hand_over(batch, commit_lsn, changes_);
   return {};
@@ -177,7 +187,7 @@ void change_decoder::add(source_record record) {
   held_.add(std::move(record));
 }
 
-result<void> change_decoder::add_change(pgoutput::change& change) {
+result<void> change_decoder::add_change(pgoutput::change& change, source_batch& batch) {
   const auto found = relations_.find(change.relation);
   if (found == relations_.end())
     return unavailable("PostgreSQL has sent a change of a table that it has not described");
@@ -199,6 +209,7 @@ result<void> change_decoder::add_change(pgoutput::change& change) {
                      .lacks_values = true});
     return {};
   }
+  if (change.after) warn_of_json_nulls(*table, encoder, *change.after, batch);
   auto key = change.after ? encoder.key(*change.after) : std::string{};
   if (auto old_key = change.before ? encoder.key(*change.before) : key; old_key != key)
     add(change_record(*table, "delete", lsn_text_, std::move(old_key), encoder, nullptr));

@@ -21,7 +21,8 @@ constexpr std::chrono::milliseconds collect_pause{2};
 
 constexpr const char* session_settings = "SET TimeZone = 'UTC'; SET DateStyle = 'ISO'; SET IntervalStyle = "
                                          "'postgres'; SET extra_float_digits = 3; SET bytea_output = 'hex'; "
-                                         "SET standard_conforming_strings = on";
+                                         "SET standard_conforming_strings = on; SET array_nulls = on; "
+                                         "SET xmloption = content";
 
 std::string on_one_line(std::string_view text) {
   std::string out;

@@ -1,7 +1,7 @@
 #include "connect/connectors/postgres/row_encoder.hpp"
 
 #include "schema/base/crypto.hpp"
-#include "tools/common/formats/record_json.hpp"
+#include "schema/base/json_string.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -52,7 +52,7 @@ void row_encoder::add_column(std::string_view name, uint32_t type) {
                : known->first == "bytea"               ? form::bytes
                : known->first.starts_with("timestamp") ? form::timestamp
                                                        : form::verbatim;
-  cli::append_json_string(added.member, name);
+  append_json_string(added.member, name);
   added.member += ':';
   frame_bytes_ += added.member.size() + 5;
 }
@@ -76,11 +76,11 @@ void row_encoder::append(std::string& out, size_t index, const pgoutput::cell& g
            || (of.is == form::real && given.text != "NaN" && !given.text.ends_with("Infinity")))
     out += given.text;
   else if (of.is == form::bytes && for_schema)
-    cli::append_json_string(out, bytea_as_base64(given.text));
+    append_json_string(out, bytea_as_base64(given.text));
   else if (of.is == form::timestamp && for_schema)
-    cli::append_json_string(out, timestamp_as_rfc3339(std::string{given.text}));
+    append_json_string(out, timestamp_as_rfc3339(std::string{given.text}));
   else
-    cli::append_json_string(out, given.text);
+    append_json_string(out, given.text);
 }
 
 std::string row_encoder::key(const pgoutput::row& cells) const {
@@ -94,6 +94,17 @@ std::string row_encoder::key(const pgoutput::row& cells) const {
 bool row_encoder::has_whole_key(const pgoutput::row& cells) const {
   return std::ranges::all_of(key_,
                              [&](size_t index) { return cells[index].is == pgoutput::cell::kind::text; });
+}
+
+std::vector<size_t> row_encoder::json_nulls(const pgoutput::row& cells) const {
+  std::vector<size_t> out;
+  for (size_t index = 0; index < columns_.size(); ++index) {
+    if (columns_[index].is != form::verbatim) continue;
+    const auto text = cells[index].text;
+    if (const auto first = text.find_first_not_of(" \t\r\n"); first != text.npos && text[first] == 'n')
+      out.push_back(index);
+  }
+  return out;
 }
 
 std::string row_encoder::value(const pgoutput::row& cells) const {
