@@ -2,9 +2,9 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/base/utf8.hpp"
 #include "schema/topic_config.hpp"
 #include "sql/parser/statement_text.hpp"
-#include "sql/text/utf8.hpp"
 
 #include <pg_query.h>
 #include <pg_query/pg_query.pb-c.h>
@@ -517,6 +517,29 @@ auto unpack(const ProtobufCMessageDescriptor& descriptor, const PgQueryProtobuf&
       text.suggest_form(position)};
 }
 
+// Word processors and web pages put these in the place of ASCII. PostgreSQL's scanner takes all but the last for letters,
+// so that a constant or a whole comparison would become the name of a member, which is NULL.
+void refuse_lookalikes(const statement_text::token& token) {
+  struct lookalikes {
+    std::vector<std::string_view> characters;
+    const char *kind, *remedy;
+  };
+  for (const auto& [characters, kind, remedy] :
+       {lookalikes{{"\u00a0", "\u2002", "\u2003", "\u2007", "\u2009", "\u200b", "\u202f", "\u3000", "\ufeff"},
+                   "a special space, such as a no-break space",
+                   "replace it with an ordinary space"},
+        lookalikes{{"–", "—", "−", "×", "≤", "≥", "≠"},
+                   "no operator",
+                   "write - * <= >= or <>; a name that has it needs double quotes"},
+        lookalikes{{"‘", "’", "“", "”", "„", "«", "»", "´", "`"},
+                   "no quotation mark of SQL",
+                   "write text in straight single quotes, and names in straight double quotes: \"my-name\" = "
+                   "'text'"}})
+    for (const auto character : characters)
+      if (const auto at = token.text.find(character); at != std::string_view::npos)
+        throw refusal{token.position + at, joined("'", character, "' is ", kind), remedy};
+}
+
 statement_text scan(const std::string& text) {
   if (text.size() > statement_bytes_max)
     refuse(0, joined("the statement has more than ", statement_bytes_max, " bytes"), "shorten it");
@@ -534,6 +557,9 @@ statement_text scan(const std::string& text) {
     const auto begin = std::min(position_of(each->start), text.size());
     tokens.push_back({begin, std::string_view{text}.substr(begin, position_of(each->end - each->start)),
                       each->keyword_kind >= PG_QUERY__KEYWORD_KIND__TYPE_FUNC_NAME_KEYWORD});
+    if (each->token == PG_QUERY__TOKEN__Op
+        || (each->token == PG_QUERY__TOKEN__IDENT && !tokens.back().text.starts_with('"')))
+      refuse_lookalikes(tokens.back());
   }
   return {text, std::move(tokens)};
 }
