@@ -167,6 +167,30 @@ class BucketCommand(BucketCommandWorld):
         self.all_nodes_say("the partition's newest")
         self.fails(3, "the partition's newest, so put a sound copy back", "bucket", "give-up", "orders", "-p", "0", "--yes")
 
+    def test_a_tombstone_stays_while_the_bucket_has_its_key(self):
+        """Otherwise the key would come back when compaction is switched off, and its record is evicted."""
+        self.start_numbered(1, *self.bucket_flags())
+        compaction = "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0", "delete.retention.ms=1"
+        self.ok("topic", "create", "uploaded", "-p", "1")
+        self.ok("topic", "create", "local", "-p", "1", "-c", "remote.storage.enable=false")
+        for topic in "uploaded", "local":
+            self.ok("produce", topic, "-k", "gone", stdin=b"secret\n")
+        self.eventually(lambda: self.status("--topic", "uploaded")["partitions"][0], lambda first: first["uploadedEnd"] == 1)
+        for topic in "uploaded", "local":
+            told = self.ok("topic", "alter", topic, *(f"--config={one}" for one in compaction), "-c", "local.retention.ms=-1").err
+            self.assertIn(b"a compacted topic is not uploaded", told)
+            self.ok("produce", topic, "-k", "gone", "-Z", "null", stdin=b"null\n")
+
+        def offsets_after_a_write():
+            for topic in "uploaded", "local":
+                self.ok("produce", topic, "-k", "filler", stdin=b"x\n")
+            return [[int(word) for word in self.ok("consume", topic, "-e", "-f", "%o ").out.split()] for topic in ("uploaded", "local")]
+
+        kept = self.eventually(offsets_after_a_write, lambda found: found[1][0] > 1)[0]
+        for _ in range(3):  # more passes of compaction than the other topic needed to lose its tombstone
+            kept = self.eventually(offsets_after_a_write, lambda found, last=kept[-1]: last not in found[0])[0]
+        self.assertEqual(kept[0], 1)
+
     def test_health_says_where_records_are_that_older_disks_lack(self):
         self.start_numbered(1, *self.bucket_flags())
         self.evict("orders")

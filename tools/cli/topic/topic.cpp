@@ -62,11 +62,25 @@ void tell_of_late_syncs(console& term, const client::topic_info& topic) {
            + " ms later: a power failure may lose such records (flush.messages, flush.ms)");
 }
 
+void warn_of_stale_view(console& term, const client::cluster& cluster) {
+  if (const auto found = cluster.info(); found && found->controller < 0)
+    term.warn("the node that answered has no controller, so its topics, leaders and in-sync replicas may be "
+              "outdated: ask another node with -b");
+}
+
 void warn_of_missing_bucket(console& term, const std::map<std::string, std::string>& given,
                             const client::topic_info& topic) {
-  for (const auto& [key, value] : given)
-    if (is_bucket_setting(key) && !value.empty() && !topic.config.contains(key))
+  const auto policy = topic.config.find("cleanup.policy");
+  const bool compacts = policy != topic.config.end() && policy->second.find("compact") != std::string::npos;
+  for (const auto& [key, value] : given) {
+    if (!is_bucket_setting(key) || value.empty()) continue;
+    if (!topic.config.contains(key))
       term.warn(key + " is stored, but has no effect until the nodes are started with --bucket");
+    else if (compacts)
+      term.warn(
+          key
+          + " is stored, but a compacted topic is not uploaded to the bucket: save it with 'pessoa backup'");
+  }
 }
 
 void add_topic(command root, invocation& inv) {

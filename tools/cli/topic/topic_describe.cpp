@@ -23,7 +23,10 @@ void print_table(console& term, const client::topic_description& found) {
   term.line("name      " + found.topic.name);
   term.line("id        " + found.topic.id);
   for (const auto& origin : found.topic.origins)
-    term.line("origin    " + origin.id + ", restored from cut " + origin.cut);
+    term.line("origin    " + origin.id
+              + (origin.id == found.topic.id ? ", restored from the bucket"
+                 : origin.cut == origin.id   ? ", mirrored"
+                                             : ", restored from cut " + origin.cut));
   if (found.topic.mirror)
     term.line(found.topic.restoring
                   ? "mirror    not promoted, so producers are refused; see 'pessoa mirror status'"
@@ -68,6 +71,7 @@ int describe(console& term, const describe_options& o) {
   if (!cluster) return fail(term, cluster.error());
   auto found = client::admin{*cluster}.describe_topic(o.name);
   if (!found) return fail(term, found.error());
+  warn_of_stale_view(term, *cluster);
   for (auto& p : found->partitions)
     if (p.error) term.warn("partition " + std::to_string(p.partition.index) + ": " + p.error->message);
   if (replicas_of(found->topic) == 2)

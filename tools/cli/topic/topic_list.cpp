@@ -19,6 +19,7 @@ int list(console& term, const list_options& o) {
   if (!cluster) return fail(term, cluster.error());
   auto topics = cluster->topics();
   if (!topics) return fail(term, topics.error());
+  warn_of_stale_view(term, *cluster);
   // Internal topics are not listed.
   if (!o.internal) std::erase_if(*topics, [](auto& topic) { return is_hidden_topic(topic.name); });
   json rows = json::array();
