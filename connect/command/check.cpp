@@ -128,9 +128,9 @@ private:
     if (!topic) return topic.error().code == ec::unknown_topic ? result<void>{} : topic.error();
     const auto written = committed.written_ids.find(name);
     const auto written_id = written == committed.written_ids.end() ? "" : written->second;
-    if (written_id == topic->id) return {};
     const auto found = cluster_->topic(state_topic_of(of.name));
     const auto state_topic = found ? *found : client::topic_info{};
+    if (written_id == topic->id && !has_restored_ids(committed, state_topic)) return {};
     PESSOA_TRY(const auto warning,
                check_written_topic(of.name, {state_topic, written_id, !committed.positions.empty()}, *topic));
     if (warning) warnings.push_back(*warning);
@@ -199,7 +199,7 @@ private:
       const auto stored = std::ranges::find(group.offsets, at, &client::group_offset::at);
       const auto next =
           stored == group.offsets.end() || stored->committed < 0 ? log.log_start : stored->committed;
-      context.partitions.push_back({*topic, at.partition, next > log.log_start ? next : 0});
+      context.partitions.push_back({as_sinks_know(*topic), at.partition, next > log.log_start ? next : 0});
       if (!log.error && next < log.log_start)
         report.problems.push_back(blocked(joined("topic ", name, ", partition ", at.partition, ", offset ",
                                                  next, " is gone, and was never written"),

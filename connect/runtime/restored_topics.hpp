@@ -1,6 +1,7 @@
 // The rules for topics that were restored from a cut. docs/internals/protocols/backup.md
 #pragma once
 
+#include "connect/runtime/stored_state.hpp"
 #include "pessoa/connect/connector.hpp"
 
 namespace pessoa::connect {
@@ -8,13 +9,20 @@ namespace pessoa::connect {
 // The first offset above `from` at which topic_id_at() may change; INT64_MAX if there is none.
 [[nodiscard]] int64_t next_id_change(const sink_partition& partition, int64_t from);
 
+// A restore from a bucket keeps the id, and uses the offsets of the lost records again. So from then on its cut stands for the id.
+[[nodiscard]] client::topic_info as_sinks_know(client::topic_info topic);
+
+// Whether the ids were stored before the positions were restored, so that an unchanged id proves nothing.
+[[nodiscard]] bool has_restored_ids(const stored_state& stored, const client::topic_info& positions);
+
 struct source_history {
   const client::topic_info& positions;
   std::string written_id; // of the topic in question, as stored with the positions; may be empty
   bool has_positions = false;
 };
 
-// For a topic that a source is about to write, and whose id is not stored with its positions. Returns a warning, if any.
+// For a topic that a source is about to write, and whose id is not stored with its positions, or only among restored ids.
+// Returns a warning, if any.
 // Error: blocked, if the topic was restored to another moment than the positions.
 result<std::optional<std::string>> check_written_topic(const std::string& connector,
                                                        const source_history& history,

@@ -31,6 +31,9 @@ client::new_topic dead_letter_topic_for(const definition& of) {
 
 result<void> check_state_topic(const client::topic_info& topic, const stored_state& stored,
                                const definition& of) {
+  if (topic.mirror && topic.restoring)
+    return blocked("topic " + topic.name + " is a mirror that is not promoted yet",
+                   "run the connector on the source until 'pessoa mirror promote'");
   const auto start_over = "choose another name, or start over with: " + reset_command(of.name);
   if (!stored.type.empty() && stored.type != of.type)
     return blocked("connector " + of.name + " was a " + stored.type + ", and is now a " + of.type,

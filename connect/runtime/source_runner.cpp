@@ -205,9 +205,24 @@ routine<positions> source_runner::read_positions(session& at, int64_t end) {
   stored_state stored;
   const client::record_visitor apply = [&stored](const auto& record) { return stored.apply(record); };
   PESSOA_AWAIT_CHECK(read_up_to(context_.cluster, context_.state_topic, number_, end, apply));
-  at.written_ids = std::move(stored.written_ids);
   at.had_positions = !stored.positions.empty();
+  if (has_restored_ids(stored, context_.state_topic.info))
+    for (const auto& written : stored.written_ids)
+      PESSOA_AWAIT_CHECK(check_unchanged_topic(at, written.first, written.second));
+  at.written_ids = std::move(stored.written_ids);
   co_return std::move(stored.positions);
+}
+
+// One with another id is checked before it is written.
+routine<void> source_runner::check_unchanged_topic(session& at, std::string name, std::string written_id) {
+  PESSOA_AWAIT(const auto found, find_topic(context_.cluster, name));
+  if (!found && found.error().code != ec::unknown_topic) co_return found.error();
+  if (!found || found->info.id != written_id) co_return result<void>{};
+  const source_history history{context_.state_topic.info, written_id, at.had_positions};
+  PESSOA_CO_TRY(const auto warning, check_written_topic(context_.of().name, history, found->info));
+  if (warning) context_.options.log("warning: " + *warning);
+  at.has_new_ids = true;
+  co_return result<void>{};
 }
 
 // -- reading ---

@@ -23,6 +23,7 @@ private:
   routine<bool> serve_session();
   routine<void> open(session& at);
   routine<positions> read_positions(session& at, int64_t end);
+  routine<void> check_unchanged_topic(session& at, std::string name, std::string written_id);
   routine<int64_t> find_end(session& at);
   pending<read_batch> read(const session& at);
   routine<void> take(session& at, read_batch& read);

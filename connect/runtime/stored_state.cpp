@@ -59,6 +59,8 @@ result<void> stored_state::apply(const client::received& record) {
       tasks[std::string{key.substr(status_prefix.size())}] = {status_from(value), record.offset};
     } else if (key == written_key) {
       value.at("ids").get_to(written_ids);
+      written_partition = record.partition;
+      written_offset = record.offset;
     } else {
       value.at("type").get_to(type);
       value.at("digest").get_to(digest);

@@ -29,6 +29,8 @@ struct stored_state {
   std::map<std::string, reported> tasks;
   connect::positions positions;
   std::map<std::string, std::string> written_ids; // by name: the topics that the positions belong to
+  int32_t written_partition = 0;                  // of the record with these ids
+  int64_t written_offset = -1;
   int64_t last_offset = -1;
 
   // Errors: invalid_config; unsupported_version, for a record of a newer release.

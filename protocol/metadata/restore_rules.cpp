@@ -33,6 +33,20 @@ result<void> check_origins(const create_topic_request& request, const metadata_i
   return {};
 }
 
+// Where a mirror ends is known only at its promotion.
+bool tells_mirror_ends(const create_topic_request& request) {
+  return request.mirror && !request.origins.empty() && !request.origins.front().ends.empty();
+}
+
+// The topic keeps its id. The archive that the new cluster has begun with tells this restore from any other.
+topic_origin origin_in_bucket(const create_topic_request& request, const metadata_image& image) {
+  topic_origin out{request.id, cut_id{image.bucket().archive.raw()}, {}, {}};
+  for (const auto& partition : request.archived.partitions)
+    out.ends.push_back(partition.end);
+  out.stable_ends = out.ends;
+  return out;
+}
+
 result<void> check_only_topics_from(const archive_id& archive, const metadata_image& image) {
   for (const auto& [id, topic] : image.topics())
     if (!is_internal_topic(topic.name) && topic.restore.archived.archive != archive)
@@ -84,8 +98,15 @@ result<metadata_records> begin_restore(const create_topic_request& request, cons
       return error{ec::topic_exists,
                    joined("topic ", quoted(request.name), " exists, and is no mirror of this source")};
     PESSOA_CHECK(check_source(*topic, request.restore_source));
-    return metadata_records{};
+    if (!tells_mirror_ends(request) || !topic->restore.running) return metadata_records{};
+    PESSOA_CHECK(check_origins(request, image));
+    auto mark = topic->restore;
+    mark.origins = request.origins;
+    return metadata_records{
+        topic_created{topic->id, topic->name, topic->wanted_replicas, {}, {}, std::move(mark)}};
   }
+  if (tells_mirror_ends(request))
+    return error{ec::unknown_topic, joined("topic ", quoted(request.name), " does not exist")};
   PESSOA_CHECK(check_origins(request, image));
   const auto wanted = std::min(request.replicas, static_cast<int32_t>(replicas_per_partition_max));
   auto fitting = request;
@@ -94,6 +115,7 @@ result<metadata_records> begin_restore(const create_topic_request& request, cons
   auto& created = std::get<topic_created>(out.front());
   if (wanted > 0) created.wanted_replicas = static_cast<int16_t>(wanted);
   created.restore = {request.restore_source, true, request.origins, request.mirror, request.archived};
+  if (!request.archived.archive.is_nil()) created.restore.origins = {origin_in_bucket(request, image)};
   return out;
 }
 

@@ -35,6 +35,10 @@ public:
     PESSOA_CO_TRY(layout_.task_counts, count_tasks(plan_, partitions));
     const auto record_topic = topology_topic(plan_.application());
     PESSOA_AWAIT_TRY(const auto home, ensure_topic(cluster_, internal_topic(record_topic, 1, true)));
+    if (home.topic.info.mirror && home.topic.info.restoring)
+      co_return with_remedy(ec::invalid_config,
+                            "topic " + record_topic + " is a mirror that is not promoted yet",
+                            "run the application on the source until 'pessoa mirror promote'");
     const client::record_visitor apply = [this](const auto& record) { return recorded_.apply(record); };
     PESSOA_AWAIT_CHECK(read_up_to(cluster_, home.topic, 0, std::nullopt, apply));
     wanted_ = topology_record::of(plan_, layout_.task_counts);
@@ -103,8 +107,7 @@ private:
       const auto restores = restores_since(info, before->second);
       if (!restores && !recorded_.names.empty() && info.mirror)
         return with_remedy(ec::invalid_config,
-                           "topic " + name
-                               + " was copied by a mirror, so the application's state may not fit it",
+                           "topic " + name + " is the mirror of another topic than the application has read",
                            start_over());
       if (!restores && !recorded_.names.empty()) return misfit(name);
       restores_ = std::max(restores_, restores.value_or(0));
@@ -174,14 +177,22 @@ private:
 
   // The offsets were restored with the inputs, and the state with the internal topics.
   [[nodiscard]] result<void> check_restored_together(const client::topic_info& home) const {
-    for (const auto& [name, topic] : layout_.topics)
-      if (is_recorded(name) && !were_restored_together(home, topic.info, restores_))
+    for (const auto& [name, topic] : layout_.topics) {
+      if (!is_recorded(name) || were_restored_together(home, topic.info, restores_)) continue;
+      if (home.mirror || topic.info.mirror)
         return with_remedy(
             ec::invalid_config,
             "topics " + home.name + " and " + name
-                + " were not restored from the same backup, so the state does not fit the offsets",
-            "delete the application's topics and its inputs, and restore them from one backup; or "
-                + start_over());
+                + " were not promoted by one 'pessoa mirror promote' with the application's group "
+                  "and without --force, so the state may not fit the offsets",
+            start_over());
+      return with_remedy(
+          ec::invalid_config,
+          "topics " + home.name + " and " + name
+              + " were not restored from the same backup, so the state does not fit the offsets",
+          "delete the application's topics and its inputs, and restore them from one backup; or "
+              + start_over());
+    }
     return {};
   }
 

@@ -166,6 +166,50 @@ class Connectors(BackupWorld):
         self.ok("topic", "create", "access")
         self.assertIn(b"gets only the records behind the stored positions", self.send("third").err)
 
+    def test_a_source_warns_if_its_positions_went_back_alone(self):
+        self.send("first")
+        self.back_up()
+        self.send("second")
+        self.restore_in_place("connect.web")
+        self.assertIn(b"the positions were restored without topic access", self.send("third").err)
+        self.assertNotIn(b"restored", self.send("fourth").err)
+
+    def start_with_bucket(self):
+        self.node.end()
+        self.node = self.start(self.path(f"data-{len(self.nodes)}"), "--bucket", self.path("bucket"), "--bucket-interval", "200ms",
+                               "--upkeep-interval", "100ms")
+
+    def stop_uploads_at(self, topic, end):
+        def has_catalog():
+            try:
+                return any(topic.encode() in file.read_bytes() for file in Path(self.path("bucket")).glob("*/catalog/*"))
+            except FileNotFoundError:
+                return False
+        self.until(lambda: has_catalog() and self.run_command("bucket", "--topic", topic, "--json").json()["partitions"][0]["uploadedEnd"]
+                   == end, "the upload")
+        self.ok("topic", "alter", topic, "-c", "remote.storage.enable=false")
+
+    def test_a_source_and_a_sink_that_are_ahead_of_a_bucket_block(self):
+        self.start_with_bucket()
+        self.ok("topic", "create", "orders", "-p", "1")
+        self.archive("a")
+        self.stop_uploads_at("orders", 1)
+        self.archive("lost")
+        self.send("first")
+        self.stop_uploads_at("access", 2)
+        self.send("lost")
+        self.back_up()
+        self.start_with_bucket()
+        self.ok("restore", self.path("bucket"))
+        self.ok("restore", self.directory, "--topic", "connect.web")
+        self.fails(1, "access was restored from a bucket, and connect.web from a backup", "connect", "run", self.source(), "-e")
+        self.produce("orders", ["b", "c"])
+        self.fails(1, "up to offset 2, and the bucket up to 1", "connect", "run", self.sink(), "-e")
+        self.objects()[-1].unlink()
+        self.archive()
+        self.archive("d")
+        self.assertEqual(self.archived(), ["a", "b", "c", "d"])
+
     def sink(self):
         return self.definition({"sink.archive": {"type": "file", "topics": ["orders"], "directory": self.path("archive"),
                                                  "format": "values"}})

@@ -466,7 +466,7 @@ class SecuredKafka(FromKafka):
                 self.assertNotEqual(ended.status, 0)
                 self.assertRegex(ended.err.decode(), words)
                 self.assertNotIn(b"secret", ended.err + ended.out)
-        self.ok("mirror", "promote", "--from", sasl, *settings("SASL_SSL", good))
+        self.assertNotIn(b"may not describe", self.ok("mirror", "promote", "--from", sasl, *settings("SASL_SSL", good)).err)
 
     def test_a_quota_slows_the_mirror_down(self):
         self.start_kafka({"quota.window.num": 2})

@@ -73,6 +73,28 @@ TEST_CASE("restore: a mirror continues only its own topic, and keeps its mark wh
   CHECK(cluster.image.find("orders")->restore == restore_mark{7, false, {}, true});
 }
 
+TEST_CASE("restore: a mirror learns its ends until it is promoted", "[protocol][restore]") {
+  moves_fixture cluster{1};
+  const auto begin = [&](const std::vector<offset>& ends) {
+    return cluster.operate(create_topic_request{.name = "orders",
+                                                .partitions = 1,
+                                                .config = {},
+                                                .restore_source = 7,
+                                                .origins = {{topic_id{{8}}, cut_id{{9}}, ends, ends}},
+                                                .mirror = true});
+  };
+  CHECK(begin({offset{5}}).refused.code == ec::unknown_topic);
+  const auto id = begin({}).outcome.topic;
+  CHECK(begin({offset{-5}}).refused.code == ec::invalid_argument);
+  CHECK(begin({offset{5}}).outcome.topic == id);
+  CHECK(begin({}).records.empty());
+  cluster.operate(alter_topic_request{.name = "orders", .config = {}, .restore_source = 7});
+  CHECK(begin({offset{6}}).records.empty());
+  const auto& image = cluster.image;
+  CHECK(image.find("orders")->restore.origins.at(0).ends == std::vector{offset{5}});
+  CHECK(metadata_image::restored(image.summary(), image.last()).value() == image);
+}
+
 TEST_CASE_METHOD(partition_fixture,
                  "restore: the leader refuses batches after the promotion, or after a producer's",
                  "[protocol][restore]") {

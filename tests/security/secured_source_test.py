@@ -75,8 +75,12 @@ class SecuredSource(SecuredWorld):
         self.assert_refused("is not accepted.*\n?.*ssl.truststore.location", self.settings(self.login(), "ssl.ca.location="))
         self.assert_refused("security.protocol", self.settings())
         self.assert_refused("did you mean sasl.password", self.settings(self.login(), "sasl.pasword=password-of-mirror"))
-        self.ok("mirror", "promote", "--from", self.source.kafka, "--from-config", self.java, env=self.at_copy)
+        self.ok("acl", "remove", "mirror", "read", "--topic", "__pessoa_schemas")
+        promote = "mirror", "promote", "--from", self.source.kafka, "--from-config", self.java
+        self.assertRegex(self.ok(*promote, env=self.at_copy).err, b"(?s)any groups that .*any topics matching '\\*'.*any schemas")
         self.assertEqual(self.ok("consume", "orders", "-g", "billing", "-e", env=self.at_copy).out, b"more\n" * 4)
+        self.ok("acl", "add", "mirror", "describe", "--cluster")
+        self.assertNotIn(b"left out", self.fails(4, "promoted before", *promote, "--topic", "orders", "--no-schemas", env=self.at_copy).err)
 
     def test_the_host_name_is_checked_unless_that_is_turned_off(self):
         authority, _ = self.certificate("servers", "/CN=server authority")

@@ -2,6 +2,7 @@
 import re
 import time
 import unittest
+from pathlib import Path
 
 from confluent_kafka import TopicPartition
 from kafka_wire import Connection
@@ -123,6 +124,78 @@ class MirrorPromotion(MirrorWorld):
         self.until(lambda: "schemas have changed" in "".join(self.status()["leftOut"]), "the status says so")
         self.assertEqual(mirror.stop(), 3)
         self.ok(*self.promotion("--no-schemas"))
+
+
+class ProgramsOnAPromotedMirror(MirrorWorld):
+    """For each name, a source reads a file into a topic, an application counts its records, and a sink writes them to a directory."""
+
+    def connectors(self, name, kind):
+        sections = {"source": f'[source.{name}-in]\ntype = "file"\npaths = ["{self.path(name)}.log"]\ntopic = "{name}"\n',
+                    "sink": f'[sink.{name}-out]\ntype = "file"\ntopics = ["{name}"]\ndirectory = "{self.path(name)}"\n'
+                            'format = "values"\n'}
+        path = Path(self.path(f"{name}-{kind}.toml"))
+        path.write_text(sections[kind])
+        return "connect", "run", path, "-e"
+
+    def append(self, name, number):
+        with open(self.path(f"{name}.log"), "a", encoding="utf-8") as file:
+            file.write(f"{number}\n")
+
+    def tally(self, name):
+        return "streams", "run", f"{name}-app", "--from", name, "--to", f"{name}-totals", "--key", "'all'", "--count", "n"
+
+    def send(self, name, number, node):
+        self.append(name, number)
+        for kind in "source", "sink":
+            self.ok(*self.connectors(name, kind), "-b", node.rpc)
+
+    def count(self, name, total, node):
+        worker = self.spawn([BINARY, *self.tally(name), "-b", node.rpc])
+        self.until(lambda: self.run_command("consume", f"{name}-totals", "-e", "-b", node.rpc).out.endswith(b'{"n":%d}\n' % total),
+                   f"the total is {total}")
+        self.assertEqual(worker.stop(), 0)
+
+    def written(self, name):
+        return "".join(file.read_text() for file in sorted(Path(self.path(name)).glob("*/*/0/*.jsonl"), key=lambda one: one.name)).split()
+
+    def run_and_mirror(self, name, *left_out):
+        self.at_source("topic", "create", name, "-p", "1")
+        self.send(name, 1, self.source)
+        self.count(name, 1, self.source)
+        self.at_source("group", "seek", f"connect.{name}-out", "--topic", name, "--to", "start")  # as if the sink had been killed
+        for topic in left_out:
+            self.at_source("topic", "delete", topic, "--yes")
+        mirror = self.mirror()
+        self.until_copied(*(one["name"] for one in self.at_source("topic", "list", "--output", "json").json()))
+        self.until(lambda: self.committed(f"{name}-app"), "the application's offsets")
+        self.assertEqual(mirror.stop(), 0)
+
+    def test_all_go_on_exactly_after_a_promotion(self):
+        self.run_and_mirror("moved")
+        self.ok(*self.promotion())
+        self.send("moved", 2, self.node)
+        self.assertEqual([self.written("moved"), self.ok("consume", "moved", "-e").out], [["1", "2"], b"1\n2\n"])
+        self.count("moved", 2, self.node)
+
+    def test_each_says_why_it_cannot_after_a_forced_promotion(self):
+        self.run_and_mirror("lost", "connect.lost-out")  # so that the sink can start before the promotion
+        self.send("lost", 2, self.source)
+        for command in self.connectors("lost", "sink"), self.connectors("lost", "source"), self.tally("lost"):
+            self.fails(1, "not promoted yet", *command)
+        self.assertIn(b"pessoa queue seek", self.ok("mirror", "promote", "--force").err)
+        self.fails(1, "without --force(?s:.*)pessoa connect reset", *self.connectors("lost", "source"))
+        self.fails(1, "without --force(?s:.*)pessoa streams reset", *self.tally("lost"))
+        self.produce("lost", ["3", "4", "5"])
+        self.fails(1, "ahead.* up to offset 4, and the mirror up to 2", *self.connectors("lost", "sink"))
+        max(Path(self.path("lost")).glob("*/*/0/*.jsonl")).unlink()
+        self.ok(*self.connectors("lost", "sink"))
+        self.assertEqual(self.written("lost"), ["1", "3", "4", "5"])
+
+    def test_an_application_refuses_offsets_that_are_not_the_sources(self):
+        self.run_and_mirror("kept")
+        self.at_source("group", "seek", "kept-app", "--to", "start")
+        self.ok(*self.promotion("--keep-group", "kept-app"))
+        self.fails(1, "with the application's group", *self.tally("kept"))
 
 
 if __name__ == "__main__":

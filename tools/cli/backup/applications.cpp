@@ -23,6 +23,11 @@ bool is_position_topic(const std::string& name) {
   return name.starts_with(position_prefix) && name.find('.', position_prefix.size()) == std::string::npos;
 }
 
+std::optional<std::string> application_of_topology(const std::string& topic) {
+  if (!topic.ends_with(topology_suffix)) return std::nullopt;
+  return topic.substr(0, topic.size() - topology_suffix.size());
+}
+
 std::vector<std::string> application_notes(const std::map<std::string, saved_topic>& topics,
                                            const std::vector<client::group_info>& groups) {
   auto is_running = [&](const std::string& id) {
@@ -35,8 +40,9 @@ std::vector<std::string> application_notes(const std::map<std::string, saved_top
       out.push_back("connector " + name.substr(position_prefix.size())
                     + " was running: its saved positions are older than the saved records, so it can repeat "
                       "records after a restore");
-    if (!name.ends_with(topology_suffix)) continue;
-    const auto application = name.substr(0, name.size() - topology_suffix.size());
+    const auto described = application_of_topology(name);
+    if (!described) continue;
+    const auto& application = *described;
     if (is_running(application))
       out.push_back("stream application " + application
                     + " was running: its saved offsets are older than its saved output, so it can repeat "

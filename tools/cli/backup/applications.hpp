@@ -9,6 +9,9 @@ namespace pessoa::cli {
 // Whether a connector may keep there how far it has read.
 [[nodiscard]] bool is_position_topic(const std::string& name);
 
+// The stream application that may keep its description there.
+[[nodiscard]] std::optional<std::string> application_of_topology(const std::string& topic);
+
 // The effects of a restore of these topics on each connector and stream application. One counts as running if its group has
 // members in one of the entries of `groups`.
 std::vector<std::string> application_notes(const std::map<std::string, saved_topic>& topics,

@@ -41,7 +41,7 @@ bool admit_archived_topic(const found_topic& found, std::vector<std::string>& no
   const auto empty = std::ranges::count(partitions, -1, [](const auto& one) { return one.origin.object; });
   if (empty > 0)
     note(" has no object in the bucket for ", empty, " of its ", counted(partitions.size(), "partition"),
-         ": they begin empty, at offset 0");
+         empty == 1 ? ": it begins" : ": they begin", " empty, at offset 0");
   return true;
 }
 
@@ -109,7 +109,8 @@ void note_archive_limits(archive_plan& plan) {
                             "other topics, move it back with 'pessoa group seek GROUP --to @TIME'");
   plan.notes.emplace_back(
       "queues, transactional ids, users, access rules and quotas are left out: the bucket "
-      "does not have them");
+      "does not have them. A new queue delivers the finished jobs again, unless 'pessoa queue seek' moves "
+      "it");
 }
 
 } // namespace

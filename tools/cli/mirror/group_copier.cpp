@@ -33,7 +33,8 @@ client::result<group_pass> group_copier::copy(bool is_last) {
   std::vector<std::string> names;
   for (const auto& group : listed) {
     if (group.protocol_type == "share") {
-      out.notes.push_back(group_named(group.name) + " is a queue (share group), and is not copied");
+      out.notes.push_back(joined(group_named(group.name),
+                                 " is a queue (share group), and is not copied: ", new_queue_advice));
     } else if (group.name.empty()) {
       out.notes.emplace_back("the group with an empty name is not copied");
     } else if (group.name != mirror_group) {

@@ -22,6 +22,9 @@ struct group_pass {
   std::vector<std::string> notes; // groups that are left alone, and why
 };
 
+inline constexpr const char* new_queue_advice =
+    "a queue that is created here delivers the finished jobs again, unless 'pessoa queue seek' moves it";
+
 [[nodiscard]] std::string group_named(const std::string& name);
 
 class group_copier {

@@ -1,7 +1,9 @@
 #include "tools/cli/mirror/last_pass.hpp"
 
+#include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
+#include "tools/cli/backup/applications.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 #include "tools/cli/mirror/group_objections.hpp"
 #include "tools/cli/mirror/partition_check.hpp"
@@ -34,6 +36,29 @@ std::optional<client::topic_partition> first_change(const partition_ends& before
   return std::nullopt;
 }
 
+// Applications and connectors know a topic by its former id, and trust that up to these ends.
+client::result<void> record_ends(const client::cluster& cluster, const client::topic_info& copy,
+                                 const std::optional<std::string>& cut, promotion& out) {
+  if (copy.origins.empty()) return {};
+  PESSOA_TRY(const auto found, client::admin{cluster}.describe_topic(copy.name));
+  std::vector<int64_t> ends;
+  for (const auto& one : found.partitions) {
+    if (one.high_watermark < 0 && cut)
+      return not_promoted(joined("the end of ", copy.name, '-', one.partition.index, " is unknown"), "");
+    if (one.high_watermark < 0)
+      out.notes.push_back(joined("the end of ", copy.name, '-', one.partition.index,
+                                 " is unknown, so a sink that has written its records takes them for lost"));
+    ends.push_back(std::max<int64_t>(one.high_watermark, 0));
+  }
+  return client::end_mirror(cluster, copy, ends, cut);
+}
+
+std::string draw_promotion_cut() {
+  cut_id::bytes_type raw{};
+  std::ranges::copy(secure_random(raw.size()), raw.begin());
+  return uuid_text(raw);
+}
+
 class last_pass {
 public:
   last_pass(mirror_context& mirror, std::chrono::milliseconds timeout, promotion& out)
@@ -45,12 +70,14 @@ public:
       why.message += "; nothing was promoted";
       return why;
     }
-    PESSOA_CHECK(finish_mirrors(mirror_.destination, topics_, mirror_.options.selection, out_));
+    PESSOA_CHECK(
+        finish_mirrors(mirror_.destination, topics_, mirror_.options.selection, of_one_moment_, out_));
     return confirm();
   }
 
 private:
   client::result<void> prepare() {
+    PESSOA_TRY(out_.notes, mirror_.hidden_by_source());
     PESSOA_TRY(const auto first, follow_topics());
     for (const auto& name : first.promoted)
       out_.notes.push_back("topic " + name + " was promoted before");
@@ -133,6 +160,17 @@ private:
                                   " have expired, and are removed here but not yet at the source"));
   }
 
+  // The state of a stream application fits only the offsets that its group has at the source.
+  void find_one_moment(const group_pass& pass) {
+    for (const auto& topic : topics_) {
+      const auto application = application_of_topology(topic.name);
+      if (!application || std::ranges::any_of(pass.groups, [&](const group_outcome& group) {
+            return group.name == *application && !group.problem && !group.runs_here && !group.is_ahead;
+          }))
+        of_one_moment_.insert(topic.name);
+    }
+  }
+
   client::result<void> check_states() {
     // An obstacle in an earlier mirror's report may be gone.
     const bool trusts_obstacles =
@@ -167,6 +205,7 @@ private:
     PESSOA_CHECK(check_stillness());
     PESSOA_CHECK(publish_reports(mirror_));
     note_outcome(groups, topics.expired);
+    find_one_moment(groups);
     return {};
   }
 
@@ -257,6 +296,7 @@ private:
   const promotion_clock::time_point began_ = promotion_clock::now(), deadline_;
   promotion& out_;
   std::vector<client::topic_info> topics_;
+  std::set<std::string> of_one_moment_;
   partition_ends ends_;
   promotion_clock::time_point still_since_ = began_;
   std::optional<client::topic_partition> last_grown_;
@@ -274,7 +314,8 @@ client::result<void> promote_after_last_pass(mirror_context& mirror, std::chrono
 }
 
 client::result<void> finish_mirrors(const client::cluster& cluster, std::vector<client::topic_info> chosen,
-                                    const topic_selection& selection, promotion& out) {
+                                    const topic_selection& selection,
+                                    const std::set<std::string>& of_one_moment, promotion& out) {
   const auto store = std::ranges::find(chosen, schemas_topic, &client::topic_info::name);
   if (store != chosen.end() && !is_selected(selection.patterns, store->name)) {
     PESSOA_TRY(const auto all, cluster.topics());
@@ -285,6 +326,12 @@ client::result<void> finish_mirrors(const client::cluster& cluster, std::vector<
       out.notes.emplace_back("the schemas stay a mirror until the last topic is promoted");
       chosen.erase(store);
     }
+  }
+  const std::optional cut = draw_promotion_cut();
+  for (const auto& topic : chosen) {
+    const auto recorded =
+        record_ends(cluster, topic, of_one_moment.contains(topic.name) ? cut : std::nullopt, out);
+    if (!recorded) return with_hint(recorded.error(), "nothing was promoted; run the command again");
   }
   for (const auto& topic : chosen) {
     if (const auto done = client::backup_access{cluster}.finish_restore(topic); !done)

@@ -18,8 +18,9 @@ client::result<void> promote_after_last_pass(mirror_context& mirror, std::chrono
                                              promotion& out);
 
 // Finishes `chosen`, and removes their reports. The schema store stays a mirror while other topics of its source do, unless a
-// pattern names it.
+// pattern names it. `of_one_moment`: those that have all of the source's records and group offsets.
 client::result<void> finish_mirrors(const client::cluster& cluster, std::vector<client::topic_info> chosen,
-                                    const topic_selection& selection, promotion& out);
+                                    const topic_selection& selection,
+                                    const std::set<std::string>& of_one_moment, promotion& out);
 
 } // namespace pessoa::cli

@@ -1,6 +1,7 @@
 #include "tools/cli/mirror/mirror_context.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/internal_topics.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 #include "tools/common/program/values.hpp"
 
@@ -108,6 +109,35 @@ client::result<std::map<std::string, client::topic_info>> mirror_context::look_a
     // A report may have crossed the promotion. It expires by itself if this fails.
     if (is_news && exists) (void)client::admin{destination}.delete_group_offsets(mirror_group, name);
   }
+  return out;
+}
+
+client::result<std::vector<std::string>> mirror_context::hidden_by_source() const {
+  std::vector<std::string> out;
+  PESSOA_TRY(const bool lists_all_groups, source->may_describe_cluster());
+  if (!lists_all_groups)
+    out.emplace_back("any groups that the source's user may not describe are left out, and will begin anew: "
+                     "give that user describe on the cluster, so that they are named");
+  const auto warn_if_denied = [&](const std::string& name, std::string warning) -> client::result<void> {
+    PESSOA_TRY(const auto found, source->metadata(std::vector{name}));
+    const auto* topic = find_source_topic(found, name);
+    if (topic != nullptr && topic->error && topic->error->code == ec::topic_denied)
+      out.push_back(std::move(warning));
+    return {};
+  };
+  const auto& patterns = options.selection.patterns;
+  // Only a rule for all names with a prefix covers one that no topic has.
+  for (const auto& pattern : patterns.empty() ? std::vector<std::string>{"*"} : patterns)
+    if (const auto wildcard = pattern.find_first_of("*?["); wildcard != pattern.npos)
+      PESSOA_CHECK(
+          warn_if_denied(pattern.substr(0, wildcard) + "pessoa-mirror-probe",
+                         "any topics matching " + pessoa::quoted(pattern)
+                             + " that the source's user may not describe are left out: allow that for "
+                               "all of them, or name each topic with --topic"));
+  if (const std::string schemas{schemas_topic}; options.selection.has(schemas))
+    PESSOA_CHECK(
+        warn_if_denied(schemas, "any schemas are left out, because the source's user may not describe topic "
+                                    + schemas + ": allow that, or give --no-schemas"));
   return out;
 }
 

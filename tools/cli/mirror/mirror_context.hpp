@@ -69,6 +69,8 @@ public:
   void warn(const std::string& text);
   // Forgets the copies that were promoted or deleted. Returns the destination's topics by name.
   client::result<std::map<std::string, client::topic_info>> look_at_destination();
+  // Warnings, if the source may leave groups or selected topics out of its lists, which it does without a word.
+  [[nodiscard]] client::result<std::vector<std::string>> hidden_by_source() const;
   void stop();
 
   // These require the mutex.

@@ -2,6 +2,7 @@
 #include "schema/base/joined.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 #include "tools/cli/backup/report.hpp"
+#include "tools/cli/mirror/group_copier.hpp"
 #include "tools/cli/mirror/last_pass.hpp"
 #include "tools/cli/mirror/mirror.hpp"
 #include "tools/cli/mirror/status_text.hpp"
@@ -48,7 +49,8 @@ client::result<void> promote_by_force(console& term, const promote_options& o, p
     return with_hint({ec::not_found, "no selected mirror is still to be promoted"},
                      o.from.empty() ? "'pessoa topic list' shows the mirrors; -b names the destination"
                                     : "give --from as 'pessoa mirror status' shows it, or leave it out");
-  return finish_mirrors(cluster, std::move(topics), o.selection, out);
+  out.notes.push_back(joined("any queues of the source are not copied: ", new_queue_advice));
+  return finish_mirrors(cluster, std::move(topics), o.selection, {}, out);
 }
 
 client::result<void> promote_mirrors(console& term, const promote_options& o, promotion& out) {
@@ -66,6 +68,7 @@ void print_promotion(console& term, const promote_options& o, promotion done) {
     out.update(mirror_status_as_json(done.last));
     return term.line(print(out));
   }
+  term.line("before the promotion:");
   print_mirror_status(term, done.last, false);
   term.line(joined("promoted ", counted(done.topics.size(), "topic"),
                    o.is_forced ? "; the lag above is the last known one, and is not copied"

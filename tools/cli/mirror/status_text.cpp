@@ -33,7 +33,7 @@ std::vector<std::string> problem_lines(const mirror_status& status) {
 
 void print_mirror_status(console& term, const mirror_status& status, bool as_json) {
   if (as_json) return term.line(print(mirror_status_as_json(status)));
-  table out{{"TOPIC", ">PARTITION", "SOURCE", "STATE", ">POSITION", ">SOURCE-END", ">LAG", ">SECONDS"}};
+  table out{{"topic", ">partition", "source", "state", ">position", ">source end", ">lag", ">seconds"}};
   for (const auto& one : status.partitions) {
     const auto known = [&](int64_t number) { return one.report ? std::to_string(number) : "-"; };
     const auto report = one.report.value_or(mirror_report{.copy_id = {}, .source = "-"});

@@ -111,7 +111,7 @@ private:
     const auto created = client::begin_mirror(
         mirror_.destination,
         {topic.name, static_cast<int32_t>(topic.partitions.size()), std::nullopt, settings},
-        mirror_fingerprint(mirror_.source_id, topic.id));
+        mirror_fingerprint(mirror_.source_id, topic.id), to_string(topic.id));
     const bool is_too_old =
         created ? !created->mirror
                 : created.error().code == ec::invalid_config
@@ -233,7 +233,8 @@ private:
       partitions.front()->topic->is_retired = true;
       partitions.clear();
     }
-    const client::topic_info named{topic.name, topic.id, -1, {}, {}, topic.restore_source};
+    const client::topic_info named{topic.name,           topic.id, -1,           {}, {},
+                                   topic.restore_source, true,     topic.origins};
     const auto shared =
         partitions.empty() ? std::make_shared<topic_copy>(topic_copy{named, {}}) : partitions.front()->topic;
     if (const auto retention = delete_retention_of(topic.config)) shared->delete_retention_ms = retention;

@@ -1,6 +1,7 @@
 #include "tools/cli/mirror/source/source_cluster.hpp"
 
 #include "kafka/messages/describe_configs.hpp"
+#include "kafka/messages/metadata.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/kafka_topic_config.hpp"
@@ -100,6 +101,19 @@ source_cluster::settings(const std::vector<std::string>& topics) {
 }
 
 client::result<std::vector<source_group>> source_cluster::groups() { return list_source_groups(*state_); }
+
+client::result<bool> source_cluster::may_describe_cluster() {
+  constexpr int16_t last_with_cluster_rights = 10;
+  constexpr uint32_t describe_right = 1U << 8U;
+  kafka::metadata_request request;
+  request.topics.emplace();
+  request.allow_auto_topic_creation = false;
+  request.include_cluster_authorized_operations = true;
+  PESSOA_TRY(const auto connection, state_->borrow_any());
+  PESSOA_TRY(const auto answer, connection->call<kafka::metadata_response>(request, state_->deadline(),
+                                                                           last_with_cluster_rights));
+  return (static_cast<uint32_t>(answer.cluster_authorized_operations) & describe_right) != 0;
+}
 
 std::vector<client::result<source_group_offsets>>
 source_cluster::committed(const std::vector<std::string>& groups, bool require_stable) {

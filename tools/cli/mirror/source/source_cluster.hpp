@@ -146,6 +146,8 @@ public:
   // Of all brokers, by name. Fails if one broker does not answer, or is still loading its groups. Groups that the user may
   // not describe are left out by the source, without a word.
   client::result<std::vector<source_group>> groups();
+  // With this right, no group is left out.
+  client::result<bool> may_describe_cluster();
 
   // For each group, in their order: its committed offsets of all topics. A group that does not exist has none. Without
   // `require_stable`, a partition with an offset in an open transaction has the commit before that.
