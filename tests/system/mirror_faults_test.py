@@ -2,6 +2,7 @@
 import shutil
 import time
 import unittest
+from pathlib import Path
 
 from mirror_world import MirrorWorld
 
@@ -89,6 +90,18 @@ class MirrorFaults(MirrorWorld):
         self.assertEqual(self.records(self.node, "trimmed")[-15:], self.records(self.source, "trimmed"))
         self.assertIn(b"trimmed[0] is incomplete", self.ok("mirror", "promote", "--force", "--topic", "trimmed").out)
         self.ok("produce", "trimmed", stdin=b"own\n")
+
+    def test_connections_of_a_burst_of_checks_are_closed_again(self):
+        self.at_source("topic", "create", "wide", "-p", "64")
+        mirror = self.mirror()
+        self.until(lambda: [one["state"] for one in self.status()["partitions"]] == ["copying"] * 64, "all partitions are checked")
+        port = f":{int(self.source.kafka.rpartition(':')[2]):04X}"
+
+        def connections():
+            rows = [line.split() for line in Path(f"/proc/{mirror.process.pid}/net/tcp").read_text().splitlines()]
+            return sum(row[2].endswith(port) and row[3] == "01" for row in rows)
+
+        self.until(lambda: 0 < connections() <= 5, "the mirror keeps few connections")
 
     def test_an_existing_topic_is_never_touched_and_mistakes_are_named(self):
         self.create("taken", "free")

@@ -10,6 +10,9 @@ namespace pessoa::cli {
 
 namespace {
 
+// For each broker and use. After a failover all checking threads borrow at once.
+constexpr size_t idle_connections_max = 2;
+
 source_topic source_topic_of(const kafka::metadata_response_topic& told) {
   source_topic out{told.name.value_or(""), told.topic_id, told.is_internal, {}, {}};
   if (told.error_code != 0)
@@ -124,7 +127,8 @@ client::result<source_brokers::borrowed> source_brokers::borrow_at(const host_po
   return borrowed{connection.release(), [this, key](broker_connection* used) {
                     std::unique_ptr<broker_connection> back{used};
                     const mutex_lock lock{mutex_};
-                    if (back->is_reusable()) idle_.emplace(key, std::move(back));
+                    if (back->is_reusable() && idle_.count(key) < idle_connections_max)
+                      idle_.emplace(key, std::move(back));
                   }};
 }
 
