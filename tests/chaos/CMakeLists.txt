@@ -56,6 +56,9 @@ if(TARGET pessoa_python AND NOT PESSOA_SANITIZE) # an interpreter without the sa
   add_test(NAME "chaos: mixed bucket" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py --bucket)
   set_tests_properties("chaos: mixed" "chaos: mixed sites" "chaos: mixed bucket" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS "chaos;long"
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_BINARY_DIR}/python/package")
+  add_test(NAME "chaos: shop" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/shop_test.py)
+  set_tests_properties("chaos: shop" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS "chaos;long"
+    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_BINARY_DIR}/python/package:${CMAKE_SOURCE_DIR}/examples/shop")
 endif()
 
 # These have librdkafka, a package of Debian's own Python, in their process, and send Kafka requests of their own.

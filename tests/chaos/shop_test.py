@@ -1,0 +1,204 @@
+#!/usr/bin/env python3
+"""The pipeline of examples/shop under an upgrade from PESSOA_OLD_BIN, faults for PESSOA_CHAOS_SECONDS, promotions and restores."""
+from __future__ import annotations
+
+import itertools
+import os
+import random
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
+
+import pessoa
+
+import network
+import shop_moves
+from checker import rows_of, why_not_evicted
+from cluster import BINARY, Node, Trouble
+from disks import expect
+from mixed_faults import bucket_outage, cut, fill_to_last_byte, fill_to_reserve, kill, pause, replace_node
+from programs import Failure, Service
+from shop_world import Shop, site_of
+
+HOUR = 3600
+GROWTH_MAX = 0.1
+
+
+@contextmanager
+def add_node(shop: Shop, _choice: random.Random) -> Iterator[list[Node]]:
+    node = Node(shop.spare_place, os.path.join(shop.cluster.root, "node-4"), shop.nodes[0].address(1), shop.flags("main"))
+    shop.nodes.append(node)
+    node.start()
+    shop.pipeline.site.disks.append(Path(node.data))
+    yield [node]
+
+
+@contextmanager
+def kill_standby(shop: Shop, _choice: random.Random) -> Iterator[list[Node]]:
+    shop.standby.close()
+    yield shop.standby.nodes
+    shop.standby.start(shop.standby.nodes)
+
+
+@contextmanager
+def crash_database(shop: Shop, _choice: random.Random) -> Iterator[list[Node]]:
+    server = shop.database.server
+    shop.load.stop()
+    server.stop(signal.SIGQUIT)
+    yield []
+    server.log.unlink()
+    server.start()
+    shop.wait(lambda: not shop.database.why_not_ready(), "PostgreSQL recovers")
+    shop.load.start()
+
+
+GENTLE = (cut, pause, fill_to_reserve, fill_to_last_byte)  # they end no process
+DEADLY = (kill, kill, replace_node, bucket_outage, kill_standby, crash_database)
+
+
+def shuffled(cards: Sequence[Any], choice: random.Random) -> Iterator[Any]:
+    """For ever. All occur before one repeats."""
+    while True:
+        yield from choice.sample(cards, len(cards))
+
+
+def strike(shop: Shop, fault: Any, choice: random.Random, victim: str = "") -> None:
+    """The victim is a worker that is killed before or during the fault, and starts again after it."""
+    is_before = choice.random() < 0.5
+    if victim and is_before:
+        shop.pipeline.workers[victim].stop()
+    with fault(shop, choice) as nodes:
+        shop.say(f"{fault.__name__} {[node.id for node in nodes]}" + (f", and {victim} is killed" if victim else ""))
+        shop.idle(choice.uniform(0.5, 4))
+        if victim:
+            shop.pipeline.workers[victim].stop()
+        shop.idle(choice.uniform(0, 4))
+    if victim:
+        shop.pipeline.workers[victim].start()
+    shop.idle(choice.uniform(1, 4))
+    if choice.random() < 0.5:
+        shop.await_progress()
+
+
+def upgrade(shop: Shop) -> None:
+    """The old release's connectors run until all nodes are new. Its sink cannot read the example's file, so it gets a table of its own."""
+    pipeline, database = shop.pipeline, shop.database
+    database.sql("reporting", "CREATE SCHEMA upgraded; CREATE TABLE upgraded.ledger (id int, customer int, amount numeric, at timestamptz)")
+    file = shop.root / "ledger.toml"
+    file.write_text(f'''[sink.ledger]\ntype = "postgres"\nurl = "postgresql://postgres@127.0.0.1:{database.port}/reporting"
+                        password = {{ env = "PGPASSWORD" }}\ntopics = ["shop.payments"]\ntable = "upgraded.ledger"\n''')
+
+    def start_sink() -> None:
+        command = [pipeline.site.program, "connect", "run", str(file), *shop.cluster.login]
+        pipeline.workers["ledger"] = Service(command, pipeline.site.variables | database.variables, pipeline.site.directory / "ledger.log")
+        pipeline.workers["ledger"].start()
+
+    def await_exact_ledger() -> None:
+        shop.idle(1)
+        payments = f"(SELECT * FROM %s WHERE id <= {shop.newest_payment()})"
+        expected = rows_of(database, "shop", payments % "payments")
+        shop.wait(lambda: rows_of(database, "reporting", payments % "upgraded.ledger") == expected, "the sink has each payment once")
+
+    start_sink()
+    for node in shop.nodes:
+        await_exact_ledger()
+        shop.insist("node", "can-stop", str(node.id))
+        shop.say(f"node {node.id} is upgraded")
+        shop.cluster.stop([node])
+        node.binary, node.extra = BINARY, shop.flags("main")
+        node.start()
+    await_exact_ledger()
+    shop.say("the connectors are upgraded")
+    shop.stop_workers("capture", "ledger")
+    pipeline.site.program = BINARY
+    pipeline.start_capture()
+    start_sink()
+    await_exact_ledger()
+    shop.stop_workers("ledger")
+    del pipeline.workers["ledger"], shop.samples.by_name["ledger"]
+
+
+def open_shop(shop: Shop, old_binary: str | None) -> None:
+    shop.pipeline.site.program = old_binary or BINARY
+    shop.load.start()
+    shop.pipeline.set_up_capture()
+    shop.pipeline.start_capture()
+    if old_binary:
+        upgrade(shop)
+    else:
+        shop.say("the upgrade is left out: set PESSOA_OLD_BIN to the pessoa command of the previous release")
+    shop.pipeline.set_up_results()
+    shop.pipeline.set_up_mirror(site_of(shop.standby))
+    shop.pipeline.start_results()
+    shop.pipeline.start_mirror(site_of(shop.standby))
+    shop.check(shop.standby)
+
+
+def endure(shop: Shop, seconds: float, choice: random.Random) -> list[str]:
+    """Processes are killed in the first two fifths, and then have time to warm up for the last half. Returns what has grown in that."""
+    began = time.monotonic()
+    faults, victims = shuffled((*GENTLE, *DEADLY), choice), shuffled(list(shop.pipeline.workers), choice)
+    for number in itertools.count():
+        if number > len(GENTLE + DEADLY) and time.monotonic() > began + 0.4 * seconds:
+            break
+        strike(shop, add_node if number == 3 else next(faults), choice, next(victims))
+    shop.settle()
+    shop.check(shop.standby)
+
+    end = time.monotonic() + 0.6 * seconds
+    for fault in shuffled(GENTLE, choice):
+        if time.monotonic() > end:
+            break
+        strike(shop, fault, choice)
+        shop.idle(choice.uniform(0, 10))
+    excess = shop.samples.report(seconds / 2, GROWTH_MAX)
+    shop.settle()
+    shop.check(shop.standby)
+    shop.insist("cluster", "verify")
+    return excess if seconds >= HOUR else []
+
+
+def play(shop: Shop, old_binary: str | None, seconds: float, choice: random.Random) -> None:
+    open_shop(shop, old_binary)
+    excess = endure(shop, seconds, choice)
+    shop.wait(lambda: not why_not_evicted(shop.pipeline.site, "mails"), "the oldest mails leave the disks", 300)
+    first = shop.cluster
+    shop.pipeline.site.run("backup", shop.root / "older")
+    shop.idle(2)
+    shop_moves.promote(shop)
+    shop_moves.restore_last_backup(shop)
+    shop_moves.restore_older_backup(shop, first)
+    shop_moves.promote_by_force(shop)
+    expect(not excess, f"all results are exact, but in the last half: {'; '.join(excess)}")
+
+
+def main() -> int:
+    if obstacle := network.enter("net"):
+        print(f"chaos: shop: skipped: {obstacle}")
+        return 77
+    seed = int(os.environ.get("PESSOA_CHAOS_SEED", random.SystemRandom().randrange(10**9)))
+    old_binary = os.environ.get("PESSOA_OLD_BIN")
+    print(f"chaos: shop: seed {seed}", flush=True)
+    with ExitStack() as cleanup:
+        root = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="pessoa-shop-")))
+        root.chmod(0o711)
+        os.environ.update(HOME=str(root), TMPDIR=str(root), XDG_CONFIG_HOME=str(root / "config"))
+        try:
+            play(Shop(root, cleanup, old_binary), old_binary, float(os.environ.get("PESSOA_CHAOS_SECONDS", "120")), random.Random(seed))
+        except (Trouble, Failure, pessoa.Error, subprocess.TimeoutExpired) as trouble:
+            for log in sorted([*root.glob("*/*/log"), *root.glob("*/*.log")]):
+                print(f"--- {log.relative_to(root)} ---\n{log.read_text(errors='replace')[-6000:]}", file=sys.stderr)
+            print(f"chaos: shop: FAILED with seed {seed}: {trouble}", file=sys.stderr)
+            return 1
+    print("chaos: shop: passed")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
