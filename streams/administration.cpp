@@ -13,7 +13,7 @@ namespace {
 
 error no_application(const std::string& application) {
   return with_remedy(ec::not_found, "there is no stream application " + pessoa::quoted(application),
-                     "pessoa topic list shows a topic APP.topology for each one");
+                     "pessoa streams list shows all applications");
 }
 
 result<topology_record> fetch_record(const client::cluster& cluster, const std::string& application) {
@@ -74,23 +74,27 @@ result<application_description> describe(const client::cluster& cluster, const s
 
 // The record goes last: until then, a worker finds that its topics were deleted and refuses to run on half a reset.
 result<std::vector<std::string>> reset(const client::cluster& cluster, const std::string& application) {
-  PESSOA_CHECK(fetch_record(cluster, application));
+  const auto recorded = fetch_record(cluster, application);
+  if (!recorded && recorded.error().code != ec::not_found) return recorded.error();
   const client::admin admin{cluster};
+  PESSOA_TRY(const auto topics, admin.list_topics());
+  // A restore from a bucket brings back the offsets and the repartition topics, but not the record.
+  const auto is_own = [&](const auto& topic) { return is_internal_topic_of(application, topic.name); };
+  if (!recorded && std::ranges::none_of(topics, is_own)) return recorded.error();
   PESSOA_TRY(const auto group, fetch_group(admin, application));
   if (!group.members.empty())
     return with_remedy(ec::invalid_argument,
                        joined("application ", application, " has workers: ", group.members.size()),
                        "stop them first; one that was killed counts until its session has expired");
-  PESSOA_TRY(const auto topics, admin.list_topics());
   std::vector<std::string> deleted;
   for (const auto& topic : topics)
-    if (is_internal_topic_of(application, topic.name)) {
+    if (is_own(topic)) {
       PESSOA_CHECK(admin.delete_topic(topic.name));
       deleted.push_back(topic.name);
     }
   if (const auto gone = admin.delete_group(application); !gone && gone.error().code != ec::not_found)
     return gone.error();
-  PESSOA_CHECK(admin.delete_topic(deleted.emplace_back(topology_topic(application))));
+  if (recorded) PESSOA_CHECK(admin.delete_topic(deleted.emplace_back(topology_topic(application))));
   return deleted;
 }
 

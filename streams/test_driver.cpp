@@ -57,6 +57,7 @@ struct memory_partition {
   std::deque<std::pair<int64_t, std::shared_ptr<const client::record>>> records;
   size_t fed = 0; // of those
   int64_t end = 0;
+  bool is_behind = false;
 
   client::records take_unfed(std::string_view topic, int32_t partition) {
     std::vector<client::received> entries;
@@ -114,17 +115,20 @@ public:
     failure_.reset();
   }
 
-  void enqueue(const std::string& topic, client::record record, std::optional<int64_t> offset) {
+  memory_partition& find_input(const std::string& topic, int32_t partition) {
     const auto found = inputs_.find(topic);
     if (found == inputs_.end())
       throw stopped{with_remedy(ec::unknown_topic, "the topology does not read topic " + topic,
                                 "send to one that read() names")};
-    const auto partition = partition_of(record);
     if (partition < 0 || partition >= options_.partitions)
       throw stopped{with_remedy(ec::unknown_partition,
                                 joined("topic ", topic, " has no partition ", partition),
                                 "raise driver_options::partitions")};
-    auto& into = found->second[static_cast<size_t>(partition)];
+    return found->second[static_cast<size_t>(partition)];
+  }
+
+  void enqueue(const std::string& topic, client::record record, std::optional<int64_t> offset) {
+    auto& into = find_input(topic, partition_of(record));
     into.end = std::max(into.end, offset.value_or(0));
     into.records.emplace_back(into.end++, std::make_shared<const client::record>(std::move(record)));
   }
@@ -197,9 +201,11 @@ private:
   bool step(memory_task& each) {
     const auto& inputs = plan_->stages[each.stage].inputs;
     for (size_t i = 0; i < inputs.size(); ++i)
-      if (auto& input = each.running->input(i); input.empty())
-        input.feed(input_of(each, i).take_unfed(inputs[i].topic, each.partition), input_of(each, i).end, now_,
-                   now_);
+      if (auto& input = each.running->input(i); input.empty()) {
+        auto& from = input_of(each, i);
+        input.feed(from.take_unfed(inputs[i].topic, each.partition), from.end,
+                   from.is_behind ? std::nullopt : std::optional{now_}, now_);
+      }
     const auto elapsed_ms = now_.time_since_epoch() / std::chrono::milliseconds{1};
     const auto memory = options_.settings.memory_bytes / 4;
     const auto steps =
@@ -252,6 +258,12 @@ void test_driver::enqueue(const std::string& topic, client::record record, std::
   runner_->enqueue(topic, std::move(record), offset);
 }
 void test_driver::process() { runner_->process(); }
+void test_driver::set_behind(const client::topic_partition& at, bool is_behind) {
+  runner_->find_input(at.topic, at.partition).is_behind = is_behind;
+}
+size_t test_driver::waiting_records(const client::topic_partition& at) const {
+  return runner_->find_input(at.topic, at.partition).records.size();
+}
 void test_driver::advance(std::chrono::milliseconds time) { runner_->advance(time); }
 void test_driver::finish() { runner_->finish(); }
 void test_driver::restart() { runner_->restart(); }

@@ -70,6 +70,14 @@ class Preview(Orders):
         self.assertEqual([each["n"] for each in results("--window", "10s", "--advance", "5s", "--grace", "0s")], [3, 1])
         self.assertEqual([each["n"] for each in results("--window", "10s", "--grace", "0s", "--emit", "updates")], [1, 2, 3])
 
+    def test_inputs_are_merged_by_time_in_whatever_order_they_are_fetched(self):
+        for topic, step in ("sales", 1000), ("returns", 250):
+            self.ok("topic", "create", topic, "-p", "1")
+            self.produce(topic, [order("a", 1, at) for at in range(0, 6_000_000, step)])
+        results = self.ok("streams", "run", "try", "--from", "sales", "--from", "returns", "-e", "--key", "'all'", "--time", "value->>'at'",
+                          "--window", "1m", "--grace", "0s", "--count", "n").out.decode().splitlines()
+        self.assertEqual([json.loads(line.split("\t")[1])["n"] for line in results], [300] * 100)
+
     def test_a_record_is_never_part_of_a_statement(self):
         self.orders("'); DROP TABLE x; --")
         self.assertEqual(self.preview("--value", "topic || ':' || value"), ["orders:'); DROP TABLE x; --"])
@@ -183,6 +191,10 @@ class Workers(Orders):
         self.ok("topic", "delete", "count.totals.changelog", "--yes")
         for _ in range(2):
             self.fails(1, "count.totals.changelog was deleted", "streams", "run", *COUNT)
+        self.ok("topic", "delete", "count.topology", "--yes")  # as after a restore from a bucket
+        self.ok("streams", "reset", "count", "--yes")
+        self.assertNotIn(b"count.", self.ok("topic", "list").out)
+        self.fails(4, "no stream application", "streams", "reset", "count", "--yes")
 
     def test_input_that_was_deleted_unread_stops_it_until_it_is_told_to_go_on(self):
         self.count_once(1)

@@ -7,6 +7,7 @@
 #include "tools/common/reports/readable_logs.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace pessoa::cli {
 
@@ -37,6 +38,7 @@ public:
     for (size_t i = 0; i < partitions.size(); ++i) {
       PESSOA_CHECK(reader_.seek(partitions[i], logs.ranges[i].start));
       ends_[partitions[i]] = logs.ranges[i].end;
+      behind_.insert(partitions[i]);
     }
     return most;
   }
@@ -46,16 +48,14 @@ public:
       PESSOA_TRY(const auto records, reader_.poll(milliseconds{100}));
       empty_polls_ = records.empty() ? empty_polls_ + 1 : 0;
       report_troubles();
-      for (const auto& record : records)
-        if (const std::string topic{record.topic};
-            !options_.ends || record.offset < ends_.at({topic, record.partition}))
-          driver.enqueue(topic, record.to_record(), record.offset);
+      PESSOA_CHECK(enqueue(records, driver));
       // With a fixed end, results do not depend on how long the reading takes.
       const auto passed =
           options_.ends ? milliseconds{0} : duration_cast<milliseconds>(steady_clock::now() - advanced_to);
       advanced_to += passed;
       driver.advance(passed);
-      const bool done = options_.ends && at_end();
+      PESSOA_CHECK(resume_processed(driver));
+      const bool done = options_.ends && behind_.empty();
       if (done) driver.finish();
       print(driver);
       if (options_.check) PESSOA_CHECK(options_.check(driver.metrics(), driver.stored_bytes()));
@@ -93,12 +93,46 @@ private:
       term_.warn("waiting: " + last_trouble_);
   }
 
-  bool at_end() {
-    return std::ranges::all_of(ends_, [this](const auto& end) {
-      const auto position = reader_.position(end.first);
-      return position && *position >= end.second;
+  client::result<void> enqueue(const client::records& records, streams::test_driver& driver) {
+    bool has_new_records = false;
+    for (const auto& record : records) {
+      const client::topic_partition at{std::string{record.topic}, record.partition};
+      const bool is_new = record.offset >= ends_.at(at);
+      if (is_new && options_.ends) continue;
+      has_new_records = has_new_records || is_new;
+      driver.enqueue(at.topic, record.to_record(), record.offset);
+      if (driver.waiting_records(at) > waiting_records_max && paused_.insert(at).second)
+        PESSOA_CHECK(reader_.pause({at}));
+    }
+    if (has_new_records && options_.from.size() > 1) PESSOA_CHECK(note_ends());
+    std::erase_if(behind_, [&](const client::topic_partition& at) {
+      const auto position = reader_.position(at);
+      const bool is_behind = !position || *position < ends_.at(at);
+      driver.set_behind(at, is_behind);
+      return !is_behind;
     });
+    return {};
   }
+
+  // Topics are merged by time, so a record must wait for those that the others had when it was read.
+  client::result<void> note_ends() {
+    const auto partitions = reader_.assignment();
+    PESSOA_TRY(const auto ranges, reader_.offsets_of(partitions));
+    for (size_t i = 0; i < partitions.size(); ++i)
+      if (std::exchange(ends_[partitions[i]], ranges[i].end) < ranges[i].end) behind_.insert(partitions[i]);
+    return {};
+  }
+
+  client::result<void> resume_processed(const streams::test_driver& driver) {
+    for (const auto& at : std::exchange(paused_, {}))
+      if (driver.waiting_records(at) > waiting_records_max)
+        paused_.insert(at);
+      else
+        PESSOA_CHECK(reader_.resume({at}));
+    return {};
+  }
+
+  static constexpr size_t waiting_records_max = 1000;
 
   client::consumer reader_;
   const preview_options& options_;
@@ -106,7 +140,9 @@ private:
   const interrupts& signals_;
   record_decoding decoding_;
   std::map<client::topic_partition, int64_t> ends_;
-  std::string early_end_; // the warning, if an open transaction hides records
+  std::set<client::topic_partition> behind_; // not read up to their ends
+  std::set<client::topic_partition> paused_; // their records wait for another input
+  std::string early_end_;                    // the warning, if an open transaction hides records
   std::string last_trouble_;
   int64_t empty_polls_ = 0;
 };
@@ -136,6 +172,7 @@ client::result<void> preview(const streams::topology& app, const client::cluster
     driver.emplace(app, streams::driver_options{partitions, settings, wall.count()});
     auto ended = input.run(*driver);
     report_skipped(driver->metrics(), term);
+    if (options.ends && signals.raised()) term.warn(interrupted_warning);
     return ended;
   } catch (const streams::stopped& e) {
     if (driver) input.print(*driver);

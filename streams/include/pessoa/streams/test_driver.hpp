@@ -47,6 +47,10 @@ public:
   // Adds a record without processing it, as if the application were behind. Messages name it by `offset`, if that is given.
   void enqueue(const std::string& topic, client::record record, std::optional<int64_t> offset = {});
   void process();
+  // A partition that is behind has more records than were enqueued, so it is not idle, and other inputs wait for it (S1).
+  void set_behind(const client::topic_partition& at, bool is_behind);
+  // The records that were enqueued and are not processed yet.
+  [[nodiscard]] size_t waiting_records(const client::topic_partition& at) const;
 
   // Lets wall time pass without input, for idleness (S11).
   void advance(std::chrono::milliseconds time);
