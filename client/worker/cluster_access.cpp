@@ -7,6 +7,7 @@ namespace pessoa::client {
 namespace {
 
 constexpr duration step_interval_max = std::chrono::milliseconds{100};
+constexpr duration trouble_check_interval = std::chrono::seconds{3};
 constexpr size_t slice_records = 1000;
 
 } // namespace
@@ -38,6 +39,16 @@ void cluster_access::begin_step() {
 
 void cluster_access::wait() {
   if (wait_max_ > duration::zero()) consumer_->wait_for_change(seen_changes_, wait_max_);
+}
+
+std::optional<std::string> cluster_access::take_trouble() {
+  if (now() < check_trouble_at_) return std::nullopt;
+  check_trouble_at_ = now() + trouble_check_interval;
+  const auto troubles = consumer_->troubles();
+  const auto trouble = troubles.empty() || assigned_.empty() ? std::string{} : troubles.back();
+  if (trouble.empty()) told_trouble_.clear();
+  if (std::exchange(seen_trouble_, trouble) != trouble || trouble == told_trouble_) return std::nullopt;
+  return told_trouble_ = trouble;
 }
 
 // -- reading ---

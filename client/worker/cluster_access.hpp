@@ -106,6 +106,8 @@ public:
   void begin_step();
   // Blocks until the next step is due.
   void wait();
+  // For the log: why fetches have got nothing for longer than a failover takes. Each reason is given once.
+  std::optional<std::string> take_trouble();
 
 private:
   friend class partition_reader;
@@ -116,6 +118,8 @@ private:
   std::shared_ptr<std::atomic<bool>> closed_ = std::make_shared<std::atomic<bool>>(false);
   uint64_t seen_changes_ = 0;
   duration wait_max_{};
+  instant check_trouble_at_{};
+  std::string seen_trouble_, told_trouble_;
 };
 
 // Reads the committed records of one partition. One reader for a partition at a time.

@@ -91,6 +91,7 @@ routine<void> worker::live() {
     }
     if (stop_by_ && tasks_.empty()) break;
     follow_group();
+    if (const auto trouble = cluster_.take_trouble()) context_.options.log("waiting: " + *trouble);
     PESSOA_AWAIT_CHECK(cluster_.yield());
   }
   // If this fails, the session's end frees the tasks.

@@ -98,6 +98,7 @@ routine<void> worker::live() {
     poll_tasks();
     if (stop_by_ && tasks_.empty()) break;
     follow_group();
+    if (const auto trouble = cluster_.take_trouble()) context_.options.log("waiting: " + *trouble);
     remove_unused_state();
     PESSOA_AWAIT_CHECK(cluster_.yield());
   }

@@ -238,6 +238,8 @@ class OneNode(EvictedWorld):
             self.assertIn(self.fails(1, re.escape(file.name), "consume", topic, "-e").out, (b"", b"a\n"))
             self.fails(1, re.escape(file.name), "backup", self.path(f"backup-{topic}"), "--topic", topic)
             self.assertEqual(self.ok("consume", topic, "-e", "-o", "2").out, b"c\n")
+            if topic == "missing":
+                self.fails(1, re.escape(file.name), "queue", "work", "q", "--from", topic, "-e", "--", "true")
             self.assertIn(file.name.encode(), self.run_command("cluster", "health").out)
             consumer = self.librdkafka(topic)
             consumer.assign([confluent_kafka.TopicPartition(topic, 0, 1)])
@@ -271,9 +273,15 @@ class OneNode(EvictedWorld):
         self.await_eviction("t")
         Path(self.path("settings")).write_text("default.api.timeout.ms=1500\n")
         impatient = ("--client-settings", self.path("settings"))
+        Path(self.path("sink.toml")).write_text('[sink.a]\ntype = "file"\ntopics = ["t"]\ndirectory = "archive"\nformat = "values"\n')
+        counting = ("--from", "t", "--key", "'all'", "--window", "1s", "--grace", "0s", "--close-when-idle", "1s", "--count", "n")
         with self.outage():
             self.ok("produce", "t", "-p", "1", stdin=b'{"n":2}\n')
-            waiting = [self.begin("consume", "t", "-e"), self.begin("sql", "select sum(n) as s from t", "--output", "jsonl")]
+            waiting = [self.begin("consume", "t", "-e"), self.begin("sql", "select sum(n) as s from t", "--output", "jsonl"),
+                       self.begin("connect", "run", self.path("sink.toml"), "-e"),
+                       self.begin("queue", "work", "q", "--from", "t", "-e", "--", "sh", "-c", "cat; echo")]
+            endless = [self.begin("streams", "run", "preview", *counting), self.begin("streams", "run", "app", "--to", "counts", *counting),
+                       self.begin("queue", "work", "r", "--from", "t", "--", "true")]
             failing = self.begin("backup", self.path("backup"), *impatient)
 
             # The other partition is served at once, also with a batch that is larger than it may give.
@@ -288,11 +296,16 @@ class OneNode(EvictedWorld):
             self.assertNotEqual(failing[0].wait(PATIENCE), 0)
             self.assertIn("have not come from the bucket", failing[2].read_text())
             warning = "t-0: the records at offset 0 have not come from the bucket"
-            self.until(lambda: all(warning in err.read_text() for _, _, err in waiting), "warnings")
-            self.assertEqual([process.poll() for process, _, _ in waiting], [None, None])
-        self.assertEqual([process.wait(PATIENCE) for process, _, _ in waiting], [0, 0])
+            self.until(lambda: all(warning in err.read_text() for _, _, err in waiting + endless), "warnings")
+            self.assertEqual([process.poll() for process, _, _ in waiting], [None] * 4)
+        self.assertEqual([process.wait(PATIENCE) for process, _, _ in waiting], [0] * 4)
         self.assertEqual(waiting[0][1].read_bytes(), b'{"n":2}\n' + b'{"n":1}\n' * 3)
         self.assertEqual(json.loads(waiting[1][1].read_text()), {"s": 5})
+        self.assertEqual([file.read_text() for file in sorted(Path(self.path("archive")).rglob("*.jsonl"))], ['{"n":1}\n' * 3, '{"n":2}\n'])
+        self.assertEqual(waiting[3][1].read_bytes(), b'{"n":2}\n' + b'{"n":1}\n' * 3)
+        # A partition that could not be read was not idle, so its older records are not late.
+        self.until(lambda: b'"n":3' in endless[0][1].read_bytes(), "the preview's window")
+        self.until(lambda: b'"n":3' in self.ok("consume", "counts", "-e").out, "the worker's window")
 
 
 if __name__ == "__main__":

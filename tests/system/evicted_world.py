@@ -51,7 +51,7 @@ class EvictedWorld(World):
 
     def begin(self, *arguments):
         """Returns the process, and the files of its stdout and stderr."""
-        out, err = (Path(self.path(f"{arguments[0]}.{name}")) for name in ("out", "err"))
+        out, err = (Path(self.path(f"{arguments[0]}-{time.monotonic_ns()}.{name}")) for name in ("out", "err"))
         with out.open("wb") as stdout, err.open("wb") as stderr:
             process = subprocess.Popen([BINARY, *arguments], stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=self.env)
         self.addCleanup(process.wait, PATIENCE)

@@ -1,6 +1,7 @@
 #include "tools/cli/queue/empty_watch.hpp"
 
 #include "tools/cli/queue/queue.hpp"
+#include "tools/common/reports/range_reader.hpp"
 #include "tools/common/reports/readable_logs.hpp"
 
 #include <algorithm>
@@ -22,7 +23,7 @@ bool empty_watch::has_only_gaps_left() const {
          });
 }
 
-// Empty if there is nothing to say yet.
+// Requires: the obstacle is not `unread`.
 std::string empty_watch::explain(const client::queue_description& queue) const {
   const auto counts = queue.counts();
   if (obstacle_ == obstacle::no_leader) return "a partition whose leader does not answer";
@@ -30,47 +31,101 @@ std::string empty_watch::explain(const client::queue_description& queue) const {
     return number_of(counts.dying, "dead letter")
            + " that cannot be written: 'pessoa cluster health' says why";
   if (obstacle_ == obstacle::held) return number_of(counts.held, "job") + " that other workers hold";
-  if (obstacle_ == obstacle::delayed) return "the next delivery of " + number_of(counts.delayed, "job");
+  return "the next delivery of " + number_of(counts.delayed, "job");
+}
+
+// Empty if there is nothing to say yet. A worker is not told why the leader cannot read its log, but a consumer is.
+client::result<std::string> empty_watch::explain_unread(const client::queue_description& queue) {
+  constexpr std::chrono::seconds reading_time{4}, reading_interval{20};
+  std::map<client::topic_partition, int64_t> wanted;
   std::vector<client::topic_partition> unread;
   for (const auto& each : queue.partitions)
-    if (each.lag() > 0) unread.push_back(each.at);
-  const auto logs = find_readable_logs(cluster_, unread);
-  return logs && !logs->blocked.empty() ? describe_blocked(client::admin{cluster_}, logs->blocked) : "";
+    if (each.lag() > 0) {
+      unread.push_back(each.at);
+      wanted[each.at] = each.counts.unfinished() > 0 ? std::max(each.start, each.log_start) : each.next;
+    }
+  if (const auto logs = find_readable_logs(cluster_, unread); logs && !logs->blocked.empty())
+    return describe_blocked(client::admin{cluster_}, logs->blocked);
+  // Seldom, because it counts against the worker's quota.
+  if (clock::now() < read_again_at_) return std::string{};
+  read_again_at_ = clock::now() + reading_interval;
+  auto reader = create_lone_consumer(cluster_, {{"auto.offset.reset", "earliest"}});
+  if (!reader || !reader->assign(unread)) return std::string{};
+  for (const auto& [at, offset] : wanted)
+    PESSOA_CHECK(reader->seek(at, offset));
+  for (const auto until = clock::now() + reading_time; !wanted.empty() && clock::now() < until;) {
+    const auto records = reader->poll(std::chrono::milliseconds{100});
+    if (!records && records.error().code == ec::corrupt_data) return records.error();
+    if (!records) break;
+    for (const auto& record : *records)
+      if (const client::topic_partition at{std::string{record.topic}, record.partition}; wanted.erase(at) > 0)
+        PESSOA_CHECK(reader->pause({at}));
+    if (const auto troubles = reader->troubles(); !troubles.empty()) return troubles.back();
+  }
+  return std::string{};
+}
+
+void empty_watch::note_obstacle(const client::queue_description& queue) {
+  const auto counts = queue.counts();
+  const auto found = !queue.lag()         ? obstacle::no_leader
+                     : counts.held > 0    ? obstacle::held
+                     : counts.delayed > 0 ? obstacle::delayed
+                     : counts.dying > 0   ? obstacle::dying
+                                          : obstacle::unread;
+  auto progress = counts.dead;
+  for (const auto& each : queue.partitions)
+    progress += each.start + each.end;
+  if (found != obstacle_ || progress != progress_) changed_at_ = clock::now();
+  obstacle_ = found;
+  progress_ = progress;
+}
+
+client::result<void> empty_watch::tell(const client::queue_description& queue) {
+  constexpr std::chrono::seconds quiet_wait{2};
+  if (obstacle_ == told_ || clock::now() - changed_at_ < quiet_wait) return {};
+  PESSOA_TRY(const auto reason, obstacle_ == obstacle::unread ? explain_unread(queue)
+                                                              : client::result<std::string>{explain(queue)});
+  if (reason.empty()) return {};
+  term_.say("waiting for " + reason);
+  told_ = obstacle_;
+  return {};
 }
 
 client::result<bool> empty_watch::is_empty() {
-  constexpr std::chrono::seconds quiet_wait{2};
   const auto queue = describe_own_topics();
   // The worker tells of troubles with the connection.
   if (!queue && (queue.error().code == ec::timed_out || queue.error().retriable())) return false;
   if (!queue) return queue.error();
   // A topic was deleted, which the worker is about to report.
   if (queue->topics().size() < topics_.size()) return false;
-  const auto counts = queue->counts();
   const auto lag = queue->lag();
-  if (lag == 0 || (lag && counts.unfinished() == 0 && has_only_gaps_left())) return true;
+  if (lag == 0 || (lag && queue->counts().unfinished() == 0 && has_only_gaps_left())) return true;
 
-  const auto found = !lag                 ? obstacle::no_leader
-                     : counts.held > 0    ? obstacle::held
-                     : counts.delayed > 0 ? obstacle::delayed
-                     : counts.dying > 0   ? obstacle::dying
-                                          : obstacle::unread;
-  const auto now = clock::now();
-  if (found != obstacle_ || counts.dead != dead_) changed_at_ = now;
-  obstacle_ = found;
-  dead_ = counts.dead;
+  note_obstacle(*queue);
   PESSOA_TRY(const auto timeout_ms, cluster_.settings().get("default.api.timeout.ms"));
-  if (found == obstacle::dying && now - changed_at_ > std::chrono::milliseconds{std::stoll(timeout_ms)}) {
+  if (obstacle_ == obstacle::dying
+      && clock::now() - changed_at_ > std::chrono::milliseconds{std::stoll(timeout_ms)}) {
     client::error why{ec::timed_out, "queue " + queue_ + " is not empty: it has " + explain(*queue)};
     why.hint = "its records stay dying until a worker runs and the letters can be written";
     return why;
   }
-  if (found == told_ || now - changed_at_ < quiet_wait) return false;
-  if (const auto reason = explain(*queue); !reason.empty()) {
-    term_.say("waiting for " + reason);
-    told_ = found;
-  }
+  PESSOA_CHECK(tell(*queue));
   return false;
+}
+
+void empty_watch::tell_of_unread_records() {
+  const auto queue = describe_own_topics();
+  if (!queue) return;
+  if (queue->lag() == 0) {
+    obstacle_ = told_ = obstacle::none;
+    return;
+  }
+  note_obstacle(*queue);
+  if (obstacle_ != obstacle::unread) return;
+  if (const auto told = tell(*queue); !told && told.error().code == ec::corrupt_data) {
+    term_.warn("waiting: " + told.error().message);
+    told_ = obstacle_;
+  }
 }
 
 } // namespace pessoa::cli

@@ -1,4 +1,4 @@
-// For `queue work --until-empty`: whether a worker's topics have work left, and why an idle worker still waits.
+// For `queue work`: whether a worker's topics have work left, and why an idle worker still waits.
 #pragma once
 
 #include "tools/common/program/console.hpp"
@@ -12,8 +12,10 @@ public:
       : term_(term), cluster_(std::move(cluster)), queue_(std::move(queue)), topics_(std::move(topics)) {}
 
   // True if no record is unfinished or unread. Errors: those of queue_admin::describe() that do not pass; timed_out (only
-  // dying records are left, and no dead letter was written for "default.api.timeout.ms").
+  // dying records are left, and no dead letter was written for "default.api.timeout.ms"); corrupt_data.
   client::result<bool> is_empty();
+  // For a worker without an end: says only why records that nobody holds do not come.
+  void tell_of_unread_records();
 
 private:
   enum class obstacle : uint8_t { none, no_leader, dying, held, delayed, unread };
@@ -22,14 +24,18 @@ private:
   client::result<client::queue_description> describe_own_topics() const;
   [[nodiscard]] bool has_only_gaps_left() const;
   [[nodiscard]] std::string explain(const client::queue_description& queue) const;
+  client::result<std::string> explain_unread(const client::queue_description& queue);
+  void note_obstacle(const client::queue_description& queue);
+  client::result<void> tell(const client::queue_description& queue);
 
   console& term_;
   client::cluster cluster_;
   std::string queue_;
   std::vector<std::string> topics_;
   obstacle obstacle_ = obstacle::none, told_ = obstacle::none;
-  int64_t dead_ = 0;
-  clock::time_point changed_at_ = clock::now(); // of `obstacle_` or `dead_`
+  int64_t progress_ = 0; // a sum that changes when records are read, finished or buried
+  clock::time_point changed_at_ = clock::now(); // of `obstacle_` or `progress_`
+  clock::time_point read_again_at_ = clock::now();
 };
 
 } // namespace pessoa::cli

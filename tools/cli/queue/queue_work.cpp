@@ -41,7 +41,7 @@ result<std::chrono::milliseconds> parse_job_timeout(const std::string& text) {
 int run_jobs(console& term, const queue_work_options& o, const client::cluster& cluster,
              client::queue_worker& worker, job_processes& processes, const decoding_setup& decoding) {
   using enum job_runner::stop_cause::kind;
-  constexpr std::chrono::milliseconds empty_check_interval{100};
+  constexpr std::chrono::milliseconds empty_check_interval{100}, idle_check_interval{2000};
   job_runner runner{term,     worker,  processes, {o.name, term.env(), o.program}, o.program.front(),
                     o.limits, decoding};
   term.say(joined("working on queue ", o.name, ": ", join(worker.topics(), ", ")));
@@ -54,6 +54,10 @@ int run_jobs(console& term, const queue_work_options& o, const client::cluster& 
         runner.stop({failed, is_empty.error()});
       else if (*is_empty)
         runner.stop({empty});
+    });
+  else
+    checks.emplace(cluster, idle_check_interval, [&](const client::cluster&) {
+      if (runner.is_idle()) watch.tell_of_unread_records();
     });
   const auto cause = runner.run();
   // After a timeout the cluster has had its time already.
