@@ -56,7 +56,7 @@ class Backups(RegistryWorld):
         self.fails(4, "orders", "topic", "describe", "orders")
         self.assertIn(b"keeps its saved value.schema.ids", self.ok("restore", self.path("saved"), "--no-schemas").err)
         self.assertIn(b"counts-value", self.ok("schema", "list").out)
-        self.ok("topic", "delete", STORE, "--yes")
+        self.assertIn(b"new schemas get the ids of the deleted ones", self.ok("topic", "delete", STORE, "--yes").err)
         self.ok("restore", self.path("saved"))
         self.assertEqual(self.amounts(), [1, 2])
 

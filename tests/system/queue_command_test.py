@@ -292,8 +292,9 @@ class Endings(CommandWorld):
     def test_a_deleted_topic_ends_the_worker(self):
         self.prepare()
         worker = self.work("true")
-        self.ok("topic", "delete", "jobs", "--yes")
+        self.assertRegex(self.ok("topic", "delete", "jobs", "--yes").err, b"queue 'mail' has lost this topic.*--from jobs")
         self.ends(worker, 4)
+        self.assertNotIn(b"warning", self.ok("topic", "delete", "mail.dead", "--yes").err)
 
 
 class Failures(CommandWorld):
@@ -454,6 +455,8 @@ class Management(CommandWorld):
     def test_retry_counts_dead_records_whose_letters_are_gone(self):
         self.prepare("a", "b")
         self.drain("exit 65")
+        self.fails(1, "has the dead letters of queue 'mail'", "topic", "alter", "mail.dead", "-c", "cleanup.policy=compact,delete")
+        self.ok("topic", "alter", "jobs", "-c", "cleanup.policy=compact")
         deleted = self.ask("delete_records", name="mail.dead", partition_index=0, offset=1, timeout_ms=1000 * PATIENCE)
         self.assertEqual(deleted["error_code"], [0])
         self.assertIn(b"no letter in mail.dead for 1 dead record", self.ok("queue", "retry", "mail").err)

@@ -1,7 +1,9 @@
 // pessoa topic alter NAME
+#include "schema/records/queue_progress.hpp"
 #include "tools/cli/topic/ignored_codec.hpp"
 #include "tools/cli/topic/topic.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/queue_report.hpp"
 
 namespace pessoa::cli {
 
@@ -14,6 +16,17 @@ struct alter_options {
   std::map<std::string, std::string> config;
 };
 
+// The queue whose dead letters the change would have compacted.
+std::optional<std::string> find_harmed_queue(const client::cluster& cluster, const alter_options& o) {
+  const auto policy = o.config.find("cleanup.policy");
+  if (policy == o.config.end() || policy->second.find("compact") == std::string::npos) return std::nullopt;
+  for (const auto& queue : describe_reachable_queues(cluster))
+    if (const auto letters = queue.config.find(dead_letter_topic_setting);
+        letters != queue.config.end() && letters->second == o.name)
+      return queue.name;
+  return std::nullopt;
+}
+
 int alter(console& term, const alter_options& o) {
   if (!o.partitions && !o.replicas && o.config.empty())
     return term.usage(
@@ -22,6 +35,11 @@ int alter(console& term, const alter_options& o) {
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
   announce(term, *cluster);
+  if (const auto queue = find_harmed_queue(*cluster, o))
+    return term.refuse(exit_failed,
+                       "topic " + o.name + " has the dead letters of queue " + pessoa::quoted(*queue)
+                           + ", and compaction would lose some",
+                       "limit them with retention.ms, or give the queue another dead-letter topic first");
   client::topic_change change{o.name, {}, o.config};
   if (o.partitions) change.partitions = static_cast<int32_t>(*o.partitions);
   if (o.replicas) change.replicas = static_cast<int32_t>(*o.replicas);

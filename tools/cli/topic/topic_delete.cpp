@@ -1,7 +1,11 @@
 // pessoa topic delete NAME --yes
 #include "tools/cli/topic/topic.hpp"
 
+#include "schema/internal_topics.hpp"
 #include "tools/cli/command/confirmation.hpp"
+#include "tools/common/reports/queue_report.hpp"
+
+#include <algorithm>
 
 namespace pessoa::cli {
 
@@ -26,9 +30,18 @@ int remove(console& term, const delete_options& o) {
     term.say("nothing was deleted");
     return exit_failed;
   }
+  const auto queues = describe_reachable_queues(*cluster);
   if (auto deleted = client::admin{*cluster}.delete_topic(o.name); !deleted)
     return fail(term, deleted.error());
   term.say("topic " + o.name + " is deleted");
+  if (o.name == schemas_topic)
+    term.warn("new schemas get the ids of the deleted ones, so earlier records would be decoded wrongly: "
+              "restore the schemas from a backup, or delete those records");
+  for (const auto& queue : queues)
+    if (std::ranges::count(queue.topics(), o.name) > 0)
+      term.warn("queue " + pessoa::quoted(queue.name)
+                + " has lost this topic, and reads a new one only after a worker is started with --from "
+                + o.name);
   return exit_ok;
 }
 

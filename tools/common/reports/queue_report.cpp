@@ -51,6 +51,23 @@ client::result<queue_report> measure_queue(const client::cluster& cluster, std::
   return out;
 }
 
+std::vector<client::queue_description> describe_reachable_queues(const client::cluster& cluster) {
+  auto impatient = cluster.settings();
+  if (!impatient.set("default.api.timeout.ms", "3000")) return {};
+  const auto connected = client::cluster::connect(impatient);
+  if (!connected) return {};
+  const client::queue_admin admin{*connected};
+  const auto names = admin.list();
+  if (!names) return {};
+  std::vector<client::queue_description> out;
+  for (const auto& name : *names) {
+    auto queue = admin.describe(name);
+    if (queue) out.push_back(std::move(*queue));
+    if (!queue && queue.error().code == ec::timed_out) break;
+  }
+  return out;
+}
+
 json queue_as_json(const queue_report& report) {
   const auto& queue = report.queue;
   json partitions = json::array();

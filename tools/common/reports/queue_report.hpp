@@ -23,6 +23,9 @@ struct queue_report {
 // those that the user may not read, are counted by offsets. Errors: those of queue_admin::describe().
 client::result<queue_report> measure_queue(const client::cluster& cluster, std::string_view name);
 
+// For a command that is about to change a topic: the queues that the user may describe, as far as they answer promptly.
+std::vector<client::queue_description> describe_reachable_queues(const client::cluster& cluster);
+
 // {name, topics, hiddenTopics, workers, lag, lagExact, ready, delayed, held, dying, dead, expired, config, chosenConfig,
 //  partitions: [{topic, partition, start, next, logStart, logEnd, lag, lagExact, ready, ..., expired}]}; unknown numbers are null.
 json queue_as_json(const queue_report& report);
