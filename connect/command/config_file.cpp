@@ -148,6 +148,11 @@ find_maker(const std::map<std::string, std::function<std::unique_ptr<Connector>(
   }};
 }
 
+// Whether a key's later record may replace its earlier one.
+bool keeps_rows(const definition& of) {
+  return of.type.ends_with(" postgres") || of.type == "sink elasticsearch";
+}
+
 result<definition> define(settings given, const std::string& section, const registry& types,
                           const conversion_reader& read_conversion, std::vector<std::string>& warnings) {
   definition out{given.name(), section + ' ' + given.text("type", ""), routing_digest(given.entries())};
@@ -217,6 +222,11 @@ result<void> add_connectors(const std::string& path, const std::string& section,
     settings own{path, section, name, std::move(given)};
     PESSOA_TRY(auto made, define(own, section, types, read_conversion, out.warnings));
     if (own.has("key") && cli::find_column_uses(own.text("key")).reads_value) out.keyed_by_value.insert(name);
+    if (keeps_rows(made) && own.has("where") && cli::find_column_uses(own.text("where")).reads_value)
+      out.warnings.push_back(
+          name
+          + ": where reads value, so a row that changes and stops matching is not deleted, and keeps its "
+            "last values; filter only by members that never change");
     out.connectors.push_back(std::make_shared<definition>(std::move(made)));
   }
   return {};

@@ -153,8 +153,8 @@ routine<void> sink_runner::open(session& at) {
   PESSOA_AWAIT_TRY(auto topic, find_topic(context_.cluster, at_.topic));
   at.topic = topic.id;
   PESSOA_AWAIT_TRY(const auto group_offset, find_group_offset(at));
-  at.partition =
-      std::make_shared<sink_partition>(sink_partition{std::move(topic.info), at_.partition, group_offset});
+  at.partition = std::make_shared<sink_partition>(
+      sink_partition{as_sinks_know(std::move(topic.info)), at_.partition, group_offset});
   bool resumes = false;
   if (dynamic_cast<resuming_sink*>(share_->destination.get()) != nullptr) {
     PESSOA_AWAIT_TRY(resumes, has_passed_records(at.partition->topic));
@@ -169,9 +169,19 @@ routine<void> sink_runner::open(session& at) {
   context_.report(*events);
   PESSOA_CO_TRY(const auto stored, opened);
   at.from = at.next = stored.value_or(group_offset);
+  if (at.from > group_offset) warn_of_passed_offsets(group_offset, at.from);
   if (at.from != group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
   at.reader.emplace(context_.cluster, at_, at.topic, at.from);
   co_return result<void>{};
+}
+
+// A commit that never happened looks like one that the cluster has lost together with the records.
+void sink_runner::warn_of_passed_offsets(int64_t from, int64_t end) const {
+  context_.options.log(joined(
+      "warning: the destination already has offsets ", from, " to ", end - 1, " of ", to_string(at_),
+      ", so they are not written again. That is right after a kill, a seek or a reset. If the cluster has "
+      "gone back, as to older disks, other records get these offsets: copy them with 'pessoa consume ",
+      at_.topic, " -p ", at_.partition, " -o ", from, "'"));
 }
 
 routine<int64_t> sink_runner::find_group_offset(const session& at) {

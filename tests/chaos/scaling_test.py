@@ -208,7 +208,7 @@ def unclean_election(run: Run) -> None:
     run.wait(lambda: "ends at offset 10" in "".join(run.cluster.ask("topic", "elect", "pair", "-p", "0", "--unclean")[1:]),
              "the command prints the known ends")
     expect(run.health()["leaderless"] == 1, "a leader was elected without --yes")
-    run.must("topic", "elect", "pair", "-p", "0", "--unclean", "--yes")
+    refused(run, 0, "sinks that have read further skip them", "topic", "elect", "pair", "-p", "0", "--unclean", "--yes")
     run.await_reason("pair")
     expect(run.served("pair") == run.acknowledged["pair"][:10], "the elected log is not served")
     run.must("cluster", "moves", "-w")

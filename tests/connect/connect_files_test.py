@@ -3,6 +3,7 @@ import gzip
 import json
 import os
 import re
+import shutil
 import signal
 import unittest
 from pathlib import Path
@@ -153,6 +154,24 @@ class Files(ConnectWorld):
         self.ok("topic", "alter", "logs", "-c", "retention.ms=1")
         self.until(lambda: not self.values("logs"), "retention deletes the records")
         self.is_blocked(self.sink(format="values"), "offset 3 is gone, and was never written")
+
+    def test_sink_names_the_offsets_that_an_older_disk_uses_again(self):
+        def restart(change):
+            self.node.end()
+            change()
+            self.node = self.start(None, "--listen", self.node.rpc, "--peer-listen", self.node.at["peer"], new=False)
+
+        def go_back():
+            shutil.rmtree(self.path("data"))
+            os.rename(self.path("older"), self.path("data"))
+        self.produce("logs", "abc")
+        self.catch_up(self.sink(format="values"))
+        restart(lambda: shutil.copytree(self.path("data"), self.path("older")))
+        self.produce("logs", "de")
+        self.assertNotIn("already has", self.catch_up(self.sink(format="values")))
+        restart(go_back)
+        self.produce("logs", "xyz")
+        self.assertRegex(self.catch_up(self.sink(format="values")), "already has offsets 3 to 4 of logs-0.*consume logs -p 0 -o 3")
 
     def test_sink_stops_behind_the_last_good_record(self):
         self.put_records("logs", ("k", "a"), ("k", "two\nlines"), ("k", "c"))
