@@ -9,6 +9,9 @@ namespace pessoa::client {
 // -- between two batches ---
 
 result<void> consumer::state::tend() {
+  if (!group && beginning)
+    return {ec::invalid_argument,
+            "begin_at() places only the partitions of a group, and this consumer has none: use seek()"};
   if (!group) return {};
   group->polled();
   return apply_group_changes();

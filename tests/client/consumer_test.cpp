@@ -88,6 +88,9 @@ TEST_CASE("consumer: seeks by offset, start, end and time", "[client][consumer]"
   CHECK(c.offset_at_time(t0, 1'010).value() == 10);
   CHECK_FALSE(c.offset_at_time(t0, INT64_MAX).value().has_value());
   CHECK(c.offsets({"nobody", 0}).error().code == ec::unknown_topic);
+  c.begin_at([](const topic_partition&) { return int64_t{5}; });
+  CHECK(c.poll(0ms).error().code == ec::invalid_argument); // it has no group
+  c.begin_at({});
   CHECK(c.offsets({"t", 9}).error().code == ec::unknown_partition);
 }
 
