@@ -141,17 +141,17 @@ def open_shop(shop: Shop, old_binary: str | None) -> None:
 
 
 def endure(shop: Shop, seconds: float, choice: random.Random) -> list[str]:
-    """Processes are killed in the first two fifths, and then have time to warm up for the last half. Returns what has grown in that."""
+    """Processes are killed in the first 30 %, and then have time to warm up for the last half. Returns what has grown in that."""
     began = time.monotonic()
     faults, victims = shuffled((*GENTLE, *DEADLY), choice), shuffled(list(shop.pipeline.workers), choice)
     for number in itertools.count():
-        if number > len(GENTLE + DEADLY) and time.monotonic() > began + 0.4 * seconds:
+        if number > len(GENTLE + DEADLY) and time.monotonic() > began + 0.3 * seconds:
             break
         strike(shop, add_node if number == 3 else next(faults), choice, next(victims))
     shop.settle()
     shop.check(shop.standby)
 
-    end = time.monotonic() + 0.6 * seconds
+    end = time.monotonic() + 0.7 * seconds
     for fault in shuffled(GENTLE, choice):
         if time.monotonic() > end:
             break

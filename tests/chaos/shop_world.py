@@ -19,6 +19,7 @@ from postgres import Postgres
 from programs import Service
 
 NODE_FLAGS = ("--offsets-partitions", "3", "--coordinator-log-records", "1000", "--replica-lag-max", "3s", "--workers", "2")
+SMALL_CACHE = ("--bucket-memory", "16MiB")  # of the objects' headers, among others. The default's would take the hour to fill
 ORDER_SECONDS = 0.25
 
 
@@ -49,7 +50,7 @@ class Shop(World):
         self.move_to(self.cluster)
 
     def flags(self, name: str, has_bucket: bool = True) -> list[str]:
-        bucket = ("--bucket", str((self.store if name == "main" else self.root / name) / "bucket"), *HASTE)
+        bucket = ("--bucket", str((self.store if name == "main" else self.root / name) / "bucket"), *HASTE, *SMALL_CACHE)
         return [*NODE_FLAGS, "--secret-file", str(self.root / name / "secret"), *(bucket if has_bucket else ())]
 
     def start_cluster(self, name: str, places, old_binary: str | None = None) -> Cluster:
