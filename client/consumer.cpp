@@ -92,6 +92,9 @@ result<void> consumer::assign(std::vector<topic_partition> partitions) {
     wanted.emplace_back(at, topic.id);
   }
   state_->core->assign(wanted);
+  const std::lock_guard lock{state_->seeking};
+  std::ranges::sort(partitions);
+  std::erase_if(state_->sought, [&](const auto& at) { return !std::ranges::binary_search(partitions, at); });
   return {};
 }
 
@@ -132,6 +135,10 @@ namespace {
 template <class Place>
 result<void> seek_and_release(consumer::state& state, const topic_partition& at, Place place) {
   PESSOA_CHECK(state.core->seek(at, place));
+  if (!state.group) {
+    const std::lock_guard lock{state.seeking};
+    state.sought.insert(at);
+  }
   if (state.overrun.erase(at) == 0) return {};
   return state.core->pause(at, false);
 }
@@ -317,6 +324,10 @@ consumer::range consumer::until_end() {
   if (!state_->begin_loop()) return r;
   if (state_->group) {
     state_->failure = client::error{ec::invalid_argument, "a group has no end of its own: use follow()"};
+    return r;
+  }
+  if (auto placed = state_->check_lone_beginning(); !placed.ok()) {
+    state_->failure = placed.error();
     return r;
   }
   auto assigned = assignment();

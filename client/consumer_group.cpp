@@ -9,12 +9,18 @@ namespace pessoa::client {
 // -- between two batches ---
 
 result<void> consumer::state::tend() {
-  if (!group && beginning)
-    return {ec::invalid_argument,
-            "begin_at() places only the partitions of a group, and this consumer has none: use seek()"};
-  if (!group) return {};
+  if (!group) return check_lone_beginning();
   group->polled();
   return apply_group_changes();
+}
+
+result<void> consumer::state::check_lone_beginning() {
+  if (!beginning) return {};
+  const auto assigned = core->assignment();
+  const std::lock_guard lock{seeking};
+  if (std::ranges::all_of(assigned, [this](const auto& at) { return sought.contains(at); })) return {};
+  return {ec::invalid_argument,
+          "begin_at() places only the partitions of a group, and this consumer has none: use seek()"};
 }
 
 result<void> consumer::state::keep_alive() {

@@ -26,6 +26,8 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   void end();
   // False: `failure` says why a range-for loop has nothing to walk through.
   bool begin_loop();
+  // Without a group. Error: the program counts on begin_at(), since it has not placed every partition itself.
+  result<void> check_lone_beginning();
 
   // -- in a group; the polling thread, between two batches ---
   // Takes up and gives up what the group decided, and commits what is due. Error: there is no way on in the group.
@@ -68,6 +70,8 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   std::weak_ptr<in_hand> in_loop;    // what a range-for loop walks through
   hand_out* processing = nullptr;    // what process() hands out
   std::set<topic_partition> overrun; // paused by until_end(), not by the program
+  std::mutex seeking;
+  std::set<topic_partition> sought; // by the program, since it has assigned them
 
   std::deque<group_change> changes;             // of the group, not yet carried out
   std::deque<group_position> arriving;          // their offsets are still to be found

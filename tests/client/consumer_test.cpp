@@ -89,8 +89,12 @@ TEST_CASE("consumer: seeks by offset, start, end and time", "[client][consumer]"
   CHECK_FALSE(c.offset_at_time(t0, INT64_MAX).value().has_value());
   CHECK(c.offsets({"nobody", 0}).error().code == ec::unknown_topic);
   c.begin_at([](const topic_partition&) { return int64_t{5}; });
-  CHECK(c.poll(0ms).error().code == ec::invalid_argument); // it has no group
-  c.begin_at({});
+  CHECK(c.poll(0ms).ok()); // it has no group, but has placed its partition
+  c.assign(std::vector<topic_partition>{}).value();
+  c.assign({t0}).value();
+  CHECK(c.poll(0ms).error().code == ec::invalid_argument);
+  (void)c.until_end();
+  CHECK(c.error().has_value());
   CHECK(c.offsets({"t", 9}).error().code == ec::unknown_partition);
 }
 
