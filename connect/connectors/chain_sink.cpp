@@ -1,6 +1,7 @@
 #include "connect/connectors/chain_sink.hpp"
 
 #include "connect/connectors/findings.hpp"
+#include "connect/runtime/restored_topics.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/batch/compression.hpp"
 #include "tools/common/program/json.hpp"
@@ -112,7 +113,9 @@ private:
         return blocked(
             "the destination is ahead of the restored cluster: it has records from another restore of topic "
                 + topic.name,
-            "move " + topic_directory(topic, id) + " away, or choose a new prefix or directory");
+            joined("move ", topic_directory(topic, id), " away, or choose a new prefix or directory",
+                   if_records_are_shared, "move the objects of each partition from there to ",
+                   topic_directory(topic, former_id)));
     }
     return {};
   }

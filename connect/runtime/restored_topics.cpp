@@ -22,7 +22,12 @@ bool is_from_bucket(const client::topic_info& topic) {
 
 } // namespace
 
+bool is_unpromoted(const client::topic_info& topic) {
+  return topic.mirror && topic.restoring && !topic.origins.empty();
+}
+
 const std::string& sink_partition::topic_id_at(int64_t offset) const {
+  if (is_unpromoted(topic)) return topic.origins.front().id;
   const auto* first = &topic.id;
   for (const auto& origin : topic.origins)
     if (offset < end_in(origin.ends, index)) first = &origin.id;
@@ -44,7 +49,7 @@ result<std::optional<int64_t>> find_former_offset(
   for (const auto& origin : partition.topic.origins) {
     PESSOA_TRY(const auto stored, stored_for(origin.id));
     if (!stored) continue;
-    if (origin.ends.empty())
+    if (is_unpromoted(partition.topic))
       return blocked("the destination has records from the source of the mirror " + partition.topic.name
                          + ", which is not promoted yet",
                      "run the sink on the source until 'pessoa mirror promote'");

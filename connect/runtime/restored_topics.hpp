@@ -6,6 +6,15 @@
 
 namespace pessoa::connect {
 
+// The start of a second remedy for a destination with records from another restore. A topic remembers only its last restore from
+// a bucket, and a mirror none of its source, so only the user can tell.
+inline constexpr const char* if_records_are_shared =
+    ". But if this cluster has those records too, because they were written after a restore from a bucket, "
+    "and then restored again or mirrored, only ";
+
+// A mirror whose records are all its source's, up to ends that are not known yet.
+[[nodiscard]] bool is_unpromoted(const client::topic_info& topic);
+
 // The first offset above `from` at which topic_id_at() may change; INT64_MAX if there is none.
 [[nodiscard]] int64_t next_id_change(const sink_partition& partition, int64_t from);
 

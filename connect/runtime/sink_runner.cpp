@@ -279,6 +279,7 @@ bool sink_runner::is_due(const session& at) const {
 
 routine<void> sink_runner::flush(session& at) {
   share_->gathering.erase(this);
+  if (is_unpromoted(at.partition->topic)) PESSOA_AWAIT_CHECK(notice_promotion(at));
   auto& gathered = *at.gathered;
   if (!context_.of().transform && !context_.of().conversion) gathered.ready = gathered.entries.size();
   const std::function<result<void>()> transform = [all = at.gathered, of = context_.options.of,
@@ -293,6 +294,15 @@ routine<void> sink_runner::flush(session& at) {
   }
   at.clear();
   context_.cluster.step_within(duration::zero());
+  co_return result<void>{};
+}
+
+// Records from after the promotion must not be named by the source's id, since the source may have others at their offsets.
+routine<void> sink_runner::notice_promotion(session& at) {
+  PESSOA_AWAIT_TRY(auto topic, find_topic(context_.cluster, at_.topic));
+  if (topic.id == at.topic && !is_unpromoted(topic.info))
+    at.partition = std::make_shared<sink_partition>(
+        sink_partition{as_sinks_know(std::move(topic.info)), at_.partition, at.partition->group_offset});
   co_return result<void>{};
 }
 

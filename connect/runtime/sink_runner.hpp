@@ -31,6 +31,7 @@ private:
   result<bool> gather(session& at);
   [[nodiscard]] bool is_due(const session& at) const;
   routine<void> flush(session& at);
+  routine<void> notice_promotion(session& at);
   routine<size_t> write_part(session& at, size_t first, size_t& count_max);
   routine<void> set_aside(session& at, size_t first, size_t last);
   pending<bool> commit(const session& at, int64_t offset);

@@ -1,4 +1,5 @@
 """Stream applications and connectors go on after a restore, with exact results, or say why they cannot."""
+import re
 import shutil
 import unittest
 from pathlib import Path
@@ -179,7 +180,7 @@ class Connectors(BackupWorld):
         self.node = self.start(self.path(f"data-{len(self.nodes)}"), "--bucket", self.path("bucket"), "--bucket-interval", "200ms",
                                "--upkeep-interval", "100ms")
 
-    def stop_uploads_at(self, topic, end):
+    def await_upload(self, topic, end):
         def has_catalog():
             try:
                 return any(topic.encode() in file.read_bytes() for file in Path(self.path("bucket")).glob("*/catalog/*"))
@@ -187,6 +188,9 @@ class Connectors(BackupWorld):
                 return False
         self.until(lambda: has_catalog() and self.run_command("bucket", "--topic", topic, "--json").json()["partitions"][0]["uploadedEnd"]
                    == end, "the upload")
+
+    def stop_uploads_at(self, topic, end):
+        self.await_upload(topic, end)
         self.ok("topic", "alter", topic, "-c", "remote.storage.enable=false")
 
     def test_a_source_and_a_sink_that_are_ahead_of_a_bucket_block(self):
@@ -209,6 +213,21 @@ class Connectors(BackupWorld):
         self.archive()
         self.archive("d")
         self.assertEqual(self.archived(), ["a", "b", "c", "d"])
+
+    def test_a_sink_names_the_way_on_after_a_second_restore_from_a_bucket(self):
+        self.start_with_bucket()
+        self.ok("topic", "create", "orders", "-p", "1")
+        for end, value in enumerate("ab", 1):
+            self.archive(value)
+            self.await_upload("orders", end)
+            self.start_with_bucket()
+            self.ok("restore", self.path("bucket"))
+        refusal = self.fails(1, "from another restore", "connect", "run", self.sink(), "-e").err.decode()
+        later, former = (Path(self.path("archive"), name, "0") for name in re.search(r"move (\S+) away.*there to (\S+)", refusal).groups())
+        for file in later.glob("*.jsonl"):
+            file.rename(former / file.name)
+        self.archive("c")
+        self.assertEqual(self.archived(), ["a", "b", "c"])
 
     def sink(self):
         return self.definition({"sink.archive": {"type": "file", "topics": ["orders"], "directory": self.path("archive"),

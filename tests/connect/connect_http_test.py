@@ -7,6 +7,7 @@ import unittest
 from connect_world import ConnectWorld
 from local_server import LocalServer
 from tier import long_test
+from world import BINARY
 
 
 class Http(ConnectWorld):
@@ -41,6 +42,26 @@ class Http(ConnectWorld):
         saved, lost, repeated, new = (request.headers["Idempotency-Key"] for request in self.requests)
         self.assertEqual(saved, repeated)
         self.assertNotEqual(lost, new)
+
+    def test_a_promotion_changes_no_key_and_later_records_get_new_ones(self):
+        self.serve(lambda _: (204, ""))
+        self.produce("events", ["copied"])
+        source, self.node = self.node, self.start(self.path("destination"))
+        mirror = self.spawn([BINARY, "mirror", "run", "--from", source.kafka])
+        self.until(lambda: self.run_command("consume", "events", "-e").out, "the copy")
+        self.assertEqual(mirror.stop(), 0)
+        worker = self.worker(self.config(self.sink()))
+        self.until(lambda: self.requests, "the first request")
+        self.ok("mirror", "promote", "--force")
+        self.assertIn(b", mirrored", self.ok("topic", "describe", "events").out)
+        self.produce("events", ["new"])
+        self.until(lambda: self.requests[-1].body == b"new", "the second request")
+        self.assertEqual(worker.stop(), 0)
+        self.ok("group", "seek", "connect.hook", "--to", "start")
+        self.catch_up(self.sink())
+        copied, new, *repeated = (request.headers["Idempotency-Key"] for request in self.requests)
+        self.assertEqual(repeated, [copied, new])
+        self.assertNotEqual(copied[:22], new[:22])
 
     def test_empty_key_differs_from_none(self):
         self.serve(lambda _: (204, ""))

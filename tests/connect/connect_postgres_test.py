@@ -198,7 +198,7 @@ class OnPostgres(CaptureWorld):
         self.catch_up(sink)
         self.assertEqual(self.sql("SELECT n FROM events ORDER BY n"), ["1", "2", "3"])
         self.restore_elsewhere()
-        self.is_blocked(sink, "(?s)records of topic shop.t from another restore.*delete the row")
+        self.is_blocked(sink, "(?s)records of topic shop.t from another restore.*delete the row.*only give that row the topic_id")
 
     def test_source_blocks_after_a_restore_if_its_slot_is_ahead(self):
         self.catch_up(self.source())

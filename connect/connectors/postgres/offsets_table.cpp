@@ -1,5 +1,6 @@
 #include "connect/connectors/postgres/offsets_table.hpp"
 
+#include "connect/runtime/restored_topics.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 
@@ -160,12 +161,15 @@ result<void> offsets_table::check_later_rows(const sink_partition& partition, co
     if (id == topic.id
         || (id != former_id && std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0))
       continue;
+    const auto if_shared = id == former_id ? ""
+                                           : joined(if_records_are_shared, "give that row the topic_id ",
+                                                    former_id, ", in place of any row that has it");
     return blocked("the destination is ahead of the restored cluster: it has records of topic " + topic.name
                        + (id == former_id ? " from a partition that was added after the backup"
                                           : " from another restore"),
                    joined("undo those changes of the table, or accept them; then delete the row of ", name_,
                           " for connector ", connector_, ", topic_id ", id, " and partition ",
-                          rows.view(i, 1)));
+                          rows.view(i, 1), if_shared));
   }
   return {};
 }

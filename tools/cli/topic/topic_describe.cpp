@@ -24,9 +24,9 @@ void print_table(console& term, const client::topic_description& found) {
   term.line("id        " + found.topic.id);
   for (const auto& origin : found.topic.origins)
     term.line("origin    " + origin.id
-              + (origin.id == found.topic.id ? ", restored from the bucket"
-                 : origin.cut == origin.id   ? ", mirrored"
-                                             : ", restored from cut " + origin.cut));
+              + (origin.id == found.topic.id                     ? ", restored from the bucket"
+                 : found.topic.mirror || origin.cut == origin.id ? ", mirrored"
+                                                                 : ", restored from cut " + origin.cut));
   if (found.topic.mirror)
     term.line(found.topic.restoring
                   ? "mirror    not promoted, so producers are refused; see 'pessoa mirror status'"
