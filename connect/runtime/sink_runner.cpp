@@ -1,5 +1,6 @@
 #include "connect/runtime/sink_runner.hpp"
 
+#include "client/core/truncation_search.hpp"
 #include "client/rpc/place_questions.hpp"
 #include "client/worker/remedy.hpp"
 #include "connect/runtime/restored_topics.hpp"
@@ -118,6 +119,7 @@ struct sink_runner::session {
   topic_id topic;
   std::shared_ptr<const sink_partition> partition;
   std::optional<client::partition_reader> reader;
+  int32_t group_epoch = -1; // of the record before the group's offset
   bool at_end = false;
   int64_t from = 0, next = 0; // the offsets that are gathered
   std::shared_ptr<buffer> gathered = std::make_shared<buffer>();
@@ -171,7 +173,7 @@ routine<void> sink_runner::open(session& at) {
   at.from = at.next = stored.value_or(group_offset);
   if (at.from > group_offset) warn_of_passed_offsets(group_offset, at.from);
   if (at.from != group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
-  at.reader.emplace(context_.cluster, at_, at.topic, at.from);
+  at.reader.emplace(context_.cluster, at_, at.topic, at.from, at.from == group_offset ? at.group_epoch : -1);
   co_return result<void>{};
 }
 
@@ -184,14 +186,17 @@ void sink_runner::warn_of_passed_offsets(int64_t from, int64_t end) const {
       at_.topic, " -p ", at_.partition, " -o ", from, "'"));
 }
 
-routine<int64_t> sink_runner::find_group_offset(const session& at) {
+routine<int64_t> sink_runner::find_group_offset(session& at) {
   auto& cluster = context_.cluster;
   PESSOA_AWAIT_TRY(const auto offsets,
                    cluster.call<std::vector<client::group_position>>(
                        [group = cluster.config().group, partition = at_](client::engine& core) {
                          return stable_offsets(core, group, {partition});
                        }));
-  if (!offsets.empty() && offsets.front().offset >= 0) co_return offsets.front().offset;
+  if (!offsets.empty() && offsets.front().offset >= 0) {
+    at.group_epoch = offsets.front().epoch;
+    co_return offsets.front().offset;
+  }
   PESSOA_AWAIT_TRY(const auto places,
                    cluster.call<std::vector<client::place_found>>([partition = at_](client::engine& core) {
                      return client::find_places(core, {{partition, client::at_start{}}});
@@ -225,7 +230,7 @@ routine<bool> sink_runner::has_passed_records(const client::topic_info& topic) {
 }
 
 pending<bool> sink_runner::commit(const session& at, int64_t offset) {
-  const client::group_position position{at_, at.topic, offset};
+  const client::group_position position{at_, at.topic, offset, false, at.reader ? at.reader->epoch() : -1};
   return context_.cluster.call<bool>([group = context_.group.shared_from_this(), position](client::engine&) {
     return group->commit({position});
   });
@@ -238,6 +243,14 @@ result<bool> sink_runner::gather(session& at) {
   const auto before = at.next;
   while (!closing() && !memory_is_full() && at.payload_bytes < share_->limits.bytes) {
     auto slice = at.reader->read();
+    if (!slice && client::is_truncation(slice.error()))
+      return client::with_remedy(
+          ec::offset_out_of_range, slice.error().message,
+          joined("copy those to the destination yourself with 'pessoa consume ", at_.topic, " -p ",
+                 at_.partition, " -o OFFSET', then stop the sink and let it go on with 'pessoa group seek ",
+                 context_.cluster.config().group, " --topic ", at_.topic, " --partition ", at_.partition,
+                 " --to ", at.next,
+                 "'; or begin again at the oldest record: ", reset_command(context_.of().name)));
     if (!slice && slice.error().code == ec::offset_out_of_range)
       return client::with_remedy(ec::offset_out_of_range,
                                  describe(at.next)

@@ -1,5 +1,7 @@
 #include "streams/worker/task_runner.hpp"
 
+#include "client/core/truncation_search.hpp"
+
 #include "client/rpc/admin_calls.hpp"
 
 #include <algorithm>
@@ -140,6 +142,12 @@ result<void> task_runner::on_read_error(session& at, size_t input, const error& 
   const auto where = at.core->context().describe({static_cast<uint32_t>(input), place.second});
   const auto& application = worker_.of->application();
   if (why.code != ec::offset_out_of_range || std::exchange(out_of_range_at_, place) != place) return why;
+  if (client::is_truncation(why))
+    return fatal(
+        with_remedy(why.code, why.message,
+                    joined("to process those too: pessoa group seek ", application, " --topic ",
+                           stage_.inputs[input].topic, " --partition ", partition_,
+                           " --to OFFSET, with the first of them; the results of the lost records stay")));
   return fatal(with_remedy(why.code, where + " is gone, and was never processed: " + why.message,
                            "to go on without the lost records: pessoa group seek " + application + " --topic "
                                + stage_.inputs[input].topic + " --partition " + std::to_string(partition_)

@@ -201,6 +201,12 @@ def unclean_election(run: Run) -> None:
     run.await_health()
     run.cluster.stop([by_id(run, 2)])
     run.write(10, "pair")
+    sink = os.path.join(run.cluster.root, "sink.toml")
+    with open(sink, "w") as file:
+        file.write('[sink.a]\ntype = "file"\ntopics = ["pair"]\ndirectory = "archive"\nformat = "values"\n')
+    run.must("connect", "run", sink, "-e")
+    for group in ("early", "late"):
+        run.must("consume", "pair", "-g", group, "-o", "start", "-e")
     by_id(run, 3).end(signal.SIGKILL)
     by_id(run, 2).start()
     run.wait(lambda: run.health()["leaderless"] == 1, "the partition has no leader")
@@ -208,9 +214,18 @@ def unclean_election(run: Run) -> None:
     run.wait(lambda: "ends at offset 10" in "".join(run.cluster.ask("topic", "elect", "pair", "-p", "0", "--unclean")[1:]),
              "the command prints the known ends")
     expect(run.health()["leaderless"] == 1, "a leader was elected without --yes")
-    refused(run, 0, "sinks that have read further skip them", "topic", "elect", "pair", "-p", "0", "--unclean", "--yes")
+    refused(run, 0, "sinks stop with a remedy", "topic", "elect", "pair", "-p", "0", "--unclean", "--yes")
     run.await_reason("pair")
     expect(run.served("pair") == run.acknowledged["pair"][:10], "the elected log is not served")
+    # The readers stand at offset 20: first beyond the end, then before it.
+    new = [f"new {number}" for number in range(15)]
+    for group, written, expected in ("early", new[:5], new[:5]), ("late", new[5:], new):
+        run.must("produce", "pair", stdin="".join(line + "\n" for line in written))
+        read = run.must("consume", "pair", "-g", group, "-n", str(len(expected))).splitlines()
+        expect(read == expected, f"group {group} has read {read}")
+    refused(run, 1, "others have taken offsets 10 to 19", "connect", "run", sink, "-e")
+    run.must("group", "seek", "connect.a", "--topic", "pair", "--partition", "0", "--to", "20")
+    run.must("connect", "run", sink, "-e")
     run.must("cluster", "moves", "-w")
     expect([node["id"] for node in info(run)["nodes"]] == [1, 2], "node 3 is not removed")
     run.must("cluster", "acknowledge")

@@ -24,9 +24,10 @@ int run_unclean_election(console& term, const elect_options& o) {
       o.yes ? "the partition has a leader; health reports a loss until 'pessoa cluster acknowledge'"
             : "nothing was changed: confirm with --yes");
   if (status == exit_ok)
-    term.warn("new records get the offsets of lost ones, so consumers, stream applications and sinks that "
-              "have read further skip them: before producers go on, move their groups and a sink's stored "
-              "offsets back to the elected log's end");
+    term.warn(
+        "new records get the offsets of lost ones, so consumers that have read further go back to them, "
+        "and stream applications and sinks stop with a remedy; a reader whose position has no leader epoch, "
+        "as after a seek, skips them");
   return status == exit_ok && !o.yes ? exit_usage : status;
 }
 
