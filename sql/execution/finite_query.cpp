@@ -74,7 +74,9 @@ void finite_query::finish() {
 }
 
 std::vector<std::string> finite_query::take_warnings(size_t source, bool at_end) {
-  return tables_[source] ? tables_[source]->take_warnings(at_end) : stream_->take_warnings(at_end);
+  auto out = tables_[source] ? tables_[source]->take_warnings(at_end) : stream_->take_warnings(at_end);
+  if (auto warning = mapper_->take_warning()) out.push_back(std::move(*warning));
+  return out;
 }
 
 } // namespace pessoa::sql

@@ -50,10 +50,41 @@ void row_mapper::map(const source_row& first, const item_sink& add) {
   naming_records([&] { join_from(1, add); });
 }
 
+void row_mapper::watch_keys(const values& item) {
+  const auto& grouping = plan_.grouping;
+  const auto keys = grouping ? grouping->keys.size() : std::min(plan_.columns.size(), item.size());
+  const auto columns = plan_.sources.empty() ? 0 : plan_.sources.front().fields.size();
+  spellings_.resize(keys + columns);
+  for (size_t i = 0; i < keys; ++i)
+    watch_key(spellings_[i], item[i]);
+  // The input of count(DISTINCT x) is a key already, and no longer tells numbers from text.
+  bool counts_distinct = false;
+  for (size_t i = 0; grouping && i < grouping->totals.size(); ++i)
+    counts_distinct |= grouping->totals[i].of.result_type() == type::bigint
+                       && std::holds_alternative<std::string>(item[keys + i]);
+  for (size_t i = 0; counts_distinct && i < columns; ++i)
+    watch_key(spellings_[keys + i], row_[0][i]);
+}
+
+// "7.5" and "7.50" differ, and both equal 7.5. So no choice of groups agrees with =.
+void row_mapper::watch_key(key_spellings& seen, const value& key) {
+  seen.has_number = seen.has_number || std::holds_alternative<json_number>(key);
+  if (const auto* text = std::get_if<std::string>(&key);
+      text != nullptr && seen.padded_text.empty() && text->ends_with('0')
+      && text->find('.') != std::string::npos && split_number(*text))
+    seen.padded_text = describe(key);
+  if (seen.has_number && !seen.padded_text.empty() && !std::exchange(has_warned_, true))
+    warning_ = "a column has both JSON numbers and text such as " + seen.padded_text
+               + ", which GROUP BY and DISTINCT count apart from the equal number; cast it with ::numeric to "
+                 "count them together";
+}
+
 void row_mapper::join_from(size_t source, const item_sink& add) {
   if (source >= plan_.sources.size()) {
-    if (all_hold(plan_.where, row_)) add(make_item(plan_, row_));
-    return;
+    if (!all_hold(plan_.where, row_)) return;
+    auto item = make_item(plan_, row_);
+    if ((plan_.grouping || plan_.is_distinct) && !has_warned_) watch_keys(item);
+    return add(std::move(item));
   }
   const auto& joined = plan_.sources[source];
   bool has_match = false;

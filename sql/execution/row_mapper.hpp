@@ -3,6 +3,8 @@
 
 #include "sql/execution/row_table.hpp"
 
+#include <utility>
+
 namespace pessoa::sql {
 
 // The outcome of a joined row: a result (result_row.hpp), or if the query groups, a group's input (group.hpp).
@@ -29,7 +31,17 @@ public:
   [[nodiscard]] bool matches(const source_row& first, const source_row& second);
   void map_pair(const source_row& first, const source_row* second, const item_sink& add);
 
+  // Once, when keys that are equal by = may have formed different groups.
+  std::optional<std::string> take_warning() { return std::exchange(warning_, std::nullopt); }
+
 private:
+  struct key_spellings {
+    bool has_number = false;
+    std::string padded_text; // such as "7.50"
+  };
+
+  void watch_keys(const values& item);
+  void watch_key(key_spellings& seen, const value& key);
   void join_from(size_t source, const item_sink& add);
   void place(size_t source, const source_row* at);
   template <class Work>
@@ -40,6 +52,9 @@ private:
   std::function<void()> on_match_;
   row row_{};
   std::array<std::optional<record_origin>, sources_max> origins_;
+  std::vector<key_spellings> spellings_; // of the keys, then of the first source's columns
+  bool has_warned_ = false;
+  std::optional<std::string> warning_;
 };
 
 } // namespace pessoa::sql

@@ -3,6 +3,7 @@
 #include "schema/base/result.hpp"
 #include "schema/topic_config.hpp"
 #include "streams/core/remedies.hpp"
+#include "streams/core/statement_tag.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -208,7 +209,7 @@ result<std::shared_ptr<const plan>> plan::make(const detail::graph& from) {
   out->dead_letter_topic = from.application + ".dead";
   PESSOA_CHECK(planner{*out}.run());
   for (const auto& [name, text] : from.tags)
-    if (out->find(name) == nullptr)
+    if (name != statement_tag && out->find(name) == nullptr)
       return refuse_topology("no operator has the tagged name " + pessoa::quoted(name),
                              "tag the name of a store or a key_by");
   return std::shared_ptr<const plan>{std::move(out)};

@@ -1,6 +1,7 @@
 #include "streams/worker/topic_setup.hpp"
 
 #include "client/rpc/admin_calls.hpp"
+#include "client/rpc/group_calls.hpp"
 #include "client/rpc/transaction_calls.hpp"
 #include "client/worker/record_writer.hpp"
 #include "streams/worker/restored_topics.hpp"
@@ -43,6 +44,7 @@ public:
     PESSOA_AWAIT_CHECK(read_up_to(cluster_, home.topic, 0, std::nullopt, apply));
     wanted_ = topology_record::of(plan_, layout_.task_counts);
     PESSOA_CO_CHECK(recorded_.check_successor(wanted_, plan_));
+    PESSOA_AWAIT_CHECK(check_statement());
     home_is_restored_ = home.topic.info.restore_source != 0;
     PESSOA_CO_CHECK(check_inputs());
     if (recorded_.stages.empty() && !plan_.names.empty()) PESSOA_AWAIT_CHECK(warn_of_restored_offsets());
@@ -93,6 +95,25 @@ private:
         ec::invalid_config,
         "topic " + topic + " was restored from a backup that does not fit the application's other topics",
         "restore them all from a backup that is one moment of the cluster, or " + start_over());
+  }
+
+  // Workers with different statements would share the partitions, and each result would have only some of them.
+  routine<void> check_statement() {
+    if (recorded_.statement.empty() || recorded_.statement == wanted_.statement) co_return result<void>{};
+    auto asking = cluster_.call<client::group_description>(
+        [name = plan_.application()](engine& core) { return client::describe_group(core, name); });
+    PESSOA_AWAIT(const auto group, std::move(asking));
+    if (!group && group.error().code != ec::not_found) co_return group.error();
+    if (group && !group->members.empty())
+      co_return with_remedy(
+          ec::invalid_config, "running workers of " + plan_.application() + " have another statement",
+          "give this one a --name of its own, or stop them first; one that was killed counts until "
+          "its session has expired");
+    options_.log(
+        plan_.application()
+        + " has run another statement before, and this one goes on from its offsets; to read the input "
+          "from its start, give it a --name of its own");
+    co_return result<void>{};
   }
 
   // A restore of an input also takes the group's offsets back. Requires: layout_ has only the inputs.

@@ -2,6 +2,7 @@
 
 #include "schema/topic_config.hpp"
 #include "streams/core/remedies.hpp"
+#include "streams/core/statement_tag.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -25,6 +26,8 @@ client::record json_record(std::string key, json value) {
 
 topology_record topology_record::of(const plan& from, const std::vector<int32_t>& task_counts) {
   topology_record out;
+  if (const auto tag = from.graph.tags.find(statement_tag); tag != from.graph.tags.end())
+    out.statement = tag->second;
   for (const auto& part : from.names) {
     // As it will be read back, also if a tag is not UTF-8.
     const auto definition =
@@ -58,6 +61,7 @@ result<void> topology_record::apply(const client::received& record) {
       return {};
     }
     input_ids = value.value("inputIds", std::map<std::string, std::string>{});
+    statement = value.value("statement", std::string{});
     stages.clear();
     for (const auto& each : value.at("stages"))
       stages.push_back({each.at("inputs").get<std::vector<std::string>>(),
@@ -78,11 +82,13 @@ std::vector<client::record> topology_record::changes_to(const topology_record& n
       out.push_back(json_record(name, {{"definition", wanted.definition},
                                        {"partitions", wanted.partitions},
                                        {"topics", wanted.topic_ids}}));
-  if (stages == next.stages && input_ids == next.input_ids) return out;
+  if (stages == next.stages && input_ids == next.input_ids && statement == next.statement) return out;
   auto list = json::array();
   for (const auto& each : next.stages)
     list.push_back({{"inputs", each.inputs}, {"outputs", each.outputs}});
-  out.push_back(json_record(std::string{stages_key}, {{"stages", list}, {"inputIds", next.input_ids}}));
+  json value{{"stages", list}, {"inputIds", next.input_ids}};
+  if (!next.statement.empty()) value["statement"] = next.statement;
+  out.push_back(json_record(std::string{stages_key}, std::move(value)));
   return out;
 }
 

@@ -26,6 +26,7 @@ struct topology_record {
   std::map<std::string, recorded_name> names;
   std::vector<recorded_stage> stages;
   std::map<std::string, std::string> input_ids; // by name; empty in the records of ed998e20
+  std::string statement;                        // see statement_tag; empty for other applications
 
   // Without topic ids.
   static topology_record of(const plan& from, const std::vector<int32_t>& task_counts);

@@ -47,6 +47,18 @@ class Insert(SqlWorld):
         self.insert("insert into out select count(*) as rows, x.k, SUM(x.n) * 2 as twice from t x where n < 9 group by 2")
         self.assertEqual(self.await_written("out", 2)[1:], [('{"k":"a"}', {"rows": 2, "k": "a", "twice": 6})])
 
+    def test_workers_of_one_name_need_the_same_statement(self):
+        self.stream("t", [{"n": 1}, {"n": 2}])
+        first, other = "INSERT INTO out SELECT n FROM t WHERE n = 1", "INSERT INTO out SELECT n FROM t WHERE n = 2"
+        worker = self.insert(first)
+        self.await_written("out", 1)
+        self.fails(1, "(?s)have another statement.*--name", "sql", other)
+        twin = self.insert(first.replace(" WHERE", "\n  WHERE") + ";")
+        self.assertEqual(worker.stop(), 0)
+        self.await_log(twin, "has 1 task")
+        self.assertEqual(twin.stop(), 0)
+        self.await_log(self.insert(other), "has run another statement before")
+
     def test_a_quiet_worker_says_that_windows_remain_open(self):
         self.stream("t", [{"at": 1767607200}, {"at": 1767607201.5}])
         statement = "INSERT INTO out SELECT window_end, count(*), count(typo) AS none FROM t GROUP BY tumble(at, '1 second')"

@@ -47,6 +47,12 @@ REFUSED = [
 
 
 class Select(SqlWorld):
+    def test_a_number_and_its_text_with_zeros_draw_a_warning_as_keys(self):
+        self.stream("t", [{"n": 7.5}, {"n": "7.50"}])
+        for rest, warns in (("count(*) FROM t GROUP BY n", True), ("DISTINCT n FROM t", True), ("count(DISTINCT n) FROM t", True),
+                            ("count(*) FROM t GROUP BY n::numeric", False), ("sum(n), count(n) FROM t", False)):
+            self.assertEqual(b"::numeric" in self.ok("sql", "SELECT " + rest).err, warns, rest)
+
     def test_statements_outside_the_subset_are_refused_with_their_position(self):
         self.stream("orders", ["not JSON, and never read"])
         self.stream("pairs", [{"a": 1}])

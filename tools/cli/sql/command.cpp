@@ -111,6 +111,8 @@ int run_statement(console& term, const sql_options& o, command app) {
   auto parsed = sql::parse_statement(std::move(*text));
   if (!parsed) return fail(term, parsed.error());
   const auto target = parsed->target;
+  auto continuous = o.continuous;
+  continuous.statement = parsed->text;
   if (const auto contradiction = find_contradiction(o, app, target.has_value()))
     return term.usage(*contradiction, program_name);
   const auto cluster = connect(o.continuous.worker, term);
@@ -126,7 +128,7 @@ int run_statement(console& term, const sql_options& o, command app) {
                          "the results' schema has a local timestamp, which --time-zone would shift to UTC",
                          "leave out --time-zone, or give the field a timestamp type with a zone");
   query->decoding = schemas->decoding;
-  return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, o.continuous, term)
+  return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, continuous, term)
                              : run_select(*cluster, *query, o, term);
 }
 

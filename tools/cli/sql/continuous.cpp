@@ -73,6 +73,7 @@ public:
     if (!target) schemas_.preview_signals = &signals_;
     topology_.emplace(plan_, target ? options_.name.value_or("sql-" + *target) : preview_name,
                       target.value_or(preview_name), options_.grace.value_or(0ms), tables_.get(), schemas_);
+    topology_->record_statement(options_.statement);
     auto ended = target ? insert(*target) : follow();
     report(true);
     return ended;

@@ -11,6 +11,7 @@ struct continuous_options {
   worker_flags worker; // its memory is that of --memory
   std::optional<std::string> name;
   std::optional<std::chrono::milliseconds> grace;
+  std::string statement = {};
 };
 
 // Returns the exit status, after a signal or an error.

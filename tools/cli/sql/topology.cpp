@@ -1,9 +1,11 @@
 #include "tools/cli/sql/topology.hpp"
 
+#include "schema/base/crc32c.hpp"
 #include "sql/execution/result_row.hpp"
 #include "sql/text/time_text.hpp"
 #include "sql/values/value_codec.hpp"
 #include "streams/core/failure.hpp"
+#include "streams/core/statement_tag.hpp"
 #include "streams/core/store.hpp"
 #include "tools/common/query/part_decoder.hpp"
 
@@ -88,11 +90,22 @@ sql_topology::sql_topology(const sql::plan& of, const std::string& application, 
   (of.grouping ? aggregate(mapped) : mapped).map(&item::value).write(target);
 }
 
+void sql_topology::record_statement(std::string_view text) {
+  bool is_quoted = false;
+  std::string compact;
+  for (const char c : text) {
+    is_quoted = is_quoted != (c == '\'');
+    if (is_quoted || (c != ';' && std::isspace(static_cast<unsigned char>(c)) == 0)) compact += c;
+  }
+  app_.tag(streams::statement_tag, std::to_string(crc32c(as_bytes(compact))));
+}
+
 std::vector<std::string> sql_topology::take_warnings(bool at_end) {
   auto out = tables_ != nullptr ? tables_->take_warnings() : std::vector<std::string>{};
   for (auto& reader : readers_)
     for (auto& each : reader.take_warnings(at_end))
       out.push_back(std::move(each));
+  if (auto warning = mapper_.take_warning()) out.push_back(std::move(*warning));
   return out;
 }
 

@@ -22,6 +22,8 @@ public:
 
   // It calls this object, so one thread runs it and takes the warnings.
   [[nodiscard]] const streams::topology& application() const { return app_; }
+  // Workers of one application must have the same statement, apart from its spaces.
+  void record_statement(std::string_view text);
   std::vector<std::string> take_warnings(bool at_end);
 
   // On its way to a repartition or to the target. No value is a tombstone.

@@ -65,6 +65,7 @@ private:
     }
     std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);
     query_.end_source(source);
+    std::ranges::for_each(query_.take_warnings(source, false), hooks_.warn);
     return {};
   }
 
