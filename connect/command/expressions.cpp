@@ -1,5 +1,6 @@
 #include "connect/command/expressions.hpp"
 
+#include "tools/common/worker/absence_watch.hpp"
 #include "tools/common/worker/record_query.hpp"
 
 #include <cstdio>
@@ -19,6 +20,23 @@ struct prepared_expression {
   }
 };
 
+// A transform has no access to the connector's log, which is standard error. One write keeps the line whole.
+std::function<void(const std::string&)> warning_printer(const settings& given) {
+  return [prefix = given.name() + ": warning: "](const std::string& warning) {
+    (void)std::fputs((prefix + warning + "\n").c_str(), stderr);
+  };
+}
+
+// A worker that ends before the sample is full warns then.
+struct field_watch {
+  explicit field_watch(const settings& given) : absences(warning_printer(given)) {}
+  field_watch(const field_watch&) = delete;
+  field_watch& operator=(const field_watch&) = delete;
+  ~field_watch() { absences.finish(); }
+
+  cli::absence_watch absences;
+};
+
 prepared_expression prepare_expression(settings& given, const std::string& key,
                                        std::vector<std::string>& warnings) {
   if (!given.has(key)) return {};
@@ -31,10 +49,7 @@ prepared_expression prepare_expression(settings& given, const std::string& key,
   }
   for (const auto& warning : (*query)->warnings())
     warnings.push_back(given.name() + ": the " + key + " " + warning);
-  // A transform has no access to the connector's log, which is standard error. One write keeps the line whole.
-  (*query)->report_empty_text_to([prefix = given.name() + ": warning: "](const std::string& warning) {
-    (void)std::fputs((prefix + warning + "\n").c_str(), stderr);
-  });
+  (*query)->report_empty_text_to(warning_printer(given));
   prepared_expression out{*query, nullptr, cli::find_column_uses(wanted.text)};
   if (key != "where") return out;
   const auto reduced = cli::record_query::prepare(
@@ -69,7 +84,14 @@ record_transform read_expressions(settings& given, std::vector<std::string>& war
              key = prepare_expression(given, "key", warnings),
              value = prepare_expression(given, "value", warnings);
   if (!where.query && !key.query && !value.query) return {};
-  return [where, key, value](const client::received& record) -> result<std::optional<key_and_value>> {
+  const auto watch = std::make_shared<field_watch>(given);
+  for (const auto& [name, prepared] : {std::pair{"where", &where}, {"key", &key}, {"value", &value}}) {
+    if (!prepared->query) continue;
+    if (const auto watched = watch->absences.watch_fields({name, given.text(name)}); !watched)
+      given.refuse(name, "is no expression: " + watched.error().message);
+  }
+  return [where, key, value, watch](const client::received& record) -> result<std::optional<key_and_value>> {
+    if (record.value) watch->absences.add_record(record);
     try {
       const auto& filter = record.value ? where.query : where.for_tombstones;
       if (filter && !filter->evaluate(record)) return std::optional<key_and_value>{};

@@ -7,6 +7,8 @@
 #include "tools/common/schemas/remote_registry.hpp"
 #include "tools/common/schemas/text_encoder.hpp"
 
+#include <cstdio>
+
 namespace pessoa::connect {
 
 namespace {
@@ -56,6 +58,7 @@ struct conversion_settings {
   std::optional<std::string> key_subject, value_subject;
   std::string message;
   std::optional<other_registry> other;
+  std::string connector;
 };
 
 class schema_conversion final : public record_conversion {
@@ -150,6 +153,13 @@ private:
     const auto& subject = chosen->empty() ? usual : *chosen;
     PESSOA_CHECK(open());
     auto made = schemas::record_encoder::make(*source_, subject, message);
+    // A conversion has no access to the connector's log, which is standard error.
+    if (made && made->schema().format() == schemas::schema_format::json)
+      (void)std::fputs(joined(of_.connector,
+                              ": warning: records are not validated against the JSON Schema of ",
+                              pessoa::quoted(subject, 300), ": only their outermost type is checked\n")
+                           .c_str(),
+                       stderr);
     if (made) return optional_encoder{std::move(*made)};
     const auto& why = made.error();
     if (why.code == ec::not_found)
@@ -200,7 +210,7 @@ record_parts read_encoded_parts(settings& given) {
 }
 
 conversion_maker read_conversion(settings& given, bool is_source) {
-  conversion_settings of{.other = read_other_registry(given)};
+  conversion_settings of{.other = read_other_registry(given), .connector = given.name()};
   if (is_source) {
     of.key_subject = read_subject(given, "encode_keys");
     of.value_subject = read_subject(given, "encode");

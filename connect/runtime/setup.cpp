@@ -27,6 +27,21 @@ client::new_topic dead_letter_topic_for(const definition& of) {
                    {{"retention.ms", "-1"}, {"max.message.bytes", std::to_string(record_bytes_max)}});
 }
 
+// Settings and statuses are written outside transactions, and must not wait for the open one of a dead worker.
+routine<stored_state> read_state_in(context& shared, client::known_topic topic) {
+  auto config = shared.cluster.config();
+  config.read_committed = false;
+  client::cluster_access uncommitted{shared.cluster.core(), config};
+  stored_state stored;
+  const client::record_visitor apply = [&stored](const auto& record) { return stored.apply(record); };
+  auto reading = read_up_to(uncommitted, topic, 0, std::nullopt, apply);
+  while (!reading.poll())
+    PESSOA_AWAIT_CHECK(shared.cluster.yield(client::buffer_pause));
+  PESSOA_CO_CHECK(reading.take());
+  stored.positions.clear();
+  co_return stored;
+}
+
 } // namespace
 
 result<void> check_state_topic(const client::topic_info& topic, const stored_state& stored,
@@ -55,19 +70,30 @@ error missing_input(const std::string& topic) {
                              "check its name, or create it: pessoa topic create " + topic);
 }
 
-// Settings and statuses are written outside transactions, and must not wait for the open one of a dead worker.
-routine<stored_state> read_state(context& shared) {
-  auto config = shared.cluster.config();
-  config.read_committed = false;
-  client::cluster_access uncommitted{shared.cluster.core(), config};
-  stored_state stored;
-  const client::record_visitor apply = [&stored](const auto& record) { return stored.apply(record); };
-  auto reading = read_up_to(uncommitted, shared.state_topic, 0, std::nullopt, apply);
-  while (!reading.poll())
-    PESSOA_AWAIT_CHECK(shared.cluster.yield(client::buffer_pause));
-  PESSOA_CO_CHECK(reading.take());
-  stored.positions.clear();
-  co_return stored;
+routine<stored_state> read_state(context& shared) { return read_state_in(shared, shared.state_topic); }
+
+routine<void> check_sole_source(context& shared, std::string topic, std::string topic_id) {
+  auto listing = shared.cluster.call<std::vector<client::known_topic>>(
+      [](client::engine& core) { return core.all_topics(); });
+  PESSOA_AWAIT_TRY(const auto all, std::move(listing));
+  const auto prefix = state_topic_of("");
+  for (const auto& each : all) {
+    const auto& name = each.info.name;
+    const auto policy = each.info.config.find("cleanup.policy");
+    if (!name.starts_with(prefix) || name == shared.state_topic.info.name || policy == each.info.config.end()
+        || policy->second != "compact")
+      continue;
+    PESSOA_AWAIT(const auto stored, read_state_in(shared, each));
+    if (!stored && !client::is_permanent(stored.error())) co_return stored.error();
+    if (!stored || stored->type != shared.of().type) continue;
+    if (const auto written = stored->written_ids.find(topic);
+        written != stored->written_ids.end() && written->second == topic_id)
+      co_return blocked(joined("connector ", name.substr(prefix.size()), " writes topic ", topic,
+                               " too, and a snapshot of either would delete the other's keys"),
+                        "give each source a topic of its own; if the other is no longer in use: "
+                            + reset_command(name.substr(prefix.size())));
+  }
+  co_return result<void>{};
 }
 
 result<void> check_same_settings(const stored_state& stored, const definition& of) {

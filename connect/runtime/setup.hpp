@@ -16,6 +16,10 @@ result<void> check_state_topic(const client::topic_info& topic, const stored_sta
 // Error: invalid_config, if another worker has recorded other settings.
 result<void> check_same_settings(const stored_state& stored, const definition& of);
 
+// For a source that takes snapshots, which delete the keys that its table lacks. Error: invalid_config, if another
+// connector of its type has written the topic. Connectors that the user may not read are not seen.
+routine<void> check_sole_source(context& shared, std::string topic, std::string topic_id);
+
 error missing_input(const std::string& topic);
 // Finds the topics of a sink; with -e, also the high watermark of each partition. Error, beside the cluster's: unknown_topic.
 routine<std::map<client::topic_partition, int64_t>> find_input_ends(context& shared);

@@ -2,6 +2,7 @@
 
 #include "connect/runtime/key_sweep.hpp"
 #include "connect/runtime/restored_topics.hpp"
+#include "connect/runtime/setup.hpp"
 #include "connect/runtime/table_topics.hpp"
 #include "schema/base/joined.hpp"
 
@@ -286,6 +287,9 @@ routine<void> source_runner::start_sweep(session& at, const sweep_step& step) {
     co_return unavailable("the connector has asked for a sweep of topic " + step.topic
                           + " without marking it");
   PESSOA_AWAIT_CHECK(commit(at));
+  // Two sources that began together have not seen each other before.
+  if (at.tables && step.does == sweep_step::action::remove)
+    PESSOA_AWAIT_CHECK(check_sole_source(context_, step.topic, at.written_ids[step.topic]));
   at.sweep->start(step);
   co_return result<void>{};
 }
@@ -322,6 +326,8 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
     context_.options.log(
         joined("created topic ", name, " with ", partitions, partitions == 1 ? " partition" : " partitions"));
   const auto& info = found.topic.info;
+  if (at.tables && !found.created && at.written_ids[name] != info.id)
+    PESSOA_AWAIT_CHECK(check_sole_source(context_, name, info.id));
   const bool is_refilled = at.tables && info.restore_source == 0 && !at.written_ids[name].empty()
                            && at.written_ids[name] != info.id;
   if (at.tables)

@@ -173,6 +173,12 @@ class Files(ConnectWorld):
         self.produce("logs", "xyz")
         self.assertRegex(self.catch_up(self.sink(format="values")), "already has offsets 3 to 4 of logs-0.*consume logs -p 0 -o 3")
 
+    def test_a_field_that_no_record_has_draws_a_warning(self):
+        self.produce("logs", [{"shop": "Porto"}, {"shop": "Faro", "rare": 1}])
+        said = self.catch_up(self.sink(where="value->>'shpo' = 'Porto' OR value->>'rare' = 1"))
+        self.assertRegex(said, "archive: warning: where reads the field .*shpo.* missing from all of the first 2 records")
+        self.assertNotIn("rare", said)
+
     def test_sink_stops_behind_the_last_good_record(self):
         self.put_records("logs", ("k", "a"), ("k", "two\nlines"), ("k", "c"))
         self.is_blocked(self.sink(format="values"), "bad record at topic logs, partition 0, offset 1: its value has a line break")

@@ -52,6 +52,14 @@ class OnPostgres(CaptureWorld):
         self.sql("INSERT INTO t (id, j) VALUES (5, ' null ')")
         self.assertIn(warning, self.catch_up(self.source()))
 
+    def test_a_second_source_of_a_topic_is_refused_and_money_is_named(self):
+        self.sql("INSERT INTO t VALUES (1, 1); CREATE TABLE u (LIKE t INCLUDING ALL); ALTER TABLE copy ADD price money")
+        self.assertRegex(self.catch_up({**self.source(), **self.sink()}), "price.* has the type money.*lc_monetary")
+        other = {"source.other": self.source(tables=["u"], topic="shop.t", slot=self.database + "_other")["source.shop"]}
+        self.is_blocked(other, "connector shop writes topic shop.t too")
+        self.assertEqual(len(self.changes()), 1)
+        self.ok("connect", "reset", self.config(other), "other", "--yes")
+
     def test_hostile_names_and_values_stay_data(self):
         table, copy = '"a""; DROP TABLE t; --"', '''"it's {table}"'''
         columns = r'''("k"" $1" text PRIMARY KEY, "v\'); --" text, excluded int, target int)'''

@@ -97,6 +97,10 @@ class Sinks(FileWorld):
 
 
 class Sources(FileWorld):
+    def test_a_json_schema_draws_a_warning(self):
+        self.add_schema("orders-value", {"type": "object", "required": ["id"]}, extension="json")
+        self.assertIn("in: warning: records are not validated", self.catch_up(self.source([{}])))
+
     def test_a_guarded_topic_takes_encoded_lines_and_a_dead_letter_has_the_line(self):
         lines = [{"id": LARGE, "item": "tea"}, {"id": 2, "colour": "red", "item": "ink"}, {"id": -3, "item": "pen"}]
         self.check_finds(self.source(lines), "there is no subject 'orders-value'")

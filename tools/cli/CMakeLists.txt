@@ -157,7 +157,6 @@ set_target_properties(pessoa PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_
 # `pessoa streams`, a program of its own beside it.
 pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
   SOURCES
-    streams/absence_watch.cpp
     streams/administration.cpp
     streams/event_time.cpp
     streams/key_sample.cpp

@@ -90,6 +90,7 @@ pessoa_library(pessoa_cli_query PRECOMPILED pessoa_cli_headers
 # Expressions and a metrics page, for the workers of streams and connectors.
 pessoa_library(pessoa_cli_worker PRECOMPILED pessoa_cli_headers
   SOURCES
+    worker/absence_watch.cpp
     worker/checked_sql.cpp
     worker/expression_parser.cpp
     worker/expression_rewriter.cpp

@@ -9,6 +9,7 @@
 #include "connect/connectors/postgres/row_writer.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "schema/topic_config.hpp"
 #include "tools/common/program/values.hpp"
 
 #include <algorithm>
@@ -113,7 +114,7 @@ private:
     std::string stored_description;
     std::optional<table_description> source; // with local types
     target_table table;
-    bool is_ready = false, has_rounded = false;
+    bool is_ready = false, has_rounded = false, has_named_money = false;
     // By partition: lower offsets existed when the description was read, and when a refusal had the catalogue read.
     std::map<int32_t, int64_t> described_until, surveyed_until;
     std::set<std::string> seen_fields;
@@ -280,7 +281,10 @@ private:
       to.undescribed_since.reset();
       if (!plan->report.problems.empty()) return as_one_error(plan->report);
       to.is_ready = plan->changes.empty();
-      if (to.is_ready) return {};
+      if (to.is_ready) {
+        warn_of_money(to);
+        return {};
+      }
       if (plan->changes == applied)
         return blocked(applied.front().statement + " has had no effect",
                        "change the table yourself, and leave create out");
@@ -317,6 +321,20 @@ private:
     PESSOA_CHECK(prepare(partition, to));
     PESSOA_TRY(const auto stored, offsets_of(to).open(partition));
     return std::optional{stored};
+  }
+
+  // Records do not tell the source's setting, and "1.234" or "$1,234" can be another amount here.
+  void warn_of_money(target& to) {
+    const auto column = std::ranges::find_if(to.table.columns, [](const target_table::column& each) {
+      const auto& type = each.base_type;
+      return type == "money" || type == "money[]";
+    });
+    if (column == to.table.columns.end() || std::exchange(to.has_named_money, true)) return;
+    events_.warnings.push_back(joined(
+        "column ", pessoa::quoted(column->name), " of ", to.table.name,
+        " has the type money, whose text is read by this server's lc_monetary; if SHOW lc_monetary differs "
+        "at the source, amounts can change: use ALTER ROLE ",
+        to.table.user, " SET lc_monetary, or the type numeric"));
   }
 
   // -- writing ---

@@ -5,10 +5,10 @@
 #include "pessoa/streams/topology.hpp"
 #include "sql/text/time_text.hpp"
 #include "sql/text/time_zone.hpp"
-#include "tools/cli/streams/absence_watch.hpp"
 #include "tools/cli/streams/key_sample.hpp"
 #include "tools/cli/streams/stream_schemas.hpp"
 #include "tools/cli/streams/totals.hpp"
+#include "tools/common/worker/absence_watch.hpp"
 
 namespace pessoa::cli {
 

@@ -1,4 +1,4 @@
-#include "tools/cli/streams/absence_watch.hpp"
+#include "tools/common/worker/absence_watch.hpp"
 
 #include "tools/common/program/values.hpp"
 
