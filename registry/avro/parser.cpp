@@ -3,6 +3,7 @@
 #include "registry/avro/encoder.hpp"
 #include "registry/avro/resolution.hpp"
 #include "registry/avro/wording.hpp"
+#include "registry/formats/doubts.hpp"
 #include "registry/formats/parsers.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
@@ -460,6 +461,8 @@ public:
     return avro::encode(*root_, text, data);
   }
 
+  [[nodiscard]] const type& root() const { return *root_; }
+
 private:
   std::deque<type> types_;
   const type* root_ = nullptr;
@@ -475,6 +478,11 @@ result<schema_ptr> parse_avro(std::string_view text, const std::vector<dependenc
   auto schema = std::make_shared<avro::avro_schema>();
   PESSOA_CHECK(schema->parse(text, dependencies));
   return schema_ptr{std::move(schema)};
+}
+
+std::vector<std::string> changed_avro_scales(const parsed_schema& next, const parsed_schema& former) {
+  return avro::changed_scales(dynamic_cast<const avro::avro_schema&>(next).root(),
+                              dynamic_cast<const avro::avro_schema&>(former).root());
 }
 
 } // namespace pessoa::registry

@@ -28,6 +28,8 @@ bool matches(const type& reader, const type& writer) {
 // on once, and then passes failures on to the pairs that need them. The pairs that remain are compatible.
 class resolution {
 public:
+  explicit resolution(bool compares_scales) : compares_scales_(compares_scales) {}
+
   std::vector<std::string> run(const type& reader, const type& writer) {
     const auto root = reader.is_named() ? member_step(reader.short_name()) : "." + reader.name;
     const auto root_path = root.substr(root.starts_with('.') ? 1 : 0);
@@ -112,6 +114,11 @@ private:
     if (reader.size != writer.size)
       return {joined(": the reader's ", describe(reader), " has ", reader.size,
                      " bytes, and the writer's has ", writer.size)};
+    if (compares_scales_ && reader.logical != logical_kind::none && reader.logical == writer.logical
+        && reader.scale != writer.scale)
+      return {joined(": one version has ", reader.scale, " digits behind the point and the other ",
+                     writer.scale,
+                     ", so a reader with the other schema gets wrong values: add a new field instead")};
     std::vector<std::string> faults;
     steps_ += writer.symbols.size();
     for (const auto& symbol : writer.symbols)
@@ -170,6 +177,7 @@ private:
     return found;
   }
 
+  bool compares_scales_;
   std::deque<type_pair> pairs_;
   std::map<std::pair<const type*, const type*>, type_pair*> known_;
   std::vector<type_pair*> failed_;
@@ -179,7 +187,13 @@ private:
 } // namespace
 
 std::vector<std::string> why_cannot_read(const type& reader, const type& writer) {
-  return resolution{}.run(reader, writer);
+  return resolution{false}.run(reader, writer);
+}
+
+std::vector<std::string> changed_scales(const type& next, const type& former) {
+  if (why_cannot_read(next, former).empty()) return resolution{true}.run(next, former);
+  if (why_cannot_read(former, next).empty()) return resolution{true}.run(former, next);
+  return {};
 }
 
 } // namespace pessoa::registry::avro

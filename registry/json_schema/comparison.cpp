@@ -132,6 +132,30 @@ private:
   size_t steps_ = 0;
 };
 
+bool have_different_values(const node& a, const node& b) {
+  if ((a.types & b.types) == 0) return true;
+  if (!a.own || !b.own || !a.own->values || !b.own->values) return false;
+  return std::ranges::none_of(*a.own->values,
+                              [&](const auto& each) { return b.own->values->contains(each.first); });
+}
+
+// By their types, their constants, or those of a property that one of them requires.
+bool exclude_each_other(const node& a, const node& b) {
+  if (have_different_values(a, b)) return true;
+  if ((a.types & b.types) != object_type || !a.own || !b.own) return false;
+  const auto excludes = [](const constraints& one, const constraints& other) {
+    return std::ranges::any_of(one.required, [&](const std::string& name) {
+      const auto own = one.properties.find(name), theirs = other.properties.find(name);
+      if (theirs != other.properties.end())
+        return own != one.properties.end()
+               && have_different_values(*own->second->meaning, *theirs->second->meaning);
+      return other.pattern_properties.empty() && other.additional_properties != nullptr
+             && other.additional_properties->meaning->types == 0;
+    });
+  };
+  return excludes(*a.own, *b.own) || excludes(*b.own, *a.own);
+}
+
 } // namespace
 
 std::vector<std::string> incompatibilities(const schema_graph& reader, const schema_graph& writer) {
@@ -139,6 +163,34 @@ std::vector<std::string> incompatibilities(const schema_graph& reader, const sch
     return {"#: schemas that override a $dynamicAnchor or $recursiveAnchor are compatible only if they are "
             "equal"};
   return comparison{}.run(claim::of(writer.root, reader.root));
+}
+
+std::vector<std::string> overlapping_branches(const schema_graph& next, const schema_graph& former) {
+  constexpr size_t branches_max = 200; // that are compared; each may take comparison_steps_max
+  std::map<std::string, const node*> before;
+  for (const auto& each : former.nodes)
+    if (each.is == node::kind::one_of) before[each.path()] = &each;
+  std::vector<std::string> found;
+  size_t compared = 0;
+  for (const auto& choice : next.nodes) {
+    if (choice.is != node::kind::one_of) continue;
+    const auto old = before.find(choice.path());
+    for (size_t i = 0; i < choice.parts.size() && compared++ < branches_max; ++i) {
+      const auto* branch = choice.parts[i];
+      const auto other = std::ranges::find_if(choice.parts, [&](const node* each) {
+        return each != branch && !exclude_each_other(*branch->meaning, *each->meaning);
+      });
+      if (other == choice.parts.end()
+          || (old != before.end() && i < old->second->parts.size()
+              && comparison{}.run(claim::of(branch, old->second->parts[i])).empty()))
+        continue;
+      found.push_back(branch->path() + ": this branch may overlap " + (*other)->path()
+                      + ", and oneOf refuses a value that fits both: use anyOf, or tell them apart by a "
+                        "required constant");
+      break;
+    }
+  }
+  return found;
 }
 
 } // namespace pessoa::registry::json_schema

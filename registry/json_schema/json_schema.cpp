@@ -1,3 +1,4 @@
+#include "registry/formats/doubts.hpp"
 #include "registry/formats/parsers.hpp"
 #include "registry/json_schema/comparison.hpp"
 #include "registry/json_schema/json_value.hpp"
@@ -31,6 +32,8 @@ public:
     return json_schema::incompatibilities(*graph_, *static_cast<const parsed_json_schema&>(writer).graph_);
   }
 
+  [[nodiscard]] const json_schema::schema_graph& graph() const { return *graph_; }
+
   result<void> decode(std::string_view data, std::string& json) const override {
     return append_record(data, json);
   }
@@ -52,6 +55,11 @@ private:
 result<schema_ptr> parse_json_schema(std::string_view text, const std::vector<dependency>& dependencies) {
   PESSOA_TRY(auto graph, json_schema::read_graph(text, dependencies));
   return schema_ptr{std::make_shared<parsed_json_schema>(std::move(graph))};
+}
+
+std::vector<std::string> overlapping_json_branches(const parsed_schema& next, const parsed_schema& former) {
+  return json_schema::overlapping_branches(dynamic_cast<const parsed_json_schema&>(next).graph(),
+                                           dynamic_cast<const parsed_json_schema&>(former).graph());
 }
 
 } // namespace pessoa::registry

@@ -37,6 +37,24 @@ class SchemaCommand(RegistryWorld):
             shown += os.read(ours, 65536)
         return status, shown
 
+    def test_changes_that_only_pass_as_compatible_draw_a_warning(self):
+        def price(scale, precision=9):
+            return {"type": "record", "name": "R", "fields": [
+                {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "precision": precision, "scale": scale}}]}
+
+        def choice(*types):
+            return {"oneOf": [{"type": each} for each in types]}
+
+        for kind, first, harmless, doubtful, words in (
+                ("avro", price(2), price(2, 12), price(3), b"R.price: one version has 3 digits"),
+                ("json", choice("integer", "null"), choice("integer", "null", "string"), choice("integer", "null", "number"), b"overlap")):
+            def said(verb, schema):
+                return self.ok("schema", verb, kind, "-", "--type", kind, stdin=json.dumps(schema).encode()).err
+
+            self.assertEqual((said("add", first), said("check", harmless)), (b"", b""))
+            self.assertIn(words, said("check", doubtful))
+            self.assertIn(words, said("add", doubtful))
+
     def test_each_format_is_added_listed_and_shown_so_that_it_can_be_added_again(self):
         self.assertEqual(self.schema("list"), {"subjects": []})
         texts = {"avsc": json.dumps(ORDER, indent=2), "proto": 'syntax = "proto3";\nmessage M { int32 a = 1; }\n', "json": '{"title": "é"}'}

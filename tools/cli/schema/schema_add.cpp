@@ -1,6 +1,7 @@
 // pessoa schema add|check SUBJECT FILE
 #include "tools/cli/schema/schema.hpp"
 
+#include "registry/formats/doubts.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
@@ -99,13 +100,39 @@ int fail_for_file(console& term, const registration_options& o, registry::refusa
   return fail(term, why);
 }
 
+// About the change from `version`. The verdict itself reports whatever fails here.
+std::vector<std::string> find_schema_doubts(const registry::store_view& view, const std::string& subject,
+                                            const registry::schema_text& schema, int32_t version) {
+  const auto found = view.state.find_version(subject, version);
+  if (!found) return {};
+  const auto former = view.cache.parsed(view.state, found->id);
+  const auto next = registry::parse_candidate(view.state, schema);
+  if (!former || !next || (*former)->format() != schema.format || schema.format == schema_format::protobuf)
+    return {};
+  return (schema.format == schema_format::avro
+              ? registry::changed_avro_scales
+              : registry::overlapping_json_branches)(*next->parsed, **former);
+}
+
+void warn_of_schema_doubts(console& term, const std::vector<std::string>& doubts) {
+  for (const auto& each : doubts)
+    term.warn("the compatibility rules do not cover " + for_terminal(each));
+}
+
 int register_schema(console& term, const registration_options& o) {
   const auto schema = read_schema(term, o);
   if (!schema) return fail_to_read(term, schema.error());
   const auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
-  const auto added = registry::store{*cluster}.add({o.subject, *schema});
+  registry::store schemas{*cluster};
+  const auto doubts =
+      schemas.read([&](const registry::store_view& view) -> registry::outcome<std::vector<std::string>> {
+        return find_schema_doubts(view, o.subject, *schema, registry::latest_version);
+      });
+  if (!doubts) return fail_for_file(term, o, doubts.error());
+  const auto added = schemas.add({o.subject, *schema});
   if (!added) return fail_for_file(term, o, added.error());
+  if (added->is_new) warn_of_schema_doubts(term, *doubts);
   if (o.as_json)
     term.line(print({{"subject", o.subject},
                      {"version", added->version},
@@ -120,7 +147,7 @@ int register_schema(console& term, const registration_options& o) {
 struct verdict {
   std::string level;
   bool has_versions = false;
-  std::vector<std::string> reasons;
+  std::vector<std::string> reasons, doubts;
 };
 
 int check_schema(console& term, const registration_options& o) {
@@ -131,11 +158,14 @@ int check_schema(console& term, const registration_options& o) {
   const auto found =
       registry::store{*cluster}.read([&](const registry::store_view& view) -> registry::outcome<verdict> {
         PESSOA_TRY(auto reasons, registry::incompatibilities(view, o.subject, *schema, o.version));
-        return verdict{std::string{to_string(view.state.level_of(o.subject))},
-                       view.state.find_version(o.subject, registry::latest_version).ok(), std::move(reasons)};
+        return verdict{
+            std::string{to_string(view.state.level_of(o.subject))},
+            view.state.find_version(o.subject, registry::latest_version).ok(), std::move(reasons),
+            find_schema_doubts(view, o.subject, *schema, o.version.value_or(registry::latest_version))};
       });
   if (!found) return fail_for_file(term, o, found.error());
   const bool is_compatible = found->reasons.empty();
+  if (is_compatible) warn_of_schema_doubts(term, found->doubts);
   if (!found->has_versions)
     term.warn("subject " + for_terminal(o.subject) + " has no version to compare with");
   if (o.as_json) {
