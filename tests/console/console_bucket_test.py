@@ -35,6 +35,9 @@ class Bucket(ConsoleWorld, BucketCommandWorld):
         self.assertEqual(browser.figure("Evicted records"), str(RECORDS))
 
         self.break_bucket()
+        page = api.get("topics/orders/records")
+        self.assertEqual((page["done"], page["records"]), (False, []))
+        self.assertIn("bucket", page["notices"][0])
         self.ok("produce", "orders", stdin=b"late\n")
         browser.see(str(self.bucket), ".notice.bad")
         browser.see("failing", "td")

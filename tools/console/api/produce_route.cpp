@@ -1,5 +1,6 @@
 // POST topics/T/records. The whole body is checked before the first record is sent.
 #include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
 #include "tools/common/formats/record_input.hpp"
 #include "tools/common/reports/mirror_status.hpp"
 #include "tools/common/schemas/schema_options.hpp"
@@ -206,8 +207,11 @@ private:
 reply produce_records(const call& c) {
   size_t count = 0;
   PESSOA_TRY(const auto encoders, find_encoders(c));
-  const auto warnings = for_each_encoded_record(c.http, encoders, [&count](const auto&) { ++count; });
+  auto warnings = for_each_encoded_record(c.http, encoders, [&count](const auto&) { ++count; });
   if (!warnings) return {warnings.error().code, without_flags(warnings.error().message)};
+  if (encoders.values && encoders.values->schema().format() == registry::schema_format::json)
+    warnings->emplace_back(
+        "values are not validated against a JSON Schema: only their outermost type is checked");
   if (count == 0)
     return {ec::invalid_argument, R"(the body has no record, such as {"key":"42","value":"paid"})"};
   PESSOA_TRY(const auto topic,

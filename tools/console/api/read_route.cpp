@@ -189,6 +189,14 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
         from.query.contains("cursor") ? std::vector<std::string>{} : where->take_warnings();
     progress["notices"] = where->take_notices();
   }
+  if (scanned == 0 && !scan.is_done() && scan_clock::now() > deadline) {
+    const auto troubles = scan.troubles();
+    progress["notices"].push_back(
+        "waiting: "
+        + (troubles.empty() ? "no records have come in time; older ones may have to come from the bucket, "
+                              "of which 'pessoa bucket' tells more"
+                            : troubles.back()));
+  }
   body += "]," + print(progress).substr(1) + '\n';
   return response{200, std::move(body)};
 }

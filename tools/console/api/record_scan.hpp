@@ -30,6 +30,8 @@ public:
   [[nodiscard]] int64_t remaining() const;
   // The offsets of the caller's range that open transactions kept from the scan when it began.
   [[nodiscard]] const std::vector<blocked_partition>& blocked() const { return blocked_; }
+  // Why records do not come.
+  [[nodiscard]] std::vector<std::string> troubles() const { return reader_.troubles(); }
   // Behind the last record that next() has returned.
   [[nodiscard]] std::string cursor() const;
 
