@@ -42,7 +42,7 @@ queue_owner::queue_owner(program& in, const history& past, queue_history& jobs, 
 
 void queue_owner::create() {
   constexpr int8_t group_resource = 32;
-  constexpr int16_t too_old = 35, not_controller = 41;
+  constexpr int16_t too_old = 35, not_controller = 41, disk_is_full = 56;
   const auto again = [this] { program_.after(100 * millisecond, [this] { create(); }); };
   const auto& nodes = cluster_.sessions();
   auto& to = *nodes[program_.of().random().workload.below(nodes.size())];
@@ -58,7 +58,7 @@ void queue_owner::create() {
         if (!got) return again();
         const auto& told = got->responses.at(0);
         if (told.error_code == 0) return created_();
-        if (told.error_code != too_old && told.error_code != not_controller
+        if (told.error_code != too_old && told.error_code != not_controller && told.error_code != disk_is_full
             && !queue_coordinator::is_retriable(told.error_code))
           to.wrong(joined("a queue's settings are refused with error ", told.error_code, ": ",
                           told.error_message.value_or("")));
