@@ -70,10 +70,15 @@ class Shop(World):
         print(f"chaos: {time.monotonic() - self.began:6.1f} s: {text}", flush=True)
 
     def watch(self) -> None:
-        for each in (*self.clusters, self.pipeline, self.load, self.database.server):
-            each.check_running()
-        nodes = {f"{Path(cluster.root).name} {Path(node.home).name}": node for cluster in self.clusters for node in cluster.nodes}
-        self.samples.take({name: each.process.pid for name, each in {**nodes, **self.pipeline.workers}.items() if each.process})
+        for cluster in self.clusters:
+            cluster.check_running()
+        self.pipeline.check_running()
+        self.load.check_running()
+        self.database.server.check_running()
+        processes = {f"{Path(cluster.root).name} {Path(node.home).name}": node.process
+                     for cluster in self.clusters for node in cluster.nodes}
+        processes |= {name: worker.process for name, worker in self.pipeline.workers.items()}
+        self.samples.take({name: process.pid for name, process in processes.items() if process})
 
     def stop_workers(self, *names: str) -> None:
         for name in names:

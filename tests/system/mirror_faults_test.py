@@ -86,7 +86,7 @@ class MirrorFaults(MirrorWorld):
         self.until_state("forgotten", "incomplete", "lost its report", since=began)
         for topic, state in zip(repartitions, ("copying", "copying", "incomplete")):
             self.until_state(topic, state, since=began)
-        self.fails(3, r"trimmed\[0\] is incomplete", *self.promotion())
+        self.fails(3, r"trimmed\[0\] is incomplete", *self.promotion(), "--topic", "trimmed")
         self.assertEqual(self.records(self.node, "trimmed")[-15:], self.records(self.source, "trimmed"))
         self.assertIn(b"trimmed[0] is incomplete", self.ok("mirror", "promote", "--force", "--topic", "trimmed").out)
         self.ok("produce", "trimmed", stdin=b"own\n")
