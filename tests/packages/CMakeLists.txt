@@ -1,5 +1,5 @@
-# What users install, from nothing to a record read back: the Debian package, the image, the wheel, the C++ client. The first three run
-# in a Debian of our own, which needs root and, once, a network; without them they say so and are skipped.
+# What users install, from nothing to a record read back: the Debian package, the image, the wheel, the shop, the C++ client. All but the last
+# run in a Debian of our own, which needs root and, once, a network; without them they say so and are skipped.
 if(PESSOA_SANITIZE)
   return()
 endif()
@@ -25,5 +25,7 @@ packages_test("the image, and three containers that find each other" NEEDS debia
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/image_test.py ${debian} ${CMAKE_BINARY_DIR})
 packages_test("the wheel runs the README's program without a compiler" NEEDS debian_root debian_packages
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/wheel_test.py ${debian} ${packages})
+packages_test("the shop runs from them" NEEDS debian_root debian_packages
+  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_shop_test.py ${debian} ${packages})
 packages_test("the client, from a git URL and from libpessoa-dev" NEEDS debian_packages
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/client_test.py ${packages})
