@@ -24,7 +24,7 @@ foreach(headers pessoa_test_headers pessoa_actor_test_headers)
   endif()
 endforeach()
 
-# scripts/test gives ctest four slots for each core. A test that mostly waits takes one; one that keeps a core busy takes these.
+# scripts/test gives ctest three slots for each core. A test that mostly waits takes one; one that keeps a core busy takes these.
 set(busy_slots 2)
 
 # The COST of tests that take up to a minute. They start first, also in a new build tree, so that none is left running alone.
