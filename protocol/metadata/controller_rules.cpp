@@ -81,7 +81,8 @@ struct decider {
                                               : create_topic(request, image, random));
     if (auto* topic = image.find(request.name); topic != nullptr && out.refused.code == ec::none)
       out.outcome.topic = topic->id;
-    if (!out.records.empty()) out.outcome.topic = std::get<topic_created>(out.records.front()).topic;
+    else if (!out.records.empty())
+      out.outcome.topic = std::get<topic_created>(out.records.front()).topic;
     return out;
   }
   decision operator()(const alter_topic_request& request) const {

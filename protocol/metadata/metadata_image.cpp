@@ -390,13 +390,6 @@ metadata_image::first_states(const std::vector<partition_assignment>& wanted,
 
 result<void> metadata_image::take(const topic_created& r, metadata_index) {
   if (r.topic.is_nil()) return wrong("topic ", quoted(r.name), " has no id");
-  // Without partitions, the record completes the origins of a mirror that is about to be promoted.
-  if (const auto found = topics_.find(r.topic); found != topics_.end() && r.partitions.empty()) {
-    auto& mark = found->second.restore;
-    if (!mark.mirror || !mark.running) return wrong("topic ", r.topic, " gets origins and is no mirror");
-    mark.origins = r.restore.origins;
-    return {};
-  }
   if (find(r.topic)) return wrong("topic id ", r.topic, " exists");
   if (find(r.name)) return wrong("topic ", quoted(r.name), " exists");
   PESSOA_CHECK(check_topic_name(r.name));
@@ -414,6 +407,15 @@ result<void> metadata_image::take(const topic_created& r, metadata_index) {
   // An interrupted restore may have created it before.
   if (!r.restore.archived.archive.is_nil())
     std::erase_if(deleted_, [&](const topic_deleted& deleted) { return deleted.topic == r.topic; });
+  return {};
+}
+
+result<void> metadata_image::take(const origins_changed& r, metadata_index /*index*/) {
+  const auto found = topics_.find(r.topic);
+  if (found == topics_.end()) return wrong("topic ", r.topic, " gets origins and does not exist");
+  auto& mark = found->second.restore;
+  if (!mark.mirror || !mark.running) return wrong("topic ", r.topic, " gets origins and is no mirror");
+  mark.origins = r.origins;
   return {};
 }
 

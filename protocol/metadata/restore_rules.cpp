@@ -100,10 +100,7 @@ result<metadata_records> begin_restore(const create_topic_request& request, cons
     PESSOA_CHECK(check_source(*topic, request.restore_source));
     if (!tells_mirror_ends(request) || !topic->restore.running) return metadata_records{};
     PESSOA_CHECK(check_origins(request, image));
-    auto mark = topic->restore;
-    mark.origins = request.origins;
-    return metadata_records{
-        topic_created{topic->id, topic->name, topic->wanted_replicas, {}, {}, std::move(mark)}};
+    return metadata_records{origins_changed{topic->id, request.origins}};
   }
   if (tells_mirror_ends(request))
     return error{ec::unknown_topic, joined("topic ", quoted(request.name), " does not exist")};

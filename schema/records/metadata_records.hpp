@@ -101,6 +101,13 @@ struct topic_created {
   friend bool operator==(const topic_created&, const topic_created&) = default;
 };
 
+// Replaces the origins of a mirror, whose ends are known only when it is about to be promoted.
+struct origins_changed {
+  topic_id topic;
+  std::vector<topic_origin> origins;
+  friend bool operator==(const origins_changed&, const origins_changed&) = default;
+};
+
 // The restore of the topic has finished.
 struct topic_restored {
   topic_id topic;
@@ -294,6 +301,7 @@ using metadata_record =
                  partitions_added, partition_changed, producer_ids_allocated, feature_level_raised,
                  term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
                  node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
-                 moves_configured, topic_restored, access_changed, hold_changed, bucket_chosen>;
+                 moves_configured, topic_restored, access_changed, hold_changed, bucket_chosen,
+                 origins_changed>;
 
 } // namespace pessoa

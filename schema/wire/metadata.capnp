@@ -35,6 +35,7 @@ struct MetadataRecord {
     accessChanged @23 :Client.AccessChange;
     holdChanged @24 :HoldChanged;
     bucketChosen @25 :BucketChosen;
+    originsChanged @26 :OriginsChanged;
   }
 }
 
@@ -71,6 +72,7 @@ struct TopicCreated {
   mirror @8 :Bool;
   archived @9 :Client.ArchiveOrigin;
 }
+struct OriginsChanged { topic @0 :Client.Uuid; origins @1 :List(Client.TopicOrigin); }
 struct TopicDeleted {
   topic @0 :Client.Uuid;
   nameHash @1 :UInt64;       # only in snapshots

@@ -102,6 +102,11 @@ struct writer {
     fill_config(r.config, b);
     fill_assignments(r.partitions, b.initPartitions(static_cast<unsigned>(r.partitions.size())));
   }
+  void operator()(const origins_changed& r) {
+    auto b = out.initOriginsChanged();
+    write(r.topic, b.initTopic());
+    write_origins(r.origins, b.initOrigins(static_cast<unsigned>(r.origins.size())));
+  }
   void operator()(const access_changed& r) { write_access_change(r, out.initAccessChanged()); }
   void operator()(const topic_restored& r) { write(r.topic, out.initTopicRestored()); }
   void operator()(const topic_deleted& r) {
@@ -271,6 +276,12 @@ result<metadata_record> read_topic_created(TopicCreated::Reader in) {
   return metadata_record{std::move(r)};
 }
 
+result<metadata_record> read_origins_changed(OriginsChanged::Reader in) {
+  auto origins = read_origins(in.getOrigins());
+  if (!origins) return out_of_range("origin list");
+  return metadata_record{origins_changed{read<topic_id>(in.getTopic()), std::move(*origins)}};
+}
+
 result<metadata_record> read_hold_changed(HoldChanged::Reader in) {
   auto added = read_topic_ids(in.getAdded());
   auto released = read_topic_ids(in.getReleased());
@@ -365,6 +376,8 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
     PESSOA_TRY(auto change, read_access_change(in.getAccessChanged()));
     return metadata_record{std::move(change)};
   }
+  case MetadataRecord::ORIGINS_CHANGED:
+    return read_origins_changed(in.getOriginsChanged());
   case MetadataRecord::TOPIC_RESTORED:
     return metadata_record{topic_restored{read<topic_id>(in.getTopicRestored())}};
   case MetadataRecord::TOPIC_DELETED: {

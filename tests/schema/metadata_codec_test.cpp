@@ -67,6 +67,7 @@ std::vector<metadata_record> one_of_each() {
       topic_replicas_changed{topic, 5},
       node_removed{node_id{4}},
       moves_configured{true, 1U << 20U},
+      origins_changed{topic, {{topic_id{id()}, cut_id{id()}, {offset{9}}, {offset{7}}}}},
       topic_restored{topic},
       access_changed{
           {{"app",
