@@ -93,14 +93,14 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(26)) {
+    switch (draw(27)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test", small(6)};
     case 1:
       return node_record(node.value());
     case 2:
-      return topic_created{any_topic(),       "t" + std::to_string(draw(30)), 3, some_config(),
-                           some_partitions(), {draw(3), draw(2) == 0}};
+      return topic_created{any_topic(),       "t" + std::to_string(draw(30)),           3, some_config(),
+                           some_partitions(), {draw(3), draw(2) == 0, {}, draw(4) != 0}};
     case 3:
       return topic_deleted{known_topic()};
     case 4:
@@ -146,6 +146,9 @@ struct any_records : metadata_fixture {
       return any_hold();
     case 24:
       return bucket_chosen{archive_id{raw_id(1 + small(2))}, "/bucket", archive_id{raw_id(1)}, draw(2) == 0};
+    case 25:
+      return origins_changed{known_topic(),
+                             {{any_topic(), cut_id{raw_id(1)}, {offset{small(9)}}, {offset{0}}}}};
     default:
       return any_change();
     }

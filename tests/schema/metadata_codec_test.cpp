@@ -67,7 +67,6 @@ std::vector<metadata_record> one_of_each() {
       topic_replicas_changed{topic, 5},
       node_removed{node_id{4}},
       moves_configured{true, 1U << 20U},
-      origins_changed{topic, {{topic_id{id()}, cut_id{id()}, {offset{9}}, {offset{7}}}}},
       topic_restored{topic},
       access_changed{
           {{"app",
@@ -78,6 +77,7 @@ std::vector<metadata_record> one_of_each() {
           {{"User:*", resource_kind::topic, "*"}}},
       hold_changed{metadata_index{12}, 3, {topic}, {topic, topic}, true},
       bucket_chosen{archive_id{id()}, "s3://events/prod", archive_id{id()}, true},
+      origins_changed{topic, {{topic_id{id()}, cut_id{id()}, {offset{9}}, {offset{7}}}}},
   };
 }
 
