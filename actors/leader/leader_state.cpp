@@ -323,9 +323,12 @@ void leader_state::perform(answer_produce& answer) {
   if (command->restored && answer.outcome && answer.outcome->duplicate) {
     used_since_upkeep_ = files_open_ = true;
     env_->reads->post([log = log_, repeated = command, outcome = answer.outcome,
-                       compacted = config_.compacts(), env = env_, replica = replica_] {
+                       compacted = config_.compacts(), env = env_, replica = replica_,
+                       me = leader_actor{self}] {
       const auto same = check_repeated_batch(*log, repeated->facts.header, compacted);
       if (same) return repeated->reply->answer(outcome);
+      if (same.error().code == ec::offset_out_of_range)
+        return caf::anon_send(me, fetch_to_compare(log->key(), repeated, *outcome, compacted));
       repeated->reply->answer(after_failed_read(same.error(), log->key(), *env, replica));
     });
     open_.erase(found);

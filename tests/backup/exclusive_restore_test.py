@@ -128,6 +128,22 @@ class ExclusiveRestore(BackupWorld):
         self.restoring(steps)
         self.assertEqual(self.lines("orders"), ["first", "second", "third"])
 
+    def test_a_repeated_batch_is_compared_after_its_eviction(self):
+        self.node = self.start(self.path("archived"), "--bucket", self.path("bucket"), "--bucket-interval", "200ms", "--upkeep-interval", "100ms")
+
+        def is_evicted():
+            partitions = self.run_command("bucket", "--topic", "orders", "--output", "json").json()["partitions"]
+            return [each["localStart"] for each in partitions] == [2]
+
+        async def steps():
+            await self.store(stored(0, b"first"), stored(1, b"second"))
+            self.until(is_evicted, "the batches are evicted")
+            self.assertRegex((await self.send(stored(1, b"SECOND"))).error.message, "offset 1 of .* has another batch")
+            await self.store(stored(1, b"second"), stored(2, b"third"))
+
+        self.restoring(steps, ["local.retention.bytes=0", "local.retention.ms=1"])
+        self.assertEqual(self.lines("orders"), ["first", "second", "third"])
+
     def test_a_batch_may_be_repeated_after_its_compaction(self):
         async def steps():
             batches = [stored(offset, b"%d" % offset) for offset in range(10)]
