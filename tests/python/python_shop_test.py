@@ -27,7 +27,7 @@ def home(monkeypatch):
 
 
 def check_that_wrong_data_is_found(root, variables):
-    from checker import await_exact_results, differences, why_not_evicted
+    from checker import await_exact_results, differences, spelt_as, why_not_evicted
     from clusters import Site
     from postgres import Psql, find_programs
     from programs import Failure
@@ -35,6 +35,8 @@ def check_that_wrong_data_is_found(root, variables):
     site = Site(root / "main", variables["PESSOA_BOOTSTRAP"], "", list(root.glob("main/node-?")))
     database = Psql(find_programs(), variables)
     pipeline = SimpleNamespace(site=site, database=database, outbox=root / "outbox", check_running=lambda: None)
+    right, wrong = (spelt_as(database, "orders", [f'{{"amount": "{amount}"}}']) for amount in ("12.34", "12.341"))
+    assert right != wrong
     database.sql("reporting", """
         INSERT INTO sales SELECT * FROM sales LIMIT 1;
         UPDATE revenue SET total = total + 0.01 WHERE (land, day) = (SELECT land, day FROM revenue LIMIT 1);
