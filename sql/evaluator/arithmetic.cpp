@@ -36,38 +36,55 @@ value compute_decimals(char sign, const value& a, const value& b) {
   return compute(sign, std::get<decimal>(a), std::get<decimal>(b));
 }
 
-__int128_t micros_of(const value& of) {
-  const auto* time = std::get_if<time_value>(&of);
-  return time != nullptr ? time->micros : std::get<interval_value>(of).micros;
+interval_value make_interval(__int128_t micros, int64_t days) {
+  if (days > INT32_MAX || days < INT32_MIN) throw data_error{"the days of an interval do not fit 32 bits"};
+  return {within_64_bits(micros, "an interval"), static_cast<int32_t>(days)};
 }
 
-value compute_time(char sign, const value& a, const value& b) {
-  return make_time(compute(sign, micros_of(a), micros_of(b)));
+// Days keep the local time of day, and the rest follows them.
+value move_time(char sign, time_value time, interval_value span, const time_zone& zone) {
+  if (span.days != 0) {
+    const auto moved =
+        make_time(compute<__int128_t>(sign, time.micros, __int128_t{span.days} * micros_per_day));
+    time.micros = zone.to_utc(moved.micros + zone.offset_at(time.micros));
+  }
+  return make_time(compute<__int128_t>(sign, time.micros, span.clock_micros()));
+}
+
+value subtract_times(char /*sign*/, const value& a, const value& b) {
+  return interval_in_days(std::get<time_value>(a).micros - std::get<time_value>(b).micros);
 }
 
 value compute_interval(char sign, const value& a, const value& b) {
-  return interval_value{within_64_bits(compute(sign, micros_of(a), micros_of(b)), "an interval")};
+  const auto left = std::get<interval_value>(a), right = std::get<interval_value>(b);
+  return make_interval(compute<__int128_t>(sign, left.micros, right.micros),
+                       compute<int64_t>(sign, left.days, right.days));
 }
 
+// A fraction of a day becomes hours.
 value scale_interval(char sign, const value& a, const value& b) {
   if (std::holds_alternative<decimal>(a)) return scale_interval(sign, b, a);
-  return interval_value{
-      make_integer(compute(sign, decimal{std::get<interval_value>(a).micros}, std::get<decimal>(b)))};
+  const auto span = std::get<interval_value>(a);
+  const auto scaled = [&](const decimal& micros) {
+    return make_integer(compute(sign, micros, std::get<decimal>(b)));
+  };
+  return make_interval(scaled(decimal{span.micros}),
+                       scaled(decimal{span.days} * decimal{micros_per_day}) / micros_per_day);
 }
 
 struct signature {
   std::string_view signs;
   type left, right, result;
-  value (*apply)(char sign, const value& a, const value& b);
+  value (*apply)(char sign, const value& a, const value& b); // null: move_time()
 };
 
 // The first that fits is taken: a member is a number if it can be, a time beside an interval or before a time, and an
 // interval after a plus behind a time.
 constexpr signature signatures[] = {{"+-*/%", type::bigint, type::bigint, type::bigint, compute_integers},
                                     {"+-*/%", type::numeric, type::numeric, type::numeric, compute_decimals},
-                                    {"-", type::timestamp, type::timestamp, type::interval, compute_interval},
-                                    {"+-", type::timestamp, type::interval, type::timestamp, compute_time},
-                                    {"+", type::interval, type::timestamp, type::timestamp, compute_time},
+                                    {"-", type::timestamp, type::timestamp, type::interval, subtract_times},
+                                    {"+-", type::timestamp, type::interval, type::timestamp, nullptr},
+                                    {"+", type::interval, type::timestamp, type::timestamp, nullptr},
                                     {"+-", type::interval, type::interval, type::interval, compute_interval},
                                     {"*/", type::interval, type::numeric, type::interval, scale_interval},
                                     {"*", type::numeric, type::interval, type::interval, scale_interval}};
@@ -110,9 +127,8 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
       return make_strict(
           each.result, std::move(arguments),
           [sign, zone = compiler.zone(), time = each.left == type::timestamp ? size_t{0} : 1](auto& given) {
-            auto moved = compute_time(sign, given[0], given[1]);
-            zone.note_move(std::get<time_value>(given[time]).micros, std::get<time_value>(moved).micros);
-            return moved;
+            return move_time(sign, std::get<time_value>(given[time]),
+                             std::get<interval_value>(given[1 - time]), zone);
           });
     return make_strict(each.result, std::move(arguments),
                        [sign, apply = each.apply](auto& given) { return apply(sign, given[0], given[1]); });

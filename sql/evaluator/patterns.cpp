@@ -9,6 +9,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <mutex>
 
@@ -17,6 +18,20 @@ namespace pessoa::sql {
 namespace {
 
 constexpr size_t expression_bytes_max = 1 << 20;
+// Each repetition of a class of letters takes about 25 KiB. Few expressions of a process may be that large, since the
+// console compiles those of its users.
+constexpr int64_t large_expression_bytes_max = 16 << 20;
+constexpr int large_expressions_max = 16;
+
+std::shared_ptr<const RE2> compile_large(const std::string& pattern, RE2::Options options, size_t position) {
+  static std::atomic<int> count = 0;
+  options.set_max_mem(large_expression_bytes_max);
+  const std::shared_ptr<std::atomic<int>> slot{&count, [](std::atomic<int>* of) { --*of; }};
+  if (++count > large_expressions_max)
+    throw refusal{position, "too many regular expressions repeat a class of letters that often",
+                  "repeat a class with + instead of a count"};
+  return {new RE2{pattern, options}, [slot](const RE2* compiled) { delete compiled; }};
+}
 
 // As they are written between brackets. A ^ in front of the name gives the other characters.
 const std::string& ranges_of_class(const std::string& name) {
@@ -122,6 +137,8 @@ regular_expression::regular_expression(const std::string& pattern, bool ignores_
   }
   if (wide == pattern) return;
   compiled_ = std::make_shared<const RE2>(wide, options);
+  if (compiled_->error_code() == RE2::ErrorPatternTooLarge)
+    compiled_ = compile_large(wide, options, position);
   if (wide.size() > expression_bytes_max || !compiled_->ok())
     throw refusal{position, "the regular expression is too large with the letters of all scripts",
                   "repeat a class with + instead of a count, or list its characters, as in [A-Za-z0-9_]"};

@@ -17,6 +17,7 @@ struct shifted_time {
   const syntax* base;
   int64_t shift = 0;
   bool is_time = false; // its type or its shift shows that it is no number
+  int64_t slack = 0;    // by which a change of the clocks can alter the shift
 };
 
 shifted_time split_shift(const syntax& operand, const expression_compiler& compiler) {
@@ -31,6 +32,8 @@ shifted_time split_shift(const syntax& operand, const expression_compiler& compi
           throw refusal{operand.position, "the streams of a join are at most 100 years apart",
                         "shorten the interval"};
         out = {&operand.arguments[1 - i], adds ? micros : -micros, true};
+        if (!is_null(span) && std::get<interval_value>(span).days != 0)
+          out.slack = compiler.zone().offset_range_micros();
       }
   while (out.base->of == syntax::kind::cast && out.base->name == "timestamptz")
     out.base = &out.base->arguments.front();
@@ -88,7 +91,8 @@ private:
     found.times = {*first.base, *second.base};
     found.is_time = found.is_time || first.is_time || second.is_time;
     found.operands.insert({&earlier, &later});
-    const auto bound = first.shift - second.shift;
+    const auto bound =
+        first.shift - second.shift + (first_is_earlier ? -1 : 1) * (first.slack + second.slack);
     if (first_is_earlier)
       found.lower = std::max(found.lower.value_or(bound), bound);
     else

@@ -112,8 +112,8 @@ std::optional<int64_t> interval_unit(std::string_view word) {
   return std::nullopt;
 }
 
-// One amount with its unit, or a clock's reading.
-std::optional<__int128_t> take_interval_part(field_reader& in) {
+// One amount with its unit, or a clock's reading. Adds its calendar days to `days`.
+std::optional<__int128_t> take_interval_part(field_reader& in, __int128_t& days) {
   const auto amount = split_number(in.take_all("+-.0123456789"));
   const auto whole = amount ? shifted_integer({.whole = amount->whole}, 0) : std::nullopt;
   if (!whole) return std::nullopt;
@@ -127,14 +127,15 @@ std::optional<__int128_t> take_interval_part(field_reader& in) {
     constexpr int64_t one = 1'000'000'000'000'000'000;
     const __int128_t fraction = shifted_integer({.fraction = amount->fraction}, 18).value_or(0);
     micros = __int128_t{*whole} * *unit + (fraction * *unit + one / 2) / one;
+    if (*unit >= micros_per_day) days += (amount->negative ? -micros : micros) / micros_per_day;
   }
   return amount->negative ? -micros : micros;
 }
 
-// Requires: 0 <= micros < micros_per_day.
-std::string format_clock(int64_t micros) {
-  auto text = fmt::format("{:02}:{:02}:{:02}", micros / micros_per_hour, micros / micros_per_minute % 60,
-                          micros / micros_per_second % 60);
+// Requires: neither is negative.
+std::string format_clock(int64_t hours, int64_t micros) {
+  auto text = fmt::format("{:02}:{:02}:{:02}", hours + micros / micros_per_hour,
+                          micros / micros_per_minute % 60, micros / micros_per_second % 60);
   if (micros % micros_per_second == 0) return text;
   text += fmt::format(".{:06}", micros % micros_per_second);
   return text.erase(text.find_last_of(decimal_digits.substr(1)) + 1);
@@ -187,29 +188,32 @@ std::string format_rfc3339(int64_t micros) {
   const ch::year_month_day date{ch::sys_days{ch::days{day}}};
   return fmt::format("{:04}-{:02}-{:02}T{}Z", static_cast<int>(date.year()),
                      static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                     format_clock(micros - day * micros_per_day));
+                     format_clock(0, micros - day * micros_per_day));
 }
 
-std::optional<int64_t> parse_interval(std::string_view text) {
+std::optional<interval_value> parse_interval(std::string_view text) {
   const auto lower = lower_case(text);
   field_reader in{lower};
-  __int128_t total = 0;
+  __int128_t total = 0, days = 0;
   in.take_all(" ");
   do {
-    const auto part = take_interval_part(in);
+    const auto part = take_interval_part(in, days);
     if (!part || in.failed()) return std::nullopt;
     total += *part;
-    if (total > INT64_MAX || total < -INT64_MAX) return std::nullopt;
+    if (total > INT64_MAX || total < -INT64_MAX || days > INT32_MAX || days < INT32_MIN) return std::nullopt;
     in.take_all(" ");
   } while (!in.rest().empty());
-  return static_cast<int64_t>(total);
+  return interval_value{static_cast<int64_t>(total), static_cast<int32_t>(days)};
 }
 
-std::string format_interval(int64_t micros) {
-  const auto days = micros / micros_per_day, rest = micros % micros_per_day;
-  auto clock = (rest < 0 ? "-" : "") + format_clock(std::abs(rest));
-  if (days == 0) return clock;
-  return fmt::format("{} {}{}", days, days == 1 ? "day" : "days", rest == 0 ? "" : " " + clock);
+std::string format_interval(interval_value span) {
+  const auto rest = span.clock_micros(), size = rest < 0 ? -rest : rest;
+  const auto* plus = span.days < 0 ? "+" : "";
+  auto clock = (rest < 0 ? "-" : plus)
+               + format_clock(static_cast<int64_t>(size / micros_per_hour),
+                              static_cast<int64_t>(size % micros_per_hour));
+  if (span.days == 0) return clock;
+  return fmt::format("{} {}{}", span.days, span.days == 1 ? "day" : "days", rest == 0 ? "" : " " + clock);
 }
 
 } // namespace pessoa::sql

@@ -37,9 +37,20 @@ std::optional<int64_t> parse_epoch_time(std::string_view number, std::optional<t
 // RFC 3339 in UTC, with the fraction that it needs: 2026-01-05T10:00:05.25Z.
 std::string format_rfc3339(int64_t micros);
 
+struct interval_value {
+  int64_t micros = 0; // of all of it, with 24 hours for a day; intervals compare by this
+  int32_t days = 0;   // the part that moves a time by the calendar
+
+  [[nodiscard]] __int128_t clock_micros() const { return micros - __int128_t{days} * micros_per_day; }
+};
+// With a day for each 24 hours.
+constexpr interval_value interval_in_days(int64_t micros) {
+  return {micros, static_cast<int32_t>(micros / micros_per_day)};
+}
+
 // "90 minutes", "1h 30m", "1 day 02:00:00". None for months and years, whose length varies, and for a bare number.
-std::optional<int64_t> parse_interval(std::string_view text);
-// "1 day 02:00:00", as PostgreSQL prints the difference of two times.
-std::string format_interval(int64_t micros);
+std::optional<interval_value> parse_interval(std::string_view text);
+// "1 day 02:00:00" or "26:00:00", as PostgreSQL prints them.
+std::string format_interval(interval_value span);
 
 } // namespace pessoa::sql

@@ -12,7 +12,7 @@ namespace pessoa::sql {
 struct time_zone::rules {
   std::string name;
   cctz::time_zone zone = cctz::utc_time_zone();
-  std::atomic<bool> has_notice = false, reported = false;
+  std::atomic<bool> assumed = false, reported = false;
 };
 
 namespace {
@@ -69,24 +69,26 @@ std::optional<int64_t> time_zone::parse_calendar(std::string_view text) const {
   const auto time = parse_calendar_time(text);
   if (!time) return std::nullopt;
   if (time->has_zone) return time->micros;
-  if (rules_->name.empty()) rules_->has_notice.store(true, std::memory_order_relaxed);
+  if (rules_->name.empty()) rules_->assumed.store(true, std::memory_order_relaxed);
   const auto utc = to_utc(time->micros);
   if (utc < time_micros_min || utc > time_micros_max) return std::nullopt;
   return utc;
 }
 
-void time_zone::note_move(int64_t from_micros, int64_t to_micros) const {
-  if (std::abs(to_micros - from_micros) >= micros_per_day && !rules_->has_notice
-      && offset_at(from_micros) != offset_at(to_micros))
-    rules_->has_notice.store(true, std::memory_order_relaxed);
+int64_t time_zone::offset_range_micros() const {
+  const auto& zone = rules_->zone;
+  cctz::time_point<cctz::seconds> at{cctz::seconds{time_micros_min / micros_per_second}};
+  int least = zone.lookup(at).offset, most = least;
+  for (cctz::time_zone::civil_transition next; zone.next_transition(at, &next);) {
+    at = std::max(at + cctz::seconds{1}, zone.lookup(next.to).trans);
+    least = std::min(least, zone.lookup(at).offset);
+    most = std::max(most, zone.lookup(at).offset);
+  }
+  return (most - least) * micros_per_second;
 }
 
 std::optional<std::string> time_zone::take_notice() const {
-  if (!rules_->has_notice || rules_->reported.exchange(true)) return std::nullopt;
-  if (!rules_->name.empty())
-    return "an interval has crossed a change of the clocks in " + rules_->name
-           + ", and its days have 24 hours; for the next midnight write "
-             "date_trunc('day', date_trunc('day', at) + interval '36 hours')";
+  if (!rules_->assumed || rules_->reported.exchange(true)) return std::nullopt;
   return "times without a zone are read as UTC; --time-zone chooses another";
 }
 

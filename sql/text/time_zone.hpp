@@ -31,10 +31,9 @@ public:
   [[nodiscard]] std::optional<int64_t> parse_time(std::string_view text) const;
   // A calendar time alone.
   [[nodiscard]] std::optional<int64_t> parse_calendar(std::string_view text) const;
-  // An interval has moved a time. PostgreSQL would count its days by the calendar.
-  void note_move(int64_t from_micros, int64_t to_micros) const;
-  // The notice for the user, once, after the default has been applied to a time without a zone, or after days have moved a
-  // time across a change of the clocks.
+  // Its largest offset minus its smallest: calendar days differ from as many times 24 hours by no more.
+  [[nodiscard]] int64_t offset_range_micros() const;
+  // The notice for the user, once, after the default has been applied to a time without a zone.
   [[nodiscard]] std::optional<std::string> take_notice() const;
 
 private:

@@ -71,6 +71,7 @@ std::optional<int> compare_members(const value& a, const value& b, const time_zo
 }
 
 value normalized(const value& of) {
+  if (const auto* span = std::get_if<interval_value>(&of)) return interval_in_days(span->micros);
   if (const auto* number = std::get_if<json_number>(&of)) {
     const auto parts = split_number(number->text);
     if (!parts) return of;

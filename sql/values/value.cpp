@@ -32,8 +32,8 @@ std::optional<int64_t> as_time(const value& from, const time_zone& zone) {
   return text != nullptr ? zone.parse_time(*text) : parse_epoch_time(to_text(from));
 }
 
-std::optional<int64_t> as_interval(const value& from) {
-  if (const auto* span = std::get_if<interval_value>(&from)) return span->micros;
+std::optional<interval_value> as_interval(const value& from) {
+  if (const auto* span = std::get_if<interval_value>(&from)) return *span;
   const auto* text = std::get_if<std::string>(&from);
   return text != nullptr ? parse_interval(*text) : std::nullopt;
 }
@@ -85,8 +85,7 @@ value convert(const value& from, type to, const time_zone& zone) {
         or_fail(as_time(from, zone), from,
                 "a time such as 2026-01-05T10:00:00Z, or a number since 1970 of 9 digits or more")};
   case type::interval:
-    return interval_value{
-        or_fail(as_interval(from), from, "an interval in weeks or smaller units, such as '90 minutes'")};
+    return or_fail(as_interval(from), from, "an interval in weeks or smaller units, such as '90 minutes'");
   default:
     return or_fail(as_number(from), from, "a number");
   }
@@ -99,7 +98,7 @@ std::string to_text(const value& of) {
   if (const auto* number = std::get_if<decimal>(&of)) return number->to_string();
   if (const auto* time = std::get_if<time_value>(&of)) return format_rfc3339(time->micros);
   const auto* span = std::get_if<interval_value>(&of);
-  return span != nullptr ? format_interval(span->micros) : std::string{};
+  return span != nullptr ? format_interval(*span) : std::string{};
 }
 
 void append_json(std::string& out, const value& of) {

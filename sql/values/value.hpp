@@ -1,6 +1,7 @@
 // The types and values of SQL, and the conversions between them (docs/reference/sql.md).
 #pragma once
 
+#include "sql/text/time_text.hpp"
 #include "sql/text/time_zone.hpp"
 #include "sql/values/data_error.hpp"
 #include "sql/values/decimal.hpp"
@@ -18,9 +19,6 @@ constexpr bool is_number(type of) { return of == type::bigint || of == type::num
 std::string name_of(type of);
 
 struct time_value {
-  int64_t micros = 0;
-};
-struct interval_value {
   int64_t micros = 0;
 };
 // As the record spells it.

@@ -54,7 +54,11 @@ void append_value(std::string& out, const value& of) {
   if (const auto* tree = std::get_if<json_tree>(&of)) return append_bytes(out += 'j', tree->text);
   if (const auto* whole = std::get_if<int64_t>(&of)) return append_integer(out += 'i', *whole);
   if (const auto* time = std::get_if<time_value>(&of)) return append_integer(out += '@', time->micros);
-  if (const auto* span = std::get_if<interval_value>(&of)) return append_integer(out += 'v', span->micros);
+  if (const auto* span = std::get_if<interval_value>(&of)) {
+    if (span->days == 0) return append_integer(out += 'v', span->micros);
+    append_integer(out += 'c', span->micros);
+    return append_integer(out, span->days);
+  }
   if (const auto* number = std::get_if<decimal>(&of)) {
     if (!number->units()) return append_bytes(out += 'w', number->to_string());
     append_integer(out += 'd', *number->units());
@@ -100,6 +104,8 @@ value take_value(std::string_view& in) {
     return time_value{take_integer(in)};
   case 'v':
     return interval_value{take_integer(in)};
+  case 'c':
+    return interval_value{take_integer(in), static_cast<int32_t>(take_integer(in))};
   case 'x':
     return json_number{take_bytes(in)};
   case 'j':

@@ -12,8 +12,11 @@ from world import BINARY, PATIENCE, Ended
 
 COUNT = int(os.environ.get("PESSOA_STATEMENTS", "400"))
 SEED = int(os.environ.get("PESSOA_SEED", "1"))
-CLASSES = [r"\w+", r"\W+", r"\S+", r"\s(.)", r"[\w.-]+$", r"[-\w]+$", r"[\W_]+", r"[^\W\d]+", r"[]\w]+\\", r"\\w", r"\[?\w{3,20}",
+CLASSES = [r"\w+", r"\W+", r"\S+", r"\s(.)", r"[\w.-]+$", r"[-\w]+$", r"[\W_]+", r"[^\W\d]+", r"[]\w]+\\", r"\\w", r"\[?\w{3,64}",
            r"(?i)é\w+", "[^[:alpha:]]+", *(f"[[:{name}:]]+" for name in "alpha alnum upper lower punct space word graph print".split())]
+SPANS = [*(f"interval '{text}'" for text in ("1 day", "24 hours", "1.5 days", "1.5 weeks", "-1 day +02:00:00", "210 days -30 hours")),
+         "interval '3 days' / 2", "interval '3 days' / 3", "interval '12 hours' * 2", "-interval '1 day' * 2.5",
+         "interval '2 days' - interval '24 hours'", "timestamptz '2026-01-03' - timestamptz '2026-01-01 12:00'"]
 ATTEMPT = """CREATE FUNCTION attempt(query text) RETURNS text LANGUAGE plpgsql AS $$
     DECLARE result text;
     BEGIN EXECUTE 'SELECT coalesce(jsonb_agg(t), ''[]'') FROM (' || query || ') t' INTO result; RETURN result;
@@ -46,6 +49,14 @@ class AgainstPostgres(SqlWorld):
             [theirs] = server.sql("oracle", f"SELECT attempt({quoted(query)})")
             self.assertEqual(self.select(query), parse(theirs), text)
 
+    def compare_changes_of_the_clocks(self, server):
+        for time in ("2026-03-28 01:30", "2026-03-30 00:00", "2026-10-24 01:30", "2026-10-25 00:30Z"):
+            query = "SELECT " + ", ".join(
+                f"extract(epoch from timestamptz '{time}' + ({span})) AS a{n}, extract(epoch from timestamptz '{time}' - ({span})) AS b{n},"
+                f"({span})::text AS c{n}" for n, span in enumerate(SPANS))
+            [theirs] = server.sql("oracle", f"SET timezone = 'Europe/Lisbon'; SELECT attempt({quoted(query)})")
+            self.assertEqual(self.select(query, "--time-zone", "Europe/Lisbon"), parse(theirs), time)
+
     def test_generated_statements(self):
         rng = random.Random(SEED)
         server = Postgres(self.addCleanup, "fsync=off", "timezone=UTC", "jit=off")
@@ -53,7 +64,9 @@ class AgainstPostgres(SqlWorld):
         generator = Generator(rng)
         statements = [generator.statement() for _ in range(COUNT)]
         answers = server.sql("oracle", ATTEMPT + "".join(f"SELECT attempt({quoted(each.theirs)});\n" for each in statements))
-        self.compare_classes_of_characters(server)
+        for compare in (self.compare_classes_of_characters, self.compare_changes_of_the_clocks):
+            with self.subTest(compare.__name__):
+                compare(server)
         differences, failures, rows = [], 0, 0
         for statement, theirs in zip(statements, map(parse, answers), strict=True):
             ours = self.run_directly(statement.ours)

@@ -146,8 +146,9 @@ class Select(SqlWorld):
         self.assertIn(b"read as UTC", self.ok("sql", "SELECT at::timestamptz FROM t").err)
         self.assertEqual(self.column("SELECT at::timestamptz, date_trunc('day', at), extract(hour from at) FROM t", "--time-zone",
                                      "Europe/Lisbon"), ["2026-06-30T23:30:00Z", "2026-06-30T23:00:00Z", 0])
-        for moved, crosses in (("at + interval '30 days'", False), ("interval '120 days' + at", True), ("at - interval '120 days'", True)):
-            self.assertEqual(b"24 hours" in self.ok("sql", "--time-zone", "Europe/Lisbon", f"SELECT {moved} FROM t").err, crosses)
+        self.stream("days", [{"k": 1, "at": "2026-10-24 12:00", "span": "24h"}, {"k": 1, "at": "2026-10-25 12:00", "span": "1 day"}])
+        self.assertEqual(self.column("SELECT count(*), count(DISTINCT b.span::interval) FROM days a JOIN days b ON a.k = b.k "
+                                     "AND b.at BETWEEN a.at AND a.at + interval '1 day'", "--time-zone", "Europe/Lisbon"), [3, 1])
         self.fails(2, "not a time zone", "sql", "--time-zone", "Lisbon", "SELECT 1")
 
     def test_a_bad_record_is_named_or_skipped_and_counted(self):

@@ -52,7 +52,7 @@ TEST_CASE("sql text: a zone applies only to times without one, and follows its c
 
 TEST_CASE("sql text: an interval has units of a fixed length") {
   for (const char* text : {"1 day 02:00:00", "26h", "1560 MINUTES", "1.5 days -10 hours", "26:00"})
-    CHECK(format_interval(parse_interval(text).value_or(0)) == "1 day 02:00:00");
+    CHECK(parse_interval(text).value_or(interval_value{}).micros == 26 * micros_per_hour);
   for (const char* text : {"", "5", "1 month", "1 year", "hour", "1 day ago", "999999999999 weeks"})
     CHECK_FALSE(parse_interval(text));
 }
