@@ -4,6 +4,7 @@
 #include "schema/probes.hpp"
 
 #include <algorithm>
+#include <bit>
 
 namespace pessoa::persistence {
 
@@ -11,6 +12,29 @@ namespace {
 
 constexpr uint64_t range_bytes_max = 4u << 20;
 constexpr int evictions_per_job = 64;
+
+// Adds to a range_queue, and drops the ranges of deleted segments whenever its size reaches a power of two: with small segments
+// they would take much memory before the budget is used up. `last` is a segment's number for this queue.
+template <class Queue, class Range>
+void add_and_prune(Queue& queue, Range range, segment_pages& pages, uint64_t segment_pages::*last) {
+  constexpr size_t pruned_size_min = 64;
+  const auto size_before = queue.ranges.size();
+  pages.*last = queue.add(std::move(range), pages.*last);
+  const auto size = queue.ranges.size();
+  if (size == size_before || size < pruned_size_min || !std::has_single_bit(size)) return;
+  if (std::ranges::none_of(queue.ranges, [](const Range& each) { return each.file.expired(); })) return;
+  auto number = queue.first_number;
+  for (auto& each : std::exchange(queue.ranges, {})) {
+    if (const auto file = each.file.lock()) {
+      if (auto& newest = file->pages().*last; newest == number)
+        newest = queue.first_number + queue.ranges.size();
+      queue.ranges.push_back(std::move(each));
+    } else {
+      queue.bytes -= each.bytes.end - each.bytes.begin;
+    }
+    ++number;
+  }
+}
 
 } // namespace
 
@@ -51,7 +75,7 @@ void page_cache::written(const std::shared_ptr<segment>& file, byte_range bytes,
   std::lock_guard lock{mutex_};
   auto& pages = file->pages();
   pages.cached_from = std::min(pages.cached_from, bytes.begin);
-  pages.last_written = written_.add({file, bytes, log, next}, pages.last_written);
+  add_and_prune(written_, cached_range{file, bytes, log, next}, pages, &segment_pages::last_written);
   start_evicting();
 }
 
@@ -61,7 +85,8 @@ bool page_cache::read(const std::shared_ptr<segment>& file, byte_range bytes) {
   note_reader(pages, bytes);
   if (bytes.begin >= pages.cached_from) return false;
   PESSOA_PROBE("cold_read");
-  pages.last_read = read_.add({file, {bytes.begin, std::min(bytes.end, pages.cached_from)}}, pages.last_read);
+  add_and_prune(read_, cached_range{file, {bytes.begin, std::min(bytes.end, pages.cached_from)}}, pages,
+                &segment_pages::last_read);
   start_evicting();
   return true;
 }

@@ -1,4 +1,5 @@
 #include "persistence/log/page_cache.hpp"
+#include "persistence/log/segment.hpp"
 #include "tests/support/log_fixture.hpp"
 #include "tests/support/step_pool.hpp"
 
@@ -99,4 +100,19 @@ TEST_CASE_METHOD(page_cache_fixture, "page cache: a closed log leaves the budget
   pool.run();
   CHECK(evicted.empty());
   CHECK(cache.current_usage().cached_bytes <= budget);
+}
+
+TEST_CASE_METHOD(page_cache_fixture,
+                 "page cache: deleted segments are forgotten before the budget is used up", "[persistence]") {
+  for (int i = 0; i < 1000; ++i) {
+    cache.written(std::make_shared<segment>(disk.env(), "deleted", partition_key{}, offset{i}), {0, 1},
+                  offset{i + 1}, {});
+    if (i % 50 == 49) fill(1);
+  }
+  CHECK(cache.current_usage().cached_bytes - log->size_bytes() < 64);
+  fill(300);
+  uint64_t next = 0;
+  for (const auto& range : evicted[segment_path()])
+    CHECK(std::exchange(next, range.end) == range.begin);
+  CHECK(next > 0);
 }
