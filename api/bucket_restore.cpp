@@ -69,7 +69,8 @@ public:
   [[nodiscard]] kj::Promise<result<archived_partition>> partition(const partition_key& key,
                                                                   bool number_only) const {
     using outcome = result<archived_partition>;
-    return newest_number(protocol::partition_folder(archive_, key), "")
+    return (number_only ? newest_number(protocol::partition_folder(archive_, key), "")
+                        : verified_newest_number(key))
         .then([self = *this, key,
                number_only](const result<protocol::object_number>& number) -> kj::Promise<outcome> {
           if (!number) return outcome{number.error()};
@@ -172,6 +173,38 @@ private:
           const auto& key = listed->objects.front().key;
           if (const auto number = protocol::number_of_key(folder, key)) return outcome{*number};
           return self.newest_number(folder, key);
+        });
+  }
+
+  // Without a receipt, one that names no object.
+  [[nodiscard]] kj::Promise<result<protocol::upload_receipt>> receipt(const partition_key& partition) const {
+    using outcome = result<protocol::upload_receipt>;
+    const auto key = protocol::receipt_key(archive_, partition);
+    return ask<bytes>([&](auto done) { store().read(key, 0, protocol::receipt_bytes_max, std::move(done)); })
+        .then([self = *this, key](const result<bytes>& data) -> kj::Promise<outcome> {
+          if (!data && data.error().code == ec::not_found) return outcome{protocol::upload_receipt{}};
+          if (!data) return outcome{data.error()};
+          if (auto value = protocol::decode_receipt(*data)) return value;
+          return self.decoded(key, protocol::receipt_bytes_max, protocol::decode_receipt, true);
+        });
+  }
+
+  // The receipt is read first, because its cluster may still upload. Error also: not_found, if it names a newer object.
+  [[nodiscard]] kj::Promise<result<protocol::object_number>>
+  verified_newest_number(const partition_key& key) const {
+    using outcome = result<protocol::object_number>;
+    return receipt(key).then(
+        [self = *this, key](const result<protocol::upload_receipt>& found) -> kj::Promise<outcome> {
+          if (!found) return outcome{found.error()};
+          return self.newest_number(protocol::partition_folder(self.archive_, key), "")
+              .then([self, key, uploaded = *found](const outcome& number) -> outcome {
+                if (!number || *number >= uploaded.object) return number;
+                return error{ec::not_found,
+                             joined("object ", protocol::object_key(self.archive_, key, uploaded.object),
+                                    " is missing in ", self.store().name(), ": ",
+                                    protocol::receipt_key(self.archive_, key),
+                                    " says that it was uploaded, and ends at offset ", uploaded.end)};
+              });
         });
   }
 

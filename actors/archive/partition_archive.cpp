@@ -5,14 +5,15 @@ namespace pessoa::actors {
 void partition_archive::advance() {
   uploads.advance();
   chain.advance();
+  receipts.advance();
   trim();
   sweeper.advance();
 }
 
 std::optional<instant> partition_archive::next_deadline() const {
   auto due = chain.next_deadline();
-  for (const auto next :
-       {uploads.next_deadline(), eviction.next_deadline(), sweeper.next_deadline(), objects.next_deadline()})
+  for (const auto next : {uploads.next_deadline(), receipts.next_deadline(), eviction.next_deadline(),
+                          sweeper.next_deadline(), objects.next_deadline()})
     due = earlier_of(due, next);
   return due;
 }
@@ -28,9 +29,10 @@ void partition_archive::trim() {
 
 void partition_archive::fill(archive_report& report) const {
   report.what = uploads.state();
-  report.failure = chain.failure()     ? chain.failure()
-                   : uploads.failure() ? uploads.failure()
-                                       : sweeper.failure();
+  report.failure = chain.failure()      ? chain.failure()
+                   : uploads.failure()  ? uploads.failure()
+                   : receipts.failure() ? receipts.failure()
+                                        : sweeper.failure();
   if (report.failure && report.what != archive_report::state::stuck)
     report.what = archive_report::state::failing;
   report.damage = objects.damage();

@@ -5,6 +5,7 @@
 #include "actors/archive/evictor.hpp"
 #include "actors/archive/object_sweeper.hpp"
 #include "actors/archive/path_retention.hpp"
+#include "actors/archive/receipt_writer.hpp"
 #include "actors/archive/uploader.hpp"
 
 namespace pessoa::actors {
@@ -16,6 +17,7 @@ struct partition_archive {
   object_reader objects{context};
   object_chain chain{context, objects};
   uploader uploads{context, objects, chain};
+  receipt_writer receipts{context, chain};
   path_retention retention{context, objects, chain};
   evictor eviction{context, objects, chain};
   object_sweeper sweeper{context, chain};

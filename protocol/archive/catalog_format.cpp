@@ -1,5 +1,6 @@
 #include "protocol/archive/catalog_format.hpp"
 
+#include "protocol/archive/object_format.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/endian.hpp"
 #include "schema/base/joined.hpp"
@@ -12,7 +13,7 @@ namespace pessoa::protocol {
 
 namespace {
 
-constexpr std::string_view catalog_magic = "PCAT", saved_groups_magic = "PGRP";
+constexpr std::string_view catalog_magic = "PCAT", saved_groups_magic = "PGRP", receipt_magic = "PRCT";
 constexpr uint8_t catalog_version = 1;
 constexpr size_t catalog_version_at = 4, catalog_crc_at = 5;
 constexpr int catalog_index_digits = 19, catalog_nonce_digits = 16;
@@ -74,6 +75,10 @@ std::optional<partition_id> partition_of_groups(const archive_id& archive, std::
   return partition_id{number};
 }
 
+std::string receipt_key(const archive_id& archive, const partition_key& partition) {
+  return joined(topic_folder(archive, partition.topic), partition.index.value(), ".receipt");
+}
+
 std::vector<uint8_t> encode_catalog(const catalog& content) {
   field_writer out{catalog_version};
   out.put_all(topic_id{content.archive.raw()}, topic_id{content.cluster.raw()}, content.position.index,
@@ -116,6 +121,20 @@ result<saved_groups> decode_saved_groups(byte_view data) {
     in.get_all(group, partition, next, metadata);
   }
   if (!in.ended()) return error{ec::corrupt_data, "the list of group offsets is malformed"};
+  return out;
+}
+
+std::vector<uint8_t> encode_receipt(const upload_receipt& content) {
+  field_writer out{catalog_version};
+  out.put_all(content.object, content.end);
+  return seal_catalog_object(receipt_magic, out);
+}
+
+result<upload_receipt> decode_receipt(byte_view data) {
+  PESSOA_TRY(auto in, open_catalog_object(receipt_magic, "receipt", data));
+  upload_receipt out;
+  in.get_all(out.object, out.end);
+  if (!in.ended()) return error{ec::corrupt_data, "the receipt is malformed"};
   return out;
 }
 

@@ -1,4 +1,4 @@
-// The objects that describe a cluster in its archive, and their keys: catalogs, and the offsets of groups.
+// The objects that describe a cluster in its archive, and their keys: catalogs, the offsets of groups, and receipts.
 // docs/internals/protocols/catalogs.md
 #pragma once
 
@@ -26,6 +26,8 @@ std::optional<log_position> position_of_catalog(const archive_id& archive, std::
 // Of one partition of the offsets topic.
 std::string groups_key(const archive_id& archive, partition_id partition);
 std::optional<partition_id> partition_of_groups(const archive_id& archive, std::string_view key);
+// Beside the partition's folder, so that it is deleted with the topic.
+std::string receipt_key(const archive_id& archive, const partition_key& partition);
 
 // -- catalogs ---
 
@@ -68,11 +70,25 @@ struct saved_groups {
   friend bool operator==(const saved_groups&, const saved_groups&) = default;
 };
 
-// Both kinds of objects begin with their kind, their version, and the CRC-32C of the rest.
+// All kinds of objects begin with their kind, their version, and the CRC-32C of the rest.
 inline constexpr size_t catalog_header_bytes = 9;
 
 std::vector<uint8_t> encode_saved_groups(const saved_groups& content);
 // Of a whole object. Errors: corrupt_data, unsupported_version.
 result<saved_groups> decode_saved_groups(byte_view data);
+
+// -- receipts ---
+
+// Names a partition's newest object, to which no other object refers. It may be older than that object, but never newer.
+struct upload_receipt {
+  int64_t object = -1;
+  offset end{0};
+  friend bool operator==(const upload_receipt&, const upload_receipt&) = default;
+};
+inline constexpr size_t receipt_bytes_max = 64;
+
+std::vector<uint8_t> encode_receipt(const upload_receipt& content);
+// Of a whole object. Errors: corrupt_data, unsupported_version.
+result<upload_receipt> decode_receipt(byte_view data);
 
 } // namespace pessoa::protocol

@@ -6,7 +6,9 @@
 
 namespace pessoa::sim {
 
-bool is_key_of_partition(std::string_view key) { return key.find("/topics/") != std::string_view::npos; }
+bool is_key_of_partition(std::string_view key) {
+  return key.find("/topics/") != std::string_view::npos && !key.ends_with(".receipt");
+}
 
 result<archived_object> parse_object(const std::string& key, const bytes& content) {
   PESSOA_TRY(auto header, protocol::decode_object_header(content));

@@ -92,9 +92,19 @@ std::optional<bucket_checks::complaint> bucket_checks::leaked(const archive_id& 
     }
   // A controller that ended before its choice was committed has left a folder of another archive.
   const auto folder = to_string(archive) + "/";
+  std::map<std::string, protocol::object_number> newest_by_receipt;
+  for (const auto& [key, known] : partitions_)
+    if (!known.objects.empty())
+      newest_by_receipt[protocol::receipt_key(archive, key)] = known.objects.rbegin()->first;
   size_t catalogs = 0;
   for (const auto& [key, content] : world_.bucket().objects()) {
     if (!key.starts_with(folder) || is_key_of_partition(key) || key.starts_with(folder + "groups/")) continue;
+    if (const auto newest = newest_by_receipt.find(key); newest != newest_by_receipt.end()) {
+      if (const auto receipt = protocol::decode_receipt(content);
+          receipt && receipt->object <= newest->second)
+        continue;
+      return complaint{uploads, key + " names no uploaded object"};
+    }
     if (!key.starts_with(folder + "catalog/")) return complaint{leaks, "the bucket still has " + key};
     ++catalogs;
   }

@@ -16,6 +16,7 @@ namespace {
 
 struct bucket_in_memory {
   std::map<std::string, bytes> objects;
+  protocol::upload_receipt receipt;
   std::deque<std::function<void()>> pending;
   bool is_down = false;
 };
@@ -29,8 +30,12 @@ public:
     later<bool>(done,
                 [this, key, content] { return bucket_.objects.emplace(key, bytes::copy(content)).second; });
   }
-  void overwrite(std::string /*key*/, bytes /*content*/, answer<void> /*done*/) override {
-    FAIL("an object is replaced");
+  void overwrite(std::string key, bytes content, answer<void> done) override {
+    CHECK(key.ends_with(".receipt"));
+    later<void>(done, [this, content] {
+      bucket_.receipt = protocol::decode_receipt(content).value();
+      return result<void>{};
+    });
   }
   void read(std::string key, uint64_t position, uint64_t size, answer<bytes> done) override {
     later<bytes>(done, [this, key, position, size]() -> result<bytes> {
@@ -193,19 +198,20 @@ struct archived_partition {
 
 } // namespace
 
-TEST_CASE_METHOD(archived_partition, "archive: an object costs three requests, and an idle partition none",
+TEST_CASE_METHOD(archived_partition, "archive: an object costs four requests, and an idle partition none",
                  "[bucket]") {
   log.config.retention_ms = 30LL * 24 * 3600 * 1000;
   for (int i = 0; i < 5; ++i)
     upload({1, 2});
   const auto before = requests();
   upload({3});
-  CHECK(requests() == before + 3);
+  CHECK(requests() == before + 4);
   CHECK(log.bounds.local_start == offset{11});
   CHECK(report().objects == 6);
+  CHECK(bucket.receipt == protocol::upload_receipt{5, offset{11}});
   for (int i = 0; i < 1000; ++i)
     pass(interval);
-  CHECK(requests() == before + 3);
+  CHECK(requests() == before + 4);
 }
 
 TEST_CASE_METHOD(archived_partition,

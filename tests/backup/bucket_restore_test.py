@@ -264,6 +264,12 @@ class BucketRestore(BackupWorld):
         self.fails(1, f"{newest.name} .* cannot be used(.|\n)*remove it", "restore", self.bucket, "--archive", first)
         self.assertEqual(self.ok("topic", "list", "--output", "json").json(), [])
         newest.unlink()
+        self.fails(1, f"(?s){newest.name} is missing.*/0.receipt .*ends at offset 4; nothing was restored.*remove that receipt",
+                   "restore", self.bucket, "--archive", first)
+        receipt = newest.parent.with_suffix(".receipt")
+        receipt.write_bytes(receipt.read_bytes()[:-1])
+        self.fails(1, "0.receipt .* cannot be used", "restore", self.bucket, "--archive", first)
+        receipt.unlink()
         self.restore("--archive", first)
         self.assertEqual(self.lines("orders"), ["a", "b", "c"])
 
@@ -280,7 +286,8 @@ class BucketRestore(BackupWorld):
             self.produce("orders", [value])
             self.await_ends("orders")
         self.new_cluster()
-        newest = min(key for key in objects.copy() if "/topics/" in key)
+        newest = min(key for key in objects.copy() if "/0/" in key)
+        del objects[newest.rpartition("/")[0] + ".receipt"]
         late, listings = objects.pop(newest), []
 
         def upload_before_the_last_check(request):

@@ -34,6 +34,13 @@ client::error unreadable_archive(client::error why) {
                    "from the bucket, to restore without its content");
 }
 
+client::error unreadable_partition(client::error why) {
+  if (why.code != ec::not_found) return unreadable_archive(std::move(why));
+  return with_hint({ec::corrupt_data, why.message + "; nothing was restored"},
+                   "put the missing objects back; or remove that receipt from the bucket, to restore the "
+                   "partition without their records");
+}
+
 client::error unreadable_catalog(client::error why) {
   if (why.code != ec::corrupt_data) return unreadable_archive(std::move(why));
   why.message += "; nothing was restored";
@@ -208,7 +215,7 @@ private:
       const auto part =
           std::span{keys}.subspan(all.size(), std::min(keys_per_call, keys.size() - all.size()));
       const auto found = archives_.partitions(archive.id, {part.begin(), part.end()}, numbers_only);
-      if (!found) return unreadable_archive(found.error());
+      if (!found) return unreadable_partition(found.error());
       all.insert(all.end(), found->begin(), found->end());
     }
     std::vector<found_topic> out;
