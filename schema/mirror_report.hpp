@@ -10,7 +10,13 @@
 namespace pessoa {
 
 inline constexpr std::string_view mirror_group = "__mirror";
+// Has the reports whose state is not `copying` once more, so that a second mirror's report cannot replace them.
+inline constexpr std::string_view mirror_fault_group = "__mirror_faults";
 inline constexpr int64_t mirror_report_stale_ms = 60'000;
+
+[[nodiscard]] constexpr bool is_mirror_group(std::string_view id) {
+  return id == mirror_group || id == mirror_fault_group;
+}
 
 // In order of gravity. The state of a copy never goes back.
 enum class mirror_state : uint8_t { copying, incomplete, stopped };

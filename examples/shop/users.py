@@ -33,7 +33,7 @@ RIGHTS: dict[str, list[Right]] = {
     "reporting": (own("connect.copies") + own("connect.results")
                   + may("read", "shop.*", "connect.shop", "sales", "revenue", "unpaid", SCHEMAS)),
     "mirror-source": [("describe", "cluster", ""), ("describe", "group", "*"), *may("read", "*"), *may("describe-configs", "*")],
-    "mirror": [("alter", "cluster", ""), ("read", "group", "*"), ("delete", "group", "__mirror"), *may("all", "*")],
+    "mirror": [("alter", "cluster", ""), ("read", "group", "*"), ("delete", "group", "__mirror*"), *may("all", "*")],
 }
 
 

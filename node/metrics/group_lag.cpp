@@ -28,7 +28,7 @@ kj::Promise<void> group_lag::look_at(const protocol::groups_listed& groups) {
   std::vector<std::string> names;
   kj::Vector<kj::Promise<answered>> asked;
   for (auto& group : groups.groups) {
-    if (group.type == protocol::group_type::share || group.id == mirror_group) continue;
+    if (group.type == protocol::group_type::share || is_mirror_group(group.id)) continue;
     names.push_back(group.id);
     asked.add(reader_.node().ask_group(group.id, protocol::fetch_offsets{group.id, std::nullopt}));
   }

@@ -279,26 +279,24 @@ TEST_CASE("mirror: a hole makes a compacted copy incomplete after half of delete
   CHECK(state_after(1'000'000, 0, true, 0) == mirror_state::copying);
 }
 
-TEST_CASE("mirror: polling and a first copy are not behind, whatever delete.retention.ms is",
+TEST_CASE("mirror: a copy is behind since it was empty, or since an answer that it has stored was drained",
           "[cli][mirror]") {
   auto progress = progress_after(std::nullopt, 0);
   int64_t now_ms = 0;
-  const auto state_after = [&](int answers, int64_t pause_ms, bool is_drained) {
+  const auto state_after = [&](int answers, int64_t pause_ms, bool is_drained, bool is_stored = true) {
     for (int i = 0; i < answers; ++i) {
-      progress.fetched({true, true, is_drained}, 0, now_ms += pause_ms);
-      progress.moved_to(now_ms);
+      now_ms += pause_ms;
+      progress.fetched({true, true, is_drained ? std::optional{now_ms} : std::nullopt, now_ms}, 2000, now_ms);
+      if (is_stored) progress.moved_to(now_ms);
     }
     return progress.state();
   };
-  CHECK(state_after(60, 1000, false) == mirror_state::copying);
-  SECTION("a long first copy") { CHECK(state_after(1, 1000, false) == mirror_state::incomplete); }
-  SECTION("it keeps up, and then pauses") {
-    CHECK(state_after(200, 600, true) == mirror_state::copying);
-    CHECK(state_after(1, 2000, true) == mirror_state::incomplete);
-  }
-  SECTION("an interrupted first copy") {
-    progress = progress_after(std::nullopt, 0);
-    CHECK(state_after(2, 5000, false) == mirror_state::incomplete);
+  CHECK(state_after(9, 100, false) == mirror_state::copying);
+  SECTION("a long first copy") { CHECK(state_after(1, 200, false) == mirror_state::incomplete); }
+  SECTION("it keeps up") {
+    CHECK(state_after(200, 100, true) == mirror_state::copying);
+    SECTION("and then pauses") { CHECK(state_after(1, 1000, true) == mirror_state::incomplete); }
+    SECTION("but its writes fail") { CHECK(state_after(10, 100, true, false) == mirror_state::incomplete); }
   }
 }
 

@@ -27,7 +27,7 @@ class SecuredMirror(SecuredWorld):
         with log.open("wb") as out, subprocess.Popen([BINARY, *run], env=self.env | as_mirror, stdout=out, stderr=out) as mirror:
             destination.until(lambda: "__mirror" in log.read_text())
             for operation in "read", "delete":
-                self.ok("acl", "add", "mirror", operation, "--group", "__mirror")
+                self.ok("acl", "add", "mirror", operation, "--group", "__mirror*")
             destination.until(lambda: self.run_command("consume", "orders", "-e").out == b"1\n2\n")
             mirror.kill()
         self.assertRegex(log.read_text(), "cannot report its state.*__mirror")

@@ -59,6 +59,7 @@ class SecuredSource(SecuredWorld):
         self.start_both()
         self.ok("group", "seek", "billing", "--topic", "orders", "--to", "end")
         self.assert_copies(self.java)
+        self.assertIn(b"may be hidden", self.fails(3, "", "mirror", "status", env=self.at_copy).out)
         for mechanism in ("SCRAM-SHA-512", "PLAIN"):
             self.assert_copies(self.settings(self.login(mechanism)))
 
@@ -77,10 +78,15 @@ class SecuredSource(SecuredWorld):
         self.assert_refused("did you mean sasl.password", self.settings(self.login(), "sasl.pasword=password-of-mirror"))
         self.ok("acl", "remove", "mirror", "read", "--topic", "__pessoa_schemas")
         promote = "mirror", "promote", "--from", self.source.kafka, "--from-config", self.java
-        self.assertRegex(self.ok(*promote, env=self.at_copy).err, b"(?s)any groups that .*any topics matching '\\*'.*any schemas")
-        self.assertEqual(self.ok("consume", "orders", "-g", "billing", "-e", env=self.at_copy).out, b"more\n" * 4)
+        self.fails(3, r"describe the cluster.*the schemas.*topics matching '\*'; nothing was promoted", *promote, env=self.at_copy)
         self.ok("acl", "add", "mirror", "describe", "--cluster")
-        self.assertNotIn(b"left out", self.fails(4, "promoted before", *promote, "--topic", "orders", "--no-schemas", env=self.at_copy).err)
+        self.ok("acl", "add", "mirror", "describe", "--topic", "*")
+        for name in "orders-eu", "secret*":
+            self.ok("acl", "add", "mirror", "describe", "--topic", name, "--deny")
+        self.fails(3, r"describe topic 'orders-eu'; all topics matching 'secret\*'; nothing", *promote, env=self.at_copy)
+        self.fails(3, "describe topic 'orders-eu'; nothing", *promote, "--topic", "orders*", env=self.at_copy)
+        self.ok(*promote, "--topic", "orders", env=self.at_copy)
+        self.assertEqual(self.ok("consume", "orders", "-g", "billing", "-e", env=self.at_copy).out, b"more\n" * 4)
 
     def test_the_host_name_is_checked_unless_that_is_turned_off(self):
         authority, _ = self.certificate("servers", "/CN=server authority")
@@ -113,7 +119,7 @@ class SecuredSource(SecuredWorld):
         self.assert_copies(self.java)
         older = self.start_unsecured("older", "--kafka-api-max", "Metadata=9")
         self.assert_refused("does not offer Metadata(.|\n)*2.8 or later", self.settings(), older)
-        self.ok("mirror", "promote", "--from", self.source.kafka, "--from-config", self.java, env=self.at_copy)
+        self.ok("mirror", "promote", "--from", self.source.kafka, "--from-config", self.java, "--allow-hidden", env=self.at_copy)
         self.assertEqual(self.ok("consume", "orders", "-g", "billing", "-e", env=self.at_copy).out, b"more\n")
 
 

@@ -4,6 +4,7 @@ import time
 import unittest
 from pathlib import Path
 
+from kafka_wire import Connection
 from mirror_world import MirrorWorld
 
 
@@ -62,9 +63,10 @@ class MirrorFaults(MirrorWorld):
     def test_removed_offsets_and_lost_reports_make_a_copy_incomplete_for_good(self):
         self.create("trimmed", "forgotten")
         self.at_source("topic", "create", "empty", "-p", "1")
-        repartitions = ("app.words.repartition", "app-words-repartition", "expiring.repartition")
-        for topic, retention in zip(repartitions, ("-1", "-1", "1d")):
-            self.at_source("topic", "create", topic, "-p", "1", "-c", f"retention.ms={retention}")
+        repartitions = {"app.words.repartition": "copying", "my-app-words-repartition": "copying", "app.expiring.repartition": "incomplete",
+                        "app.unread.repartition": "incomplete", "disk-jobs-repartition": "incomplete"}
+        for topic in repartitions:
+            self.at_source("topic", "create", topic, "-p", "1", "-c", "retention.ms=" + ("1d" if "expiring" in topic else "-1"))
             self.write(topic, 10)
         mirror = self.mirror()
         self.until_copied("trimmed", "forgotten", "empty", *repartitions)
@@ -74,22 +76,31 @@ class MirrorFaults(MirrorWorld):
         for topic in "trimmed", "empty", *repartitions:
             self.write(topic, 20)
             self.trim(topic, 15)
+        for group, topic in zip(("app", "my-app", "app", "app", "other"), repartitions):
+            self.at_source("group", "seek", group, "--topic", topic, "--to", "15")
+        self.trim("app.unread.repartition", 16)
         self.ok("group", "delete", "__mirror", "--topic", "forgotten", "--yes")
 
         mirror = self.mirror()
         self.until_copied("trimmed", "empty", *repartitions)
         mirror.process.kill()
+        mirror.process.wait()
+        late = f"copy={self.described('trimmed')['id']} state=copying end=10 caught_up=0 at=0"  # the report of a second mirror
+        with Connection(self.node.kafka) as connection:
+            answer = connection.ask("offset_commit", 5, group_id="__mirror", name="trimmed", committed_offset=10, committed_metadata=late)
+        self.assertEqual(answer["error_code"], [0])
         began = time.time()
         self.mirror()
         self.until_state("trimmed", "incomplete", "offsets 10 to 14", since=began)
         self.until_state("empty", "incomplete", "offsets 0 to 14", since=began)
         self.until_state("forgotten", "incomplete", "lost its report", since=began)
-        for topic, state in zip(repartitions, ("copying", "copying", "incomplete")):
+        for topic, state in repartitions.items():
             self.until_state(topic, state, since=began)
         self.fails(3, r"trimmed\[0\] is incomplete", *self.promotion(), "--topic", "trimmed")
         self.assertEqual(self.records(self.node, "trimmed")[-15:], self.records(self.source, "trimmed"))
         self.assertIn(b"trimmed[0] is incomplete", self.ok("mirror", "promote", "--force", "--topic", "trimmed").out)
         self.ok("produce", "trimmed", stdin=b"own\n")
+        self.assertNotIn(b"__mirror", self.ok("group", "list").out)
 
     def test_connections_of_a_burst_of_checks_are_closed_again(self):
         self.at_source("topic", "create", "wide", "-p", "64")

@@ -1,5 +1,6 @@
 """`pessoa mirror promote` does not exit with 0 while a group, a schema or a record differs from the source's."""
 import re
+import signal
 import time
 import unittest
 from pathlib import Path
@@ -7,6 +8,7 @@ from pathlib import Path
 from confluent_kafka import TopicPartition
 from kafka_wire import Connection
 from mirror_world import MirrorWorld
+from tier import long_test
 from world import BINARY, PATIENCE
 
 COMPACTED = "-c", "cleanup.policy=compact", "-c", "segment.ms=100", "-c", "min.cleanable.dirty.ratio=0"
@@ -67,6 +69,27 @@ class MirrorPromotion(MirrorWorld):
                                 "queued --keep-group queued": (0, "not copied: group 'queued'")})
         self.assertEqual([self.committed(name)[name, 0] for name in ("rewound", "moved", "deleted")], [20, 70, 50])
         self.until(lambda: self.committed("recreated") == {("recreated", 0): 10}, "the recreated group moves back")
+
+    @long_test
+    def test_a_tombstone_that_is_removed_during_a_short_pause(self):
+        self.create("keyed", *COMPACTED, "-c", "delete.retention.ms=1", count=0)
+        producer = self.producer()
+        producer.produce("keyed", "secret", "gone")
+        producer.flush(PATIENCE)
+        mirror = self.mirror()
+        self.until_copied("keyed")
+        mirror.process.send_signal(signal.SIGSTOP)
+        self.write("keyed", 1, producer=producer)  # for the fetch that waits
+        producer.produce("keyed", None, "gone")
+
+        def is_compacted():
+            self.write("keyed", 1, producer=producer)
+            return b"gone" not in self.at_source("consume", "keyed", "-e", "-f", "%k").out
+
+        self.until(is_compacted, "the source removes the tombstone")
+        mirror.process.send_signal(signal.SIGCONT)
+        self.until_copied("keyed")
+        self.fails(3, "may have removed a tombstone", *self.promotion())
 
     def test_records_that_one_side_has_removed(self):
         self.create("cut")

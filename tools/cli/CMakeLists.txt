@@ -134,6 +134,7 @@ pessoa_library(pessoa_cli_mirror PRECOMPILED pessoa_cli_headers
     mirror/group_copier.cpp
     mirror/group_objections.cpp
     mirror/group_offsets.cpp
+    mirror/hidden_names.cpp
     mirror/last_pass.cpp
     mirror/log_comparison.cpp
     mirror/mirror.cpp

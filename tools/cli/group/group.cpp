@@ -21,7 +21,7 @@ int list(console& term, const group_options& o) {
   if (!cluster) return fail(term, cluster.error());
   auto groups = client::admin{*cluster}.list_groups();
   if (!groups) return fail(term, groups.error());
-  std::erase_if(*groups, [](const auto& group) { return group.id == mirror_group; });
+  std::erase_if(*groups, [](const auto& group) { return is_mirror_group(group.id); });
   json rows = json::array();
   table text{{"id", "state", "protocol"}};
   for (auto& group : *groups) {

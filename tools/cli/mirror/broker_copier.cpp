@@ -156,7 +156,8 @@ private:
     const bool has_batches = copied->end > from;
     copy.source_start = std::max(copy.source_start, answer.log_start);
     copy.progress.saw_end(answer.high_watermark, asked_ms);
-    copy.progress.fetched({has_batches, copied->has_holes, copied->end >= answer.last_stable},
+    const auto drained_end = copied->end >= answer.last_stable ? std::optional{copied->end} : std::nullopt;
+    copy.progress.fetched({has_batches, copied->has_holes, drained_end, asked_ms},
                           copy.topic->delete_retention_ms, now_ms);
     if (copy.progress.awaits_report()) {
       copy.check_again();

@@ -31,7 +31,7 @@ void copy_progress::adopt(const std::optional<mirror_report>& stored) {
                      " has lost its report, so it is unknown whether records are missing"));
     return;
   }
-  degrade(stored->state, stored->reason);
+  adopt_fault(*stored);
   report_.has_begun |= stored->has_begun;
   if (!has_seen_end_) report_.source_end = stored->source_end;
   report_.caught_up_ms =
@@ -71,29 +71,22 @@ void copy_progress::saw_start(int64_t start) {
                                              " before they were copied"));
 }
 
-void copy_progress::fetched(fetch_outcome answer, std::optional<int64_t> delete_retention_ms,
+void copy_progress::fetched(const fetch_outcome& answer, std::optional<int64_t> delete_retention_ms,
                             int64_t now_ms) {
-  constexpr int64_t polling_ms_max = 2000, first_copy_ms_min = 60'000;
   // No tombstone is missed by a copy without keys.
   const bool is_empty = !report_.has_begun || position_.value_or(0) == 0;
-  if (is_empty) first_copy_ms_ = now_ms;
-  is_first_copy_ = is_empty || (is_first_copy_ && now_ms - answered_ms_.value_or(0) < mirror_patience_ms);
-  const bool keeps_up = drained_ms_ && now_ms - *drained_ms_ < polling_ms_max;
-  const auto behind_ms = now_ms - std::max(report_.caught_up_ms, first_copy_ms_.value_or(0));
-  // The holes of a first copy are nearly always older than it, and those of a mirror that keeps up are gaps of its source.
-  if (answer.has_holes && delete_retention_ms && !keeps_up
-      && behind_ms >= std::max(is_first_copy_ ? first_copy_ms_min : 0, *delete_retention_ms / 2))
+  if (drained_ && drained_->end <= position_) complete_ms_ = std::max(complete_ms_, drained_->time_ms);
+  if (is_empty) complete_ms_ = answer.asked_ms;
+  if (answer.drained_end) drained_ = seen_end{*answer.drained_end, answer.asked_ms};
+  const auto behind_ms = now_ms - std::max(report_.caught_up_ms, complete_ms_);
+  if (answer.has_holes && !is_empty && delete_retention_ms && behind_ms >= *delete_retention_ms / 2)
     degrade(mirror_state::incomplete,
-            joined("it was ", behind_ms / 1000, " s behind, and delete.retention.ms is ",
-                   *delete_retention_ms, ": compaction may have removed a tombstone before it was copied"));
-  answered_ms_ = now_ms;
-  if (answer.is_drained) {
-    drained_ms_ = now_ms;
-    is_first_copy_ = false;
-  }
+            joined("it was ", behind_ms, " ms behind, and delete.retention.ms is ", *delete_retention_ms,
+                   ": compaction may have removed a tombstone before it was copied, so raise that setting at "
+                   "the source for a new copy"));
   if (report_.has_begun) return;
   report_.has_begun = answer.has_batches || report_.source_end <= position_;
-  if (report_.has_begun) report_.caught_up_ms = now_ms;
+  if (report_.has_begun) report_.caught_up_ms = answer.asked_ms;
 }
 
 void copy_progress::suspect(std::string reason, int64_t now_ms) {

@@ -13,7 +13,9 @@ inline constexpr int64_t mirror_patience_ms = 5000;
 struct fetch_outcome {
   bool has_batches = false;
   bool has_holes = false;
-  bool is_drained = false; // it reaches the source's last stable offset, where compaction ends too
+  std::optional<int64_t> drained_end =
+      {}; // if it reaches the source's last stable offset, where compaction ends too
+  int64_t asked_ms = 0;
 };
 
 class copy_progress {
@@ -31,6 +33,7 @@ public:
   void moved_to(int64_t position);
   // Before each report. Requires: there was a position before `stored` was read.
   void adopt(const std::optional<mirror_report>& stored);
+  void adopt_fault(const mirror_report& stored) { degrade(stored.state, stored.reason); }
   void reported(mirror_state state) { reported_ = state; }
 
   // -- the source. `asked_ms` is a time before the question ---
@@ -38,7 +41,7 @@ public:
   // Requires: the position was read after it.
   void saw_start(int64_t start);
   // It has answered a fetch. `delete_retention_ms`: of a compacted topic.
-  void fetched(fetch_outcome answer, std::optional<int64_t> delete_retention_ms, int64_t now_ms);
+  void fetched(const fetch_outcome& answer, std::optional<int64_t> delete_retention_ms, int64_t now_ms);
 
   // -- trouble ---
   void stop(std::string reason) { degrade(mirror_state::stopped, std::move(reason)); }
@@ -60,10 +63,9 @@ private:
   std::optional<mirror_state> reported_;
   bool has_adopted_ = false, has_seen_end_ = false;
   std::optional<int64_t> obstructed_ms_, suspected_ms_;
-  // Of this mirror's answers: the last, the last that was drained, and the first that found the copy empty.
-  std::optional<int64_t> answered_ms_, drained_ms_, first_copy_ms_;
-  bool is_first_copy_ = false; // since then no answer was drained or late
-  std::deque<seen_end> ends_;  // that the position has not reached, ascending
+  std::optional<seen_end> drained_; // the last such answer, which may not be stored yet
+  int64_t complete_ms_ = 0;         // then the copy was empty, or had all that compaction could reach
+  std::deque<seen_end> ends_;       // that the position has not reached, ascending
 };
 
 } // namespace pessoa::cli

@@ -37,7 +37,7 @@ client::result<group_pass> group_copier::copy(bool is_last) {
                                  " is a queue (share group), and is not copied: ", new_queue_advice));
     } else if (group.name.empty()) {
       out.notes.emplace_back("the group with an empty name is not copied");
-    } else if (group.name != mirror_group) {
+    } else if (!is_mirror_group(group.name)) {
       names.push_back(group.name);
       out.groups.push_back({.name = group.name, .runs_at_source = group.has_members});
     }

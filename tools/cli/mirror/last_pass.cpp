@@ -77,7 +77,6 @@ public:
 
 private:
   client::result<void> prepare() {
-    PESSOA_TRY(out_.notes, mirror_.hidden_by_source());
     PESSOA_TRY(const auto first, follow_topics());
     for (const auto& name : first.promoted)
       out_.notes.push_back("topic " + name + " was promoted before");
@@ -341,10 +340,9 @@ client::result<void> finish_mirrors(const client::cluster& cluster, std::vector<
   }
   // Tools that watch the lag of all groups would see that of these offsets grow.
   for (const auto& name : out.topics) {
-    const auto removed = client::admin{cluster}.delete_group_offsets(mirror_group, name);
-    if (removed || removed.error().code == ec::not_found) continue;
-    out.notes.push_back(
-        joined("the offsets of group ", mirror_group, " stay until they expire: ", removed.error().message));
+    const auto removed = delete_reports(cluster, name);
+    if (removed) continue;
+    out.notes.push_back("the mirror's reports stay until they expire: " + removed.error().message);
     break;
   }
   return {};

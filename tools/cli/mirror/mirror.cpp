@@ -59,6 +59,8 @@ option add_mirror_options(command app, mirror_options& options) {
                "A file with Kafka's client properties for the source: TLS, and a PLAIN or SCRAM login");
   app.add_flag("--no-schemas", options.selection.without_schemas,
                "Leave out the schemas of a Pessoa source, which otherwise come also with --topic");
+  app.add_flag("--allow-hidden", options.allows_hidden,
+               "Go on without the groups, topics and schemas that the source's user may not describe");
   add_topic_patterns(app, options);
   return from;
 }

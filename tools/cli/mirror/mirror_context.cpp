@@ -1,7 +1,6 @@
 #include "tools/cli/mirror/mirror_context.hpp"
 
 #include "schema/base/joined.hpp"
-#include "schema/internal_topics.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 #include "tools/common/program/values.hpp"
 
@@ -21,6 +20,14 @@ std::string summary_of(const std::vector<std::string>& problems) {
   const auto shown = std::min<size_t>(problems.size(), 3);
   const auto out = join(std::span{problems}.first(shown), "; ");
   return shown == problems.size() ? out : joined(out, "; and ", problems.size() - shown, " more");
+}
+
+client::result<void> delete_reports(const client::cluster& destination, const std::string& topic) {
+  for (const auto group : {mirror_group, mirror_fault_group}) {
+    const auto removed = client::admin{destination}.delete_group_offsets(group, topic);
+    if (!removed && removed.error().code != ec::not_found) return removed.error();
+  }
+  return {};
 }
 
 void partition_copy::check_again() {
@@ -63,8 +70,10 @@ client::result<std::unique_ptr<mirror_context>> mirror_context::open(const mirro
   for (const auto& topic : present)
     if (mirrors_cluster(topic, out->source_id)) names.push_back(topic.name);
   PESSOA_CHECK(check_patterns(options.selection.patterns, names, "the source"));
-  const auto reports = client::admin{out->destination}.describe_group(mirror_group);
-  if (!reports && reports.error().code == ec::group_denied) return reports.error();
+  for (const auto group : {mirror_group, mirror_fault_group}) {
+    const auto reports = client::admin{out->destination}.describe_group(group);
+    if (!reports && reports.error().code == ec::group_denied) return reports.error();
+  }
   return out;
 }
 
@@ -107,37 +116,8 @@ client::result<std::map<std::string, client::topic_info>> mirror_context::look_a
     changed.notify_all();
     if (is_news) say("topic " + name + (exists ? " was promoted, and is left alone" : " was deleted here"));
     // A report may have crossed the promotion. It expires by itself if this fails.
-    if (is_news && exists) (void)client::admin{destination}.delete_group_offsets(mirror_group, name);
+    if (is_news && exists) (void)delete_reports(destination, name);
   }
-  return out;
-}
-
-client::result<std::vector<std::string>> mirror_context::hidden_by_source() const {
-  std::vector<std::string> out;
-  PESSOA_TRY(const bool lists_all_groups, source->may_describe_cluster());
-  if (!lists_all_groups)
-    out.emplace_back("any groups that the source's user may not describe are left out, and will begin anew: "
-                     "give that user describe on the cluster, so that they are named");
-  const auto warn_if_denied = [&](const std::string& name, std::string warning) -> client::result<void> {
-    PESSOA_TRY(const auto found, source->metadata(std::vector{name}));
-    const auto* topic = find_source_topic(found, name);
-    if (topic != nullptr && topic->error && topic->error->code == ec::topic_denied)
-      out.push_back(std::move(warning));
-    return {};
-  };
-  const auto& patterns = options.selection.patterns;
-  // Only a rule for all names with a prefix covers one that no topic has.
-  for (const auto& pattern : patterns.empty() ? std::vector<std::string>{"*"} : patterns)
-    if (const auto wildcard = pattern.find_first_of("*?["); wildcard != pattern.npos)
-      PESSOA_CHECK(
-          warn_if_denied(pattern.substr(0, wildcard) + "pessoa-mirror-probe",
-                         "any topics matching " + pessoa::quoted(pattern)
-                             + " that the source's user may not describe are left out: allow that for "
-                               "all of them, or name each topic with --topic"));
-  if (const std::string schemas{schemas_topic}; options.selection.has(schemas))
-    PESSOA_CHECK(
-        warn_if_denied(schemas, "any schemas are left out, because the source's user may not describe topic "
-                                    + schemas + ": allow that, or give --no-schemas"));
   return out;
 }
 

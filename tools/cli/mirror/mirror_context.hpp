@@ -18,6 +18,7 @@ struct mirror_options {
   std::string from, from_config;
   topic_selection selection;
   bool as_json = false;
+  bool allows_hidden = false;
   bool is_promotion = false;
   std::vector<std::string> kept_groups;
 };
@@ -69,8 +70,6 @@ public:
   void warn(const std::string& text);
   // Forgets the copies that were promoted or deleted. Returns the destination's topics by name.
   client::result<std::map<std::string, client::topic_info>> look_at_destination();
-  // Warnings, if the source may leave groups or selected topics out of its lists, which it does without a word.
-  [[nodiscard]] client::result<std::vector<std::string>> hidden_by_source() const;
   void stop();
 
   // These require the mutex.
@@ -97,6 +96,8 @@ private:
   console& term_;
   std::mutex term_mutex_;
 };
+
+client::result<void> delete_reports(const client::cluster& destination, const std::string& topic);
 
 // The first few of several problems, in one text.
 [[nodiscard]] std::string summary_of(const std::vector<std::string>& problems);

@@ -1,19 +1,11 @@
 #include "tools/cli/mirror/partition_check.hpp"
 
 #include "schema/base/joined.hpp"
-#include "schema/topic_config.hpp"
 #include "tools/cli/mirror/log_comparison.hpp"
 
 namespace pessoa::cli {
 
 namespace {
-
-// Our stream applications and Kafka's delete from a repartition topic the records that they have processed, and nothing else does.
-bool sheds_only_processed_records(std::string_view name, const std::map<std::string, std::string>& settings) {
-  const auto config = topic_config::from(settings);
-  return (name.ends_with(".repartition") || name.ends_with("-repartition")) && config
-         && config->retention_ms < 0 && config->retention_bytes < 0;
-}
 
 struct partition_survey {
   partition_copy_ptr copy;
@@ -21,7 +13,7 @@ struct partition_survey {
   bool is_suspect = false; // the failure stops the partition if it lasts
   source_place place = {};
   std::optional<int64_t> delete_retention_ms = {};
-  bool needs_removed_records = true;
+  std::vector<std::string> owners = {};
   int64_t source_start = 0, source_end = 0, start = 0;
   std::optional<int64_t> end = {};
 
@@ -88,7 +80,7 @@ private:
     PESSOA_CHECK(given);
     PESSOA_TRY(const auto settings, mirrored_settings(*given));
     survey.delete_retention_ms = delete_retention_of(settings);
-    survey.needs_removed_records = !sheds_only_processed_records(survey.copy->topic->info.name, settings);
+    survey.owners = possible_repartition_owners(survey.copy->topic->info.name, settings);
     return {};
   }
 
@@ -120,6 +112,25 @@ private:
     return {};
   }
 
+  // A stream application deletes the records of its repartition topics after it has committed their offsets.
+  [[nodiscard]] client::result<bool> has_processed_removed_records(const partition_survey& survey) const {
+    if (survey.source_start <= survey.end.value_or(0)) return false;
+    const std::pair at{survey.place.topic, survey.place.index};
+    const auto is_past = [&](const source_commit& commit) {
+      return std::pair{commit.topic, commit.index} == at && commit.position >= survey.source_start;
+    };
+    // A busy application's offsets are rarely stable, but its deletion may overtake the marker of its commit.
+    for (const bool require_stable : {false, true})
+      for (const auto& group : mirror_.source->committed(survey.owners, require_stable)) {
+        if (!group && group.error().code == ec::group_denied) continue;
+        PESSOA_CHECK(group);
+        if (std::ranges::any_of(group->commits, is_past)) return true;
+        if (std::ranges::count(group->unstable, at) > 0)
+          return client::error{ec::timed_out, "its application's offset is in an open transaction"};
+      }
+    return false;
+  }
+
   client::result<void> resume(partition_survey& survey) {
     const auto end = survey.end.value_or(0);
     if (survey.source_end < end) {
@@ -127,14 +138,14 @@ private:
           joined("the source went back: it ends at offset ", survey.source_end, ", and the copy at ", end));
       return {};
     }
+    PESSOA_TRY(const bool were_processed, has_processed_removed_records(survey));
     auto& copy = *survey.copy;
     std::unique_lock lock{mirror_.mutex};
     if (survey.delete_retention_ms) copy.topic->delete_retention_ms = survey.delete_retention_ms;
     const bool is_compacted = copy.topic->delete_retention_ms.has_value();
     copy.progress.moved_to(end);
     // The stored report says whether a start above the position is a loss.
-    if (!copy.progress.awaits_report() && survey.needs_removed_records)
-      copy.progress.saw_start(survey.source_start);
+    if (!copy.progress.awaits_report() && !were_processed) copy.progress.saw_start(survey.source_start);
     if (copy.progress.awaits_report() || !copy.is_active()) {
       copy.progress.saw_end(survey.source_end, 0);
       copy.phase = copy_phase::unchecked;

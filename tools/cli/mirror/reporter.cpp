@@ -32,12 +32,22 @@ std::optional<int64_t> reported_delete_retention(std::string_view metadata) {
   return out;
 }
 
-std::vector<due_report> adopt_reports(mirror_context& mirror,
-                                      const std::vector<partition_copy_ptr>& partitions,
-                                      const std::vector<client::group_offset>& offsets) {
-  std::map<client::topic_partition, std::string_view> stored;
-  for (const auto& offset : offsets)
-    stored[offset.at] = offset.metadata;
+using stored_reports = std::map<client::topic_partition, std::string>;
+
+client::result<stored_reports> read_reports(const mirror_context& mirror, std::string_view group) {
+  stored_reports out;
+  auto found = client::admin{mirror.destination}.describe_group(group);
+  if (!found && found.error().code == ec::not_found) return out;
+  PESSOA_CHECK(found);
+  for (auto& offset : found->offsets)
+    out[offset.at] = std::move(offset.metadata);
+  return out;
+}
+
+client::result<std::vector<due_report>> adopt_reports(mirror_context& mirror,
+                                                      const std::vector<partition_copy_ptr>& partitions) {
+  PESSOA_TRY(auto stored, read_reports(mirror, mirror_group));
+  PESSOA_TRY(auto faults, read_reports(mirror, mirror_fault_group));
   std::vector<due_report> out;
   const std::lock_guard lock{mirror.mutex};
   const auto now_ms = mirror_time_ms();
@@ -45,6 +55,8 @@ std::vector<due_report> adopt_reports(mirror_context& mirror,
     if (copy->topic->is_retired) continue;
     const client::topic_partition at{copy->topic->info.name, copy->index};
     const auto earlier = parse_mirror_report(stored[at], copy->topic->info.id);
+    if (const auto fault = parse_mirror_report(faults[at], copy->topic->info.id))
+      copy->progress.adopt_fault(*fault);
     copy->progress.adopt(earlier);
     auto& retention_ms = copy->topic->delete_retention_ms;
     if (earlier && !retention_ms) retention_ms = reported_delete_retention(stored[at]);
@@ -60,10 +72,14 @@ std::vector<due_report> adopt_reports(mirror_context& mirror,
 }
 
 client::result<void> commit_reports(mirror_context& mirror, std::span<const due_report> reports) {
-  std::vector<client::group_offset> offsets;
-  for (const auto& report : reports)
+  std::vector<client::group_offset> offsets, faults;
+  for (const auto& report : reports) {
     offsets.push_back(report.offset);
-  PESSOA_CHECK(client::backup_access{mirror.destination}.restore_group(std::string{mirror_group}, offsets));
+    if (report.state != mirror_state::copying) faults.push_back(report.offset);
+  }
+  const client::backup_access access{mirror.destination};
+  if (!faults.empty()) PESSOA_CHECK(access.restore_group(std::string{mirror_fault_group}, faults));
+  PESSOA_CHECK(access.restore_group(std::string{mirror_group}, offsets));
   const std::lock_guard lock{mirror.mutex};
   for (const auto& report : reports)
     report.copy->progress.reported(report.state);
@@ -108,10 +124,7 @@ client::result<void> publish_reports(mirror_context& mirror) {
   std::erase_if(partitions, [](const auto& copy) { return !copy->progress.position(); });
   lock.unlock();
   if (partitions.empty()) return {};
-  const auto group = client::admin{mirror.destination}.describe_group(mirror_group);
-  if (!group && group.error().code != ec::not_found) return group.error();
-  const auto due =
-      adopt_reports(mirror, partitions, group ? group->offsets : std::vector<client::group_offset>{});
+  PESSOA_TRY(const auto due, adopt_reports(mirror, partitions));
   client::result<void> outcome;
   for (size_t at = 0; at < due.size(); at += reports_per_commit) {
     const auto some = std::span{due}.subspan(at, std::min(reports_per_commit, due.size() - at));

@@ -1,4 +1,4 @@
-// pessoa mirror run --from HOST:PORT [--from-config FILE] [--topic PATTERN] [--no-schemas]
+// pessoa mirror run --from HOST:PORT [--from-config FILE] [--topic PATTERN] [--no-schemas] [--allow-hidden]
 #include "tools/cli/mirror/group_copier.hpp"
 #include "tools/cli/mirror/mirror.hpp"
 #include "tools/cli/mirror/record_copier.hpp"
@@ -102,10 +102,6 @@ int run_mirror(console& term, const mirror_options& options) {
   const auto opened = mirror_context::open(options, term);
   if (!opened) return fail(term, opened.error());
   auto& mirror = **opened;
-  const auto hidden = mirror.hidden_by_source();
-  if (!hidden) return fail(term, hidden.error());
-  for (const auto& warning : *hidden)
-    mirror.warn(warning);
   const auto first = copy_topics(mirror, missing_topics::create);
   if (!first) return fail(term, first.error());
   const auto lasting = std::ranges::find_if_not(first->problems, is_transient);

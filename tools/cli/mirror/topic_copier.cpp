@@ -5,6 +5,7 @@
 #include "schema/internal_topics.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 #include "tools/cli/backup/report.hpp"
+#include "tools/cli/mirror/hidden_names.hpp"
 #include "tools/cli/mirror/log_comparison.hpp"
 #include "tools/cli/mirror/partition_check.hpp"
 #include "tools/common/reports/mirror_status.hpp"
@@ -254,10 +255,28 @@ private:
   topic_pass out_;
 };
 
+client::result<void> check_nothing_is_hidden(const mirror_context& mirror) {
+  if (mirror.options.allows_hidden) return {};
+  const auto hidden = find_hidden_names(*mirror.source, mirror.options.selection);
+  if (!hidden)
+    return with_hint(
+        {is_transient(hidden.error()) ? ec::timed_out : ec::topic_exists,
+         "it is unknown whether the source hides groups or topics: " + reason_of(hidden.error())},
+        "if this lasts, give --allow-hidden to go on without them");
+  if (hidden->empty()) return {};
+  return with_hint(
+      {ec::topic_exists,
+       "groups or topics may be hidden, because the source's user may not describe " + summary_of(*hidden)},
+      "allow that, or select less with --topic or --no-schemas; --allow-hidden goes on without them");
+}
+
 } // namespace
 
 client::result<topic_pass> copy_topics(mirror_context& mirror, missing_topics missing) {
-  return topic_copier{mirror, missing}.run();
+  auto pass = topic_copier{mirror, missing}.run();
+  if (!pass) return pass;
+  if (const auto listed = check_nothing_is_hidden(mirror); !listed) pass->problems.push_back(listed.error());
+  return pass;
 }
 
 } // namespace pessoa::cli

@@ -12,10 +12,9 @@ struct expired_offsets {
 };
 
 struct topic_pass {
-  std::vector<client::error>
-      problems; // of single topics, which their messages name; topic_exists: it needs the user
-  std::vector<std::string> missing;  // selected topics that were not created
-  std::vector<std::string> promoted; // selected topics that were promoted before
+  std::vector<client::error> problems; // their messages name the topics; topic_exists: it needs the user
+  std::vector<std::string> missing;    // selected topics that were not created
+  std::vector<std::string> promoted;   // selected topics that were promoted before
   std::vector<expired_offsets> expired;
   source_metadata source;
 };

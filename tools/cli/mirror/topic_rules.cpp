@@ -108,6 +108,19 @@ bool are_expired(const std::map<std::string, std::string>& settings, int64_t age
                  && later_bytes >= static_cast<uint64_t>(config->retention_bytes)));
 }
 
+std::vector<std::string> possible_repartition_owners(const std::string& name,
+                                                     const std::map<std::string, std::string>& settings) {
+  const auto config = topic_config::from(settings);
+  const auto last = name.find_last_of(".-");
+  if (last == std::string::npos || name.substr(last + 1) != "repartition" || !config
+      || config->retention_ms >= 0 || config->retention_bytes >= 0)
+    return {};
+  std::vector<std::string> out;
+  for (auto at = name.find(name[last], 1); at < last; at = name.find(name[last], at + 1))
+    out.push_back(name.substr(0, at));
+  return out;
+}
+
 std::optional<int64_t> delete_retention_of(const std::map<std::string, std::string>& settings) {
   const auto config = topic_config::from(settings);
   return config && config->compacts() ? std::optional{config->delete_retention_ms} : std::nullopt;

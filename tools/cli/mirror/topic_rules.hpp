@@ -33,6 +33,9 @@ mirrored_settings(const std::map<std::string, std::string>& source);
 // Whether retention with these settings removes records of this age, after which a partition has `later_bytes`.
 [[nodiscard]] bool are_expired(const std::map<std::string, std::string>& settings, int64_t age_ms,
                                uint64_t later_bytes);
+// The groups of the stream applications, ours or Kafka's, whose repartition topic would have this name and these settings.
+[[nodiscard]] std::vector<std::string>
+possible_repartition_owners(const std::string& name, const std::map<std::string, std::string>& settings);
 // None unless the topic is compacted.
 [[nodiscard]] std::optional<int64_t> delete_retention_of(const std::map<std::string, std::string>& settings);
 

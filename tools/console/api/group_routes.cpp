@@ -12,7 +12,7 @@ namespace {
 
 reply list_groups(const call& c) {
   PESSOA_TRY(auto groups, c.admin().list_groups());
-  std::erase_if(groups, [](const auto& group) { return group.id == mirror_group; });
+  std::erase_if(groups, [](const auto& group) { return is_mirror_group(group.id); });
   auto list = json::array();
   std::ranges::transform(groups, std::back_inserter(list), group_summary_as_json);
   return json_response({{"groups", std::move(list)}});

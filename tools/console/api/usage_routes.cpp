@@ -76,7 +76,7 @@ reply list_groups_of_topic(const call& c) {
   auto list = json::array(), queues = json::array();
   size_t unchecked = 0;
   for (const auto& listed : all) {
-    if (listed.id == mirror_group) continue;
+    if (is_mirror_group(listed.id)) continue;
     auto group = deadline.has_passed() ? client::result<client::group_description>{ec::timed_out, "not asked"}
                                        : c.admin().describe_group(listed.id);
     if (!group) {

@@ -17,11 +17,11 @@ namespace {
 struct spoken_api {
   kafka::api_key key;
   kafka::version_range versions;
-  bool is_for_login = false;
+  bool is_for_login = false, is_optional = false;
 };
 
 // Kafka 2.8 has the oldest of each.
-constexpr std::array<spoken_api, 9> spoken_apis{{
+constexpr std::array<spoken_api, 10> spoken_apis{{
     {kafka::api_key::fetch, {12, 16}},
     {kafka::api_key::metadata, {10, 12}},
     {kafka::api_key::list_offsets, {4, 9}},
@@ -29,6 +29,7 @@ constexpr std::array<spoken_api, 9> spoken_apis{{
     {kafka::api_key::list_groups, {1, 5}},
     {kafka::api_key::find_coordinator, {1, 4}},
     {kafka::api_key::offset_fetch, {7, 9}},
+    {.key = kafka::api_key::describe_acls, .versions = {1, 3}, .is_optional = true},
     {kafka::api_key::sasl_handshake, {1, 1}, true},
     {kafka::api_key::sasl_authenticate, {1, 2}, true},
 }};
@@ -95,10 +96,11 @@ client::result<void> broker_connection::agree_on_versions(source_deadline deadli
                                            &kafka::api_versions_response_api::api_key);
     const auto needed = joined(kafka::info(spoken.key).name, " in a version from ", spoken.versions.min,
                                " to ", spoken.versions.max);
-    if (offered == answer->api_keys.end() || offered->max_version < spoken.versions.min
-        || offered->min_version > spoken.versions.max)
+    if (offered != answer->api_keys.end() && offered->max_version >= spoken.versions.min
+        && offered->min_version <= spoken.versions.max)
+      versions_[spoken.key] = std::min(offered->max_version, spoken.versions.max);
+    else if (!spoken.is_optional)
       return source_error(ec::unsupported_version, joined(name(), " does not offer ", needed));
-    versions_[spoken.key] = std::min(offered->max_version, spoken.versions.max);
   }
   return {};
 }

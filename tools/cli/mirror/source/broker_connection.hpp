@@ -25,6 +25,7 @@ public:
   // Connects, refuses a broker that is too old, and logs in.
   client::result<void> open(source_deadline deadline);
 
+  [[nodiscard]] bool offers(kafka::api_key key) const { return versions_.contains(key); }
   // The newest that both sides speak.
   [[nodiscard]] int16_t version(kafka::api_key key) const { return versions_.at(key); }
   // False after a failure, if the broker has closed it, and shortly before its login expires.

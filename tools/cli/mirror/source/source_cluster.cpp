@@ -1,5 +1,6 @@
 #include "tools/cli/mirror/source/source_cluster.hpp"
 
+#include "kafka/messages/describe_acls.hpp"
 #include "kafka/messages/describe_configs.hpp"
 #include "kafka/messages/metadata.hpp"
 #include "schema/base/joined.hpp"
@@ -113,6 +114,23 @@ client::result<bool> source_cluster::may_describe_cluster() {
   PESSOA_TRY(const auto answer, connection->call<kafka::metadata_response>(request, state_->deadline(),
                                                                            last_with_cluster_rights));
   return (static_cast<uint32_t>(answer.cluster_authorized_operations) & describe_right) != 0;
+}
+
+client::result<std::vector<source_rule_name>> source_cluster::topics_in_rules() {
+  constexpr int8_t any = 1, topic_resource = 2, prefixed = 4;
+  constexpr int16_t security_disabled = 54;
+  kafka::describe_acls_request request;
+  request.resource_type = topic_resource;
+  request.pattern_type = request.operation = request.permission_type = any;
+  PESSOA_TRY(const auto connection, state_->borrow_any());
+  std::vector<source_rule_name> out;
+  if (!connection->offers(kafka::api_key::describe_acls)) return out;
+  PESSOA_TRY(const auto answer, connection->call<kafka::describe_acls_response>(request, state_->deadline()));
+  if (answer.error_code != 0 && answer.error_code != security_disabled)
+    return source_refusal(answer.error_code, "the list of access rules");
+  for (const auto& resource : answer.resources)
+    out.push_back({resource.resource_name, resource.pattern_type == prefixed});
+  return out;
 }
 
 std::vector<client::result<source_group_offsets>>

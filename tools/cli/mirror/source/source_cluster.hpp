@@ -118,6 +118,11 @@ struct source_group_offsets {
   std::vector<std::pair<std::string, int32_t>> unstable;
 };
 
+struct source_rule_name {
+  std::string name;
+  bool is_prefix = false;
+};
+
 class source_cluster {
 public:
   // `addresses` is HOST:PORT[,HOST:PORT...], and `properties_file` is empty or has Kafka's client properties. Each request may take
@@ -148,6 +153,8 @@ public:
   client::result<std::vector<source_group>> groups();
   // With this right, no group is left out.
   client::result<bool> may_describe_cluster();
+  // Of the access rules of all users; none if the source has no authorizer. Needs that right.
+  client::result<std::vector<source_rule_name>> topics_in_rules();
 
   // For each group, in their order: its committed offsets of all topics. A group that does not exist has none. Without
   // `require_stable`, a partition with an offset in an open transaction has the commit before that.
