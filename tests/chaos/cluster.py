@@ -210,7 +210,7 @@ class Cluster:
 
     def describe(self, topic: str) -> Any:
         status, out, err = self.ask("topic", "describe", topic, "--output", "json")
-        if status != 0:
+        if status != 0 and not (status == 3 and out):  # a node without a controller prints what it knows
             raise Trouble(f"topic describe ended with {status}: {err}")
         return json.loads(out)
 

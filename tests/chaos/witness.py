@@ -76,7 +76,7 @@ class Witness:
         while not self.ending.wait(0.2):
             saw = dict(self.newest)
             status, out, _ = self.cluster.ask("topic", "describe", self.topic, "--output", "json")
-            if status != 0:
+            if status not in (0, 3) or not out:  # 3: from a node without a controller
                 continue
             for partition in json.loads(out)["partitions"]:
                 if partition["highWatermark"] >= 0:  # -1: its leader could not be asked

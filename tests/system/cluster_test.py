@@ -43,9 +43,10 @@ class Cluster(World):
         for node in self.nodes:
             if node is not leader:
                 node.end(signal.SIGKILL)
-        self.assertEqual(self.partitions("orders")[0]["highWatermark"], -1)
         self.assertEqual(self.ok("consume", "orders", "-n", "2").out, b"one\ntwo\n")
-        self.assertIn(b"in-sync replicas may be outdated", self.ok("topic", "describe", "orders").err)
+        told = self.run_command("topic", "describe", "orders", "--output", "json")
+        self.assertEqual((told.status, told.json()["partitions"][0]["highWatermark"]), (3, -1))
+        self.assertIn(b"may be outdated", told.err)
 
     def test_a_node_that_stops_hands_over_and_no_producer_sees_an_error(self):
         self.ok("topic", "create", "orders", "-p", "6")

@@ -109,7 +109,7 @@ class Monitoring(World):
         self.assertEqual((info["stale"], info["controller"]), (True, -1))
         self.assertEqual([each["id"] for each in info["nodes"] if each["state"] != "up"], others)
         self.assertRegex(self.ok("cluster", "info", "-b", node.rpc).out.decode(), r"controller +none\nview +stale: ")
-        self.assertIn(b"may be outdated", self.ok("topic", "list", "-b", node.rpc).err)
+        self.fails(3, "may be outdated", "topic", "list", "-b", node.rpc)
         health = self.ask(node, "health")
         self.assertEqual((health.status, health.json()["nodesDown"]), (3, others))
         for other in others:

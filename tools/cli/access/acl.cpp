@@ -3,6 +3,7 @@
 #include "schema/access/match_checks.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/access/checked_change.hpp"
+#include "tools/cli/view_check.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"
@@ -102,8 +103,10 @@ int run_acl(console& term, const acl_options& o, acl_action action) {
     return term.usage("name a resource: --topic, --group, --transactional-id or --cluster", "pessoa acl");
   const auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
-  if (action == add_rules || action == remove_rules) announce(term, *cluster);
-  return action(term, o, client::access_control{*cluster});
+  const auto act = [&] { return action(term, o, client::access_control{*cluster}); };
+  if (action != add_rules && action != remove_rules) return show_checked_view(term, *cluster, act);
+  announce(term, *cluster);
+  return act();
 }
 
 } // namespace

@@ -2,6 +2,7 @@
 #include "client/access_control.hpp"
 #include "schema/base/units.hpp"
 #include "tools/cli/access/checked_change.hpp"
+#include "tools/cli/view_check.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/program/values.hpp"
@@ -94,8 +95,10 @@ int run_quota(console& term, const quota_options& o, quota_action action) {
     return term.usage("give a rate: --produce, --consume or --mutations", "pessoa quota set");
   const auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
-  if (action != list_quotas) announce(term, *cluster);
-  return action(term, o, client::access_control{*cluster});
+  const auto act = [&] { return action(term, o, client::access_control{*cluster}); };
+  if (action == list_quotas) return show_checked_view(term, *cluster, act);
+  announce(term, *cluster);
+  return act();
 }
 
 } // namespace

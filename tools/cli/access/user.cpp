@@ -4,6 +4,7 @@
 #include "schema/internal_topics.hpp"
 #include "tools/cli/access/checked_change.hpp"
 #include "tools/cli/access/login_text.hpp"
+#include "tools/cli/view_check.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/program/files.hpp"
 #include "tools/common/program/json.hpp"
@@ -103,7 +104,7 @@ int delete_user(console& term, const user_options& o, const client::cluster& clu
   return exit_ok;
 }
 
-int list_users(console& term, const user_options& o, const client::cluster& cluster) {
+int show_users(console& term, const user_options& o, const client::cluster& cluster) {
   const auto all = client::access_control{cluster}.list();
   if (!all) return fail(term, all.error());
   json rows = json::array();
@@ -116,6 +117,10 @@ int list_users(console& term, const user_options& o, const client::cluster& clus
   }
   term.write(o.as_json ? print(rows) + '\n' : text.text());
   return exit_ok;
+}
+
+int list_users(console& term, const user_options& o, const client::cluster& cluster) {
+  return show_checked_view(term, cluster, [&] { return show_users(term, o, cluster); });
 }
 
 void add_grants(command app, user_options& o) {

@@ -62,12 +62,6 @@ void tell_of_late_syncs(console& term, const client::topic_info& topic) {
            + " ms later: a power failure may lose such records (flush.messages, flush.ms)");
 }
 
-void warn_of_stale_view(console& term, const client::cluster& cluster) {
-  if (const auto found = cluster.info(); found && found->controller < 0)
-    term.warn("the node that answered has no controller, so its topics, leaders and in-sync replicas may be "
-              "outdated: ask another node with -b");
-}
-
 void warn_of_missing_bucket(console& term, const std::map<std::string, std::string>& given,
                             const client::topic_info& topic) {
   const auto policy = topic.config.find("cleanup.policy");

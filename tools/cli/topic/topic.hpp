@@ -26,8 +26,6 @@ std::string settings_footer();
 
 // Says so when the topic's records are acknowledged before they are synced.
 void tell_of_late_syncs(console& term, const client::topic_info& topic);
-// Warns if the node that answers has no controller, as when it is cut off.
-void warn_of_stale_view(console& term, const client::cluster& cluster);
 // Warns if `given` has settings of a bucket, and the cluster has none or the topic cannot use it.
 void warn_of_missing_bucket(console& term, const std::map<std::string, std::string>& given,
                             const client::topic_info& topic);

@@ -2,6 +2,7 @@
 #include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/topic/topic.hpp"
+#include "tools/cli/view_check.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/program/values.hpp"
@@ -66,12 +67,9 @@ void print_table(console& term, const client::topic_description& found) {
   term.write(config.text());
 }
 
-int describe(console& term, const describe_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  auto found = client::admin{*cluster}.describe_topic(o.name);
+int show_topic(console& term, const describe_options& o, const client::cluster& cluster) {
+  auto found = client::admin{cluster}.describe_topic(o.name);
   if (!found) return fail(term, found.error());
-  warn_of_stale_view(term, *cluster);
   for (auto& p : found->partitions)
     if (p.error) term.warn("partition " + std::to_string(p.partition.index) + ": " + p.error->message);
   if (replicas_of(found->topic) == 2)
@@ -82,6 +80,12 @@ int describe(console& term, const describe_options& o) {
   else
     print_table(term, *found);
   return exit_ok;
+}
+
+int describe(console& term, const describe_options& o) {
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  return show_checked_view(term, *cluster, [&] { return show_topic(term, o, *cluster); });
 }
 
 } // namespace

@@ -1,6 +1,7 @@
 // pessoa topic list
 #include "schema/internal_topics.hpp"
 #include "tools/cli/topic/topic.hpp"
+#include "tools/cli/view_check.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/reports/mirror_status.hpp"
@@ -14,12 +15,9 @@ struct list_options {
   bool as_json = false, internal = false;
 };
 
-int list(console& term, const list_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  auto topics = cluster->topics();
+int show_topics(console& term, const list_options& o, const client::cluster& cluster) {
+  auto topics = cluster.topics();
   if (!topics) return fail(term, topics.error());
-  warn_of_stale_view(term, *cluster);
   // Internal topics are not listed.
   if (!o.internal) std::erase_if(*topics, [](auto& topic) { return is_hidden_topic(topic.name); });
   json rows = json::array();
@@ -36,6 +34,12 @@ int list(console& term, const list_options& o) {
   else
     term.write(text.text());
   return exit_ok;
+}
+
+int list(console& term, const list_options& o) {
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  return show_checked_view(term, *cluster, [&] { return show_topics(term, o, *cluster); });
 }
 
 } // namespace
