@@ -47,6 +47,7 @@ class Cluster(World):
         told = self.run_command("topic", "describe", "orders", "--output", "json")
         self.assertEqual((told.status, told.json()["partitions"][0]["highWatermark"]), (3, -1))
         self.assertIn(b"may be outdated", told.err)
+        self.fails(3, "may be outdated", "txn", "list")
 
     def test_a_node_that_stops_hands_over_and_no_producer_sees_an_error(self):
         self.ok("topic", "create", "orders", "-p", "6")

@@ -2,6 +2,7 @@
 #include "tools/cli/group/group.hpp"
 #include "schema/mirror_report.hpp"
 #include "tools/cli/records/consume.hpp"
+#include "tools/cli/view_check.hpp"
 #include "tools/common/program/table.hpp"
 
 #include <set>
@@ -16,10 +17,8 @@ void add_group_id(command app, std::string& target) {
 
 // -- list ---
 
-int list(console& term, const group_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  auto groups = client::admin{*cluster}.list_groups();
+int show_group_list(console& term, const group_options& o, const client::cluster& cluster) {
+  auto groups = client::admin{cluster}.list_groups();
   if (!groups) return fail(term, groups.error());
   std::erase_if(*groups, [](const auto& group) { return is_mirror_group(group.id); });
   json rows = json::array();
@@ -36,6 +35,12 @@ int list(console& term, const group_options& o) {
   else
     term.write(text.text());
   return exit_ok;
+}
+
+int list(console& term, const group_options& o) {
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  return show_checked_view(term, *cluster, [&] { return show_group_list(term, o, *cluster); });
 }
 
 // -- members ---

@@ -5,6 +5,7 @@
 #include "schema/base/text.hpp"
 #include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/cli/view_check.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/queue_report.hpp"
@@ -75,10 +76,8 @@ int create_queue(console& term, const queue_options& o) {
   return exit_ok;
 }
 
-int list_queues(console& term, const queue_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  const auto names = client::queue_admin{*cluster}.list();
+int show_queue_list(console& term, const queue_options& o, const client::cluster& cluster) {
+  const auto names = client::queue_admin{cluster}.list();
   if (!names) return fail(term, names.error());
   json rows = json::array();
   table text{{"name"}};
@@ -93,6 +92,12 @@ int list_queues(console& term, const queue_options& o) {
   else
     term.write(text.text());
   return exit_ok;
+}
+
+int list_queues(console& term, const queue_options& o) {
+  auto cluster = connect(o.connection, term);
+  if (!cluster) return fail(term, cluster.error());
+  return show_checked_view(term, *cluster, [&] { return show_queue_list(term, o, *cluster); });
 }
 
 int alter_queue(console& term, const queue_options& o) {

@@ -2,6 +2,7 @@
 #include "pessoa/admin.hpp"
 #include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/cli/view_check.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"
@@ -81,7 +82,8 @@ int run_txn(console& term, const txn_options& o, txn_action action) {
   const auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
   if (action == abort_txn) announce(term, *cluster);
-  return action(term, o, client::admin{*cluster});
+  const auto act = [&] { return action(term, o, client::admin{*cluster}); };
+  return action == list_txn ? show_checked_view(term, *cluster, act) : act();
 }
 
 } // namespace
