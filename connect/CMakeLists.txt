@@ -6,6 +6,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/context.cpp
     runtime/key_sweep.cpp
     runtime/restored_topics.cpp
+    runtime/row_index.cpp
     runtime/setup.cpp
     runtime/sink_runner.cpp
     runtime/source_runner.cpp
@@ -28,6 +29,7 @@ pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
     command/expressions.cpp
     command/maintenance.cpp
     command/prometheus.cpp
+    command/repeat_setting.cpp
     command/run.cpp
     command/settings.cpp
     command/snapshot.cpp

@@ -50,10 +50,11 @@ void add_verbs(cli::command root, cli::invocation& inv, const registry& types,
   status.callback([&inv, o] { inv.run = [&term = inv.term, o] { return show_status(term, *o); }; });
 
   const auto snapshot = add_with_file(
-      "snapshot", "Make a source send its tables again, with tombstones for the rows that are gone",
+      "snapshot", "Make a source send the rows that its topics lack, and tombstones for those that are gone",
       request_snapshot);
   snapshot.add_text("NAME", o->name, "The source").required();
   snapshot.add_texts("--table", o->tables, "One of its tables; may be repeated (all)");
+  snapshot.add_flag("--all-rows", o->all_rows, "Also send the rows that a topic has already");
 
   const auto reset = add_with_file(
       "reset", "Forget the positions of a connector without workers, and drop its slot", reset_connector);

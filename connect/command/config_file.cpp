@@ -3,6 +3,7 @@
 #include "connect/command/config_file.hpp"
 
 #include "connect/command/expressions.hpp"
+#include "connect/command/repeat_setting.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
@@ -178,6 +179,7 @@ result<definition> define(settings given, const std::string& section, const regi
                       : policy == "skip" ? bad_record_policy::skip
                                          : bad_record_policy::dead_letter;
   out.transform = read_expressions(given, warnings);
+  if (!out.is_source()) out.transform = with_repeat_setting(given, std::move(out.transform));
   if (read_conversion) {
     out.make_conversion = read_conversion(given, out.is_source());
     std::erase_if(out.digest, [](const auto& entry) { return entry.first.starts_with("registry."); });

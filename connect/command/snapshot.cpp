@@ -15,9 +15,10 @@ namespace {
 
 // Each request has a key of its own, so that forgetting one cannot remove a later one.
 result<void> store_request(const client::cluster& cluster, const std::string& connector,
-                           const std::string& request) {
+                           const std::string& request, bool all_rows) {
   PESSOA_TRY(auto writer, client::producer::create(cluster, client::settings{}));
-  const auto key = joined(request_prefix, std::chrono::system_clock::now().time_since_epoch().count());
+  const auto key = joined(all_rows ? all_rows_prefix : request_prefix,
+                          std::chrono::system_clock::now().time_since_epoch().count());
   PESSOA_CHECK(writer.send(state_topic_of(connector), position_record(0, key, request)).get());
   return {};
 }
@@ -39,7 +40,7 @@ int request_snapshot(cli::console& term, const command_options& o, const config_
   if (!known) return cli::fail_at_runtime(term, known.error());
   const auto state_topic = cluster->topic(state_topic_of(o.name));
   auto stored = state_topic ? check_state_topic(*state_topic, known->state, **chosen) : state_topic.error();
-  if (stored) stored = store_request(*cluster, o.name, *request);
+  if (stored) stored = store_request(*cluster, o.name, *request, o.all_rows);
   if (!stored) return cli::fail_at_runtime(term, stored.error());
   term.say("requested a new snapshot of " + (o.tables.empty() ? "all tables" : cli::join(o.tables, ", ")));
   term.say(known->group.members.empty() ? "no worker is running: the next one takes it"

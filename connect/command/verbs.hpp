@@ -11,7 +11,7 @@ struct command_options {
   std::string name; // of a connector
   std::vector<std::string> tables;
   std::optional<host_port> http_address;
-  bool ends = false, yes = false, as_json = false;
+  bool ends = false, yes = false, as_json = false, all_rows = false;
 };
 
 // run_command() for a program that knows schemas.

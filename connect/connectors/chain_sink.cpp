@@ -1,5 +1,6 @@
 #include "connect/connectors/chain_sink.hpp"
 
+#include "connect/command/repeat_setting.hpp"
 #include "connect/connectors/findings.hpp"
 #include "connect/runtime/restored_topics.hpp"
 #include "schema/base/joined.hpp"
@@ -34,7 +35,8 @@ public:
       : store_(std::move(store)), format_(read_line_format(given)),
         compresses_(given.choice("compression", {"none", "zstd"}) == "zstd"),
         limits_{given.bytes("object_size", 16 << 20, 1, 1 << 30),
-                given.duration("object_age", std::chrono::seconds{60})} {}
+                given.duration("object_age", std::chrono::seconds{60})},
+        repeats_(given) {}
 
   [[nodiscard]] std::string guarantee() const override { return "exactly once"; }
   [[nodiscard]] batch_limits limits() const override { return limits_; }
@@ -62,6 +64,8 @@ public:
 
   result<rejections> write(const sink_batch& batch) override {
     std::string lines;
+    // Whole records have their headers, and a restore needs all of them.
+    if (format_ == line_format::values) PESSOA_CHECK(repeats_.check(batch));
     if (auto refused = append_lines(lines, batch, format_); !refused.empty()) return refused;
     std::vector<uint8_t> compressed;
     if (compresses_) zstd_codec.compress(as_bytes(lines), 0, compressed);
@@ -177,6 +181,7 @@ private:
   line_format format_;
   bool compresses_;
   batch_limits limits_;
+  repeat_guard repeats_;
   bool probed_ = false;
   std::map<std::string, size_t> described_; // partitions, by topic id
 };

@@ -4,6 +4,7 @@
 #include "client/rpc/place_questions.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/row_headers.hpp"
 
 namespace pessoa::connect {
 
@@ -42,6 +43,13 @@ routine<stored_state> read_state_in(context& shared, client::known_topic topic) 
   co_return stored;
 }
 
+routine<stored_state> read_state_of(context& shared, const std::string& connector) {
+  const auto name = state_topic_of(connector);
+  PESSOA_AWAIT_TRY(const auto topic, find_topic(shared.cluster, name));
+  PESSOA_AWAIT(auto stored, read_state_in(shared, topic));
+  co_return stored;
+}
+
 } // namespace
 
 result<void> check_state_topic(const client::topic_info& topic, const stored_state& stored,
@@ -72,26 +80,46 @@ error missing_input(const std::string& topic) {
 
 routine<stored_state> read_state(context& shared) { return read_state_in(shared, shared.state_topic); }
 
-routine<void> check_sole_source(context& shared, std::string topic, std::string topic_id) {
+routine<void> find_writers(context& shared, const client::known_topic& topic,
+                           std::set<std::string>& writers) {
+  const client::record_visitor note = [&writers](const client::received& record) {
+    if (!captured_row::header_of(record, "lsn").empty())
+      writers.insert(std::string{captured_row::header_of(record, captured_row::source_header)});
+    return result<void>{};
+  };
+  for (const auto& partition : topic.info.partitions)
+    PESSOA_AWAIT_CHECK(read_up_to(shared.cluster, topic, partition.index, std::nullopt, note));
+  co_return result<void>{};
+}
+
+routine<void> check_sole_source(context& shared, std::string topic, std::string topic_id,
+                                const std::set<std::string>& writers) {
   auto listing = shared.cluster.call<std::vector<client::known_topic>>(
       [](client::engine& core) { return core.all_topics(); });
   PESSOA_AWAIT_TRY(const auto all, std::move(listing));
   const auto prefix = state_topic_of("");
-  for (const auto& each : all) {
-    const auto& name = each.info.name;
-    const auto policy = each.info.config.find("cleanup.policy");
-    if (!name.starts_with(prefix) || name == shared.state_topic.info.name || policy == each.info.config.end()
-        || policy->second != "compact")
-      continue;
-    PESSOA_AWAIT(const auto stored, read_state_in(shared, each));
+  auto others = writers;
+  for (const auto& each : all)
+    if (const auto policy = each.info.config.find("cleanup.policy");
+        each.info.name.starts_with(prefix) && policy != each.info.config.end() && policy->second == "compact")
+      others.insert(each.info.name.substr(prefix.size()));
+  for (const auto& other : others) {
+    if (other.empty() || other == shared.of().name) continue;
+    PESSOA_AWAIT(const auto stored, read_state_of(shared, other));
+    if (!stored && stored.error().code == ec::topic_denied && writers.contains(other))
+      co_return blocked(
+          joined("connector ", other, " has written topic ", topic,
+                 " too, and a snapshot of either would delete the other's keys"),
+          joined("give each source a topic of its own; if the other was reset, let this user read topic ",
+                 state_topic_of(other), " to see that"));
     if (!stored && !client::is_permanent(stored.error())) co_return stored.error();
     if (!stored || stored->type != shared.of().type) continue;
     if (const auto written = stored->written_ids.find(topic);
         written != stored->written_ids.end() && written->second == topic_id)
-      co_return blocked(joined("connector ", name.substr(prefix.size()), " writes topic ", topic,
+      co_return blocked(joined("connector ", other, " writes topic ", topic,
                                " too, and a snapshot of either would delete the other's keys"),
                         "give each source a topic of its own; if the other is no longer in use: "
-                            + reset_command(name.substr(prefix.size())));
+                            + reset_command(other));
   }
   co_return result<void>{};
 }

@@ -17,8 +17,11 @@ result<void> check_state_topic(const client::topic_info& topic, const stored_sta
 result<void> check_same_settings(const stored_state& stored, const definition& of);
 
 // For a source that takes snapshots, which delete the keys that its table lacks. Error: invalid_config, if another
-// connector of its type has written the topic. Connectors that the user may not read are not seen.
-routine<void> check_sole_source(context& shared, std::string topic, std::string topic_id);
+// connector of its type has written the topic. Likewise if the user may not read the positions of one of `writers`.
+routine<void> check_sole_source(context& shared, std::string topic, std::string topic_id,
+                                const std::set<std::string>& writers);
+// Adds the connectors that the topic's records name.
+routine<void> find_writers(context& shared, const client::known_topic& topic, std::set<std::string>& writers);
 
 error missing_input(const std::string& topic);
 // Finds the topics of a sink; with -e, also the high watermark of each partition. Error, beside the cluster's: unknown_topic.

@@ -2,6 +2,7 @@
 
 #include "connect/runtime/key_sweep.hpp"
 #include "connect/runtime/restored_topics.hpp"
+#include "connect/runtime/row_index.hpp"
 #include "connect/runtime/setup.hpp"
 #include "connect/runtime/table_topics.hpp"
 #include "schema/base/joined.hpp"
@@ -102,6 +103,7 @@ struct source_runner::session {
   std::optional<client::partition_reader> own_positions; // for requests
   std::optional<table_topics> tables;
   std::unique_ptr<key_sweep> sweep;
+  std::unique_ptr<row_index> index;
   // -- the open transaction ---
   bool has_new_ids = false;
   std::optional<instant> commit_due;
@@ -151,7 +153,9 @@ routine<bool> source_runner::serve_session() {
       PESSOA_AWAIT_CHECK(take(at, *got));
       if (const auto& step = got->batch.sweep; step && step->does != sweep_step::action::mark)
         PESSOA_AWAIT_CHECK(start_sweep(at, *step));
+      if (const auto& step = got->batch.index) PESSOA_AWAIT_CHECK(replace_index(at, *step));
     }
+    if (at.index) PESSOA_AWAIT_CHECK(advance_index(at));
     if (at.sweep) PESSOA_AWAIT_CHECK(advance_sweep(at));
     PESSOA_CO_TRY(bool is_requested, at.own_positions ? has_new_request(*at.own_positions) : false);
     is_requested = is_requested || has_own_request(at.positions);
@@ -261,6 +265,8 @@ routine<void> source_runner::take(session& at, read_batch& read) {
     at.sweep = std::make_unique<key_sweep>(context_.cluster, batch.sweep->topic);
   for (size_t i = 0; at.sweep && i < batch.records.size(); ++i)
     at.sweep->mark(batch.records[i]);
+  for (size_t i = 0; at.index && i < batch.records.size(); ++i)
+    at.index->compare(batch.records[i]);
   std::erase_if(batch.records, [](const source_record& each) { return each.only_marks; });
   if (batch.records.empty() && batch.positions.empty() && at.positions.empty()) co_return result<void>{};
   if (!at.commit_due) {
@@ -280,6 +286,31 @@ routine<void> source_runner::take(session& at, read_batch& read) {
   co_return result<void>{};
 }
 
+// -- indexing ---
+
+routine<void> source_runner::replace_index(session& at, const index_step& step) {
+  at.index.reset();
+  if (step.topic.empty()) co_return result<void>{};
+  // The sweep of an abandoned snapshot would delete rows that the index has.
+  if (at.sweep && !at.sweep->is_marking(step.topic)) at.sweep.reset();
+  PESSOA_AWAIT_CHECK(commit(at));
+  at.index = std::make_unique<row_index>(context_.cluster, step, context_.of().digest.contains("key"));
+  co_return result<void>{};
+}
+
+routine<void> source_runner::advance_index(session& at) {
+  PESSOA_CO_TRY(const bool has_ended, at.index->poll());
+  if (!has_ended) co_return result<void>{};
+  // Two sources that began together have not seen each other before.
+  const auto& topic = at.index->topic();
+  PESSOA_AWAIT_CHECK(check_sole_source(context_, topic, at.written_ids[topic], at.index->writers()));
+  context_.call<void>([from = at.from] {
+    (*from)->indexed();
+    return result<void>{};
+  });
+  co_return result<void>{};
+}
+
 // -- sweeping ---
 
 routine<void> source_runner::start_sweep(session& at, const sweep_step& step) {
@@ -287,9 +318,6 @@ routine<void> source_runner::start_sweep(session& at, const sweep_step& step) {
     co_return unavailable("the connector has asked for a sweep of topic " + step.topic
                           + " without marking it");
   PESSOA_AWAIT_CHECK(commit(at));
-  // Two sources that began together have not seen each other before.
-  if (at.tables && step.does == sweep_step::action::remove)
-    PESSOA_AWAIT_CHECK(check_sole_source(context_, step.topic, at.written_ids[step.topic]));
   at.sweep->start(step);
   co_return result<void>{};
 }
@@ -326,8 +354,13 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
     context_.options.log(
         joined("created topic ", name, " with ", partitions, partitions == 1 ? " partition" : " partitions"));
   const auto& info = found.topic.info;
-  if (at.tables && !found.created && at.written_ids[name] != info.id)
-    PESSOA_AWAIT_CHECK(check_sole_source(context_, name, info.id));
+  if (at.tables && !found.created && at.written_ids[name] != info.id) {
+    std::set<std::string> writers;
+    PESSOA_AWAIT(const auto read, find_writers(context_, found.topic, writers));
+    // Earlier releases needed no right to read, and their connectors go on without it.
+    if (!read && (read.error().code != ec::topic_denied || !at.had_positions)) co_return read;
+    PESSOA_AWAIT_CHECK(check_sole_source(context_, name, info.id, writers));
+  }
   const bool is_refilled = at.tables && info.restore_source == 0 && !at.written_ids[name].empty()
                            && at.written_ids[name] != info.id;
   if (at.tables)

@@ -27,6 +27,8 @@ private:
   routine<int64_t> find_end(session& at);
   pending<read_batch> read(const session& at);
   routine<void> take(session& at, read_batch& read);
+  routine<void> replace_index(session& at, const index_step& step);
+  routine<void> advance_index(session& at);
   routine<void> start_sweep(session& at, const sweep_step& step);
   routine<void> advance_sweep(session& at);
   routine<void> ensure_topic_for(session& at, const source_batch& batch, const std::string& name);

@@ -1,6 +1,7 @@
 #include "sql/execution/row_reader.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/row_headers.hpp"
 #include "sql/text/time_text.hpp"
 #include "sql/values/comparison.hpp"
 
@@ -45,11 +46,17 @@ value metadata_of(const client::received& record, const record_parts& parts, con
   }
 }
 
-// The PostgreSQL source marks the rows of every snapshot but its first.
-bool is_sent_again(const client::received& record) {
-  const auto& headers = record.headers;
-  return headers.size() >= 3 && headers[0].key == "op" && headers[0].value == "snapshot"
-         && headers[2].key == "again";
+// A query that reads the header has decided about such rows.
+void refuse_repeated_row(const client::received& record, const source_plan& source) {
+  const auto header = captured_row::repeat_header_of(record);
+  if (header.empty()) return;
+  for (const auto& each : source.fields)
+    if (each.from == field::origin::header && each.path.front().name == header) return;
+  throw data_error{joined(
+      "a new snapshot ", header == captured_row::again_header ? "has" : "may have",
+      " sent this row again, so it could count twice. Read the topic as a table; or, if the query has seen "
+      "the earlier records, which compaction removes, add WHERE header('",
+      header, "') IS NULL; or count such rows too, with WHERE (header('", header, "') IS NULL OR true)")};
 }
 
 std::string list_names(const named_values& members) {
@@ -73,7 +80,8 @@ std::string describe(const std::string& topic, record_origin of) {
 }
 
 row_reader::row_reader(const plan& of, size_t source, part_decoder decode)
-    : source_(of.sources[source]), index_(source), decode_(std::move(decode)), found_(source_.fields.size()) {
+    : source_(of.sources[source]), index_(source), decode_(std::move(decode)), found_(source_.fields.size()),
+      refuses_repeats_(!source_.is_table && !of.only_lists) {
   for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
     const auto& each = source_.fields[slot];
     uses_key_ = uses_key_ || each.from == field::origin::key || each.from == field::origin::key_member;
@@ -100,7 +108,7 @@ bool row_reader::read(const client::received& record, source_row& out) {
   if (++records_ == 1 && !in_value_.empty()) first_value_ = *parts.value;
   if (records_ == sampled_records) found_in_sample_ = found_;
   if (!all_hold(source_.filter, alone(out))) return false;
-  if (!source_.is_table && !first_repeat_ && is_sent_again(record)) first_repeat_ = out.origin;
+  if (refuses_repeats_) refuse_repeated_row(record, source_);
   return true;
 }
 
@@ -112,11 +120,6 @@ row row_reader::alone(const source_row& of) const {
 
 std::vector<std::string> row_reader::take_warnings(bool at_end) {
   std::vector<std::string> out;
-  if (first_repeat_ && !std::exchange(has_named_repeat_, true))
-    out.push_back(describe(source_.topic, *first_repeat_)
-                  + ": a new snapshot has sent the table's rows again, so this query can count them twice. "
-                    "For exact results, read the topic as a table in a SELECT that ends; or start over: run "
-                    "'pessoa connect reset' and 'pessoa streams reset', and delete their topics");
   if (has_warned_ || records_ < (at_end ? 1 : sampled_records)) return out;
   has_warned_ = true;
   const auto& found = records_ < sampled_records ? found_ : found_in_sample_;

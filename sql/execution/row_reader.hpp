@@ -33,7 +33,6 @@ public:
   [[nodiscard]] row alone(const source_row& of) const;
 
   // One for each member that the first 1,000 records lack. With `at_end` fewer records suffice. They are given once.
-  // So is the one for a stream that has captured rows from a new snapshot.
   std::vector<std::string> take_warnings(bool at_end);
 
 private:
@@ -47,8 +46,7 @@ private:
   size_t records_ = 0;
   std::string first_value_; // for the names that it has
   bool has_warned_ = false;
-  std::optional<record_origin> first_repeat_;
-  bool has_named_repeat_ = false;
+  bool refuses_repeats_;
 };
 
 // Throws data_error if the time is NULL.

@@ -77,6 +77,7 @@ struct plan {
   bool is_distinct = false;
   std::vector<order_key> order = {};
   std::optional<uint64_t> limit = {};
+  bool only_lists = false; // it ends, and neither groups nor joins
 
   [[nodiscard]] const window_plan* window() const {
     return grouping && grouping->window ? &*grouping->window : nullptr;

@@ -73,6 +73,7 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
       out.columns.push_back({item.alias.value_or(""), compiler.compile(item.value)});
   for (const auto& condition : conjuncts_of(of.having))
     out.grouping->having.push_back(compiler.compile_as(condition, type::boolean));
+  out.only_lists = options.now_micros && !groups && out.sources.size() == 1;
   out.is_distinct = of.is_distinct;
   add_order(of, compiler, out);
   if (of.limit) out.limit = limit_of(*of.limit, rows.compiler());

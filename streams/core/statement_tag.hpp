@@ -1,4 +1,5 @@
-// The one tag that names no operator. It tells SQL statements apart, which without state have the same topology.
+// The one tag that names no operator. It tells SQL statements apart, and the flags of `pessoa streams run`, which can have
+// the same topology.
 #pragma once
 
 namespace pessoa::streams {

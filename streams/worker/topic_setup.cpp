@@ -4,6 +4,7 @@
 #include "client/rpc/group_calls.hpp"
 #include "client/rpc/transaction_calls.hpp"
 #include "client/worker/record_writer.hpp"
+#include "streams/core/statement_tag.hpp"
 #include "streams/worker/restored_topics.hpp"
 #include "streams/worker/topology_record.hpp"
 
@@ -42,6 +43,7 @@ public:
                             "run the application on the source until 'pessoa mirror promote'");
     const client::record_visitor apply = [this](const auto& record) { return recorded_.apply(record); };
     PESSOA_AWAIT_CHECK(read_up_to(cluster_, home.topic, 0, std::nullopt, apply));
+    layout_.topology_topic = home.topic;
     wanted_ = topology_record::of(plan_, layout_.task_counts);
     PESSOA_CO_CHECK(recorded_.check_successor(wanted_, plan_));
     PESSOA_AWAIT_CHECK(check_statement());
@@ -105,14 +107,15 @@ private:
     PESSOA_AWAIT(const auto group, std::move(asking));
     if (!group && group.error().code != ec::not_found) co_return group.error();
     if (group && !group->members.empty())
-      co_return with_remedy(
-          ec::invalid_config, "running workers of " + plan_.application() + " have another statement",
-          "give this one a --name of its own, or stop them first; one that was killed counts until "
-          "its session has expired");
-    options_.log(
-        plan_.application()
-        + " has run another statement before, and this one goes on from its offsets; to read the input "
-          "from its start, give it a --name of its own");
+      co_return with_remedy(ec::invalid_config,
+                            "running workers of " + plan_.application()
+                                + " have another statement or other flags",
+                            "give this one a name of its own (--name in SQL), or stop them first; one that "
+                            "was killed counts until "
+                            "its session has expired");
+    options_.log(plan_.application()
+                 + " has run with another statement or other flags before, and goes on from those offsets; "
+                   "to read the input from its start, choose a new name (--name in SQL)");
     co_return result<void>{};
   }
 
@@ -284,6 +287,20 @@ routine<topic_layout> set_up_topics(cluster_access& cluster, const plan& of, con
   topic_preparation preparation{cluster, of, options};
   PESSOA_AWAIT(auto layout, preparation.run());
   co_return layout;
+}
+
+routine<void> check_recorded_statement(cluster_access& cluster, const plan& of, const topic_layout& layout) {
+  const auto own = of.graph.tags.find(statement_tag);
+  if (own == of.graph.tags.end()) co_return result<void>{};
+  topology_record recorded;
+  const client::record_visitor apply = [&recorded](const auto& record) { return recorded.apply(record); };
+  PESSOA_AWAIT_CHECK(read_up_to(cluster, layout.topology_topic, 0, std::nullopt, apply));
+  if (recorded.statement.empty() || recorded.statement == own->second) co_return result<void>{};
+  co_return with_remedy(
+      ec::invalid_config,
+      "a worker of " + of.application()
+          + " has started with another statement or other flags, so the results may be mixed",
+      "give each a name of its own (--name in SQL)");
 }
 
 // A node that is behind does not know a new topic either. The client's metadata never goes back.

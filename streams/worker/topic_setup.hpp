@@ -10,10 +10,15 @@ namespace pessoa::streams {
 struct topic_layout {
   std::vector<int32_t> task_counts;                  // of each stage
   std::map<std::string, client::known_topic> topics; // inputs and internal ones
+  client::known_topic topology_topic;
 };
 
 // The arguments outlive the routine. After an error that is not permanent it may be repeated.
 routine<topic_layout> set_up_topics(cluster_access& cluster, const plan& of, const settings& options);
+
+// Workers that start together do not see each other in the group, so the one that records its statement last wins.
+// Error: invalid_config, for the others; and the cluster's.
+routine<void> check_recorded_statement(cluster_access& cluster, const plan& of, const topic_layout& layout);
 
 // Whether a topic that the set-up found is gone, or was created again. False while the cluster does not answer.
 routine<bool> was_deleted(cluster_access& cluster, const topic_layout& layout, std::string topic);

@@ -92,12 +92,26 @@ routine<void> worker::live() {
   joined_ = true;
 
   auto watch = watch_unassigned_inputs();
+  std::optional<routine<void>> statement_check;
+  bool awaits_check = false; // before its first records
   for (;;) {
     if (const auto why = group_->failure()) fail(*why);
     if (!stop_by_ && watch.poll()) fail(watch.take().error());
-    poll_tasks();
+    if (!awaits_check || stop_by_) poll_tasks();
     if (stop_by_ && tasks_.empty()) break;
+    const auto held_before = held_.size();
     follow_group();
+    if (held_.size() != held_before) {
+      statement_check.emplace(check_recorded_statement(cluster_, *context_.of, context_.layout));
+      awaits_check = awaits_check || held_before == 0;
+    }
+    if (statement_check && statement_check->poll()) {
+      const auto current = statement_check->take();
+      if (!current && current.error().code == ec::invalid_config) fail(current.error());
+      statement_check.reset();
+      awaits_check = false;
+      cluster_.step_within(duration::zero());
+    }
     if (const auto trouble = cluster_.take_trouble()) context_.options.log("waiting: " + *trouble);
     remove_unused_state();
     PESSOA_AWAIT_CHECK(cluster_.yield());

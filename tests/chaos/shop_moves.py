@@ -64,7 +64,7 @@ def restore_last_backup(shop: Shop) -> None:
 def compute_again(shop: Shop) -> None:
     """The cluster lacks changes that the capture has confirmed, so it must refuse to go on.
 
-    A new snapshot would count the payments twice, so everything starts over. The mailer then gets all jobs again.
+    Everything starts over, since the second database can be ahead too. The mailer then gets all jobs again.
     """
     pipeline, site = shop.pipeline, shop.pipeline.site
     try:

@@ -39,22 +39,50 @@ class OnPostgres(CaptureWorld):
         self.assertEqual([row["f"] for row in rows[2:]], ["NaN", "-Infinity"])
         self.assertEqual(self.differences("typed", "typed_copy"), [])
 
-    def test_settings_of_the_database_change_no_value_and_a_json_null_is_named(self):
+    def test_settings_of_the_database_change_no_value_and_a_json_null_is_copied(self):
         self.sql(f"""ALTER TABLE t ADD list text[], ADD part xml, ADD j json, REPLICA IDENTITY FULL;
                      ALTER TABLE copy ADD list text[], ADD part xml, ADD j json;
                      INSERT INTO t VALUES (1, 1, ARRAY['NULL', NULL], 'a<b/>', 'null');
                      ALTER DATABASE {self.database} SET array_nulls = off; ALTER DATABASE {self.database} SET xmloption = document""")
-        warning = 'column "j" of "public"."t" has the JSON value null'
-        self.assertIn(warning, self.catch_up({**self.source(), **self.sink()}))
+        self.catch_up({**self.source(), **self.sink()})
         self.assertEqual(self.sql("SELECT list, part FROM copy"), ['{"NULL",NULL}|a<b/>'])
         self.sql("INSERT INTO t (id, j) VALUES (2, NULL), (3, '\"null\"'), (4, '[null]')")
-        self.assertNotIn(warning, self.catch_up(self.source()))
         self.sql("INSERT INTO t (id, j) VALUES (5, ' null ')")
-        self.assertIn(warning, self.catch_up(self.source()))
+        self.catch_up({**self.source(), **self.sink()})
+        self.assertEqual(self.sql("SELECT j FROM copy ORDER BY id"), ["null", "", '"null"', "[null]", "null"])
 
-    def test_a_second_source_of_a_topic_is_refused_and_money_is_named(self):
-        self.sql("INSERT INTO t VALUES (1, 1); CREATE TABLE u (LIKE t INCLUDING ALL); ALTER TABLE copy ADD price money")
-        self.assertRegex(self.catch_up({**self.source(), **self.sink()}), "price.* has the type money.*lc_monetary")
+    def test_money_in_another_form_is_refused(self):
+        self.sql("ALTER TABLE t ADD price money; ALTER TABLE copy ADD price money; INSERT INTO t VALUES (1, 1, 1234.5)")
+        self.catch_up({**self.source(), **self.sink()})
+        self.put_records("shop.t", {"key": '{"id":2}', "value": '{"id":2,"price":"$1.234"}',
+                                    "headers": [{"key": "money", "value": "-$1.234.568"}]})
+        self.is_blocked(self.sink(), "price.* reads money in the form .*SET lc_monetary")
+        self.assertEqual(self.differences(), [])
+        self.assertEqual(self.records("shop.t")[0]["headers"]["money"], "-$1,234,567.89")
+
+    @long_test
+    def test_a_second_source_is_refused_also_if_it_cannot_see_the_first(self):
+        self.node = self.start(self.path("secured"), "--secret-file", self.path("secret"))
+        self.env["PESSOA_SECRET_FILE"] = self.path("secret")
+        self.sql("INSERT INTO t VALUES (1, 1); INSERT INTO copy VALUES (1, 2)")
+        self.catch_up(self.source())
+        Path(self.path("password")).write_text("password-of-other\n")
+        login = self.ok("user", "create", "other", "--password-file", self.path("password"), "--produce", "shop.t", "--for", "profile")
+        Path(self.path("login")).write_bytes(login.out)
+        self.ok("acl", "add", "other", "all", *(f"--{kind}=connect.other*" for kind in ("topic", "group", "transactional-id")))
+        file = self.config({"source.other": self.source(tables=["copy"], topic="shop.t", slot=self.database + "_other")["source.shop"]})
+        run = ("connect", "run", file, "-e", "--client-settings", self.path("login"))
+        self.assertRegex(self.run_command(*run).err, b"lacks the right 'read' on topic 'shop.t'")
+        self.ok("acl", "add", "other", "read", "--topic", "shop.t")
+        self.fails(1, "connector shop has written topic shop.t too", *run)
+        self.assertEqual(self.rows(), [{"id": 1, "v": 1}])
+        self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
+        self.ok("acl", "add", "other", "read", "--topic", "connect.shop")
+        self.ok(*run)
+
+    def test_a_second_source_of_a_topic_is_refused(self):
+        self.sql("INSERT INTO t VALUES (1, 1); CREATE TABLE u (LIKE t INCLUDING ALL)")
+        self.catch_up(self.source())
         other = {"source.other": self.source(tables=["u"], topic="shop.t", slot=self.database + "_other")["source.shop"]}
         self.is_blocked(other, "connector shop writes topic shop.t too")
         self.assertEqual(len(self.changes()), 1)

@@ -53,11 +53,12 @@ class Insert(SqlWorld):
         worker = self.insert(first)
         self.await_written("out", 1)
         self.fails(1, "(?s)have another statement.*--name", "sql", other)
+        self.fails(1, "other flags", "sql", "--time-zone", "Asia/Tokyo", first)
         twin = self.insert(first.replace(" WHERE", "\n  WHERE") + ";")
         self.assertEqual(worker.stop(), 0)
         self.await_log(twin, "has 1 task")
         self.assertEqual(twin.stop(), 0)
-        self.await_log(self.insert(other), "has run another statement before")
+        self.await_log(self.insert(other), "has run with another statement")
 
     def test_a_quiet_worker_says_that_windows_remain_open(self):
         self.stream("t", [{"at": 1767607200}, {"at": 1767607201.5}])

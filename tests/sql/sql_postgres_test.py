@@ -46,14 +46,6 @@ class FromPostgresToPostgres(SqlWorld):
         self.assertGreater(len(expected), 150)
         self.until(lambda: server.sql("shop", "SELECT * FROM revenue ORDER BY 1, 2") == expected, "the third table has the sums")
 
-        def warns(source):
-            return b"can count them twice" in self.ok("sql", f"SELECT sum(amount) FROM {source}").err
-
-        self.assertFalse(warns("changes(shop.orders)"))
-        self.ok("connect", "snapshot", file, "shop", "--table", "orders")
-        self.until(lambda: warns("changes(shop.orders)"), "a query warns of the new snapshot")
-        self.assertFalse(warns("shop.orders") or warns("changes(shop.orders) WHERE header('op') = 'insert'"))
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from record_history import Transaction, write_transaction
 from stream_world import StreamWorld
+from tier import long_test
 from world import BINARY, PATIENCE
 
 REVENUE = ["--from", "orders", "--where", "value->>'paid'", "--key", "value->>'shop'", "--time", "value->>'at'",
@@ -159,6 +160,22 @@ class Workers(Orders):
                 return 'pessoa_streams_late_records_total{application="revenue"} 1' in page.read().decode()
 
         self.until(shown, "the metrics have it")
+
+    @long_test
+    def test_workers_of_one_name_need_the_same_flags(self):
+        flags = ["copy", "--from", "orders", "--to", "copies", "--value"]
+        self.orders({})
+        first = self.worker(*flags, "1")
+        self.read("copies", 1)
+        self.fails(1, "other flags", "streams", "run", *flags, "2")
+        self.assertEqual(first.stop(), 0)
+        rivals = {value: self.worker(*flags, value) for value in "34"}
+        self.until(lambda: any(each.process.poll() == 1 for each in rivals.values()), "one of two that start together fails")
+        self.orders({})
+        self.orders({}, partition=1)
+        values = sorted(value for _, value in self.read("copies", 3))
+        [winner] = [value for value, each in rivals.items() if each.process.poll() is None]
+        self.assertEqual(values, ["1", winner, winner])
 
     def test_the_last_window_closes_when_idle(self):
         self.orders(order("Porto", 1, 900))

@@ -83,6 +83,7 @@ result<captured_tables> captured_tables::load(std::string connector, const catal
     if (!facts.is_table) continue;
     PESSOA_CHECK(out.load_table(facts, committed));
     out.tables_.back().has_raw_text = seen.has_raw_text;
+    out.tables_.back().connector = out.connector_;
     lines.insert(facts.quoted_name() + ' ' + facts.topic);
   }
   out.unsaved_[list_key] = cli::join(lines, "\n");
@@ -124,10 +125,13 @@ void captured_tables::take_requests(const positions& committed) {
     for (auto& table : tables_)
       if (key.starts_with(refill_prefix)) {
         if (key.substr(refill_prefix.size()) == table.topic)
-          table.add_need({"its topic was created again", true});
+          table.add_need({.cause = "its topic was created again", .all_rows = true, .lacks_history = true});
       } else if (names.empty() || has_line(names, table.given))
-        table.add_need(
-            {.cause = "it was requested", .all_rows = true, .stale_keys = true, .is_requested = true});
+        table.add_need({.cause = "it was requested",
+                        .all_rows = true,
+                        .stale_keys = true,
+                        .is_requested = true,
+                        .writes_equal_rows = key.starts_with(all_rows_prefix)});
   }
 }
 
@@ -150,6 +154,9 @@ std::vector<error> captured_tables::update(const catalogue& seen) {
                          "; if sinks copy the topic, first delete it and empty their copies")));
       continue;
     }
+    if (!facts.shape.has_key_of(table->shape))
+      table->add_need({.cause = "its keys have changed", .writes_equal_rows = true, .lacks_history = true});
+    table->money_format = facts.money_format;
     const bool is_unsaved = table->is_unsaved || table->shape != facts.shape;
     const auto described = table->description;
     describe(*table, facts.description);
@@ -157,7 +164,7 @@ std::vector<error> captured_tables::update(const catalogue& seen) {
     // A copy of the table still has the values of the earlier column.
     for (const auto& column : facts.description.columns)
       if (described.former_columns.contains(column.name))
-        table->add_need({"a column has the name of an earlier one", true});
+        table->add_need(changed_columns("a column has the name of an earlier one"));
     table->add_need(compare_shapes(table->shape, facts.shape));
     table->shape = facts.shape;
   }

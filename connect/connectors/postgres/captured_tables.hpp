@@ -15,6 +15,7 @@ struct captured_table : table_state {
   schema_forms forms;
   uint64_t need_version = 0; // a snapshot that began at another one does not meet the need
   bool is_unsaved = true;
+  std::string connector = {}, money_format = {}; // for the headers of its records
 
   [[nodiscard]] std::string quoted_name() const {
     return quote_identifier(description.schema) + '.' + quote_identifier(description.name);

@@ -17,7 +17,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_facts::entry, publication, level, has_u
                                    has_column_list, has_row_filter)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_facts, is_table, is_owned, may_use_schema, may_read, has_hidden_rows,
                                    has_plain_key, has_stored_columns, has_virtual_columns, has_children,
-                                   ancestors, parts, entries)
+                                   ancestors, parts, entries, money_format)
 
 namespace {
 
@@ -125,6 +125,7 @@ constexpr const char* tables_query = R"(
         'has_stored_columns', EXISTS (SELECT FROM fields WHERE attgenerated = 's'),
         'has_virtual_columns', EXISTS (SELECT FROM fields WHERE attgenerated = 'v'),
         'has_children', c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
+        'money_format', coalesce((SELECT (-1234567.891)::money::text FROM types WHERE id = 'money'::regtype), ''),
         'ancestors', ARRAY(SELECT id::bigint FROM above),
         'parts', (SELECT json_agg(json_build_object('name', CASE WHEN relnamespace = to_regnamespace('public') THEN id::regclass::text
                       ELSE format('%s.%I', relnamespace::regnamespace, relname) END,

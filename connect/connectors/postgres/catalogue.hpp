@@ -35,6 +35,7 @@ struct table_facts {
   std::vector<uint32_t> ancestors;
   std::vector<part> parts;
   std::vector<entry> entries;
+  std::string money_format; // how the server writes -1234567.891 as money; empty if no column holds that type
 
   [[nodiscard]] std::string quoted_name() const {
     return quote_identifier(description.schema) + '.' + quote_identifier(description.name);

@@ -1,6 +1,7 @@
 #include "connect/connectors/postgres/change_decoder.hpp"
 
 #include "schema/base/text.hpp"
+#include "schema/row_headers.hpp"
 
 #include <algorithm>
 
@@ -37,7 +38,7 @@ bool is_generated(const table_shape& shape, std::string_view name) {
 
 // The shape is newer than the log, and may have further columns at its end.
 void compare_table(const pgoutput::relation& relation, captured_table& table) {
-  if (relation.id != table.shape.id) table.add_need({"another table has had its name", true, true});
+  if (relation.id != table.shape.id) table.add_need(changed_columns("another table has had its name", true));
   if (!table.shape.is_partitioned && !identifies_by_key(relation, table.shape))
     table.add_need(other_identity());
   const auto present = table.shape.stored_columns();
@@ -46,7 +47,7 @@ void compare_table(const pgoutput::relation& relation, captured_table& table) {
     if (is_generated(table.shape, column.name)) continue;
     table.note_column(std::string{column.name});
     if (next >= present.size() || present[next].name != column.name || present[next].type != column.type)
-      table.add_need({"the log has rows with other columns", true});
+      table.add_need(changed_columns("the log has rows with other columns"));
     ++next;
   }
 }
@@ -70,26 +71,21 @@ void compare_partition(const pgoutput::relation& relation, uint32_t transaction,
 source_record change_record(const captured_table& table, const char* operation, const std::string& lsn,
                             std::string key, const row_encoder& encoder, const pgoutput::row* cells) {
   source_record out{table.topic, {std::move(key)}};
-  out.record.headers.reserve(2);
+  out.record.headers.reserve(3);
   out.record.headers.push_back({"op", operation});
   out.record.headers.push_back({"lsn", lsn});
+  out.record.headers.push_back({captured_row::source_header, table.connector});
+  if (!table.money_format.empty())
+    out.record.headers.push_back({captured_row::money_header, table.money_format});
   if (cells == nullptr) return out;
   out.record.value = encoder.value(*cells);
+  if (auto names = encoder.json_nulls(*cells); !names.empty())
+    out.record.headers.push_back({captured_row::json_nulls_header, std::move(names)});
   for (size_t i = 0; table.has_raw_text && i < cells->size(); ++i)
     if (!encoder.is_skipped(i) && !is_utf8((*cells)[i].text))
       out.refusal = "column " + quote_identifier(encoder.column_name(i)) + " of " + table.quoted_name()
                     + " has bytes that are not UTF-8";
   return out;
-}
-
-void warn_of_json_nulls(const captured_table& table, const row_encoder& encoder, const pgoutput::row& cells,
-                        source_batch& batch) {
-  for (const auto index : encoder.json_nulls(cells)) {
-    auto warning = "column " + quote_identifier(encoder.column_name(index)) + " of " + table.quoted_name()
-                   + " has the JSON value null, which records cannot tell from NULL, so a copy gets NULL; "
-                     "if the difference matters, store another value";
-    if (std::ranges::count(batch.warnings, warning) == 0) batch.warnings.push_back(std::move(warning));
-  }
 }
 
 result<void> change_decoder::take(pgoutput::message& message, source_batch& batch) {
@@ -110,7 +106,7 @@ result<void> change_decoder::take(pgoutput::message& message, source_batch& batc
   if (!open_) return unavailable("PostgreSQL has sent a change outside a transaction");
   const auto commit_lsn = open_->commit;
   if (!has_resumed_ || ++changes_ <= to_skip_) return {};
-  PESSOA_CHECK(change != nullptr ? add_change(*change, batch) : add_truncation(*truncation, batch));
+  PESSOA_CHECK(change != nullptr ? add_change(*change) : add_truncation(*truncation, batch));
   const bool is_split = position_.lsn == commit_lsn && position_.changes > 0;
   if (is_split || held_.bytes > whole_transaction_bytes_max) hand_over(batch, commit_lsn, changes_);
   return {};
@@ -187,7 +183,7 @@ void change_decoder::add(source_record record) {
   held_.add(std::move(record));
 }
 
-result<void> change_decoder::add_change(pgoutput::change& change, source_batch& batch) {
+result<void> change_decoder::add_change(pgoutput::change& change) {
   const auto found = relations_.find(change.relation);
   if (found == relations_.end())
     return unavailable("PostgreSQL has sent a change of a table that it has not described");
@@ -209,7 +205,6 @@ result<void> change_decoder::add_change(pgoutput::change& change, source_batch& 
                      .lacks_values = true});
     return {};
   }
-  if (change.after) warn_of_json_nulls(*table, encoder, *change.after, batch);
   auto key = change.after ? encoder.key(*change.after) : std::string{};
   if (auto old_key = change.before ? encoder.key(*change.before) : key; old_key != key)
     add(change_record(*table, "delete", lsn_text_, std::move(old_key), encoder, nullptr));

@@ -13,8 +13,6 @@ inline constexpr size_t whole_transaction_bytes_max = 8 << 20;
 // Without cells, a tombstone.
 source_record change_record(const captured_table& table, const char* operation, const std::string& lsn,
                             std::string key, const row_encoder& encoder, const pgoutput::row* cells);
-void warn_of_json_nulls(const captured_table& table, const row_encoder& encoder, const pgoutput::row& cells,
-                        source_batch& batch);
 
 // The stream begins at `from.last_commit`, or at the slot's position if that is later. Its part before `from.lsn` must be
 // what was read before; otherwise the database has gone back in time.
@@ -51,7 +49,7 @@ private:
   result<void> take_begin(const pgoutput::begin& begin);
   [[nodiscard]] error went_back() const;
   void describe(const pgoutput::relation& relation);
-  result<void> add_change(pgoutput::change& change, source_batch& batch);
+  result<void> add_change(pgoutput::change& change);
   result<void> add_truncation(const pgoutput::truncation& truncation, source_batch& batch);
   void add(source_record record);
   void hand_over(source_batch& batch, pgoutput::lsn reached, uint64_t changes);

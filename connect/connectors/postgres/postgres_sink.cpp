@@ -1,6 +1,7 @@
 // Upserts and deletions. Each transaction first moves the partition's row of pessoa_offsets, which fences a worker that is late.
 #include "client/worker/remedy.hpp"
 #include "connect/command/config_file.hpp"
+#include "connect/command/repeat_setting.hpp"
 #include "connect/connectors/built_in.hpp"
 #include "connect/connectors/postgres/capture_rules.hpp"
 #include "connect/connectors/postgres/column_types.hpp"
@@ -9,7 +10,7 @@
 #include "connect/connectors/postgres/row_writer.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
-#include "schema/topic_config.hpp"
+#include "schema/row_headers.hpp"
 #include "tools/common/program/values.hpp"
 
 #include <algorithm>
@@ -23,11 +24,7 @@ constexpr std::chrono::seconds description_wait{3};
 // Of looking at a table that others change at the same time.
 constexpr int rounds_max = 5;
 
-std::string_view header_of(const client::received& record, std::string_view name) {
-  for (const auto& header : record.headers)
-    if (header.key == name) return header.value.value_or("");
-  return {};
-}
+using captured_row::header_of;
 
 bool is_from_snapshot(const client::received& record) { return header_of(record, "op") == "snapshot"; }
 
@@ -63,7 +60,7 @@ public:
         source_(given.text("source", "")), rules_{given.flag("create"), given.flag("allow_rounding")},
         stops_(given.text("on_bad_record", "stop") == "stop"),
         warns_of_rounding_(source_.empty() && !given.has("allow_rounding")),
-        decoded_(read_decoded_parts(given)) {
+        decoded_(read_decoded_parts(given)), repeats_(given) {
     if (rules_.creates && source_.empty())
       given.refuse("create", "needs source, the connector that describes the tables");
     if (given.has("source") && !is_connector_name(source_))
@@ -114,7 +111,7 @@ private:
     std::string stored_description;
     std::optional<table_description> source; // with local types
     target_table table;
-    bool is_ready = false, has_rounded = false, has_named_money = false;
+    bool is_ready = false, has_rounded = false;
     // By partition: lower offsets existed when the description was read, and when a refusal had the catalogue read.
     std::map<int32_t, int64_t> described_until, surveyed_until;
     std::set<std::string> seen_fields;
@@ -241,7 +238,7 @@ private:
     return "; a new column is NULL in the rows that are already copied, so if the source has values there "
            "and "
            "takes no snapshot by itself, fill it with: "
-           + snapshot_command(source_);
+           + snapshot_command(source_) + " --all-rows";
   }
 
   // Without the setting table, the source's tables may have had any schema that has offsets.
@@ -281,10 +278,7 @@ private:
       to.undescribed_since.reset();
       if (!plan->report.problems.empty()) return as_one_error(plan->report);
       to.is_ready = plan->changes.empty();
-      if (to.is_ready) {
-        warn_of_money(to);
-        return {};
-      }
+      if (to.is_ready) return {};
       if (plan->changes == applied)
         return blocked(applied.front().statement + " has had no effect",
                        "change the table yourself, and leave create out");
@@ -323,20 +317,6 @@ private:
     return std::optional{stored};
   }
 
-  // Records do not tell the source's setting, and "1.234" or "$1,234" can be another amount here.
-  void warn_of_money(target& to) {
-    const auto column = std::ranges::find_if(to.table.columns, [](const target_table::column& each) {
-      const auto& type = each.base_type;
-      return type == "money" || type == "money[]";
-    });
-    if (column == to.table.columns.end() || std::exchange(to.has_named_money, true)) return;
-    events_.warnings.push_back(joined(
-        "column ", pessoa::quoted(column->name), " of ", to.table.name,
-        " has the type money, whose text is read by this server's lc_monetary; if SHOW lc_monetary differs "
-        "at the source, amounts can change: use ALTER ROLE ",
-        to.table.user, " SET lc_monetary, or the type numeric"));
-  }
-
   // -- writing ---
 
   // With a description, the plan has compared the types.
@@ -360,6 +340,7 @@ private:
     PESSOA_CHECK(connect());
     auto& to = targets_[batch.of.topic.name];
     PESSOA_CHECK(follow_description(to, batch));
+    if (!to.table.has_key()) PESSOA_CHECK(repeats_.check(batch));
     auto outcome = transact(to, batch, {});
     // A new right, policy or trigger does not change the table's version.
     if (const bool has_failed =
@@ -460,6 +441,7 @@ private:
   table_rules rules_;
   bool stops_, warns_of_rounding_;
   record_parts decoded_;
+  repeat_guard repeats_;
   std::optional<std::string> pattern_; // none: the source's schema and name
   position_reader read_positions_;
 

@@ -30,7 +30,7 @@ public:
   explicit postgres_source(settings& given) : of_(given), slot_(of_.scope.name) {}
 
   [[nodiscard]] std::string guarantee() const override {
-    return "exactly once; a table's rows repeat, and converge, when it needs another snapshot";
+    return "exactly once; rows that a migration changes are sent again, with a header";
   }
 
   check_report check_all(const check_context& context) override {
@@ -122,6 +122,10 @@ public:
     if (stream_ && position->in == phase::streaming && position->at.changes == 0
         && position->at.lsn >= slot_start_)
       stream_->confirm(position->at.lsn);
+  }
+
+  void indexed() override {
+    if (snapshot_) snapshot_->indexed();
   }
 
   void swept(uint64_t unmarked_keys) override {

@@ -96,15 +96,15 @@ bool row_encoder::has_whole_key(const pgoutput::row& cells) const {
                              [&](size_t index) { return cells[index].is == pgoutput::cell::kind::text; });
 }
 
-std::vector<size_t> row_encoder::json_nulls(const pgoutput::row& cells) const {
-  std::vector<size_t> out;
+std::string row_encoder::json_nulls(const pgoutput::row& cells) const {
+  std::string out;
   for (size_t index = 0; index < columns_.size(); ++index) {
     if (columns_[index].is != form::verbatim) continue;
     const auto text = cells[index].text;
     if (const auto first = text.find_first_not_of(" \t\r\n"); first != text.npos && text[first] == 'n')
-      out.push_back(index);
+      append_json_string(out += out.empty() ? '[' : ',', columns_[index].name);
   }
-  return out;
+  return out.empty() ? out : out + ']';
 }
 
 std::string row_encoder::value(const pgoutput::row& cells) const {

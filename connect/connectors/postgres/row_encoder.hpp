@@ -32,8 +32,8 @@ public:
   [[nodiscard]] std::string key(const pgoutput::row& cells) const;
   [[nodiscard]] std::string value(const pgoutput::row& cells) const;
   [[nodiscard]] bool has_whole_key(const pgoutput::row& cells) const;
-  // The columns that have JSON's null, which a value cannot tell from NULL.
-  [[nodiscard]] std::vector<size_t> json_nulls(const pgoutput::row& cells) const;
+  // A JSON array of the columns that have JSON's null, which a value cannot tell from NULL; empty if there is none.
+  [[nodiscard]] std::string json_nulls(const pgoutput::row& cells) const;
 
 private:
   enum class form : uint8_t { text, boolean, real, verbatim, bytes, timestamp, skipped };

@@ -5,6 +5,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/json_string.hpp"
 #include "schema/base/text.hpp"
+#include "schema/row_headers.hpp"
 #include "schema/topic_config.hpp"
 #include "sql/text/number_text.hpp"
 #include "tools/common/formats/json_members.hpp"
@@ -82,6 +83,39 @@ std::optional<std::string> number_without_scale(std::string_view json) {
 
 bool has_schema_id(const std::optional<std::string_view>& bytes) {
   return bytes && pessoa::registry::framed_id(*bytes);
+}
+
+// The server reads money by its lc_monetary, under which the same text can be another amount.
+result<void> check_money(const target_table& table, size_t field, std::string_view value,
+                         const client::received& record) {
+  const auto& column = table.columns[field];
+  const auto& format = column.money_format;
+  if (format.empty() || value.empty() || value == "null") return {};
+  const auto written = captured_row::header_of(record, captured_row::money_header);
+  const bool misreads_point =
+      number_without_scale(value) && value.find('.') != value.npos && format.find("7.8") == format.npos;
+  if (written.empty() ? !misreads_point : written == format) return {};
+  return bad_row(joined("column ", pessoa::quoted(column.name), " reads money in the form ", format,
+                        ", and the record has the form ", written.empty() ? "-1234567.89" : written,
+                        "; choose a locale with that form by ALTER ROLE ", table.user,
+                        " SET lc_monetary, or give the column the type text"));
+}
+
+// `values` has the record's JSON for each column.
+std::vector<size_t> find_json_nulls(const target_table& table, const std::vector<std::string_view>& values,
+                                    const client::received& record) {
+  std::vector<size_t> out;
+  const auto names = captured_row::header_of(record, captured_row::json_nulls_header);
+  for (size_t i = 0; !names.empty() && i < values.size(); ++i) {
+    const auto& column = table.columns[i];
+    if (values[i] != "null"
+        || (column.base_type != "json" && column.base_type != "jsonb" && column.base_type != "text"))
+      continue;
+    std::string name;
+    append_json_string(name, column.name);
+    if (names.starts_with('[' + name) || names.find(',' + name) != names.npos) out.push_back(i);
+  }
+  return out;
 }
 
 } // namespace
@@ -175,6 +209,9 @@ result<row_writer::parsed_row> row_writer::parse(const client::received& record)
       return bad_row("it lacks the primary key's column " + pessoa::quoted(columns[index].name));
     out.key.append(values[index]).push_back(',');
   }
+  for (size_t i = 0; i < values.size(); ++i)
+    PESSOA_CHECK(check_money(table_, i, values[i], record));
+  out.json_nulls = find_json_nulls(table_, values, record);
   if (out.deletes) out.fields = table_.key;
   // A described column that the record lacks was added later, and is NULL in that row.
   for (size_t i = 0; i < values.size() && !out.deletes; ++i) {
@@ -204,6 +241,8 @@ std::vector<row_writer::statement> row_writer::statements_for(const std::vector<
     }
     if (table_.has_key()) keys.insert(std::move(row->key));
     out.back().records.push_back(i);
+    for (const auto field : row->json_nulls)
+      out.back().json_nulls[field].push_back(std::to_string(out.back().records.size()));
     out.back().rows.append(row->object).push_back(',');
   }
   for (auto& each : out)
@@ -223,14 +262,23 @@ bool row_writer::minds_spelling(size_t field) const { return source_ && table_.c
 // The relation `given`: cN for column N of the table, and the row's place from 1 on. A value that may be rounded stays text.
 std::string row_writer::given_rows(const statement& of) const {
   std::vector<std::string> definitions;
-  std::string aliases;
+  std::string aliases, selected;
   for (const auto field : of.fields) {
     const auto& column = table_.columns[field];
-    definitions.push_back(quote_identifier(column.name) + ' ' + (may_round(field) ? "text" : column.type));
-    aliases += 'c' + std::to_string(field) + ", ";
+    const auto alias = joined('c', field);
+    const auto nulls = of.json_nulls.find(field);
+    const bool has_nulls = nulls != of.json_nulls.end();
+    const auto& type = has_nulls ? column.base_type : column.type; // a domain may refuse NULL
+    definitions.push_back(quote_identifier(column.name) + ' ' + (may_round(field) ? "text" : type));
+    aliases += alias + ", ";
+    if (has_nulls)
+      selected += joined("(CASE WHEN place = ANY ('{", cli::join(nulls->second, ","), "}') THEN 'null' ELSE ",
+                         alias, " END)::", column.type, " AS ");
+    selected += alias + ", ";
   }
-  return joined("ROWS FROM (json_to_recordset($1) AS (", cli::join(definitions, ", "),
-                ")) WITH ORDINALITY AS given(", aliases, "place)");
+  const auto rows = joined("ROWS FROM (json_to_recordset($1) AS (", cli::join(definitions, ", "),
+                           ")) WITH ORDINALITY AS given(", aliases, "place)");
+  return of.json_nulls.empty() ? rows : joined("(SELECT ", selected, "place FROM ", rows, ") AS given");
 }
 
 std::string row_writer::given_value(size_t field) const {

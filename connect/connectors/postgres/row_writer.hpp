@@ -44,12 +44,14 @@ private:
     std::vector<size_t> fields; // columns, in order
     std::string key;
     std::string object;
+    std::vector<size_t> json_nulls = {}; // columns whose null is JSON's
   };
   struct statement {
     bool deletes = false;
     std::vector<size_t> fields;
     std::vector<size_t> records = {};
-    std::string rows = "["; // its parameter: a JSON array
+    std::string rows = "[";                                     // its parameter: a JSON array
+    std::map<size_t, std::vector<std::string>> json_nulls = {}; // by column, the places of such rows
   };
 
   result<parsed_row> parse(const client::received& record);

@@ -82,7 +82,6 @@ result<bool> table_reader::read(source_batch& batch, size_t bytes,
     ++rows_;
     auto key = encoder_.key(cells);
     if (changed_keys.contains(key)) continue;
-    warn_of_json_nulls(*table_, encoder_, cells, batch);
     auto made = change_record(*table_, "snapshot", lsn_, std::move(key), encoder_, &cells);
     made.place = rows_;
     made.only_marks = parts_ && !parts_->contains(static_cast<uint32_t>(row.number(0, columns)));

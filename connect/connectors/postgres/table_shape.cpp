@@ -22,8 +22,9 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_shape::column, number, name, type, modi
                                    fills_rows)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_shape, id, is_partitioned, columns, last_column, column_versions,
                                    key, key_constraint, parts, spelling, membership, is_listed)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(snapshot_need, cause, all_rows, stale_keys, removed_rows, lacks_values,
-                                   is_requested, parts, missing_keys)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(snapshot_need, cause, all_rows, stale_keys, removed_rows,
+                                                lacks_values, is_requested, parts, missing_keys,
+                                                writes_equal_rows, lacks_history)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_state, shape, need)
 
 namespace {
@@ -54,10 +55,10 @@ snapshot_need compare_columns(const table_shape& before, const table_shape& now)
   const auto former = before.stored_columns(), present = now.stored_columns();
   for (size_t i = 0; i < former.size(); ++i)
     if (i >= present.size() || !shows_the_same(former[i], present[i]))
-      return {"column \"" + former[i].name + "\" was changed or dropped", true};
+      return changed_columns("column \"" + former[i].name + "\" was changed or dropped");
   for (size_t i = former.size(); i < present.size(); ++i)
     if (present[i].fills_rows || present[i].number <= before.last_column)
-      return {"column \"" + present[i].name + "\" was added with values", true};
+      return changed_columns("column \"" + present[i].name + "\" was added with values");
   const auto added =
       std::ranges::count_if(now.columns, [&](const auto& each) { return each.number > before.last_column; });
   if (added != now.last_column - before.last_column) return {"a column was added and dropped", true};
@@ -132,12 +133,18 @@ void snapshot_need::add(const snapshot_need& more) {
   removed_rows = removed_rows || more.removed_rows;
   lacks_values = lacks_values || more.lacks_values;
   is_requested = is_requested || more.is_requested;
+  writes_equal_rows = writes_equal_rows || more.writes_equal_rows;
+  lacks_history = lacks_history || more.lacks_history;
   parts.insert(more.parts.begin(), more.parts.end());
   missing_keys = 0;
 }
 
+snapshot_need changed_columns(std::string cause, bool stale_keys) {
+  return {.cause = std::move(cause), .all_rows = true, .stale_keys = stale_keys, .writes_equal_rows = true};
+}
+
 snapshot_need compare_shapes(const table_shape& before, const table_shape& now) {
-  if (before.id != now.id) return {"another table has taken its name", true, true};
+  if (before.id != now.id) return changed_columns("another table has taken its name", true);
   auto out = compare_columns(before, now);
   if (now.is_partitioned) out.add(compare_partitions(before, now));
   if (!now.is_partitioned && was_rewritten(before, now)) out.add({"it was rewritten", true, true});
@@ -145,7 +152,7 @@ snapshot_need compare_shapes(const table_shape& before, const table_shape& now) 
   if (before.key_constraint != now.key_constraint) out.add({"its primary key was created again", true, true});
   for (const auto& [id, text] : before.spelling)
     if (const auto found = now.spelling.find(id); found != now.spelling.end() && found->second != text)
-      out.add({"the type of a column was altered", true, true});
+      out.add(changed_columns("the type of a column was altered", true));
   return out;
 }
 

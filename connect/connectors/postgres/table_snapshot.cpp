@@ -15,8 +15,7 @@ constexpr auto attempt_pause = 250ms;
 constexpr auto silent_wait_max = 10s;
 
 // The transaction's commit makes the server flush its log that far.
-constexpr const char* log_end_query =
-    "SELECT pg_current_wal_insert_lsn(), pg_current_wal_flush_lsn(), txid_current()";
+constexpr const char* log_end_query = "SELECT pg_current_wal_insert_lsn(), txid_current()";
 
 // A transaction gives up its locks only after it has become visible. Autovacuum's lock is left out.
 constexpr const char* writers_query = R"(
@@ -38,7 +37,7 @@ table_snapshot::table_snapshot(surroundings around, captured_table& table)
 
 result<bool> table_snapshot::advance(source_batch& batch, size_t bytes, pgoutput::lsn streamed) {
   if (table_.need_version != version_) return true;
-  if (stage_ >= stage::awaiting_writers && stage_ <= stage::reading)
+  if (stage_ >= stage::asking_for_index && stage_ <= stage::reading)
     for (const auto& each : batch.records)
       if (each.topic == table_.topic) changed_keys_.insert(each.record.key.value_or(""));
   // A mark also covers the records of its own batch, and those must be later than the change.
@@ -55,6 +54,7 @@ result<bool> table_snapshot::step(source_batch& batch, size_t bytes) {
   const auto& need = table_.need;
   switch (stage_) {
   case stage::starting: {
+    batch.index = index_step{}; // that of an abandoned snapshot
     if (!sweep_ && !need.all_rows && need.parts.empty()) return finish(batch);
     PESSOA_CHECK(await_log_end());
     stage_ = stage::passing_change;
@@ -63,16 +63,22 @@ result<bool> table_snapshot::step(source_batch& batch, size_t bytes) {
   case stage::passing_change: {
     batch.warnings.push_back(joined("taking a new snapshot of ", table_.quoted_name(), " at ",
                                     pgoutput::lsn_text(awaited_), ": ", need.cause));
-    if (need.all_rows) {
+    if (need.all_rows && need.writes_equal_rows) {
       table_.description.superseded_before = awaited_;
       table_.is_unsaved = true;
     }
     if (sweep_) batch.sweep = sweep_step{action::mark, table_.topic};
     PESSOA_TRY(writers_, find_writers());
     waiting_since_ = clock::now();
-    stage_ = stage::awaiting_writers;
+    stage_ = stage::asking_for_index;
     return false;
   }
+  case stage::asking_for_index:
+    batch.index = index_step{table_.topic, need.writes_equal_rows, need.lacks_history};
+    stage_ = stage::indexing;
+    return false;
+  case stage::indexing:
+    return false;
   case stage::awaiting_writers:
     PESSOA_CHECK(take_snapshot());
     if (!reader_ && clock::now() > waiting_since_ + silent_wait_max)
@@ -86,33 +92,29 @@ result<bool> table_snapshot::step(source_batch& batch, size_t bytes) {
     const auto first = batch.records.size();
     const auto outcome = reader_->read(batch, bytes, changed_keys_);
     for (auto index = first; index < batch.records.size(); ++index)
-      batch.records[index].record.headers.push_back({"again", "true"});
+      batch.records[index].is_compared = true;
     PESSOA_TRY(const bool has_ended, outcome);
     if (!has_ended) return false;
     reader_.reset();
     changed_keys_.clear();
+    batch.index = index_step{};
     if (!sweep_) return finish(batch);
-    awaited_ = snapshot_end_;
-    stage_ = stage::passing_end;
-    return false;
-  }
-  case stage::passing_end:
     batch.sweep = sweep_step{sweep_.value_or(action::count),
                              table_.topic,
                              {{"op", "delete"}, {"lsn", pgoutput::lsn_text(snapshot_end_)}}};
     stage_ = stage::sweeping;
     return false;
+  }
   case stage::sweeping:
     break;
   }
   return unmarked_keys_ && finish(batch);
 }
 
-// Returns how far the log is flushed already.
-result<pgoutput::lsn> table_snapshot::await_log_end() {
+result<void> table_snapshot::await_log_end() {
   PESSOA_TRY(const auto found, around_.observer.query(log_end_query));
   awaited_ = pgoutput::parse_lsn(found.view(0, 0)).value_or(0);
-  return pgoutput::parse_lsn(found.view(0, 1)).value_or(0);
+  return {};
 }
 
 result<std::set<std::string>> table_snapshot::find_writers() {
@@ -140,14 +142,19 @@ result<void> table_snapshot::take_snapshot() {
   PESSOA_CHECK(around_.look_at_catalogue());
   if (!is_locked) next_attempt_ = clock::now() + attempt_pause;
   if (!is_locked || table_.need_version != version_) return {};
-  PESSOA_TRY(const auto flushed, await_log_end());
-  snapshot_end_ = std::exchange(awaited_, flushed);
+  // An asynchronous commit is visible before it is flushed, and its rows must not come from both the snapshot and the stream.
+  PESSOA_CHECK(await_log_end());
+  snapshot_end_ = awaited_;
   const auto& need = table_.need;
   PESSOA_CHECK(reader->begin(table_, snapshot_end_, need.all_rows ? std::nullopt : std::optional{need.parts},
                              sweep_.has_value()));
   reader_ = std::move(reader);
   stage_ = stage::passing_snapshot;
   return {};
+}
+
+void table_snapshot::indexed() {
+  if (stage_ == stage::indexing) stage_ = stage::awaiting_writers;
 }
 
 void table_snapshot::swept(uint64_t unmarked_keys) {

@@ -2,6 +2,7 @@
 //
 //   1. The stream passes the log's present end, so later changes have the table's present shape.
 //   2. From here on the keys of changes are remembered. Their rows are left out of the snapshot: the stream has their last word.
+//      The topic is indexed, so that rows which it has already are left out too.
 //   3. Transactions that are writing to the table end. The stream may have sent one that no snapshot can see yet.
 //   4. The snapshot is taken, and its rows are sent when the stream has reached it.
 //   5. Keys of the topic that neither the snapshot nor the stream has had are counted, or get tombstones.
@@ -24,6 +25,7 @@ public:
   // After the stream's records were added to the batch. True when the table's need is met, or has changed.
   result<bool> advance(source_batch& batch, size_t bytes, pgoutput::lsn streamed);
   void swept(uint64_t unmarked_keys);
+  void indexed();
 
   // The position that the stream must reach.
   [[nodiscard]] pgoutput::lsn awaited() const { return awaited_; }
@@ -33,15 +35,16 @@ private:
   enum class stage : uint8_t {
     starting,
     passing_change,
+    asking_for_index,
+    indexing,
     awaiting_writers,
     passing_snapshot,
     reading,
-    passing_end,
     sweeping
   };
 
   result<bool> step(source_batch& batch, size_t bytes);
-  result<pgoutput::lsn> await_log_end();
+  result<void> await_log_end();
   result<std::set<std::string>> find_writers();
   result<void> take_snapshot();
   bool finish(source_batch& batch);

@@ -49,7 +49,13 @@ constexpr const char* target_columns_query = R"(
          base.id <> ALL ('{int2,int4,int8,uuid,text,varchar,bytea,bool,date,timestamp,timestamptz}'::regtype[])
            OR EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic),
          (SELECT string_agg(DISTINCT ev_class::regclass::text, ', ') FROM pg_depend JOIN pg_rewrite r ON r.oid = objid
-          WHERE classid = 'pg_rewrite'::regclass AND refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum)
+          WHERE classid = 'pg_rewrite'::regclass AND refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum),
+         (WITH RECURSIVE types(id) AS (
+            SELECT base.id
+            UNION SELECT unnest(ARRAY[t.typbasetype, t.typelem] || ARRAY(SELECT a.atttypid FROM pg_attribute a WHERE a.attrelid = t.typrelid)
+                                || ARRAY(SELECT rngsubtype FROM pg_range WHERE rngtypid = t.oid))
+                  FROM types JOIN pg_type t ON t.oid = types.id)
+          SELECT (-1234567.891)::money::text FROM types WHERE types.id = 'money'::regtype)
   FROM pg_attribute JOIN pg_type own ON own.oid = atttypid, LATERAL (
     WITH RECURSIVE chain(id, modifier, is_not_null) AS (
       SELECT atttypid, atttypmod, false
@@ -83,7 +89,7 @@ result<target_table> target_table::find(pg_connection& server, const table_name&
     out.index_of[columns.text(i, 0)] = out.columns.size();
     out.columns.push_back({columns.text(i, 0), columns.text(i, 1), columns.text(i, 2), columns.text(i, 3),
                            columns.flag(i, 4), columns.flag(i, 5), columns.flag(i, 6), columns.flag(i, 7),
-                           columns.flag(i, 9), columns.text(i, 10)});
+                           columns.flag(i, 9), columns.text(i, 10), columns.text(i, 11)});
   }
   return out;
 }

@@ -12,9 +12,10 @@ struct target_table {
     std::string base_type;  // of a domain; else the same
     std::string exact_type; // for a type that rounds its input: one that does not
     bool is_enum = false, is_generated = false, is_always_identity = false;
-    bool is_required = false;   // NOT NULL, without a default
-    bool has_spellings = false; // equal values can have different texts, as 1 and 1.0
-    std::string views = {};     // the views that use it, or the tables of such rules
+    bool is_required = false;      // NOT NULL, without a default
+    bool has_spellings = false;    // equal values can have different texts, as 1 and 1.0
+    std::string views = {};        // the views that use it, or the tables of such rules
+    std::string money_format = {}; // as in table_facts
   };
 
   static result<target_table> find(pg_connection& server, const table_name& wanted);

@@ -112,6 +112,12 @@ std::optional<client::received> job_runner::decode(const job& next) {
 }
 
 void job_runner::take(const job& next) {
+  const auto passes = passes_repeat_policy(*next, limits_.repeated_rows, repeated_rows_flag);
+  if (!passes) {
+    const std::lock_guard lock{mutex_};
+    return refuse_to_start(next, passes.error());
+  }
+  if (!*passes) return next.accept();
   const auto record = decode(next);
   if (!record) return;
   const auto input = inputs_.make(*record, next.deliveries());

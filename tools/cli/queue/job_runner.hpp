@@ -5,6 +5,7 @@
 
 #include "tools/cli/queue/job_processes.hpp"
 #include "tools/cli/queue/work_signals.hpp"
+#include "tools/common/program/repeated_rows.hpp"
 #include "tools/common/schemas/record_decoding.hpp"
 
 #include <condition_variable>
@@ -18,6 +19,7 @@ struct job_limits {
   int64_t parallel = 1;
   std::optional<int64_t> count;
   std::optional<std::chrono::milliseconds> timeout;
+  repeat_policy repeated_rows = repeat_policy::stop;
 };
 
 class job_runner {

@@ -66,6 +66,8 @@ int run_jobs(console& term, const queue_work_options& o, const client::cluster& 
   const auto counts = worker.counts();
   term.say(joined(counts.accepted, " accepted, ", counts.released, " released, ", counts.rejected,
                   " rejected", counts.lost > 0 ? joined(", ", counts.lost, " lost") : ""));
+  if (cause.is == failed && cause.failure.code == ec::invalid_config)
+    return fail_at_runtime(term, cause.failure);
   if (cause.is == failed) return fail_for_queue(term, cause.failure);
   if (!closed) return fail(term, closed.error());
   if (cause.is == interrupted && o.until_empty)
@@ -118,6 +120,8 @@ void add_queue_work(command queue, invocation& inv) {
       "-n,--count", o->limits.count,
       [](const std::string& text) { return parse_integer(text, 1, INT64_MAX, "a number of jobs"); },
       "Stop after the program has run this often");
+  app.add_parsed(repeated_rows_flag, o->limits.repeated_rows, parse_repeat_policy,
+                 "For rows that a snapshot sends again: stop (default), skip or keep");
   add_decode_option(app, o->schemas.decode);
   add_registry_options(app, o->schemas.registry);
   add_connection(app, o->connection);

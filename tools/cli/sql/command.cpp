@@ -3,6 +3,7 @@
 #include "sql/parser/parser.hpp"
 #include "tools/cli/sql/continuous.hpp"
 #include "tools/cli/sql/result_printer.hpp"
+#include "tools/cli/streams/stream_schemas.hpp"
 #include "tools/common/formats/input_source.hpp"
 #include "tools/common/formats/text_encoding.hpp"
 #include "tools/common/program/values.hpp"
@@ -112,7 +113,7 @@ int run_statement(console& term, const sql_options& o, command app) {
   if (!parsed) return fail(term, parsed.error());
   const auto target = parsed->target;
   auto continuous = o.continuous;
-  continuous.statement = parsed->text;
+  continuous.statement = describe_conversions(o.schemas, o.zone) + parsed->text;
   if (const auto contradiction = find_contradiction(o, app, target.has_value()))
     return term.usage(*contradiction, program_name);
   const auto cluster = connect(o.continuous.worker, term);

@@ -11,7 +11,7 @@ struct continuous_options {
   worker_flags worker; // its memory is that of --memory
   std::optional<std::string> name;
   std::optional<std::chrono::milliseconds> grace;
-  std::string statement = {};
+  std::string statement = {}; // with the flags that decide its results
 };
 
 // Returns the exit status, after a signal or an error.

@@ -1,7 +1,10 @@
 #include "tools/cli/streams/pipeline.hpp"
 
+#include "schema/base/crc32c.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
 #include "streams/core/failure.hpp"
+#include "streams/core/statement_tag.hpp"
 #include "tools/cli/streams/event_time.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/values.hpp"
@@ -212,6 +215,30 @@ std::string describe_aggregates(const pipeline_options& options) {
   return join(parts, ", ");
 }
 
+// Without an aggregate the row keeps its header, so that the reader of the results decides.
+repeat_policy repeat_policy_of(const pipeline_options& options) {
+  return options.repeated_rows.value_or(options.aggregates.empty() ? repeat_policy::keep
+                                                                   : repeat_policy::stop);
+}
+
+// Of the flags that decide the results.
+std::string checksum_of_flags(const pipeline_options& o, const std::string& to) {
+  auto parts = o.from;
+  std::ranges::sort(parts);
+  parts.insert(parts.end(), {to, describe_aggregates(o), describe_conversions(o.schemas, o.time_zone),
+                             o.window ? o.emit.value_or("final") : "",
+                             joined(o.time_unit ? static_cast<int>(*o.time_unit) : -1, ' ',
+                                    static_cast<int>(repeat_policy_of(o)))});
+  for (const auto& text : {o.where, o.key, o.value, o.time})
+    parts.push_back(text.value_or(""));
+  for (const auto& span : {o.window, o.advance, o.session, o.grace})
+    parts.push_back(span ? std::to_string(span->count()) : "");
+  for (const auto& [name, text] : o.select)
+    parts.push_back(joined(name, '=', text));
+  const auto all = join(parts, "\n");
+  return std::to_string(crc32c(as_bytes(all)));
+}
+
 // Decodes before the expressions, and encodes behind them, where a failure still makes a bad record.
 evaluated evaluate_by_schemas(const evaluator& evaluate, const client::received& record, bool aggregates,
                               stream_schemas& schemas) {
@@ -335,7 +362,10 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
                                                 stream_schemas& schemas) {
   PESSOA_TRY(const auto evaluate, evaluator::make(options, warn, keys, absences));
   const auto decode = [evaluate, aggregates = !options.aggregates.empty(),
-                       &schemas](const client::received& record) {
+                       repeats = repeat_policy_of(options), &schemas](const client::received& record) {
+    const auto passes = passes_repeat_policy(record, repeats, repeated_rows_flag);
+    if (!passes) throw streams::task_failure{passes.error()};
+    if (!*passes) return evaluated{.kept = false};
     try {
       return evaluate_by_schemas(evaluate, record, aggregates, schemas);
     } catch (const std::runtime_error& e) {
@@ -343,6 +373,7 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
     }
   };
   streams::topology app{options.application};
+  app.tag(streams::statement_tag, checksum_of_flags(options, to));
   auto read = [&](const std::string& topic) {
     return app.read<std::optional<std::string>, evaluated>(
         topic, {.time = &evaluated::time, .decode = decode, .gate = schemas.gate()});

@@ -8,6 +8,7 @@
 #include "tools/cli/streams/key_sample.hpp"
 #include "tools/cli/streams/stream_schemas.hpp"
 #include "tools/cli/streams/totals.hpp"
+#include "tools/common/program/repeated_rows.hpp"
 #include "tools/common/worker/absence_watch.hpp"
 
 namespace pessoa::cli {
@@ -25,6 +26,7 @@ struct pipeline_options {
   span window, advance, session, grace;
   std::optional<std::string> emit;
   schema_flags schemas;
+  std::optional<repeat_policy> repeated_rows;
 };
 
 // Why the flags do not go together, if they do not.

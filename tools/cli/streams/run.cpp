@@ -108,6 +108,8 @@ void add_pipeline_flags(command app, pipeline_options& o) {
   app.add_parsed("--session", o.session, parse_duration, "Aggregate in sessions that end after this gap");
   app.add_parsed("--grace", o.grace, parse_duration,
                  "How long a window waits for records that are out of order");
+  app.add_parsed(repeated_rows_flag, o.repeated_rows, parse_repeat_policy,
+                 "For rows that a snapshot sends again: stop (default with aggregates), skip or keep");
   app.add_text("--emit", o.emit, "final: each window once (default); updates: after each record");
 }
 

@@ -1,5 +1,6 @@
 #include "tools/cli/streams/stream_schemas.hpp"
 
+#include "schema/base/joined.hpp"
 #include "sql/values/data_error.hpp"
 #include "streams/core/failure.hpp"
 #include "tools/common/schemas/text_encoder.hpp"
@@ -29,6 +30,12 @@ std::string stream_schemas::encoded_value(std::string json) const {
   if (const auto done = encoders.values->encode(json, bytes); !done)
     throw sql::data_error{"its result cannot be encoded: " + done.error().message};
   return bytes;
+}
+
+std::string describe_conversions(const schema_flags& flags, const sql::time_zone& zone) {
+  return joined("decode", flags.decode.keys ? " keys" : "", flags.decode.values ? " values" : "", ", encode ",
+                flags.encode.keys.value_or("-"), '/', flags.encode.values.value_or("-"), '/',
+                flags.encode.message, ", zone ", zone.name().empty() ? "UTC" : zone.name());
 }
 
 } // namespace pessoa::cli

@@ -1,10 +1,14 @@
 // Decodes the input of one topology, and encodes its results.
 #pragma once
 
+#include "sql/text/time_zone.hpp"
 #include "tools/common/program/interrupt.hpp"
 #include "tools/common/schemas/record_schemas.hpp"
 
 namespace pessoa::cli {
+
+// Workers of one application must agree in this text.
+std::string describe_conversions(const schema_flags& flags, const sql::time_zone& zone);
 
 class stream_schemas {
 public:

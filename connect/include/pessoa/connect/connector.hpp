@@ -66,6 +66,7 @@ struct source_record {
   int64_t place = -1;       // within the batch's origin
   std::string refusal = {}; // not empty: a bad record, and the reason
   bool only_marks = false;  // it is not written, but its key survives a sweep
+  bool is_compared = false; // with the index of its topic: see index_step
 };
 
 // Mark and sweep finds the keys that a topic has and the source no longer has. A task sweeps one topic at a time.
@@ -81,6 +82,14 @@ struct sweep_step {
       {}; // of the tombstones; records that lack the first one are left alone
 };
 
+// An index of a topic's rows tells which records of a new snapshot the topic has already. Those with an equal value are
+// not written, and those with another get the header `again`. A task has one index at a time.
+struct index_step {
+  std::string topic; // is read after this batch; empty: the index is dropped
+  bool writes_equal_rows = false;
+  bool lacks_history = false; // readers may have had rows under keys that the topic lacks
+};
+
 struct source_batch {
   std::vector<source_record> records;
   position_changes positions; // behind the records; both are committed together
@@ -91,6 +100,7 @@ struct source_batch {
   notes warnings;
   size_t bytes = 0; // of memory
   std::optional<sweep_step> sweep = {};
+  std::optional<index_step> index = {};
 
   void add(source_record added);
 };
@@ -107,6 +117,8 @@ public:
   virtual void committed(const position_changes& /*stored*/) {}
   // The sweep has ended. Its tombstones are committed no later than the next batch.
   virtual void swept(uint64_t /*unmarked_keys*/) {}
+  // The index is complete, so records can be compared.
+  virtual void indexed() {}
 
   // For `snapshot`: whether the source takes requests, and the request for these tables, or for all. The first task is
   // opened again, and finds it among its positions under a key that begins with request_prefix, which it then forgets.
@@ -117,6 +129,8 @@ public:
 inline constexpr std::string_view request_prefix = "request/";
 // The key of the worker's own request, followed by the name of a topic that was deleted and created again.
 inline constexpr std::string_view refill_prefix = "request/topic/";
+// Begins the key of a request with --all-rows.
+inline constexpr std::string_view all_rows_prefix = "request/all-rows/";
 
 // -- sinks ---
 
