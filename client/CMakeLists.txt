@@ -53,6 +53,7 @@ pessoa_library(pessoa_client PLANTED
     rpc/work_call.cpp
     rule_text.cpp
     runtime_posix.cpp
+    sought_epochs.cpp
     threads.cpp
   LINK pessoa_wire)
 foreach(variant IN ITEMS pessoa_client pessoa_client_planted)

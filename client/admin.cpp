@@ -4,6 +4,7 @@
 #include "client/rpc/admin_calls.hpp"
 #include "client/rpc/group_calls.hpp"
 #include "client/rpc/transaction_calls.hpp"
+#include "client/sought_epochs.hpp"
 
 namespace pessoa::client {
 
@@ -93,6 +94,7 @@ result<void> admin::seek_group(std::string_view id, const std::map<topic_partiti
   std::vector<sought_offset> wanted;
   for (auto& [at, next] : offsets)
     wanted.push_back({at, next, {}});
+  add_epochs(cluster_, wanted);
   auto done = cluster_.internals()->wait<bool>(
       [id = std::string{id}, wanted](engine& core) { return client::seek_group(core, id, wanted); });
   if (!done.ok()) return done.error();

@@ -182,6 +182,7 @@ result<void> consumer::seek_to_time(int64_t timestamp_ms) {
 
 result<int64_t> consumer::position(const topic_partition& at) {
   PESSOA_CHECK(state_->home->begin_call());
+  PESSOA_CHECK(state_->check_position(at));
   auto& time = *state_->home->time;
   auto deadline = time.now() + state_->core->config().api_timeout;
   for (;;) {
@@ -394,7 +395,7 @@ void consumer::state::read_again(const first_unread& unread, const places& ends)
     auto end = ends.find(at);
     if (end == ends.end()) continue;
     auto now = core->position(at);
-    if (now.ok() && *now == end->second) (void)core->seek(at, offset);
+    if (now.ok() && *now == end->second) (void)core->seek(at, std::min(offset, now->value_or(offset)));
   }
 }
 

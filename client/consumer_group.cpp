@@ -1,6 +1,8 @@
 // A consumer as a member of a group.
 #include "client/consumer_state.hpp"
 #include "client/hand_out.hpp"
+#include "client/rpc/place_questions.hpp"
+#include "client/sought_epochs.hpp"
 
 #include <algorithm>
 
@@ -73,6 +75,7 @@ result<void> consumer::state::take_up() {
   if (arriving.empty()) return {};
   std::map<topic_partition, std::pair<int64_t, int32_t>> places; // with the epoch before
   std::vector<topic_partition> from_start;
+  std::vector<sought_offset> chosen;
   for (auto& part : arriving) {
     if (parts.contains(part.at)) continue; // it never went
     if (part.offset >= 0) {
@@ -84,13 +87,17 @@ result<void> consumer::state::take_up() {
       // It was added since, and this client will soon know: the next poll asks again.
       if (!place.ok() && place.error().code == ec::unknown_partition) return {};
       if (!place.ok()) return place.error();
-      places[part.at] = {*place, -1};
+      chosen.push_back({part.at, *place, {}});
     }
   }
+  add_epochs(cluster{home}, chosen);
+  for (const auto& each : chosen)
+    places[each.at] = {each.offset, each.epoch};
   for (auto& part : std::exchange(arriving, {})) {
     if (!parts.emplace(part.at, part.topic).second) continue;
+    if (part.offset > 0) unchecked.insert(part.at);
     if (part.offset >= 0)
-      committed[part.at] = part.offset;
+      committed[part.at] = {part.offset, part.epoch};
     else
       begun.insert(part.at);
   }
@@ -99,6 +106,19 @@ result<void> consumer::state::take_up() {
     PESSOA_CHECK(core->seek(at, place.first, place.second));
   for (auto& at : from_start)
     PESSOA_CHECK(core->seek(at, at_start{}));
+  return {};
+}
+
+result<void> consumer::state::check_position(const topic_partition& at) {
+  if (!unchecked.contains(at) || home->on_loop()) return {};
+  PESSOA_TRY(const auto found, core->position(at));
+  const auto offset = found.value_or(0);
+  const auto ask = [at, offset, epoch = core->epoch(at, offset)](engine& on) {
+    return find_truncation(on, at, offset, epoch);
+  };
+  PESSOA_TRY(const auto cut, home->wait<std::optional<int64_t>>(ask));
+  if (cut) core->truncated(at, *cut);
+  unchecked.erase(at);
   return {};
 }
 
@@ -123,6 +143,7 @@ void consumer::state::forget(const std::vector<topic_partition>& partitions) {
   for (auto& at : partitions) {
     parts.erase(at);
     committed.erase(at);
+    unchecked.erase(at);
     begun.erase(at);
   }
   if (processing) processing->forget(partitions);
@@ -163,10 +184,11 @@ std::vector<group_position> consumer::state::positions(const std::vector<topic_p
     auto found = core->position(at);
     if (!found.ok() || !*found) continue; // nothing was read yet
     auto rest = rest_of.find(at);
-    auto offset = rest == rest_of.end() ? **found : rest->second;
+    auto offset = rest == rest_of.end() ? **found : std::min(**found, rest->second);
+    const auto epoch = core->epoch(at, offset);
     auto before = committed.find(at);
-    if (before == committed.end() || before->second != offset)
-      out.push_back({at, known->second, offset, false, core->epoch(at)});
+    if (before == committed.end() || before->second.first != offset || before->second.second < epoch)
+      out.push_back({at, known->second, offset, false, epoch});
   }
   return out;
 }
@@ -183,7 +205,7 @@ void consumer::state::commit_if_due() {
   auto processed = positions(shared());
   if (processed.empty()) return;
   for (auto& position : processed) {
-    committed[position.at] = position.offset;
+    committed[position.at] = {position.offset, position.epoch};
     begun.erase(position.at);
   }
   group->commit_soon(std::move(processed));
@@ -276,7 +298,7 @@ result<void> consumer::commit() {
   }));
   if (!stored.ok()) return stored;
   for (auto& position : processed) {
-    state_->committed[position.at] = position.offset;
+    state_->committed[position.at] = {position.offset, position.epoch};
     state_->begun.erase(position.at);
   }
   return {};

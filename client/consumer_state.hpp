@@ -33,6 +33,8 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   // Takes up and gives up what the group decided, and commits what is due. Error: there is no way on in the group.
   result<void> tend();
   result<void> keep_alive();
+  // A program that stops at the end of the log must not take an offset of lost records for that end.
+  result<void> check_position(const topic_partition& at);
   // Of these partitions, as far as poll() returned them and a loop has come.
   [[nodiscard]] std::vector<group_position> positions(const std::vector<topic_partition>& of) const;
   [[nodiscard]] std::vector<topic_partition> shared() const;
@@ -73,11 +75,13 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   std::mutex seeking;
   std::set<topic_partition> sought; // by the program, since it has assigned them
 
-  std::deque<group_change> changes;             // of the group, not yet carried out
-  std::deque<group_position> arriving;          // their offsets are still to be found
-  std::map<topic_partition, topic_id> parts;    // that the group gave to this member
-  std::map<topic_partition, int64_t> committed; // as far as this member has said
-  std::set<topic_partition> begun;              // the group has no offset for them yet
+  std::deque<group_change> changes;          // of the group, not yet carried out
+  std::deque<group_position> arriving;       // their offsets are still to be found
+  std::map<topic_partition, topic_id> parts; // that the group gave to this member
+  std::set<topic_partition> unchecked;       // placed by the group, and not seen by check_position()
+  std::set<topic_partition> begun;           // the group has no offset for them yet
+  // Offset and epoch, as far as this member has said.
+  std::map<topic_partition, std::pair<int64_t, int32_t>> committed;
   std::function<result<int64_t>(const topic_partition&)> beginning;
   instant next_commit{};
   consumer::backlog backlog;

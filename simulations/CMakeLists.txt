@@ -123,6 +123,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/reader.cpp
     workload/stream_application.cpp
     workload/stream_model.cpp
+    workload/surviving_reader.cpp
     workload/time_searcher.cpp
     workload/transaction_clients.cpp
     workload/transaction_history.cpp

@@ -1,6 +1,7 @@
 #include "client/core/fetch_plan.hpp"
 
 #include "schema/base/assert.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -153,7 +154,8 @@ void fetch_plan::forget(part& p) {
   p.downloading_since.reset();
   p.is_download_slow = false;
   p.not_before = {};
-  p.fetch_epoch = -1;
+  p.epochs = {};
+  p.truncated_at.reset();
   p.at_end_as_of.reset();
 }
 
@@ -192,8 +194,15 @@ void fetch_plan::settle_at(part& p, int64_t offset) {
 
 void fetch_plan::seek(const topic_partition& at, int64_t offset, int32_t epoch) {
   auto& p = parts_.at(at);
+  // A program that was told of a truncation may go on where it likes.
+  const auto reached = p.failure ? p.fetch_next : p.truncated_at.value_or(p.fetch_next);
+  auto epochs = std::exchange(p.epochs, {});
+  if (epoch < 0 && offset <= reached)
+    epochs.rewind(offset);
+  else
+    epochs.reset(offset, epoch);
   forget(p);
-  p.fetch_epoch = epoch;
+  p.epochs = std::move(epochs);
   p.resets = 0;
   settle_at(p, offset);
   line_up(p);
@@ -283,7 +292,7 @@ std::vector<fetch_plan::question> fetch_plan::questions(instant now) {
     const auto wait = in_turns ? duration{} : settings_.wait;
     p.asked_target = settings_.has_rack ? p.replica.target(now) : fetch_target{};
     if (p.asked_target.follower) p.silent_at = now + wait + replica_choice::silence_max;
-    ask(p, ask_fetch{p.fetch_next, p.fetch_epoch, bytes_max, wait, p.asked_target});
+    ask(p, ask_fetch{p.fetch_next, p.epochs.before(p.fetch_next), bytes_max, wait, p.asked_target});
   }
   return out;
 }
@@ -334,6 +343,40 @@ bool fetch_plan::part_arrived(uint64_t id, instant now) {
   return true;
 }
 
+void fetch_plan::epoch_found(const question& asked, int64_t end, int32_t epoch) {
+  const auto found = parts_.find(asked.at);
+  if (found == parts_.end() || found->second.topic != asked.topic) return;
+  auto& p = found->second;
+  if (p.position > 0 && p.fetch_next <= end && p.epochs.before(p.fetch_next) < 0)
+    p.epochs.reset(p.fetch_next, epoch);
+}
+
+void fetch_plan::truncated(const topic_partition& at, int64_t offset) {
+  auto& p = parts_.at(at);
+  p.truncated_at = offset;
+  p.failure =
+      error{ec::offset_out_of_range,
+            joined(to_string(at), ": the partition has lost its newest records, and others take offsets ",
+                   offset, " to ", p.fetch_next - 1, ", which the reader had passed")};
+  p.failure->hint = joined("seek to offset ", offset, " to read them");
+  p.dead = true;
+  p.at_end_as_of.reset();
+  line_up(p);
+}
+
+bool fetch_plan::leaves_follower(part& p, const result<fetched>& answer, instant now) {
+  // The leader will tell if there is more to it than this follower's state.
+  if (!answer.ok() || (!answer->batches.empty() && answer->next_offset <= p.fetch_next)) {
+    PESSOA_PROBE("reader_left_follower");
+    p.replica.follower_failed(now);
+    return true;
+  }
+  const auto epoch = p.epochs.before(p.fetch_next);
+  if (epoch < 0 || answer->epochs.empty() || answer->epochs.front().epoch <= epoch) return false;
+  p.replica.epoch_changed();
+  return true;
+}
+
 fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>& answer, instant now,
                                               random_source& random) {
   auto found = asked_.find(id);
@@ -341,13 +384,7 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
   auto at = found->second;
   auto& p = *answering(id);
   lining_up after{*this, p};
-  // The leader will tell if there is more to it than this follower's state.
-  if (p.asked_target.follower
-      && (!answer.ok() || (!answer->batches.empty() && answer->next_offset <= p.fetch_next))) {
-    PESSOA_PROBE("reader_left_follower");
-    p.replica.follower_failed(now);
-    return {};
-  }
+  if (p.asked_target.follower && leaves_follower(p, answer, now)) return {};
   if (!answer.ok()) {
     if (answer.error().code == ec::offset_out_of_range) {
       // If the start has moved since it was looked up, the reader still wants the start, whatever the reset policy.
@@ -373,8 +410,13 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
     }
     return failed(p, at, answer.error(), now, random);
   }
+  if (const auto cut = answer->truncated_at) {
+    truncated(at, *cut);
+    return {.ready = true};
+  }
   p.failures = 0;
   troubles_.clear();
+  if (!p.asked_target.follower) p.replica.leader_answered();
   const auto from = p.fetch_next;
   const bool forward = answer->next_offset > from;
   if (forward) p.fetch_next = answer->next_offset;
@@ -401,7 +443,8 @@ fetch_plan::effect fetch_plan::fetch_answered(uint64_t id, const result<fetched>
   }
   p.empty = p.resets = 0;
   chunk c{at, p.generation, from, answer->next_offset, answer->batches};
-  p.fetch_epoch = answer->last_epoch;
+  for (const auto& start : answer->epochs)
+    p.epochs.add(start);
   p.buffered += c.data.size();
   if (!p.paused) buffered_ += c.data.size();
   p.chunks.push_back(std::move(c));
@@ -498,6 +541,17 @@ std::optional<instant> fetch_plan::next_wakeup() const {
 
 // -- what poll() takes ---
 
+bool fetch_plan::rewind_truncated() {
+  std::vector<part*> due;
+  for (const auto* at : failed_)
+    if (auto& p = parts_.at(*at); rewinds(p)) due.push_back(&p);
+  for (auto* p : due) {
+    seek(*p->at, std::min(p->position.value_or(0), p->truncated_at.value_or(0)));
+    p->wants_start = true;
+  }
+  return !due.empty();
+}
+
 std::optional<chunk> fetch_plan::take() {
   if (filled_.empty()) return std::nullopt;
   auto next = filled_.upper_bound(&last_taken_);
@@ -549,7 +603,7 @@ void fetch_plan::release(const chunk& taken) { buffered_ -= taken.data.size(); }
 std::optional<error> fetch_plan::take_error() {
   for (auto* at : failed_) {
     auto& p = parts_.at(*at);
-    if (!p.chunks.empty() || p.paused) continue;
+    if (!p.chunks.empty() || p.paused || rewinds(p)) continue;
     auto e = std::move(p.failure);
     p.failure.reset();
     line_up(p);

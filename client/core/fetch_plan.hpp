@@ -2,7 +2,7 @@
 // ahead.
 //
 // Pure: assignments, answers and the time go in, requests come out. Not thread-safe. Promises: the position
-// of a partition moves only forward through what was handed out, or by a seek; an answer to a question from
+// of a partition moves only forward through what was handed out, or by a seek or a truncation; an answer to a question from
 // before a seek is dropped; what is fetched ahead is bounded by `ahead_bytes_max` (a batch larger than a
 // fetch comes whole all the same); partitions take turns; a paused one asks for nothing; one that has nothing
 // new is asked again only after a pause, whether the node waited or not. The cost of a step does not depend
@@ -11,6 +11,7 @@
 #pragma once
 
 #include "client/core/client_config.hpp"
+#include "client/core/epoch_history.hpp"
 #include "client/core/replica_choice.hpp"
 #include "client/core/retry.hpp"
 #include "pessoa/consumer.hpp"
@@ -50,10 +51,11 @@ struct fetched {
   int64_t high_watermark = -1;
   int64_t log_start = -1;
   int64_t next_offset = -1;
-  int32_t last_epoch = -1;             // leader epoch of the last batch in it
+  std::vector<epoch_start> epochs = {}; // of the batches
   int64_t readable_end = -1;           // the last stable offset of a committed fetch, else the high watermark
   std::optional<int32_t> read_replica; // the follower to read from; then there are no batches
   bool downloading = false;            // no batches, because they are still to come from the bucket
+  std::optional<int64_t> truncated_at = {}; // the log has lost its records from here on
 };
 
 // A piece of a partition that was fetched: whole batches, of which records below `from` are to be left out.
@@ -84,13 +86,20 @@ public:
   [[nodiscard]] std::vector<topic_partition> assignment() const;
   [[nodiscard]] bool assigned(const topic_partition& at) const { return parts_.count(at) != 0; }
   void pause(const topic_partition& at, bool paused);
-  // `epoch`: of the leader that wrote the record before, -1 when it is unknown. An older leader is not believed.
+  // `epoch`: of the leader that wrote the record before, or -1. An older leader is not believed.
+  // A seek back keeps the epochs that are known.
   void seek(const topic_partition& at, int64_t offset, int32_t epoch = -1);
   void seek(const topic_partition& at, place_to_find place);
   // Where poll() goes on; nullopt while it still has to be found.
   [[nodiscard]] std::optional<int64_t> position(const topic_partition& at) const;
-  // Of a leader that wrote what was read last, or something behind it; -1: unknown.
-  [[nodiscard]] int32_t epoch(const topic_partition& at) const { return parts_.at(at).fetch_epoch; }
+  // Of the record before a position that the reader has reached; -1: unknown.
+  [[nodiscard]] int32_t epoch(const topic_partition& at, int64_t position) const {
+    return parts_.at(at).epochs.before(position);
+  }
+  // Where the log was truncated, if reading has stopped for that reason.
+  [[nodiscard]] std::optional<int64_t> truncated_at(const topic_partition& at) const {
+    return parts_.at(at).truncated_at;
+  }
   [[nodiscard]] uint64_t generation(const topic_partition& at) const;
 
   // -- questions ---
@@ -116,6 +125,10 @@ public:
   effect fetch_answered(uint64_t id, const result<fetched>& answer, instant now, random_source& random);
   effect place_answered(uint64_t id, const result<std::optional<int64_t>>& answer, instant now,
                         random_source& random);
+  // A leader has said that no record below `end` is of a later epoch. A position without an epoch gets this one.
+  void epoch_found(const question& asked, int64_t end, int32_t epoch);
+  // The log has lost its records from `offset` on, which the reader had passed.
+  void truncated(const topic_partition& at, int64_t offset);
   // A part of a large batch has come, so the node is not silent. Returns whether the rest is still wanted.
   bool part_arrived(uint64_t id, instant now);
   // It could not be asked at all.
@@ -130,13 +143,15 @@ public:
   [[nodiscard]] std::optional<instant> next_wakeup() const;
 
   // -- what poll() takes ---
+  // Truncated partitions go back, unless the reset policy is `none`. Returns whether any did.
+  bool rewind_truncated();
   std::optional<chunk> take();
   // Of a chunk taken: everything below `position` was handed out. False: a seek came between, drop the rest.
   bool advance(const chunk& taken, int64_t position);
   // The chunk's memory is free.
   void release(const chunk& taken);
   std::optional<error> take_error();
-  // Instead of the four above: the chunk counts as handed out and released. The partition's error comes once.
+  // Instead of those above: the chunk counts as handed out and released. The partition's error comes once.
   result<partition_read> take_from(const topic_partition& at);
   [[nodiscard]] std::vector<std::string> troubles() const;
   [[nodiscard]] size_t buffered_bytes() const { return buffered_; }
@@ -156,8 +171,9 @@ private:
     std::optional<int64_t> position; // none: `place` is to be found
     place_to_find place = at_end{};
     int64_t fetch_next = 0;
-    int32_t fetch_epoch = -1; // of the record before fetch_next
-    bool wants_start = false; // the position is the log's start, and no fetch has succeeded there yet
+    epoch_history epochs; // up to fetch_next
+    std::optional<int64_t> truncated_at;
+    bool wants_start = false; // out of range leads to the log's start, until a fetch has succeeded
     bool paused = false;
     bool dead = false;  // told an error that ends reading here, until a seek
     uint64_t asked = 0; // the question under way
@@ -205,6 +221,11 @@ private:
   void ask_for_ends(instant now, std::vector<question>& out);
   // The partition that has asked the leader for its end with this question, or nullptr.
   part* answering_end(uint64_t id);
+  // Whether a follower's answer is dropped, so that the leader is asked.
+  static bool leaves_follower(part& p, const result<fetched>& answer, instant now);
+  [[nodiscard]] bool rewinds(const part& p) const {
+    return p.truncated_at && settings_.reset != offset_reset::none;
+  }
   void note_end(part& p, const fetched& answer, instant now);
   static void compare_with_leader_end(part& p);
   static void note_download(part& p, const fetched& answer, instant now);

@@ -3,6 +3,7 @@
 namespace pessoa::client {
 
 fetch_target replica_choice::target(instant now) const {
+  if (needs_leader_) return {};
   return {now < lease_end_ ? follower_ : std::nullopt, now >= leader_until_};
 }
 

@@ -33,11 +33,15 @@ public:
   // There is no connection to the follower. Returns whether it is worth waiting for; otherwise the follower has failed.
   bool awaits_connection(instant now);
   void leader_changed() { follower_.reset(); }
+  // Only a leader can check a position, so it serves the first records of a new epoch itself.
+  void epoch_changed() { needs_leader_ = true; }
+  void leader_answered() { needs_leader_ = false; }
 
 private:
   std::optional<int32_t> follower_;
   instant lease_end_{};
   instant leader_until_{};
+  bool needs_leader_ = false;
   // Set from a redirect to a follower's next answer. It is not renewed, so a client that cannot reach followers waits once.
   std::optional<instant> connect_until_;
 };

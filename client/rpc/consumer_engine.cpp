@@ -60,6 +60,7 @@ kj::Promise<result<place_found>> offset_call(link& at, const topic_id& topic, in
     place_found out;
     if (in.getOffset() >= 0) out.offset = in.getOffset();
     out.log_end = in.getLogEnd();
+    out.epoch = in.getEpoch();
     return out;
   });
 }
@@ -133,9 +134,23 @@ result<std::optional<int64_t>> consumer_engine::position(const topic_partition& 
   return plan_.position(at);
 }
 
-int32_t consumer_engine::epoch(const topic_partition& at) const {
+int32_t consumer_engine::epoch(const topic_partition& at, int64_t position) const {
   std::lock_guard lock{mutex_};
-  return plan_.assigned(at) ? plan_.epoch(at) : -1;
+  return plan_.assigned(at) ? plan_.epoch(at, position) : -1;
+}
+
+std::optional<int64_t> consumer_engine::truncated_at(const topic_partition& at) const {
+  const std::lock_guard lock{mutex_};
+  return plan_.assigned(at) ? plan_.truncated_at(at) : std::nullopt;
+}
+
+void consumer_engine::truncated(const topic_partition& at, int64_t offset) {
+  {
+    const std::lock_guard lock{mutex_};
+    if (plan_.assigned(at)) plan_.truncated(at, offset);
+    plan_.rewind_truncated();
+  }
+  wake();
 }
 
 std::vector<std::string> consumer_engine::troubles() const {
@@ -152,6 +167,7 @@ result<records> consumer_engine::take() {
     {
       std::lock_guard lock{mutex_};
       if (closed_) return *closed_;
+      if (entries.empty()) released |= plan_.rewind_truncated();
       if (current_) {
         // There was a seek or another assignment since: the rest is dropped.
         auto& of = current_->of();
@@ -299,30 +315,36 @@ void consumer_engine::ask(const fetch_plan::question& q, by_link<call_ptr>& fetc
     return;
   }
   auto at = *got;
-  if (auto* place = std::get_if<place_to_find>(&q.what)) {
-    auto call = kj::evalNow(
-        [&] { return offset_call(*at, q.topic, q.at.partition, *place, config_.read_committed); });
-    cluster_->run(cluster_->guarded<place_found>(at, kj::mv(call))
-                      .then([self = shared_from_this(), id = q.id](result<place_found> answer) {
-                        fetch_plan::effect effect;
-                        {
-                          std::lock_guard lock{self->mutex_};
-                          result<std::optional<int64_t>> offset =
-                              answer.ok() ? result<std::optional<int64_t>>{answer->offset}
-                                          : result<std::optional<int64_t>>{answer.error()};
-                          effect = self->plan_.place_answered(id, offset, self->cluster_->now(),
-                                                              self->cluster_->random());
-                        }
-                        self->follow_up(effect);
-                      }));
-    return;
-  }
+  if (fetch == nullptr) return ask_place(q, at, std::get<place_to_find>(q.what));
+  // At the end of the log no batch tells the epoch.
+  if (fetch->epoch < 0 && fetch->offset > 0 && !follower) ask_place(q, at, at_end{});
   auto call = std::make_shared<fetch_call>(fetch_call{q.id, at, q.topic, q.at.partition, *fetch, {}});
   // Told the rack, a leader in it that has since become a follower would serve on, and pass for the leader.
   if (const auto* node = cluster_->metadata().node(at->node());
       !follower && node != nullptr && node->rack == config_.rack)
     call->what.target.names_rack = false;
   fetches.add(at, std::move(call));
+}
+
+// Beside a fetch, only the epoch of the answer counts.
+void consumer_engine::ask_place(const fetch_plan::question& q, const std::shared_ptr<link>& at,
+                                const place_to_find& place) {
+  const bool is_sought = std::holds_alternative<place_to_find>(q.what);
+  auto call = kj::evalNow(
+      [&] { return offset_call(*at, q.topic, q.at.partition, place, is_sought && config_.read_committed); });
+  auto take_answer = [self = shared_from_this(), q, is_sought](const result<place_found>& answer) {
+    using found = result<std::optional<int64_t>>;
+    fetch_plan::effect effect;
+    {
+      const std::lock_guard lock{self->mutex_};
+      if (is_sought)
+        effect = self->plan_.place_answered(q.id, answer ? found{answer->offset} : found{answer.error()},
+                                            self->cluster_->now(), self->cluster_->random());
+      if (answer) self->plan_.epoch_found(q, answer->offset.value_or(-1), answer->epoch);
+    }
+    self->follow_up(effect);
+  };
+  cluster_->run(cluster_->guarded<place_found>(at, kj::mv(call)).then(std::move(take_answer)));
 }
 
 void consumer_engine::follow_up(const fetch_plan::effect& effect) {

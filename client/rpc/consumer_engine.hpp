@@ -22,6 +22,7 @@ namespace pessoa::client {
 struct place_found {
   std::optional<int64_t> offset; // none: no record is that young
   int64_t log_end = -1;
+  int32_t epoch = -1; // no record below `offset` is of a later one
 };
 // Asks the leader for the offset of a place; if `committed`, the end is the last stable offset. On the loop.
 kj::Promise<result<place_found>> offset_call(link& at, const topic_id& topic, int32_t partition,
@@ -46,7 +47,10 @@ public:
   // nullopt: still to be found.
   result<std::optional<int64_t>> position(const topic_partition& at) const;
   // fetch_plan::epoch(); -1 for a partition that is not assigned.
-  [[nodiscard]] int32_t epoch(const topic_partition& at) const;
+  [[nodiscard]] int32_t epoch(const topic_partition& at, int64_t position) const;
+  // As in fetch_plan; nothing for a partition that is not assigned.
+  [[nodiscard]] std::optional<int64_t> truncated_at(const topic_partition& at) const;
+  void truncated(const topic_partition& at, int64_t offset);
   // The records that are there now, up to "max.poll.records"; may be empty.
   result<records> take();
   // For a reader that chooses the partition itself, instead of take(). Requires: it is assigned.
@@ -77,12 +81,15 @@ private:
   };
   using call_ptr = std::shared_ptr<fetch_call>;
   void ask(const fetch_plan::question& q, by_link<call_ptr>& fetches);
+  void ask_place(const fetch_plan::question& q, const std::shared_ptr<link>& at, const place_to_find& place);
   // -- requests (consumer_engine_requests.cpp) ---
   void send_fetches(const std::shared_ptr<link>& at, std::span<const call_ptr> calls);
   void fetch_one(const call_ptr& call);
   void fetch_many(const std::shared_ptr<link>& at, std::span<const call_ptr> calls);
   void write_request(const fetch_call& call, wire::FetchRequest::Builder out) const;
   result<fetched> read_fetched(fetch_call& call, wire::Fetched::Reader in) const;
+  template <class Reader>
+  result<fetched> read_outcome(fetch_call& call, const Reader& in) const;
   // Adds the consequences to `effect`.
   void take_outcome(const call_ptr& call, const result<fetched>& outcome, fetch_plan::effect& effect);
 

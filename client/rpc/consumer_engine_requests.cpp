@@ -1,7 +1,6 @@
 // Puts a consumer's fetches into requests, one for each node as far as they fit, and takes the answers.
 #include "client/rpc/consumer_engine.hpp"
 
-#include "client/core/truncation_search.hpp"
 #include "client/rpc/wire_words.hpp"
 #include "schema/batch/record_batch.hpp"
 #include "schema/limits.hpp"
@@ -14,84 +13,16 @@ namespace {
 constexpr duration fetch_answer_grace = std::chrono::seconds{1};
 constexpr size_t fetch_request_words = 16;
 
-int32_t last_epoch_in(byte_view batches) {
-  int32_t epoch = -1;
+std::vector<epoch_start> epochs_in(byte_view batches) {
+  std::vector<epoch_start> out;
   while (!batches.empty()) {
     auto header = parse_batch_header(batches);
     if (!header.ok() || header->size() > batches.size()) break; // poll() will tell
-    epoch = header->epoch.value();
+    if (out.empty() || out.back().epoch != header->epoch.value())
+      out.push_back({header->epoch.value(), header->base_offset.value()});
     batches = batches.subspan(header->size());
   }
-  return epoch;
-}
-
-// A partition at one node.
-struct searched_log {
-  std::shared_ptr<engine> cluster;
-  std::shared_ptr<link> at;
-  topic_id topic;
-  int32_t partition;
-  std::string rack; // empty at the leader
-};
-using unseen_offset = result<std::optional<int64_t>>;
-
-result<truncation_search> advance_search(truncation_search search, wire::Consumer::FetchResults::Reader in) {
-  if (in.hasError()) {
-    auto why = error_of(in.getError());
-    if (why.code != ec::offset_out_of_range) return why;
-    search.found_deleted();
-    return search;
-  }
-  const auto answer = in.getResult();
-  const auto data = answer.getBatches();
-  if (answer.getDownloading() || answer.getReadReplica() >= 0)
-    return error{ec::leader_not_available, "the records before the position cannot be compared yet"};
-  if (const auto header = parse_batch_header({data.begin(), data.size()}))
-    search.found_batch(header->epoch.value(), std::max(header->base_offset.value(), answer.getLogStart()));
-  else
-    search.found_nothing();
-  return search;
-}
-
-kj::Promise<unseen_offset> find_unseen(const searched_log& log, truncation_search search) {
-  constexpr std::chrono::milliseconds download_wait{100};
-  const auto next = search.next();
-  if (!next) return unseen_offset{search.first_unseen()};
-  auto answer = kj::evalNow([&] {
-    KJ_REQUIRE(log.at->ready(), "the connection has ended");
-    auto call = log.at->consumer().fetchRequest();
-    auto request = call.initRequest();
-    auto position = request.initPosition();
-    wire::write(log.topic, position.initTopic());
-    position.setPartition(log.partition);
-    position.setOffset(*next);
-    request.setBytesMax(1);
-    request.setWaitMs(download_wait.count());
-    request.setPartAt(0);
-    request.setRack(text(log.rack));
-    return call.send().then(
-        [search](capnp::Response<wire::Consumer::FetchResults>&& in) { return advance_search(search, in); });
-  });
-  return log.cluster->guarded<truncation_search>(log.at, kj::mv(answer), download_wait, download_wait)
-      .then([log](const result<truncation_search>& further) -> kj::Promise<unseen_offset> {
-        if (!further) return unseen_offset{further.error()};
-        return find_unseen(log, *further);
-      });
-}
-
-// For a position that is out of range: the log may have been cut, and have grown again since.
-kj::Promise<unseen_offset> find_unseen_below_end(const searched_log& log, int32_t epoch, int64_t position) {
-  auto call = kj::evalNow([&] { return offset_call(*log.at, log.topic, log.partition, at_end{}); });
-  return log.cluster->guarded<place_found>(log.at, kj::mv(call))
-      .then([log, epoch, position](const result<place_found>& end) -> kj::Promise<unseen_offset> {
-        if (!end) return unseen_offset{end.error()};
-        return find_unseen(log, {epoch, std::min(position, end->offset.value_or(0))});
-      });
-}
-
-bool begins_after_epoch(const bytes& batches, int32_t epoch) {
-  const auto header = parse_batch_header(batches.view());
-  return header && header->epoch.value() > epoch;
+  return out;
 }
 
 } // namespace
@@ -144,9 +75,20 @@ result<fetched> consumer_engine::read_fetched(fetch_call& call, wire::Fetched::R
       in.getLastStable() >= 0 && config_.read_committed ? in.getLastStable() : out.high_watermark;
   out.log_start = in.getLogStart();
   out.next_offset = in.getNextOffset();
-  out.last_epoch = last_epoch_in(out.batches);
+  out.epochs = epochs_in(out.batches);
   if (in.getReadReplica() >= 0) out.read_replica = in.getReadReplica();
   out.downloading = in.getDownloading();
+  return out;
+}
+
+template <class Reader>
+result<fetched> consumer_engine::read_outcome(fetch_call& call, const Reader& in) const {
+  if (!in.hasError()) return read_fetched(call, in.getResult());
+  const int64_t next = in.hasResult() ? in.getResult().getNextOffset() : -1;
+  if (next < 0 || next >= call.what.offset) return error_of(in.getError());
+  call.parts.clear();
+  fetched out;
+  out.truncated_at = next;
   return out;
 }
 
@@ -157,8 +99,7 @@ void consumer_engine::fetch_one(const call_ptr& call) {
     write_request(*call, request.initRequest());
     return request.send().then([self = shared_from_this(),
                                 call](capnp::Response<wire::Consumer::FetchResults>&& in) -> result<fetched> {
-      if (in.hasError()) return error_of(in.getError());
-      return self->read_fetched(*call, in.getResult());
+      return self->read_outcome(*call, in);
     });
   });
   const auto wait = call->what.wait;
@@ -181,10 +122,7 @@ void consumer_engine::fetch_many(const std::shared_ptr<link>& at, std::span<cons
   call_type::handlers to;
   to.answered = [self, state](size_t index, call_type::outcome_reader in) {
     const auto& call = state->calls[index];
-    self->take_outcome(call,
-                       in.hasError() ? result<fetched>{error_of(in.getError())}
-                                     : self->read_fetched(*call, in.getResult()),
-                       state->effect);
+    self->take_outcome(call, self->read_outcome(*call, in), state->effect);
   };
   to.failed = [self, state](size_t index, const error& why) {
     self->take_outcome(state->calls[index], why, state->effect);
@@ -214,42 +152,6 @@ void consumer_engine::take_outcome(const call_ptr& call, const result<fetched>& 
     if (!plan_.part_arrived(call->question, cluster_->now())) return;
     lock.unlock();
     return fetch_one(call);
-  }
-  const auto& asked = call->what;
-  const bool may_be_truncated =
-      asked.epoch >= 0
-      && (outcome.ok() ? begins_after_epoch(outcome->batches, asked.epoch)
-                       : outcome.error().code == ec::offset_out_of_range && !asked.target.follower);
-  if (may_be_truncated) {
-    lock.unlock();
-    const searched_log log{cluster_, call->at, call->topic, call->partition,
-                           asked.target.follower ? config_.rack : ""};
-    auto search = outcome.ok() ? find_unseen(log, {asked.epoch, asked.offset})
-                               : find_unseen_below_end(log, asked.epoch, asked.offset);
-    // Valid records that are still to be polled come first: until then the question is only repeated.
-    const auto go_back = [this, call](int64_t to, int32_t epoch) {
-      const std::lock_guard held{mutex_};
-      if (!plan_.part_arrived(call->question, cluster_->now())) return;
-      for (const auto& at : plan_.assignment())
-        if (const auto* known = cluster_->metadata().topic(at.topic);
-            known != nullptr && known->id == call->topic && at.partition == call->partition
-            && plan_.position(at) >= to)
-          plan_.seek(at, to, epoch);
-    };
-    return cluster_->run(
-        search.then([self = shared_from_this(), call, outcome, go_back](const unseen_offset& unseen) {
-          const auto epoch = std::exchange(call->what.epoch, -1);
-          auto checked = unseen ? outcome : result<fetched>{unseen.error()};
-          if (unseen && *unseen && self->config_.reset == offset_reset::none) {
-            checked = truncation_error(**unseen, call->what.offset);
-          } else if (unseen && *unseen) {
-            go_back(**unseen, epoch);
-            checked = fetched{};
-          }
-          fetch_plan::effect later;
-          self->take_outcome(call, checked, later);
-          self->follow_up(later);
-        }));
   }
   const auto more = plan_.fetch_answered(call->question, outcome, cluster_->now(), cluster_->random());
   effect.refresh |= more.refresh;

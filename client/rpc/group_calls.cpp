@@ -153,12 +153,13 @@ kj::Promise<result<bool>> seek_call(link& at, const std::string& id, const place
   out.setGroup(text(id));
   auto list = out.initOffsets(static_cast<capnp::uint>(offsets.size()));
   capnp::uint i = 0;
-  for (auto& [where, offset, metadata] : offsets) {
+  for (auto& [where, offset, metadata, epoch] : offsets) {
     auto entry = list[i++];
     auto to = entry.initAt();
     to.setTopic(text(where.topic));
     to.setPartition(where.partition);
     entry.setOffset(offset);
+    entry.setEpoch(epoch);
     if (metadata) entry.setMetadata(text(*metadata));
   }
   return out.send().then([](capnp::Response<wire::Admin::SeekGroupResults>&& r) -> result<bool> {

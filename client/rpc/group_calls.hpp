@@ -14,6 +14,7 @@ struct sought_offset {
   topic_partition at;
   int64_t offset = 0;
   std::optional<std::string> metadata; // none: the node marks the offset as a native client's
+  int32_t epoch = -1;
 };
 kj::Promise<result<bool>> seek_group(engine& core, const std::string& id,
                                      const std::vector<sought_offset>& offsets);

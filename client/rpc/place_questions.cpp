@@ -1,5 +1,8 @@
 #include "client/rpc/place_questions.hpp"
 
+#include "client/rpc/wire_words.hpp"
+#include "schema/wire/convert.hpp"
+
 namespace pessoa::client {
 
 namespace {
@@ -55,6 +58,33 @@ kj::Promise<result<std::vector<place_found>>> find_places(engine& core, std::vec
         if (s->failed) return *s->failed;
         return std::move(s->found);
       });
+}
+
+kj::Promise<result<std::optional<int64_t>>> find_truncation(engine& core, const topic_partition& at,
+                                                            int64_t position, int32_t epoch) {
+  using outcome = result<std::optional<int64_t>>;
+  const auto* known = core.metadata().topic(at.topic);
+  const auto index = static_cast<size_t>(at.partition);
+  if (epoch < 0
+      || (known != nullptr && index < known->info.partitions.size()
+          && known->info.partitions[index].epoch == epoch))
+    return outcome{std::optional<int64_t>{}};
+  auto ask = [partition = at.partition, position, epoch](link& to,
+                                                         const known_topic& topic) -> kj::Promise<outcome> {
+    auto call = to.consumer().fetchRequest();
+    auto out = call.initRequest().initPosition();
+    wire::write(topic.id, out.initTopic());
+    out.setPartition(partition);
+    out.setEpoch(epoch);
+    out.setOffset(INT64_MAX); // the refusal tells where the epoch ends
+    return call.send().then([position](capnp::Response<wire::Consumer::FetchResults>&& in) -> outcome {
+      if (auto why = error_of(in.getError()); why.code != ec::offset_out_of_range) return why;
+      const auto end = in.hasResult() ? in.getResult().getNextOffset() : position;
+      return end >= 0 && end < position ? std::optional{end} : std::nullopt;
+    });
+  };
+  return core.ask_leader<std::optional<int64_t>>("checking the position in " + to_string(at),
+                                                 link_role::consume, at, ask);
 }
 
 } // namespace pessoa::client

@@ -17,4 +17,8 @@ struct place_question {
 // The answers in the order of the questions, or the first error.
 kj::Promise<result<std::vector<place_found>>> find_places(engine& core, std::vector<place_question> asked);
 
+// Where the log was truncated, if it has lost records below a position of this epoch. It reads no records.
+kj::Promise<result<std::optional<int64_t>>> find_truncation(engine& core, const topic_partition& at,
+                                                            int64_t position, int32_t epoch);
+
 } // namespace pessoa::client

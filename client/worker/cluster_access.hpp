@@ -144,7 +144,9 @@ public:
 
   [[nodiscard]] const topic_partition& at() const { return at_; }
   [[nodiscard]] int64_t end() const { return fetched_.end; }
-  [[nodiscard]] int32_t epoch() const { return cluster_.consumer_->epoch(at_); }
+  [[nodiscard]] int32_t epoch(int64_t position) const { return cluster_.consumer_->epoch(at_, position); }
+  // After an error of read(): where the log was truncated, if that is the reason.
+  [[nodiscard]] std::optional<int64_t> truncated_at() const { return cluster_.consumer_->truncated_at(at_); }
 
 private:
   void assign();

@@ -1,6 +1,5 @@
 #include "connect/runtime/sink_runner.hpp"
 
-#include "client/core/truncation_search.hpp"
 #include "client/rpc/place_questions.hpp"
 #include "client/worker/remedy.hpp"
 #include "connect/runtime/restored_topics.hpp"
@@ -119,7 +118,8 @@ struct sink_runner::session {
   topic_id topic;
   std::shared_ptr<const sink_partition> partition;
   std::optional<client::partition_reader> reader;
-  int32_t group_epoch = -1; // of the record before the group's offset
+  int32_t epoch = -1;       // committed with the offsets: the destination has no record of a later leader
+  int64_t mirrored_end = 0; // the records below it came before any promotion
   bool at_end = false;
   int64_t from = 0, next = 0; // the offsets that are gathered
   std::shared_ptr<buffer> gathered = std::make_shared<buffer>();
@@ -171,19 +171,42 @@ routine<void> sink_runner::open(session& at) {
   context_.report(*events);
   PESSOA_CO_TRY(const auto stored, opened);
   at.from = at.next = stored.value_or(group_offset);
-  if (at.from > group_offset) warn_of_passed_offsets(group_offset, at.from);
+  PESSOA_AWAIT_CHECK(check_position(at, stored.has_value()));
   if (at.from != group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
-  at.reader.emplace(context_.cluster, at_, at.topic, at.from, at.from == group_offset ? at.group_epoch : -1);
+  at.reader.emplace(context_.cluster, at_, at.topic, at.from, at.epoch);
   co_return result<void>{};
 }
 
-// A commit that never happened looks like one that the cluster has lost together with the records.
-void sink_runner::warn_of_passed_offsets(int64_t from, int64_t end) const {
-  context_.options.log(joined(
-      "warning: the destination already has offsets ", from, " to ", end - 1, " of ", to_string(at_),
-      ", so they are not written again. That is right after a kill, a seek or a reset. If the cluster has "
-      "gone back, as to older disks, other records get these offsets: copy them with 'pessoa consume ",
-      at_.topic, " -p ", at_.partition, " -o ", from, "'"));
+// The destination is ahead of the group both after a crash and after a return to older disks. Only in the latter case is it
+// also beyond the end of the committed epoch, because a node that starts again leads in a new one.
+routine<void> sink_runner::check_position(session& at, bool is_stored) {
+  const auto& partition = *at.partition;
+  const bool has_epoch = at.epoch >= 0;
+  if (at.from > partition.group_offset) {
+    // find_former_offset() has checked the records of an origin. Epoch 0 never follows a loss.
+    const bool is_of_origin = partition.topic_id_at(at.from - 1) != partition.topic.id;
+    at.epoch = is_of_origin ? -1 : std::max(at.epoch, 0);
+  }
+  const auto ask = [where = at_, from = at.from, epoch = at.epoch](client::engine& core) {
+    return client::find_truncation(core, where, from, epoch);
+  };
+  PESSOA_AWAIT_TRY(const auto first, context_.cluster.call<std::optional<int64_t>>(ask));
+  if (!first) co_return result<void>{};
+  const auto range = joined("offsets ", *first, " to ", at.from - 1, " of ", to_string(at_));
+  const auto seek = joined("stop the sink and run: pessoa group seek ", context_.cluster.config().group,
+                           " --topic ", at_.topic, " --partition ", at_.partition, " --to ");
+  const auto* reason =
+      has_epoch ? ", but the partition has lost its newest records since, and others take their offsets"
+                : ", but its group does not know that, as after a reset or a return to older disks, so other "
+                  "records may have them now";
+  const auto message = joined("the sink has passed ", range, reason);
+  if (!is_stored) co_return blocked(message, joined("to write those too, ", seek, *first));
+  co_return blocked(
+      message,
+      joined("set the destination back to offset ", *first,
+             " or before (move the later objects away, or lower next_offset), or make sure that it has "
+             "those records ('pessoa consume ",
+             at_.topic, " -p ", at_.partition, " -o ", *first, "'); then ", seek, "start"));
 }
 
 routine<int64_t> sink_runner::find_group_offset(session& at) {
@@ -194,7 +217,7 @@ routine<int64_t> sink_runner::find_group_offset(session& at) {
                          return stable_offsets(core, group, {partition});
                        }));
   if (!offsets.empty() && offsets.front().offset >= 0) {
-    at.group_epoch = offsets.front().epoch;
+    at.epoch = offsets.front().epoch;
     co_return offsets.front().offset;
   }
   PESSOA_AWAIT_TRY(const auto places,
@@ -230,7 +253,7 @@ routine<bool> sink_runner::has_passed_records(const client::topic_info& topic) {
 }
 
 pending<bool> sink_runner::commit(const session& at, int64_t offset) {
-  const client::group_position position{at_, at.topic, offset, false, at.reader ? at.reader->epoch() : -1};
+  const client::group_position position{at_, at.topic, offset, false, at.epoch};
   return context_.cluster.call<bool>([group = context_.group.shared_from_this(), position](client::engine&) {
     return group->commit({position});
   });
@@ -243,14 +266,8 @@ result<bool> sink_runner::gather(session& at) {
   const auto before = at.next;
   while (!closing() && !memory_is_full() && at.payload_bytes < share_->limits.bytes) {
     auto slice = at.reader->read();
-    if (!slice && client::is_truncation(slice.error()))
-      return client::with_remedy(
-          ec::offset_out_of_range, slice.error().message,
-          joined("copy those to the destination yourself with 'pessoa consume ", at_.topic, " -p ",
-                 at_.partition, " -o OFFSET', then stop the sink and let it go on with 'pessoa group seek ",
-                 context_.cluster.config().group, " --topic ", at_.topic, " --partition ", at_.partition,
-                 " --to ", at.next,
-                 "'; or begin again at the oldest record: ", reset_command(context_.of().name)));
+    // The next opening tells whether any of the lost records were written.
+    if (!slice && at.reader->truncated_at()) return unavailable(slice.error().message);
     if (!slice && slice.error().code == ec::offset_out_of_range)
       return client::with_remedy(ec::offset_out_of_range,
                                  describe(at.next)
@@ -292,7 +309,12 @@ bool sink_runner::is_due(const session& at) const {
 
 routine<void> sink_runner::flush(session& at) {
   share_->gathering.erase(this);
-  if (is_unpromoted(at.partition->topic)) PESSOA_AWAIT_CHECK(notice_promotion(at));
+  if (is_unpromoted(at.partition->topic) && at.next > at.mirrored_end)
+    PESSOA_AWAIT_CHECK(notice_promotion(at));
+  if (const auto epoch = at.reader->epoch(at.next); epoch > at.epoch) {
+    at.epoch = epoch; // before the write, for check_position() after a crash
+    PESSOA_AWAIT_CHECK(commit(at, at.from));
+  }
   auto& gathered = *at.gathered;
   if (!context_.of().transform && !context_.of().conversion) gathered.ready = gathered.entries.size();
   const std::function<result<void>()> transform = [all = at.gathered, of = context_.options.of,
@@ -312,6 +334,7 @@ routine<void> sink_runner::flush(session& at) {
 
 // Records from after the promotion must not be named by the source's id, since the source may have others at their offsets.
 routine<void> sink_runner::notice_promotion(session& at) {
+  at.mirrored_end = at.reader->end();
   PESSOA_AWAIT_TRY(auto topic, find_topic(context_.cluster, at_.topic));
   if (topic.id == at.topic && !is_unpromoted(topic.info))
     at.partition = std::make_shared<sink_partition>(

@@ -26,7 +26,7 @@ private:
   routine<void> serve() override;
   routine<void> open(session& at);
   routine<int64_t> find_group_offset(session& at);
-  void warn_of_passed_offsets(int64_t from, int64_t end) const;
+  routine<void> check_position(session& at, bool is_stored);
   routine<bool> has_passed_records(const client::topic_info& topic);
   result<bool> gather(session& at);
   [[nodiscard]] bool is_due(const session& at) const;

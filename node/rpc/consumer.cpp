@@ -72,10 +72,29 @@ result<bytes> part_of(const bytes& all, const std::optional<size_t>& at) {
   return bytes::copy(all.view().subspan(*at, std::min(rpc_part_bytes_max, all.size() - *at)));
 }
 
+// Where the log was truncated, if that is why the leader has refused the fetch; otherwise the refusal.
+kj::Promise<result<offset>> find_truncation(api::front& node, const fetch_request& asked,
+                                            const error& refusal) {
+  const auto routes = node.routes();
+  const auto* route = routes->find_partition({asked.topic, asked.partition});
+  if ((refusal.code != ec::offset_out_of_range && refusal.code != ec::invalid_argument) || route == nullptr
+      || asked.epoch_before <= no_epoch || asked.epoch_before >= route->epoch)
+    return result<offset>{refusal};
+  auto query = std::make_shared<actors::epoch_query>();
+  query->epoch = asked.epoch_before;
+  return node.find_epoch_end(asked.topic, asked.partition, std::move(query))
+      .then([from = asked.from, refusal](const result<protocol::epoch_end>& found) -> result<offset> {
+        if (!found) return found.error();
+        if (found->end == no_offset || found->end >= from) return refusal;
+        return found->end;
+      });
+}
+
 struct fetch_kind {
   struct value {
     actors::fetched read;
-    pessoa::bytes part; // of `read.batches`
+    pessoa::bytes part;                   // of `read.batches`
+    std::optional<error> truncation = {}; // then only `read.next` counts
   };
   using outcomes = wire::FetchOutcomes;
   static constexpr duration linger{0};
@@ -99,6 +118,18 @@ struct fetch_kind {
     out.setReadReplica(read.read_replica.value());
     out.setDownloading(read.downloading);
     write_aborted(read.aborted, out);
+  }
+  template <class Builder>
+  static void write_outcome(const value& got, Builder out, const data_writer& data) {
+    if (!got.truncation) return write(got, out.initResult(), data);
+    wire::write_error(*got.truncation, out.initError());
+    out.initResult().setNextOffset(got.read.next.value());
+  }
+  static result<value> refused(const error& why, const result<offset>& truncated_at) {
+    if (!truncated_at) return truncated_at.error();
+    value out{{}, {}, why};
+    out.read.next = *truncated_at;
+    return out;
   }
 };
 
@@ -135,7 +166,7 @@ public:
           if (auto reads = fetch_kind::check(*caller_); !reads) return refuse(context, reads.error());
           capnp::MessageSize size{fetch_kind::copied_bytes(*got) / sizeof(capnp::word) + 64, 0};
           const auto data = caller_->connection->begin_response([&] { context.getResults(size); });
-          fetch_kind::write(*got, context.getResults().initResult(), data);
+          fetch_kind::write_outcome(*got, context.getResults(), data);
         })
         .attach(std::move(*place));
   }
@@ -169,7 +200,7 @@ public:
     auto parked = caller_->park();
     if (!parked) return fail(context, parked.error());
     context.releaseParams();
-    return caller_->to.fetch_records(range.topic, range.partition, command_for(range), asked->page)
+    return read_records(range, asked->page)
         .then([this, context, range](result<api::fetched_records> fetched) mutable {
           if (!fetched) return refuse(context, fetched.error());
           if (auto reads = caller_->check_reads_responses(); !reads) return refuse(context, reads.error());
@@ -216,15 +247,36 @@ private:
   kj::Promise<result<fetch_kind::value>> read(const fetch_request& asked, size_t readers = 1) {
     using outcome = result<fetch_kind::value>;
     return caller_->to.fetch(asked.topic, asked.partition, command_for(asked, readers))
-        .then([caller = caller_,
-               part_at = asked.part_at](result<actors::fetched> read) -> kj::Promise<outcome> {
-          const auto part = read ? part_of(read->batches, part_at) : read.error();
+        .then([caller = caller_, asked](result<actors::fetched> read) -> kj::Promise<outcome> {
+          if (!read)
+            return find_truncation(caller->to, asked, read.error())
+                .then([why = read.error()](const result<pessoa::offset>& at) {
+                  return fetch_kind::refused(why, at);
+                });
+          const auto part = part_of(read->batches, asked.part_at);
           if (!part) return outcome{part.error()};
           outcome got = fetch_kind::value{std::move(*read), *part};
           const auto pause =
               part->empty() ? duration{0} : caller->to.charge(quota_kind::consume_bytes, part->size());
           if (pause == duration{0}) return got;
           return caller->to.after(pause).then([got = std::move(got)]() mutable { return std::move(got); });
+        });
+  }
+
+  // Goes back to where the log was truncated, if the position lies beyond that.
+  kj::Promise<result<api::fetched_records>> read_records(const fetch_request& asked,
+                                                         const page_limits& limits) {
+    using outcome = result<api::fetched_records>;
+    auto read_again = [this, again = asked,
+                       limits](const result<pessoa::offset>& from) mutable -> kj::Promise<outcome> {
+      if (!from) return outcome{from.error()};
+      again.from = *from;
+      return read_records(again, limits);
+    };
+    return caller_->to.fetch_records(asked.topic, asked.partition, command_for(asked), limits)
+        .then([this, asked, read_again](outcome got) mutable -> kj::Promise<outcome> {
+          if (got) return got;
+          return find_truncation(caller_->to, asked, got.error()).then(std::move(read_again));
         });
   }
 

@@ -4,8 +4,8 @@
 // releases that, the open requests are abandoned. Only on the connection's loop.
 //
 // `Kind` has: value (of one request), outcomes (the wire struct), linger (how long ready outcomes wait for open ones),
-// bytes(value), copied_bytes(value), write(value, builder, data_writer), and check(caller), which may turn a value into an
-// error just before it is sent.
+// bytes(value), copied_bytes(value), write_outcome(value, builder, data_writer), and check(caller), which may turn a value
+// into an error just before it is sent.
 #pragma once
 
 #include "node/rpc/caller.hpp"
@@ -139,7 +139,7 @@ private:
       const auto& first = ready_.front();
       each.setIndex(first.index);
       if (first.done)
-        Kind::write(*first.done, each.initResult(), data);
+        Kind::write_outcome(*first.done, each, data);
       else
         wire::write_error(first.done.error(), each.initError());
       ready_.pop_front();

@@ -23,12 +23,15 @@ struct produce_kind {
   static size_t bytes(const produced& /*stored*/) { return 0; }
   static size_t copied_bytes(const produced& /*stored*/) { return 0; }
   static result<void> check(const rpc_caller& /*caller*/) { return {}; }
-  static void write(const produced& stored, wire::Produced::Builder out,
-                    const data_writer& /*data*/ = data_writer{}) {
+  static void write(const produced& stored, wire::Produced::Builder out) {
     out.setBaseOffset(stored.base.value());
     out.setAppendTime(stored.append_time.value());
     out.setLogStart(stored.log_start.value());
     out.setDuplicate(stored.duplicate);
+  }
+  static void write_outcome(const produced& stored, outcomes::Outcome::Builder out,
+                            const data_writer& /*data*/) {
+    write(stored, out.initResult());
   }
 };
 

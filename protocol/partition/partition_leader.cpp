@@ -290,6 +290,16 @@ effects partition_leader::fetch(const fetch_input& input, instant now) {
     out.push_back(answer_fetch{input.id, out_of_range(input.from)});
     return out;
   }
+  // Not offset_out_of_range: a client that knows no better would reset its position, and skip even more.
+  if (const auto known = end_of_epoch(lineage_, log_end_, input.epoch_before);
+      known.end != no_offset && known.end < input.from) {
+    out.push_back(answer_fetch{
+        input.id,
+        error{ec::invalid_argument,
+              joined("the log was truncated, and offsets ", known.end, " to ", input.from - 1,
+                     ", which the reader had passed, have other records now: seek to offset ", known.end)}});
+    return out;
+  }
   if (const auto replica = read_replica(input)) {
     PESSOA_PROBE("fetch_redirected");
     out.push_back(answer_fetch{input.id, fetch_nothing{high_watermark_, log_start_, *replica}});

@@ -117,6 +117,7 @@ const named_list& checkers() {
         {"metadata_is_one", "all nodes have the same metadata at the same log index, also after restarts"},
         {"metadata_stay_new", "a client never goes back to older metadata, whichever node it asks"},
         {"no_exception_in_a_client", "no exception escapes in a client"},
+        {"readers_notice_truncation", "a reader gets the records that take the offsets of lost ones"},
         {"no_gap", "offsets follow each other without a gap, except where records were removed"},
         {"no_internal_error", "no partition goes offline because of an internal error"},
         {"no_io_after_death", "no code of a dead process reaches the disk"},

@@ -13,6 +13,7 @@
 #include "simulations/run/targets.hpp"
 #include "simulations/workload/administrator.hpp"
 #include "simulations/workload/reader.hpp"
+#include "simulations/workload/surviving_reader.hpp"
 #include "simulations/workload/writer.hpp"
 
 #include <caf/send.hpp>
@@ -35,6 +36,7 @@ public:
     if (!world_.failed()) lose_records();
     if (!world_.failed()) go_on();
     if (!world_.failed()) read_everything();
+    if (!world_.failed() && survivor_) check_survivor();
     return summarize();
   }
 
@@ -81,6 +83,10 @@ private:
     bucket.faults().late_percent = static_cast<uint32_t>(4 * random().below(3));
     bucket.faults().error_percent = static_cast<uint32_t>(4 * random().below(3));
     begin_clients();
+    // Older disks use epochs again, so clients must not outlive them.
+    if (what_.loss != loss_kind::older_disks)
+      survivor_ =
+          std::make_unique<surviving_reader>(make_client("survivor"), client::topic_partition{topic, 0}, id_);
   }
 
   void supervise() {
@@ -105,15 +111,15 @@ private:
 
   // -- clients ---
 
-  client_process& add_client(const std::string& role) {
+  std::unique_ptr<client_process> make_client(const std::string& role) {
     std::string bootstrap;
     for (const auto& node : world_.nodes())
       if (&node != deposed_) bootstrap += joined(bootstrap.empty() ? "" : ",", node.on().address(), ":18880");
     const auto name = joined(role, ++clients_);
     auto& on = world_.add_machine(joined("10.0.1.", clients_));
-    return *processes_.emplace_back(
-        std::make_unique<client_process>(world_, on, name, knobs_.of_client(name, bootstrap)));
+    return std::make_unique<client_process>(world_, on, name, knobs_.of_client(name, bootstrap));
   }
+  client_process& add_client(const std::string& role) { return *processes_.emplace_back(make_client(role)); }
 
   void create_topic() {
     client::new_topic wanted{topic, what_.partitions, what_.loss == loss_kind::unclean_election ? 2 : 3,
@@ -239,6 +245,7 @@ private:
   }
 
   void go_on() {
+    if (survivor_) survivor_->pause();
     // Meanwhile the new history may pass the end of the lost one.
     const auto outage = chance(random(), 60) ? between(random(), 1, 12) * second : 0;
     for (auto& node : world_.nodes())
@@ -311,6 +318,17 @@ private:
       world_.fail("calm_is_served", "the topic could not be read to its end");
   }
 
+  void check_survivor() {
+    survivor_->resume();
+    world_.run_until(world_.now() + 3 * second);
+    for (const auto deadline = world_.now() + wait_max;
+         !world_.failed() && survivor_->first_missed() && world_.now() < deadline;)
+      world_.run_until(world_.now() + second);
+    if (const auto missed = survivor_->first_missed())
+      world_.fail("readers_notice_truncation",
+                  joined("a reader from before the loss has skipped the record at offset ", *missed));
+  }
+
   outcome summarize() {
     auto out = outcome_of(world_, what_.name);
     out.faults = faults_;
@@ -334,6 +352,7 @@ private:
   std::unique_ptr<writer> writer_;
   std::unique_ptr<administrator> administrator_;
   std::unique_ptr<reader> reader_;
+  std::unique_ptr<surviving_reader> survivor_;
   int clients_ = 0; // so far
   bool has_read_ = false;
   std::map<std::string, uint64_t> faults_;

@@ -130,7 +130,7 @@ std::vector<client::group_position> group_member::processed(const std::vector<to
     if (known == parts_.end()) continue;
     auto position = consumer_->position(at);
     if (position.ok() && *position && **position != known->second.committed)
-      out.push_back({at, known->second.topic, **position, false, consumer_->epoch(at)});
+      out.push_back({at, known->second.topic, **position, false, consumer_->epoch(at, **position)});
   }
   return out;
 }

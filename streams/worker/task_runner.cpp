@@ -1,7 +1,5 @@
 #include "streams/worker/task_runner.hpp"
 
-#include "client/core/truncation_search.hpp"
-
 #include "client/rpc/admin_calls.hpp"
 
 #include <algorithm>
@@ -142,12 +140,11 @@ result<void> task_runner::on_read_error(session& at, size_t input, const error& 
   const auto where = at.core->context().describe({static_cast<uint32_t>(input), place.second});
   const auto& application = worker_.of->application();
   if (why.code != ec::offset_out_of_range || std::exchange(out_of_range_at_, place) != place) return why;
-  if (client::is_truncation(why))
-    return fatal(
-        with_remedy(why.code, why.message,
-                    joined("to process those too: pessoa group seek ", application, " --topic ",
-                           stage_.inputs[input].topic, " --partition ", partition_,
-                           " --to OFFSET, with the first of them; the results of the lost records stay")));
+  if (const auto first = at.readers[input].truncated_at())
+    return fatal(with_remedy(why.code, why.message,
+                             joined("to process those too: pessoa group seek ", application, " --topic ",
+                                    stage_.inputs[input].topic, " --partition ", partition_, " --to ", *first,
+                                    "; the results of the lost records stay")));
   return fatal(with_remedy(why.code, where + " is gone, and was never processed: " + why.message,
                            "to go on without the lost records: pessoa group seek " + application + " --topic "
                                + stage_.inputs[input].topic + " --partition " + std::to_string(partition_)
@@ -163,7 +160,7 @@ routine<void> task_runner::commit(session& at) {
   for (size_t i = 0; i < at.readers.size(); ++i)
     if (const auto& reader = at.readers[i]; batch->positions[i])
       offsets.positions.push_back({reader.at(), worker_.layout.topics.at(reader.at().topic).id,
-                                   *batch->positions[i], false, reader.epoch()});
+                                   *batch->positions[i], false, reader.epoch(*batch->positions[i])});
   const auto describe = [&at](origin record) { return at.core->context().describe(record); };
   PESSOA_AWAIT(const auto ends, at.writer.commit(*batch, offsets, describe));
   if (!ends) {

@@ -205,8 +205,10 @@ def unclean_election(run: Run) -> None:
     with open(sink, "w") as file:
         file.write('[sink.a]\ntype = "file"\ntopics = ["pair"]\ndirectory = "archive"\nformat = "values"\n')
     run.must("connect", "run", sink, "-e")
-    for group in ("early", "late"):
+    for group in ("early", "level", "late"):
         run.must("consume", "pair", "-g", group, "-o", "start", "-e")
+    run.must("group", "seek", "sought", "--topic", "pair", "--to", "18")
+    run.must("consume", "pair", "-g", "idle", "-o", "end", "-e")
     by_id(run, 3).end(signal.SIGKILL)
     by_id(run, 2).start()
     run.wait(lambda: run.health()["leaderless"] == 1, "the partition has no leader")
@@ -217,14 +219,16 @@ def unclean_election(run: Run) -> None:
     refused(run, 0, "sinks stop with a remedy", "topic", "elect", "pair", "-p", "0", "--unclean", "--yes")
     run.await_reason("pair")
     expect(run.served("pair") == run.acknowledged["pair"][:10], "the elected log is not served")
-    # The readers stand at offset 20: first beyond the end, then before it.
+    # The readers stand at offset 20: first beyond the end, then at it, then before it.
     new = [f"new {number}" for number in range(15)]
-    for group, written, expected in ("early", new[:5], new[:5]), ("late", new[5:], new):
-        run.must("produce", "pair", stdin="".join(line + "\n" for line in written))
-        read = run.must("consume", "pair", "-g", group, "-n", str(len(expected))).splitlines()
-        expect(read == expected, f"group {group} has read {read}")
-    refused(run, 1, "others have taken offsets 10 to 19", "connect", "run", sink, "-e")
-    run.must("group", "seek", "connect.a", "--topic", "pair", "--partition", "0", "--to", "20")
+    for count, groups in (5, ["early"]), (10, ["level"]), (15, ["late", "sought", "idle"]):
+        run.must("produce", "pair", stdin="".join(line + "\n" for line in new[count - 5:count]))
+        for group in groups:
+            for expected in new[:count], []:
+                read = run.must("consume", "pair", "-g", group, "-e").splitlines()
+                expect(read == expected, f"group {group} has read {read}")
+    refused(run, 1, "has passed offsets 10 to 19", "connect", "run", sink, "-e")
+    run.must("group", "seek", "connect.a", "--topic", "pair", "--partition", "0", "--to", "start")
     run.must("connect", "run", sink, "-e")
     run.must("cluster", "moves", "-w")
     expect([node["id"] for node in info(run)["nodes"]] == [1, 2], "node 3 is not removed")

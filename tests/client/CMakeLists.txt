@@ -14,6 +14,7 @@ pessoa_test(client
     round_trip_test.cpp
     send_pacer_test.cpp
     throughput_bench.cpp
+    truncation_test.cpp
     wakeup_test.cpp
     work_plan_test.cpp
   LINK pessoa_fake_node)

@@ -155,7 +155,7 @@ class Files(ConnectWorld):
         self.until(lambda: not self.values("logs"), "retention deletes the records")
         self.is_blocked(self.sink(format="values"), "offset 3 is gone, and was never written")
 
-    def test_sink_names_the_offsets_that_an_older_disk_uses_again(self):
+    def test_sink_blocks_at_the_offsets_that_an_older_disk_uses_again(self):
         def restart(change):
             self.node.end()
             change()
@@ -168,16 +168,30 @@ class Files(ConnectWorld):
         self.catch_up(self.sink(format="values"))
         restart(lambda: shutil.copytree(self.path("data"), self.path("older")))
         self.produce("logs", "de")
-        self.assertNotIn("already has", self.catch_up(self.sink(format="values")))
+        self.catch_up(self.sink(format="values"))
         restart(go_back)
-        self.produce("logs", "xyz")
-        self.assertRegex(self.catch_up(self.sink(format="values")), "already has offsets 3 to 4 of logs-0.*consume logs -p 0 -o 3")
+        for values in "x", "y", "z":  # the log ends before, at and beyond the destination's offset
+            self.produce("logs", values)
+            self.is_blocked(self.sink(format="values"), "has passed offsets 3 to 4 of logs-0, but the partition has lost")
+        self.ok("group", "delete", "connect.archive", "--yes")
+        self.is_blocked(self.sink(format="values"), "has passed offsets 3 to 4 of logs-0, but its group does not know")
+        for path in Path(self.path("archive")).rglob("*.jsonl"):
+            if int(path.stem) >= 3:
+                path.unlink()
+        self.ok("group", "seek", "connect.archive", "--topic", "logs", "--partition", "0", "--to", "start")
+        self.catch_up(self.sink(format="values"))
+        self.assertEqual(self.archived(), list("abcxyz"))
 
-    def test_a_field_that_no_record_has_draws_a_warning(self):
-        self.produce("logs", [{"shop": "Porto"}, {"shop": "Faro", "rare": 1}])
-        said = self.catch_up(self.sink(where="value->>'shpo' = 'Porto' OR value->>'rare' = 1"))
-        self.assertRegex(said, "archive: warning: where reads the field .*shpo.* missing from all of the first 2 records")
-        self.assertNotIn("rare", said)
+        # As in a crash, only the commit after a write is lost. The bad record stops the first attempt before its write.
+        restart(lambda: None)
+        self.put_records("logs", ("k", "two\nlines"), ("k", "v"))
+        self.is_blocked(self.sink(format="values"), "bad record")
+        restart(lambda: shutil.copytree(self.path("data"), self.path("older")))
+        self.catch_up(self.sink(format="values", on_bad_record="skip"))
+        restart(go_back)
+        self.produce("logs", "w")
+        self.catch_up(self.sink(format="values"))
+        self.assertEqual(self.archived(), list("abcxyzvw"))
 
     def test_sink_stops_behind_the_last_good_record(self):
         self.put_records("logs", ("k", "a"), ("k", "two\nlines"), ("k", "c"))

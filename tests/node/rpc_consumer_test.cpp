@@ -139,6 +139,35 @@ TEST_CASE("rpc: a fetch that cannot be is refused by name", "[node][rpc]") {
   CHECK(refusal(behind(epoch + 1)) == "unknown_leader_epoch");
 }
 
+TEST_CASE("rpc: a position beyond the end of its epoch leads back to that end", "[node][rpc]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  rpc_session before{n};
+  before.create("t");
+  before.produce("t", 5);
+  n.stop().value();
+  n.settings.begin_new = false;
+  REQUIRE(n.start().ok());
+  rpc_session c{n};
+  c.produce("t", 5);
+  const auto ask = [&](auto request, int64_t from) {
+    auto at = request.initRequest().initPosition();
+    wire::write(c.id_of("t"), at.initTopic());
+    at.setOffset(from);
+    at.setEpoch(0);
+    return c.ask(request);
+  };
+  CHECK_FALSE(ask(c.consumer.fetchRequest(), 5).hasError());
+  for (const int64_t from : {6, 10, 11}) {
+    const auto batches = ask(c.consumer.fetchRequest(), from);
+    CHECK(name_of(batches.getError()) == (from > 10 ? "offset_out_of_range" : "invalid_argument"));
+    CHECK(batches.getResult().getNextOffset() == 5);
+    const auto plain = ask(c.consumer.fetchRecordsRequest(), from);
+    REQUIRE(plain.getResult().getRecords().size() == 5);
+    CHECK(plain.getResult().getRecords()[0].getOffset() == 5);
+  }
+}
+
 TEST_CASE("rpc: a long poll wakes when enough is there, or at its deadline with nothing", "[node][rpc]") {
   one_thread_node n;
   REQUIRE(n.start().ok());

@@ -26,8 +26,9 @@ int run_unclean_election(console& term, const elect_options& o) {
   if (status == exit_ok)
     term.warn(
         "new records get the offsets of lost ones, so consumers that have read further go back to them, "
-        "and stream applications and sinks stop with a remedy; a reader whose position has no leader epoch, "
-        "as after a seek, skips them");
+        "and stream applications and sinks stop with a remedy; a reader whose offset was stored without a "
+        "leader epoch, "
+        "as by some Kafka clients, skips them");
   return status == exit_ok && !o.yes ? exit_usage : status;
 }
 
