@@ -48,6 +48,7 @@ void consumer_engine::write_request(const fetch_call& call, wire::FetchRequest::
   out.setBytesMin(static_cast<uint32_t>(config_.fetch_bytes_min));
   out.setBytesMax(static_cast<uint32_t>(call.what.bytes_max));
   out.setWaitMs(static_cast<uint32_t>(call.what.wait / std::chrono::milliseconds{1}));
+  out.setDetectTruncation(true);
   out.setCommitted(config_.read_committed);
   out.setPartAt(static_cast<int64_t>(call.parts.size()));
   if (call.what.target.names_rack) out.setRack(text(config_.rack));

@@ -72,7 +72,9 @@ kj::Promise<result<std::optional<int64_t>>> find_truncation(engine& core, const 
   auto ask = [partition = at.partition, position, epoch](link& to,
                                                          const known_topic& topic) -> kj::Promise<outcome> {
     auto call = to.consumer().fetchRequest();
-    auto out = call.initRequest().initPosition();
+    auto request = call.initRequest();
+    request.setDetectTruncation(true);
+    auto out = request.initPosition();
     wire::write(topic.id, out.initTopic());
     out.setPartition(partition);
     out.setEpoch(epoch);

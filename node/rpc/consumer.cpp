@@ -78,7 +78,7 @@ kj::Promise<result<offset>> find_truncation(api::front& node, const fetch_reques
   const auto routes = node.routes();
   const auto* route = routes->find_partition({asked.topic, asked.partition});
   if ((refusal.code != ec::offset_out_of_range && refusal.code != ec::invalid_argument) || route == nullptr
-      || asked.epoch_before <= no_epoch || asked.epoch_before >= route->epoch)
+      || !asked.detects_truncation || asked.epoch_before <= no_epoch || asked.epoch_before >= route->epoch)
     return result<offset>{refusal};
   auto query = std::make_shared<actors::epoch_query>();
   query->epoch = asked.epoch_before;
@@ -88,6 +88,15 @@ kj::Promise<result<offset>> find_truncation(api::front& node, const fetch_reques
         if (found->end == no_offset || found->end >= from) return refusal;
         return found->end;
       });
+}
+
+// A client that does not ask for the check may keep an old epoch when it seeks. The leader's refusal shows that the epoch is
+// not newer than its own, which is all that such a client wants to know, so the fetch is repeated without it.
+std::optional<fetch_request> without_old_epoch(fetch_request asked, const error& refusal) {
+  if (asked.detects_truncation || asked.epoch_before == no_epoch || refusal.code != ec::invalid_argument)
+    return std::nullopt;
+  asked.epoch_before = no_epoch;
+  return asked;
 }
 
 struct fetch_kind {
@@ -247,7 +256,10 @@ private:
   kj::Promise<result<fetch_kind::value>> read(const fetch_request& asked, size_t readers = 1) {
     using outcome = result<fetch_kind::value>;
     return caller_->to.fetch(asked.topic, asked.partition, command_for(asked, readers))
-        .then([caller = caller_, asked](result<actors::fetched> read) -> kj::Promise<outcome> {
+        .then([this, alive = thisCap(), caller = caller_, asked,
+               readers](result<actors::fetched> read) -> kj::Promise<outcome> {
+          if (const auto again = read ? std::nullopt : without_old_epoch(asked, read.error()))
+            return this->read(*again, readers);
           if (!read)
             return find_truncation(caller->to, asked, read.error())
                 .then([why = read.error()](const result<pessoa::offset>& at) {
@@ -274,8 +286,9 @@ private:
       return read_records(again, limits);
     };
     return caller_->to.fetch_records(asked.topic, asked.partition, command_for(asked), limits)
-        .then([this, asked, read_again](outcome got) mutable -> kj::Promise<outcome> {
+        .then([this, asked, limits, read_again](outcome got) mutable -> kj::Promise<outcome> {
           if (got) return got;
+          if (const auto again = without_old_epoch(asked, got.error())) return read_records(*again, limits);
           return find_truncation(caller_->to, asked, got.error()).then(std::move(read_again));
         });
   }

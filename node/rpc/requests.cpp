@@ -107,6 +107,7 @@ result<fetch_request> read_fetch_range(Request in) {
   out.partition = partition_id{position.getPartition()};
   out.from = offset{position.getOffset()};
   out.epoch_before = leader_epoch{position.getEpoch()};
+  out.detects_truncation = in.getDetectTruncation();
   out.bytes_max = std::min<size_t>(in.getBytesMax(), fetch_bytes_max);
   out.wait_ms = in.getWaitMs();
   return out;

@@ -88,6 +88,7 @@ struct fetch_request {
   std::optional<size_t> part_at; // in a batch too large for one answer; nullopt: the client wants no parts
   bool committed = false;
   bool with_aborted = false;
+  bool detects_truncation = false;
   std::string rack = {}; // the client's; empty: it reads from the leader
 };
 // Errors: unsupported_version (a lineage).

@@ -139,7 +139,7 @@ TEST_CASE("rpc: a fetch that cannot be is refused by name", "[node][rpc]") {
   CHECK(refusal(behind(epoch + 1)) == "unknown_leader_epoch");
 }
 
-TEST_CASE("rpc: a position beyond the end of its epoch leads back to that end", "[node][rpc]") {
+TEST_CASE("rpc: a position beyond the end of its epoch leads back to that end on request", "[node][rpc]") {
   one_thread_node n;
   REQUIRE(n.start().ok());
   rpc_session before{n};
@@ -150,8 +150,9 @@ TEST_CASE("rpc: a position beyond the end of its epoch leads back to that end", 
   REQUIRE(n.start().ok());
   rpc_session c{n};
   c.produce("t", 5);
-  const auto ask = [&](auto request, int64_t from) {
-    auto at = request.initRequest().initPosition();
+  const auto ask = [&](auto request, int64_t from, bool detects = true) {
+    request.initRequest().setDetectTruncation(detects);
+    auto at = request.getRequest().initPosition();
     wire::write(c.id_of("t"), at.initTopic());
     at.setOffset(from);
     at.setEpoch(0);
@@ -166,6 +167,9 @@ TEST_CASE("rpc: a position beyond the end of its epoch leads back to that end", 
     REQUIRE(plain.getResult().getRecords().size() == 5);
     CHECK(plain.getResult().getRecords()[0].getOffset() == 5);
   }
+  CHECK_FALSE(ask(c.consumer.fetchRequest(), 8, false).hasError());
+  CHECK_FALSE(ask(c.consumer.fetchRequest(), 11, false).hasResult());
+  CHECK(ask(c.consumer.fetchRecordsRequest(), 8, false).getResult().getRecords()[0].getOffset() == 8);
 }
 
 TEST_CASE("rpc: a long poll wakes when enough is there, or at its deadline with nothing", "[node][rpc]") {

@@ -1,5 +1,4 @@
 // POSTs each record, or batches of lines.
-#include "connect/command/repeat_setting.hpp"
 #include "connect/connectors/built_in.hpp"
 #include "connect/connectors/findings.hpp"
 #include "connect/connectors/http/http_client.hpp"
@@ -34,8 +33,7 @@ const char* remedy_for(long status) {
 class http_sink final : public sink {
 public:
   explicit http_sink(settings& given)
-      : repeats_(given), client_(given), login_(given), url_(given.text_or_secret("url")),
-        batches_(given.flag("batch")) {
+      : client_(given), login_(given), url_(given.text_or_secret("url")), batches_(given.flag("batch")) {
     given.require("url");
     if (const auto url = url_ && url_->is_literal() ? url_->reveal() : unavailable(""))
       if (const auto valid = check_url(*url); !valid) given.refuse("url", valid.error().message);
@@ -61,7 +59,6 @@ public:
   }
 
   result<rejections> write(const sink_batch& batch) override {
-    PESSOA_CHECK(repeats_.check(batch));
     const auto prefix = joined(batch.of.topic_id_at(batch.from), '-', batch.of.index, '-');
     if (batches_) return write_lines(batch, prefix);
     // A batch comes again after a failure or a bad record.
@@ -166,7 +163,6 @@ private:
     return why;
   }
 
-  repeat_guard repeats_;
   http_client client_;
   http_login login_;
   std::optional<secret> url_;
