@@ -9,9 +9,22 @@ namespace {
 
 constexpr std::hash<std::string_view> hash_text;
 
+// A column that is added without a default comes last, and older records stand for NULL by lacking it.
+std::string_view without_trailing_nulls(std::string_view row) {
+  if (!row.ends_with('}')) return row;
+  row.remove_suffix(1);
+  constexpr std::string_view null_member = "\":null";
+  while (row.ends_with(null_member)) {
+    const auto comma = row.substr(0, row.size() - null_member.size()).rfind(",\"");
+    if (comma == std::string_view::npos) break;
+    row = row.substr(0, comma);
+  }
+  return row;
+}
+
 template <class Record>
 uint64_t hash_row(const Record& record) {
-  return (record.value ? hash_text(*record.value) : 0)
+  return (record.value ? hash_text(without_trailing_nulls(*record.value)) : 0)
          ^ (hash_text(captured_row::header_of(record, captured_row::json_nulls_header)) << 1U);
 }
 
@@ -29,8 +42,8 @@ result<bool> row_index::poll() {
   return true;
 }
 
-void row_index::compare(source_record& row) const {
-  if (!row.is_compared || !row.refusal.empty() || row.topic != step_.topic) return;
+void row_index::compare(source_record& row) {
+  if (!row.is_compared || row.only_marks || !row.refusal.empty() || row.topic != step_.topic) return;
   auto& record = row.record;
   const auto known = record.key ? rows_.find(hash_text(*record.key)) : rows_.end();
   if (known == rows_.end()) {
@@ -38,13 +51,13 @@ void row_index::compare(source_record& row) const {
       record.headers.push_back({captured_row::maybe_again_header, "true"});
     return;
   }
-  const bool is_equal = known->second == hash_row(record);
-  if (is_equal && !step_.writes_equal_rows)
-    row.only_marks = true;
-  else
-    record.headers.push_back(
-        {has_computed_keys_ && !is_equal ? captured_row::maybe_again_header : captured_row::again_header,
-         "true"});
+  const auto hash = hash_row(record);
+  const bool is_equal = std::exchange(known->second, hash) == hash; // a computed key may come again
+  row.only_marks = is_equal && !step_.writes_equal_rows;
+  // Unless the columns have changed, a difference is an update that no reader has seen.
+  const bool is_repeated = is_equal || (step_.writes_equal_rows && !has_computed_keys_);
+  record.headers.push_back(
+      {is_repeated ? captured_row::again_header : captured_row::maybe_again_header, "true"});
 }
 
 client::routine<void> row_index::read_topic() {

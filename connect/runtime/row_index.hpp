@@ -21,7 +21,7 @@ public:
   // True once, when the topic has been read. If the user may not read it, every row may be a repeated one.
   result<bool> poll();
   // Gives a repeated row its header, or lets it only mark its key.
-  void compare(source_record& row) const;
+  void compare(source_record& row);
 
   [[nodiscard]] const std::string& topic() const { return step_.topic; }
   // The connectors that the records name.

@@ -201,12 +201,13 @@ routine<void> sink_runner::check_position(session& at, bool is_stored) {
                   "records may have them now";
   const auto message = joined("the sink has passed ", range, reason);
   if (!is_stored) co_return blocked(message, joined("to write those too, ", seek, *first));
-  co_return blocked(
-      message,
-      joined("set the destination back to offset ", *first,
-             " or before (move the later objects away, or lower next_offset), or make sure that it has "
-             "those records ('pessoa consume ",
-             at_.topic, " -p ", at_.partition, " -o ", *first, "'); then ", seek, "start"));
+  co_return blocked(message,
+                    joined("set the destination back to offset ", *first,
+                           " or before (move the later objects away, or lower next_offset), or wait until "
+                           "the partition has offset ",
+                           at.from - 1,
+                           " and make sure that the destination has all those records ('pessoa consume ",
+                           at_.topic, " -p ", at_.partition, " -o ", *first, "'); then ", seek, "start"));
 }
 
 routine<int64_t> sink_runner::find_group_offset(session& at) {

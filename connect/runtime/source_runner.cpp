@@ -358,7 +358,14 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
     std::set<std::string> writers;
     PESSOA_AWAIT(const auto read, find_writers(context_, found.topic, writers));
     // Earlier releases needed no right to read, and their connectors go on without it.
-    if (!read && (read.error().code != ec::topic_denied || !at.had_positions)) co_return read;
+    if (!read && read.error().code != ec::topic_denied) co_return read;
+    if (!read)
+      context_.options.log(joined("warning: this user may not read topic ", name,
+                                  ", so another source that writes it can go unnoticed"));
+    if (!at.had_positions && writers.contains(context_.of().name))
+      context_.options.log(
+          joined("warning: topic ", name,
+                 " has rows from before the reset, and readers that count or append get them again"));
     PESSOA_AWAIT_CHECK(check_sole_source(context_, name, info.id, writers));
   }
   const bool is_refilled = at.tables && info.restore_source == 0 && !at.written_ids[name].empty()

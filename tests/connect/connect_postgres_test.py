@@ -72,13 +72,15 @@ class OnPostgres(CaptureWorld):
         self.ok("acl", "add", "other", "all", *(f"--{kind}=connect.other*" for kind in ("topic", "group", "transactional-id")))
         file = self.config({"source.other": self.source(tables=["copy"], topic="shop.t", slot=self.database + "_other")["source.shop"]})
         run = ("connect", "run", file, "-e", "--client-settings", self.path("login"))
-        self.assertRegex(self.run_command(*run).err, b"lacks the right 'read' on topic 'shop.t'")
         self.ok("acl", "add", "other", "read", "--topic", "shop.t")
         self.fails(1, "connector shop has written topic shop.t too", *run)
         self.assertEqual(self.rows(), [{"id": 1, "v": 1}])
         self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
         self.ok("acl", "add", "other", "read", "--topic", "connect.shop")
         self.ok(*run)
+        self.ok("connect", "reset", file, "other", "--yes")
+        self.ok("acl", "remove", "other", "read", "--topic", "shop.t")
+        self.assertIn(b"may not read topic shop.t", self.ok(*run).err)
 
     def test_a_second_source_of_a_topic_is_refused(self):
         self.sql("INSERT INTO t VALUES (1, 1); CREATE TABLE u (LIKE t INCLUDING ALL)")

@@ -33,6 +33,8 @@ class Repeats(CaptureWorld):
         self.sql(f"SELECT pg_drop_replication_slot('{self.database}'); {statement}")
 
     def test_after_a_lost_slot_only_the_missed_rows_are_sent(self):
+        self.sql("ALTER TABLE t ADD note text")
+        self.catch_up(self.source())
         self.lose_slot("INSERT INTO t VALUES (3, 30)")
         self.assertEqual(self.snapshot(), [(1,), (2,), (3,)])
         self.assertEqual(self.total(), 60)
@@ -40,7 +42,7 @@ class Repeats(CaptureWorld):
     @long_test
     def test_rows_that_are_sent_again_have_a_header(self):
         self.lose_slot("UPDATE t SET v = 21 WHERE id = 2")
-        self.assertEqual(self.snapshot()[2:], [(2, "again")])
+        self.assertEqual(self.snapshot()[2:], [(2, "maybe-again")])
         self.assertEqual(self.snapshot("--all-rows")[3:], [(1, "again"), (2, "again")])
         self.ok("topic", "delete", "shop.t", "--yes")
         self.assertEqual(self.snapshot(), [(1, "maybe-again"), (2, "maybe-again")])
@@ -61,6 +63,7 @@ class Repeats(CaptureWorld):
         with self.subTest("streams"):
             self.fails(1, repeat, *STREAM)
             self.fails(1, repeat, *(word for word in STREAM if word != "-e"), "--to", "sums")
+            self.assertEqual(self.ok(*STREAM, "--where", "value->>'id' = 3").out.split()[-1], b'{"v":30}')
             for policy, total in (("skip", 60), ("keep", 90)):
                 self.assertEqual(self.ok(*STREAM, "--repeated-rows", policy).out.split()[-1], b'{"v":%d}' % total)
         with self.subTest("queue"):
@@ -73,8 +76,15 @@ class Repeats(CaptureWorld):
             self.assertEqual(self.differences(), [])
             self.is_blocked({"sink.lines": {"type": "file", "topics": ["shop.t"], "directory": self.path("lines"), "format": "values"}},
                             repeat)
-            self.is_blocked({"sink.hook": {"type": "http", "topics": ["shop.t"], "where": "value->>'w' = 7",
-                                           "url": f"http://127.0.0.1:{self.server.port}/"}}, repeat)
+
+    @long_test
+    def test_a_key_of_several_rows_keeps_its_latest_value(self):
+        self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
+        source = self.source(key="'all'")
+        self.assertIn(b"rows from before the reset", self.ok("connect", "run", self.config(source), "-e").err)
+        self.request_snapshot(source)
+        self.catch_up(source)
+        self.assertEqual(json.loads([each for each in self.records("shop.t") if each["key"] == "all"][-1]["value"])["v"], 20)
 
 
 if __name__ == "__main__":

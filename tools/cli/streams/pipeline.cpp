@@ -364,13 +364,14 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
   const auto decode = [evaluate, aggregates = !options.aggregates.empty(),
                        repeats = repeat_policy_of(options), &schemas](const client::received& record) {
     const auto passes = passes_repeat_policy(record, repeats, repeated_rows_flag);
-    if (!passes) throw streams::task_failure{passes.error()};
-    if (!*passes) return evaluated{.kept = false};
+    if (passes && !*passes) return evaluated{.kept = false};
     try {
-      return evaluate_by_schemas(evaluate, record, aggregates, schemas);
+      auto out = evaluate_by_schemas(evaluate, record, aggregates, schemas);
+      if (passes || !out.kept) return out;
     } catch (const std::runtime_error& e) {
       throw std::runtime_error{e.what() + suggest_decoding(record, schemas.decoding.parts())};
     }
+    throw streams::task_failure{passes.error()};
   };
   streams::topology app{options.application};
   app.tag(streams::statement_tag, checksum_of_flags(options, to));
