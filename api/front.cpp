@@ -175,7 +175,12 @@ admission front::produce(produce_request request, actors::responder_ptr<protocol
   auto relayed_for = std::move(request.relayed_for);
   auto command = make_produce_command(std::move(request), (*topic)->config, out.wrong_record);
   if (!command) {
-    reply->answer(command.error());
+    // A registration waits only for the present leaders, so a deposed one may lack a schema's id.
+    if (const auto& config = (*topic)->config;
+        command.error().code == ec::invalid_record && (config.key_guard || config.value_guard))
+      refuse_as_leader(**topic, partition, command.error(), reply);
+    else
+      reply->answer(command.error());
     return out;
   }
   if (auto level = (*command)->facts.header.transactional() ? check_upgraded(*snapshot) : result<void>{};

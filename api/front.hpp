@@ -325,6 +325,11 @@ private:
   // -- delivery of requests that have passed the rules ---
   virtual void send_batch(const actors::routing_snapshot& routes, const actors::topic_route& topic,
                           partition_id partition, std::shared_ptr<actors::produce_command> command) = 0;
+  // Answers with `why` once the followers confirm that this node leads the partition, and otherwise with the leader's error.
+  virtual void refuse_as_leader(const actors::topic_route& /*topic*/, partition_id /*partition*/,
+                                const error& why, const actors::responder_ptr<protocol::produced>& reply) {
+    reply->answer(why);
+  }
   virtual kj::Promise<result<offset>> send_deletion(const topic_id& topic, partition_id partition,
                                                     offset before) = 0;
   virtual kj::Promise<result<protocol::group_answer>> send_to_group(const std::string& group,

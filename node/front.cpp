@@ -138,6 +138,16 @@ void front::send_batch(const actors::routing_snapshot& routes, const actors::top
   outbox_->send(*leader, std::move(command));
 }
 
+void front::refuse_as_leader(const actors::topic_route& topic, partition_id partition, const error& why,
+                             const actors::responder_ptr<protocol::produced>& reply) {
+  const auto leader = local_leader(topic, partition);
+  if (!leader) return reply->answer(leader.error());
+  auto query = std::make_shared<actors::offset_query>();
+  query->reply = actors::make_responder<actors::offset_answer>(
+      [why, reply](const result<actors::offset_answer>& end) { reply->answer(end ? why : end.error()); });
+  caf::anon_send(*leader, std::move(query));
+}
+
 kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partition_id partition,
                                                   std::shared_ptr<actors::fetch_command> command) {
   if (auto allowed = api::permit(*this, api::rights::fetch, topic); !allowed)

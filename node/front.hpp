@@ -84,6 +84,8 @@ private:
   [[nodiscard]] api::quota_buckets* buckets() const override { return node_.quotas.get(); }
   void send_batch(const actors::routing_snapshot& routes, const actors::topic_route& topic,
                   partition_id partition, std::shared_ptr<actors::produce_command> command) override;
+  void refuse_as_leader(const actors::topic_route& topic, partition_id partition, const error& why,
+                        const actors::responder_ptr<protocol::produced>& reply) override;
   kj::Promise<result<offset>> send_deletion(const topic_id& topic, partition_id partition,
                                             offset before) override;
   kj::Promise<result<protocol::group_answer>> send_to_group(const std::string& group,

@@ -215,7 +215,8 @@ answer open_produce::build() {
       told.log_start_offset = 0; // Java repeats the batch while it is -1
     }
     auto wrong = wrong_records_.find(place++);
-    if (wrong != wrong_records_.end() && exchange_.version >= first_with_record_errors)
+    if (wrong != wrong_records_.end() && exchange_.version >= first_with_record_errors
+        && done.error().code != ec::not_leader && done.error().code != ec::leader_not_available)
       told.record_errors.push_back({wrong->second, done.error().message});
   });
   add_leader_hints(out);
