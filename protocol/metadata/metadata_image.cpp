@@ -64,6 +64,14 @@ uint64_t hash_of_name(std::string_view name) {
   return out.value();
 }
 
+result<void> check_removable(const metadata_image& image, node_id node) {
+  if (image.load(node).replicas > 0) return wrong("node ", node, " is removed, and has replicas");
+  for (const auto& [id, topic] : image.topics())
+    for (const auto& partition : topic.partitions)
+      if (contains(partition.target, node)) return wrong("node ", node, " is removed, and in a target");
+  return {};
+}
+
 } // namespace
 
 bool contains(const std::vector<node_id>& nodes, node_id node) {
@@ -189,10 +197,7 @@ result<void> metadata_image::take(const node_marked& r, metadata_index) {
 
 result<void> metadata_image::take(const node_removed& r, metadata_index) {
   if (find_node(r.node) == nullptr) return wrong("node ", r.node, " is removed, and unknown");
-  if (load(r.node).replicas > 0) return wrong("node ", r.node, " is removed, and has replicas");
-  for (const auto& [id, topic] : topics_)
-    for (const auto& partition : topic.partitions)
-      if (contains(partition.target, r.node)) return wrong("node ", r.node, " is removed, and in a target");
+  PESSOA_CHECK(check_removable(*this, r.node));
   if (nodes_.size() == 1) return wrong("the last node is removed");
   nodes_.erase(r.node);
   removed_nodes_.push_back(r.node);
@@ -295,7 +300,7 @@ result<void> metadata_image::take(const voters_changed& r, metadata_index) {
 result<void> metadata_image::take(const cluster_recovered& r, metadata_index) {
   if (r.removed.empty()) return wrong("a recovery removes no node");
   for (auto node : r.removed)
-    if (load(node).replicas > 0) return wrong("node ", node, " is removed, and has replicas");
+    PESSOA_CHECK(check_removable(*this, node));
   auto removed = [&](auto& entry) { return contains(r.removed, entry.first); };
   if (std::all_of(nodes_.begin(), nodes_.end(), removed)) return wrong("a recovery leaves no node");
   std::erase_if(nodes_, removed);

@@ -164,7 +164,7 @@ TEST_CASE_METHOD(any_records, "metadata: an image restored from its summary is e
   random = seeded_random{static_cast<uint64_t>(seed)};
   metadata_image twin;
   std::map<size_t, int> taken;
-  for (int i = 0; i < 4000; ++i) {
+  for (int i = 0; i < 4000 || (i < 40'000 && taken.size() < std::variant_size_v<metadata_record>); ++i) {
     auto record = any();
     auto index = image.last() + 1;
     bool fits = image.apply(record, index).ok();
