@@ -129,7 +129,8 @@ class ExclusiveRestore(BackupWorld):
         self.assertEqual(self.lines("orders"), ["first", "second", "third"])
 
     def test_a_repeated_batch_is_compared_after_its_eviction(self):
-        self.node = self.start(self.path("archived"), "--bucket", self.path("bucket"), "--bucket-interval", "200ms", "--upkeep-interval", "100ms")
+        self.node = self.start(self.path("archived"), "--bucket", self.path("bucket"), "--bucket-interval", "200ms",
+                               "--upkeep-interval", "100ms")
 
         def is_evicted():
             partitions = self.run_command("bucket", "--topic", "orders", "--output", "json").json()["partitions"]

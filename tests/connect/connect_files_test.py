@@ -159,7 +159,7 @@ class Files(ConnectWorld):
         def restart(change):
             self.node.end()
             change()
-            self.node = self.start(None, "--listen", self.node.rpc, "--peer-listen", self.node.at["peer"], new=False)
+            self.node = self.start(None, "--listen", self.node.rpc, "--peer-listen", "127.0.0.1:0", new=False)
 
         def go_back():
             shutil.rmtree(self.path("data"))

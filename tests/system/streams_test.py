@@ -245,7 +245,7 @@ class Workers(Orders):
         self.fails(1, "have 3 and 2 partitions", "streams", "run", "a", "--from", "orders", "--from", "more", "--to", "out")
         worker = self.worker("a", "--from", "orders", "--to", "out")
         self.until(lambda: "has 2 tasks" in worker.log(), "the worker runs")
-        self.fails(1, "read other topics", "streams", "run", "a", "--from", "more", "--to", "out")
+        self.fails(1, "running workers of a have .*other flags", "streams", "run", "a", "--from", "more", "--to", "out")
 
     def test_new_partitions_are_taken_up_without_state_and_stop_a_stage_with_state(self):
         stateless, stateful = self.worker(*COUNT), self.worker("direct", "--from", "orders", "--to", "out", "--count", "n")

@@ -83,7 +83,7 @@ struct sweep_step {
 };
 
 // An index of a topic's rows tells which records of a new snapshot the topic has already. Those with an equal value are
-// not written, and those with another get the header `again`. A task has one index at a time.
+// not written, and those with another get the header `again` or `maybe-again`. A task has one index at a time.
 struct index_step {
   std::string topic; // is read after this batch; empty: the index is dropped
   bool writes_equal_rows = false;
