@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import os
-import random
 import select
 import signal
 import socket
@@ -16,6 +15,7 @@ import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -45,24 +45,27 @@ class Place:
 
 
 def loopback_places(count: int) -> list[Place]:
-    """Free ports in a row, below those that the kernel gives to outgoing connections: a dead node's port must not be taken."""
-    with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as text:
-        outgoing = int(text.read().split()[0])
-    for _ in range(1000):
-        first = random.SystemRandom().randrange(10_000, outgoing - PORTS * count)
-        if all(is_free(port) for port in range(first, first + PORTS * count)):
-            return [Place("127.0.0.1", first + PORTS * i) for i in range(count)]
+    return [Place("127.0.0.1", reserve_ports(PORTS)) for _ in range(count)]
+
+
+def reserve_ports(count: int) -> int:
+    """The first of `count` ports in a row. Until this process ends, a server may listen on them, but neither another test nor an
+    outgoing connection gets them, also while that server is down."""
+    for _ in range(10_000):
+        with ExitStack() as stack:
+            holders = [stack.enter_context(socket.socket()) for _ in range(count)]
+            holders[0].bind(("127.0.0.1", 0))
+            first: int = holders[0].getsockname()[1]
+            try:
+                for port, holder in enumerate(holders[1:], first + 1):
+                    holder.bind(("127.0.0.1", port))
+            except (OSError, OverflowError):
+                continue
+            for holder in holders:
+                holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # before bind(), it would share another's reservation
+                holder.detach()
+            return first
     raise Trouble("found no free ports in a row")
-
-
-def is_free(port: int) -> bool:
-    with socket.socket() as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        try:
-            probe.bind(("127.0.0.1", port))
-        except OSError:
-            return False
-        return True
 
 
 def until(holds: Callable[[], bool], what: str, patience: float = PATIENCE) -> None:

@@ -13,7 +13,7 @@ import urllib.request
 import xml.etree.ElementTree as ElementTree
 from pathlib import Path
 
-from cluster import DIES_WITH_US, Trouble, loopback_places, until
+from cluster import DIES_WITH_US, Trouble, reserve_ports, until
 
 # PostgreSQL and OpenSearch refuse to run as root.
 UNPRIVILEGED = ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups") if os.geteuid() == 0 else ()
@@ -22,7 +22,7 @@ DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 class Server:
     def __init__(self, on_exit):
-        self.port = loopback_places(1)[0].port
+        self.port = reserve_ports(2)
         self.root = Path(tempfile.mkdtemp(prefix="pessoa-server-"))
         self.process = None
         on_exit(self.remove)
@@ -148,7 +148,7 @@ class Minio(Server, Bucket):
 class Seaweed(Server, Bucket):
     def __init__(self, on_exit):
         super().__init__(on_exit)
-        ports = range(first := loopback_places(2)[0].port, first + 8)
+        ports = range(first := reserve_ports(8), first + 8)
         self.url = f"http://127.0.0.1:{ports[0]}"
         (self.root / "users.json").write_text(json.dumps({"identities": [
             {"name": self.USER, "credentials": [{"accessKey": self.USER, "secretKey": self.PASSWORD}], "actions": ["Admin"]}]}))
