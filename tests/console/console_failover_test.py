@@ -47,6 +47,17 @@ class Failover(ConsoleWorld):
         stored = len(self.ok("consume", "console-sample-load", "-e").out.split())
         self.assertEqual([browser.figure(label) for label in ("Acknowledged", "Lost", "Doubled")], [f"{stored:,}", "0", "0"])
 
+    def test_a_node_without_a_controller_warns_of_outdated_pages(self):
+        browser = Browser(self, self.dev_up("3").url)
+        self.ok("cluster", "health", "-e")
+        self.ok("topic", "create", "orders")
+        browser.visit("topics")
+        browser.see("orders")
+        self.assertNotIn("out of date", browser.text())
+        for node in "23":
+            self.ok("dev", "kill", node)
+        browser.see("This page may be out of date")
+
     def test_the_counters_see_a_loss_and_a_duplicate(self):
         api = self.dev_up("1")
         api.call("POST", "dev/load")

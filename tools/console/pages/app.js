@@ -1,7 +1,7 @@
 // The frame around the pages: navigation, theme and login. The part of the URL behind '#' names the page and its filters.
 import {get, send, withQuery} from './api.js';
 import {h, update} from './dom.js';
-import {badge, button, empty, field, heading, icon, input, problem, valuesOf} from './widgets.js';
+import {badge, button, empty, field, heading, icon, input, notice, problem, repeat, valuesOf} from './widgets.js';
 import {accessPage} from './access.js';
 import {actorsPage} from './actors.js';
 import {connectorsPage, streamsPage, transactionsPage} from './applications.js';
@@ -66,6 +66,14 @@ function parseLocation() {
   }
 }
 
+function staleWarning(signal) {
+  const box = h('div');
+  const show = ({stale}) => update(box, stale && notice('warn', 'This page may be out of date',
+    'The node that answers has no contact with a controller. The Overview page has the details.'));
+  repeat(signal, () => get('cluster', {}, signal).then(show, () => {}), 3000); // the page reports errors itself
+  return box;
+}
+
 function showPage() {
   leavePage();
   const {route, names: [first, ...names], query} = parseLocation();
@@ -80,7 +88,7 @@ function showPage() {
   };
   const content = section ? ((names[0] && section.detail) || section.page)(page)
     : [heading('Not found'), empty('overview', 'There is no such page', 'Choose one in the navigation.')];
-  main.replaceChildren(h('div.stack', content));
+  main.replaceChildren(h('div.stack', !['overview', 'failover'].includes(current) && staleWarning(page.signal), content));
   document.title = [names[0], section?.title, 'Pessoa'].filter(Boolean).join(' · ');
 }
 

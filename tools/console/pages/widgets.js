@@ -206,11 +206,14 @@ export function live(signal, load, interval = 2000) {
       update(message, problem(error));
     }
   };
-  (async () => {
-    for (let first = true; !signal.aborted; first = false) {
-      if (first || !document.hidden) await box.refresh();
-      await sleep(interval);
-    }
-  })();
+  repeat(signal, () => box.refresh(), interval);
   return box;
+}
+
+// Calls `action` now, and then at intervals while the page is visible.
+export async function repeat(signal, action, interval) {
+  for (let first = true; !signal.aborted; first = false) {
+    if (first || !document.hidden) await action();
+    await sleep(interval);
+  }
 }
