@@ -89,6 +89,7 @@ class MirrorFaults(MirrorWorld):
         with Connection(self.node.kafka) as connection:
             answer = connection.ask("offset_commit", 5, group_id="__mirror", name="trimmed", committed_offset=10, committed_metadata=late)
         self.assertEqual(answer["error_code"], [0])
+        self.assertEqual(self.report("trimmed")["state"], "incomplete")
         began = time.time()
         self.mirror()
         self.until_state("trimmed", "incomplete", "offsets 10 to 14", since=began)

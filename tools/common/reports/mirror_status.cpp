@@ -1,5 +1,7 @@
 #include "tools/common/reports/mirror_status.hpp"
 
+#include "schema/base/result.hpp"
+
 #include <algorithm>
 
 namespace pessoa::cli {
@@ -30,6 +32,15 @@ json mirrored_partition_as_json(const mirrored_partition& one) {
           {"lag", known(one.verdict.lag_records)},
           {"lagSeconds", known(one.verdict.lag_seconds)},
           {"reportedMs", known(report.reported_ms)}};
+}
+
+// A second mirror's late report may have replaced a graver one.
+void adopt_faults(mirror_status& status, const mirror_status& faults) {
+  for (size_t i = 0; i < status.partitions.size(); ++i) {
+    auto& shown = status.partitions[i];
+    const auto& fault = faults.partitions[i];
+    if (fault.report && (!shown.report || fault.report->state > shown.report->state)) shown = fault;
+  }
 }
 
 } // namespace
@@ -65,11 +76,18 @@ mirror_status mirror_status_of(const std::vector<client::topic_info>& topics,
 client::result<mirror_status> read_mirror_status(const client::cluster& cluster,
                                                  const std::vector<client::topic_info>& topics) {
   if (std::ranges::none_of(topics, is_unpromoted_mirror)) return mirror_status{};
-  const auto group = client::admin{cluster}.describe_group(mirror_group);
-  if (!group && group.error().code != ec::not_found) return group.error();
-  const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
-      std::chrono::system_clock::now().time_since_epoch());
-  return mirror_status_of(topics, group ? group->offsets : std::vector<client::group_offset>{}, now.count());
+  const auto read = [&](std::string_view name) -> client::result<mirror_status> {
+    const auto group = client::admin{cluster}.describe_group(name);
+    if (!group && group.error().code != ec::not_found) return group.error();
+    const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
+        std::chrono::system_clock::now().time_since_epoch());
+    return mirror_status_of(topics, group ? group->offsets : std::vector<client::group_offset>{},
+                            now.count());
+  };
+  PESSOA_TRY(auto status, read(mirror_group));
+  PESSOA_TRY(const auto faults, read(mirror_fault_group));
+  adopt_faults(status, faults);
+  return status;
 }
 
 json mirror_status_as_json(const mirror_status& status) {
