@@ -179,7 +179,7 @@ result<definition> define(settings given, const std::string& section, const regi
                       : policy == "skip" ? bad_record_policy::skip
                                          : bad_record_policy::dead_letter;
   out.transform = read_expressions(given, warnings);
-  if (!out.is_source()) out.transform = with_repeat_setting(given, std::move(out.transform));
+  if (!out.is_source()) out.make_repeat_filter = read_repeat_setting(given);
   if (read_conversion) {
     out.make_conversion = read_conversion(given, out.is_source());
     std::erase_if(out.digest, [](const auto& entry) { return entry.first.starts_with("registry."); });

@@ -39,6 +39,7 @@ public:
         if (connectors.front()->is_source()) await_topics(*each);
         const auto of = std::make_shared<definition>(with_positions(*each, committed_positions(cluster_)));
         if (of->make_conversion) of->conversion = of->make_conversion(cluster_);
+        if (of->make_repeat_filter) of->passes_repeat = of->make_repeat_filter(cluster_);
         work(of, share);
       });
   }

@@ -1,7 +1,7 @@
 #include "connect/connectors/chain_sink.hpp"
 
-#include "connect/command/repeat_setting.hpp"
 #include "connect/connectors/findings.hpp"
+#include "connect/runtime/appending_sink.hpp"
 #include "connect/runtime/restored_topics.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/batch/compression.hpp"
@@ -29,17 +29,20 @@ std::string partition_directory(const sink_partition& of, const std::string& id)
   return joined(topic_directory(of.topic, id), of.index, '/');
 }
 
-class chain_sink final : public sink {
+class chain_sink final : public appending_sink {
 public:
   chain_sink(settings& given, std::unique_ptr<object_store> store)
       : store_(std::move(store)), format_(read_line_format(given)),
         compresses_(given.choice("compression", {"none", "zstd"}) == "zstd"),
         limits_{given.bytes("object_size", 16 << 20, 1, 1 << 30),
-                given.duration("object_age", std::chrono::seconds{60})},
-        repeats_(given) {}
+                given.duration("object_age", std::chrono::seconds{60})} {}
 
   [[nodiscard]] std::string guarantee() const override { return "exactly once"; }
   [[nodiscard]] batch_limits limits() const override { return limits_; }
+  // Whole records have their headers, and a restore needs all of them.
+  [[nodiscard]] result<bool> appends(const std::string& /*topic*/) const override {
+    return format_ == line_format::values;
+  }
   check_report check_all(const check_context& context) override {
     size_t name_bytes_max = 0;
     for (const auto& partition : context.partitions)
@@ -64,8 +67,6 @@ public:
 
   result<rejections> write(const sink_batch& batch) override {
     std::string lines;
-    // Whole records have their headers, and a restore needs all of them.
-    if (format_ == line_format::values) PESSOA_CHECK(repeats_.check(batch));
     if (auto refused = append_lines(lines, batch, format_); !refused.empty()) return refused;
     std::vector<uint8_t> compressed;
     if (compresses_) zstd_codec.compress(as_bytes(lines), 0, compressed);
@@ -181,7 +182,6 @@ private:
   line_format format_;
   bool compresses_;
   batch_limits limits_;
-  repeat_guard repeats_;
   bool probed_ = false;
   std::map<std::string, size_t> described_; // partitions, by topic id
 };

@@ -10,6 +10,10 @@ enum class bad_record_policy : uint8_t { stop, skip, dead_letter };
 // None: the record is filtered out. The error invalid_record makes it a bad record. Runs on the connector's thread.
 using record_transform = std::function<result<std::optional<key_and_value>>(const client::received&)>;
 
+// For a row that a snapshot has sent again. False: the sink skips it. Runs on the connector's thread.
+using repeat_filter = std::function<result<bool>(const client::received&, bool sink_appends)>;
+using repeat_filter_maker = std::function<repeat_filter(const client::cluster&)>;
+
 struct definition {
   std::string name;
   std::string type;                       // "source postgres"
@@ -23,6 +27,8 @@ struct definition {
   std::optional<int32_t> partitions, replicas;        // of topics that it creates
   conversion_maker make_conversion = {};              // may be empty
   std::shared_ptr<record_conversion> conversion = {}; // from that, once the cluster is known
+  repeat_filter_maker make_repeat_filter = {};        // may be empty
+  repeat_filter passes_repeat = {};                   // from that
 
   [[nodiscard]] bool is_source() const { return make_source != nullptr; }
 };

@@ -2,9 +2,11 @@
 
 #include "client/rpc/place_questions.hpp"
 #include "client/worker/remedy.hpp"
+#include "connect/runtime/appending_sink.hpp"
 #include "connect/runtime/restored_topics.hpp"
 #include "connect/runtime/resuming_sink.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/row_headers.hpp"
 
 #include <algorithm>
 
@@ -44,6 +46,21 @@ result<std::optional<key_and_value>> transform_input(const definition& of, const
   return of.transform(readable);
 }
 
+bool is_repeated_row(const client::received& record) {
+  return !captured_row::repeat_header_of(record).empty();
+}
+
+result<bool> passes_repeat_filter(const definition& of, const sink& to, const client::received& record) {
+  if (!of.passes_repeat || !is_repeated_row(record)) return true;
+  const auto* appending = dynamic_cast<const appending_sink*>(&to);
+  PESSOA_TRY(const bool appends,
+             appending != nullptr ? appending->appends(std::string{record.topic}) : false);
+  auto passes = of.passes_repeat(record, appends);
+  if (passes || !of.transform) return passes;
+  const auto output = transform_input(of, record);
+  return output && !*output ? result<bool>{false} : passes; // a row that `where` drops needs no decision
+}
+
 } // namespace
 
 // The records of one flush. While a call is under way, only the connector's thread touches it.
@@ -66,10 +83,16 @@ struct sink_runner::buffer {
   }
 
   // A few bytes can decode to megabytes, so it stops when the records have grown that much. Requires: the ready ones are stored.
-  result<void> transform(const definition& of, size_t growth_max) {
+  result<void> transform(const definition& of, const sink& to, size_t growth_max) {
     changed.clear();
+    const auto first = ready;
     for (size_t growth = 0; ready < entries.size() && growth <= growth_max; ++ready) {
       const auto& record = *entries[ready].record;
+      const auto passes = passes_repeat_filter(of, to, record);
+      // The records before it are stored first, since compaction may remove them while the sink is blocked.
+      if (!passes) return ready > first ? result<void>{} : passes.error();
+      if (!*passes) entries[ready].is = fate::filtered;
+      if (!*passes || (!of.transform && !of.conversion)) continue;
       auto outcome = transform_input(of, record);
       if (!outcome && outcome.error().code != ec::invalid_record) return outcome.error();
       if (!outcome) {
@@ -317,11 +340,13 @@ routine<void> sink_runner::flush(session& at) {
     PESSOA_AWAIT_CHECK(commit(at, at.from));
   }
   auto& gathered = *at.gathered;
-  if (!context_.of().transform && !context_.of().conversion) gathered.ready = gathered.entries.size();
-  const std::function<result<void>()> transform = [all = at.gathered, of = context_.options.of,
-                                                   growth_max = context_.options.memory_bytes / 2] {
-    return all->transform(*of, growth_max);
-  };
+  if (!context_.of().transform && !context_.of().conversion
+      && std::ranges::none_of(gathered.entries,
+                              [](const auto& each) { return is_repeated_row(*each.record); }))
+    gathered.ready = gathered.entries.size();
+  const std::function<result<void>()> transform =
+      [all = at.gathered, of = context_.options.of, to = share_->destination,
+       growth_max = context_.options.memory_bytes / 2] { return all->transform(*of, *to, growth_max); };
   size_t count_max = SIZE_MAX;
   for (size_t first = 0; at.from < at.next;) {
     if (first == gathered.ready && first < gathered.entries.size())

@@ -44,6 +44,7 @@ pessoa_library(pessoa_cli_base PRECOMPILED pessoa_cli_headers
     program/program.cpp
     program/status.cpp
     program/repeated_rows.cpp
+    program/earlier_rows.cpp
   LINK pessoa_cli_words pessoa_client
   PRIVATE_LINK CLI11::CLI11)
 target_compile_definitions(pessoa_cli_base PUBLIC PESSOA_VERSION="${PROJECT_VERSION}")

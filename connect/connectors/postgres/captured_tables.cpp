@@ -103,7 +103,7 @@ result<void> captured_tables::load_table(const table_facts& facts, const positio
     if (has_line(list, facts.quoted_name() + ' ' + facts.topic))
       adopted_[state_key(facts.topic)] = table.encode();
     else
-      table.add_need({"it is new to the connector", true, is_followed});
+      table.add_need(with_missed_changes({"it is new to the connector", true, is_followed}));
     return {};
   }
   auto state = table_state::decode(stored->second);
@@ -114,7 +114,7 @@ result<void> captured_tables::load_table(const table_facts& facts, const positio
   if (auto former =
           table_description::decode(stored_or_empty(committed, table_description::position_key(facts.topic))))
     table.description = std::move(*former);
-  if (!is_followed) table.add_need({"it was not captured for a time", true, true});
+  if (!is_followed) table.add_need(with_missed_changes({"it was not captured for a time", true, true}));
   return {};
 }
 

@@ -22,7 +22,9 @@ bool complete_row(pgoutput::row& after, const std::optional<pgoutput::row>& befo
   return true;
 }
 
-snapshot_need other_identity() { return {"changes were logged without its key", true, true}; }
+snapshot_need other_identity() {
+  return with_missed_changes({"changes were logged without its key", true, true});
+}
 
 bool identifies_by_key(const pgoutput::relation& relation, const table_shape& shape) {
   return std::ranges::all_of(shape.key, [&](const std::string& name) {
@@ -38,7 +40,8 @@ bool is_generated(const table_shape& shape, std::string_view name) {
 
 // The shape is newer than the log, and may have further columns at its end.
 void compare_table(const pgoutput::relation& relation, captured_table& table) {
-  if (relation.id != table.shape.id) table.add_need(changed_columns("another table has had its name", true));
+  if (relation.id != table.shape.id)
+    table.add_need(with_missed_changes(changed_columns("another table has had its name", true)));
   if (!table.shape.is_partitioned && !identifies_by_key(relation, table.shape))
     table.add_need(other_identity());
   const auto present = table.shape.stored_columns();

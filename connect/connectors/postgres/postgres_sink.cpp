@@ -1,13 +1,13 @@
 // Upserts and deletions. Each transaction first moves the partition's row of pessoa_offsets, which fences a worker that is late.
 #include "client/worker/remedy.hpp"
 #include "connect/command/config_file.hpp"
-#include "connect/command/repeat_setting.hpp"
 #include "connect/connectors/built_in.hpp"
 #include "connect/connectors/postgres/capture_rules.hpp"
 #include "connect/connectors/postgres/column_types.hpp"
 #include "connect/connectors/postgres/offsets_table.hpp"
 #include "connect/connectors/postgres/pgoutput.hpp"
 #include "connect/connectors/postgres/row_writer.hpp"
+#include "connect/runtime/appending_sink.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/row_headers.hpp"
@@ -53,14 +53,14 @@ error as_one_error(const check_report& report) {
   return blocked(cli::join(messages, "; "), cli::join(remedies, "; "));
 }
 
-class postgres_sink final : public sink {
+class postgres_sink final : public appending_sink {
 public:
   explicit postgres_sink(settings& given)
       : name_(given.name()), login_(given), topics_(given.texts("topics")),
         source_(given.text("source", "")), rules_{given.flag("create"), given.flag("allow_rounding")},
         stops_(given.text("on_bad_record", "stop") == "stop"),
         warns_of_rounding_(source_.empty() && !given.has("allow_rounding")),
-        decoded_(read_decoded_parts(given)), repeats_(given) {
+        decoded_(read_decoded_parts(given)) {
     if (rules_.creates && source_.empty())
       given.refuse("create", "needs source, the connector that describes the tables");
     if (given.has("source") && !is_connector_name(source_))
@@ -103,6 +103,11 @@ public:
     return or_disconnect(read_offset(partition));
   }
   result<rejections> write(const sink_batch& batch) override { return or_disconnect(store(batch)); }
+  [[nodiscard]] result<bool> appends(const std::string& topic) const override {
+    const auto& to = targets_.at(topic);
+    if (!to.is_ready) return unavailable("the table for topic " + topic + " is not ready");
+    return !to.table.has_key();
+  }
 
 private:
   using clock = pg_connection::clock;
@@ -340,7 +345,6 @@ private:
     PESSOA_CHECK(connect());
     auto& to = targets_[batch.of.topic.name];
     PESSOA_CHECK(follow_description(to, batch));
-    if (!to.table.has_key()) PESSOA_CHECK(repeats_.check(batch));
     auto outcome = transact(to, batch, {});
     // A new right, policy or trigger does not change the table's version.
     if (const bool has_failed =
@@ -441,7 +445,6 @@ private:
   table_rules rules_;
   bool stops_, warns_of_rounding_;
   record_parts decoded_;
-  repeat_guard repeats_;
   std::optional<std::string> pattern_; // none: the source's schema and name
   position_reader read_positions_;
 

@@ -152,7 +152,7 @@ private:
     if (position_.in == phase::claimed) begin_at(slot.confirmed.value_or(0));
     position_.in = phase::streaming;
     for (auto& table : tables())
-      table.add_need({"its first snapshot was interrupted", true});
+      table.add_need(with_missed_changes({"its first snapshot was interrupted", true}));
   }
 
   // -- the slot ---

@@ -24,7 +24,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_shape, id, is_partitioned, columns, las
                                    key, key_constraint, parts, spelling, membership, is_listed)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(snapshot_need, cause, all_rows, stale_keys, removed_rows,
                                                 lacks_values, is_requested, parts, missing_keys,
-                                                writes_equal_rows, lacks_history)
+                                                writes_equal_rows, lacks_history, lacks_changes)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_state, shape, need)
 
 namespace {
@@ -78,9 +78,10 @@ snapshot_need compare_partitions(const table_shape& before, const table_shape& n
     if (part.file == 0) continue;
     const auto* known = before.find_part(part.id);
     if (known != nullptr && known->attached_by != part.attached_by)
-      out.add({.cause = "a partition was detached and attached", .removed_rows = true, .parts = {part.id}});
+      out.add(with_missed_changes(
+          {.cause = "a partition was detached and attached", .removed_rows = true, .parts = {part.id}}));
     if (known == nullptr && !known_attachments.contains(part.attached_by))
-      out.add({.cause = "a partition was attached", .parts = {part.id}});
+      out.add(with_missed_changes({.cause = "a partition was attached", .parts = {part.id}}));
     // A table's first file has its id.
     if (part.file != (known != nullptr ? known->file : part.id))
       out.add({.cause = "a partition was truncated or rewritten", .removed_rows = true, .parts = {part.id}});
@@ -135,6 +136,7 @@ void snapshot_need::add(const snapshot_need& more) {
   is_requested = is_requested || more.is_requested;
   writes_equal_rows = writes_equal_rows || more.writes_equal_rows;
   lacks_history = lacks_history || more.lacks_history;
+  lacks_changes = lacks_changes || more.lacks_changes;
   parts.insert(more.parts.begin(), more.parts.end());
   missing_keys = 0;
 }
@@ -143,12 +145,19 @@ snapshot_need changed_columns(std::string cause, bool stale_keys) {
   return {.cause = std::move(cause), .all_rows = true, .stale_keys = stale_keys, .writes_equal_rows = true};
 }
 
+snapshot_need with_missed_changes(snapshot_need need) {
+  need.lacks_changes = true;
+  return need;
+}
+
 snapshot_need compare_shapes(const table_shape& before, const table_shape& now) {
-  if (before.id != now.id) return changed_columns("another table has taken its name", true);
+  if (before.id != now.id)
+    return with_missed_changes(changed_columns("another table has taken its name", true));
   auto out = compare_columns(before, now);
   if (now.is_partitioned) out.add(compare_partitions(before, now));
   if (!now.is_partitioned && was_rewritten(before, now)) out.add({"it was rewritten", true, true});
-  if (before.membership != now.membership) out.add({"its publication has changed", true, true});
+  if (before.membership != now.membership)
+    out.add(with_missed_changes({"its publication has changed", true, true}));
   if (before.key_constraint != now.key_constraint) out.add({"its primary key was created again", true, true});
   for (const auto& [id, text] : before.spelling)
     if (const auto found = now.spelling.find(id); found != now.spelling.end() && found->second != text)

@@ -60,9 +60,9 @@ struct snapshot_need {
   bool removed_rows = false; // the same, by a statement that the setting `truncate` governs
   bool lacks_values = false; // the log has left out large values, and will until the replica identity is FULL
   bool is_requested = false;
-  std::set<uint32_t> parts = {};                         // whose rows must be sent
-  uint64_t missing_keys = 0;                             // found by a sweep that only counted
-  bool writes_equal_rows = false, lacks_history = false; // see index_step
+  std::set<uint32_t> parts = {}; // whose rows must be sent
+  uint64_t missing_keys = 0;     // found by a sweep that only counted
+  bool writes_equal_rows = false, lacks_history = false, lacks_changes = false; // see index_step
 
   explicit operator bool() const { return !cause.empty(); }
   void add(const snapshot_need& more);
@@ -70,6 +70,9 @@ struct snapshot_need {
 
 // A copy may refuse the older records, or lack their values. So each row is written, also if the topic has an equal one.
 snapshot_need changed_columns(std::string cause, bool stale_keys = false);
+
+// The same need, where rows may also have changed without a record.
+snapshot_need with_missed_changes(snapshot_need need);
 
 snapshot_need compare_shapes(const table_shape& before, const table_shape& now);
 

@@ -74,7 +74,8 @@ result<bool> table_snapshot::step(source_batch& batch, size_t bytes) {
     return false;
   }
   case stage::asking_for_index:
-    batch.index = index_step{table_.topic, need.writes_equal_rows, need.lacks_history};
+    batch.index = index_step{table_.topic, need.writes_equal_rows, need.lacks_history,
+                             need.lacks_changes || need.is_requested || need.lacks_values};
     stage_ = stage::indexing;
     return false;
   case stage::indexing:

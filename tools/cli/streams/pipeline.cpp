@@ -6,6 +6,7 @@
 #include "streams/core/failure.hpp"
 #include "streams/core/statement_tag.hpp"
 #include "tools/cli/streams/event_time.hpp"
+#include "tools/common/program/earlier_rows.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/common/worker/expression_tokens.hpp"
@@ -359,11 +360,19 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
                                                 const warning_sink& warn,
                                                 const std::shared_ptr<key_sample>& keys,
                                                 const std::shared_ptr<absence_watch>& absences,
-                                                stream_schemas& schemas) {
+                                                stream_schemas& schemas, const client::cluster& cluster) {
   PESSOA_TRY(const auto evaluate, evaluator::make(options, warn, keys, absences));
-  const auto decode = [evaluate, aggregates = !options.aggregates.empty(),
+  const auto earlier =
+      options.repeated_rows || options.aggregates.empty() ? nullptr : std::make_shared<earlier_rows>(cluster);
+  auto gate = schemas.gate();
+  if (earlier && schemas.preview_signals == nullptr) // a preview waits in passes()
+    gate = [earlier, has_schemas = gate](const client::received& record) {
+      return earlier->is_ready(record) && (!has_schemas || has_schemas(record));
+    };
+  const auto decode = [evaluate, earlier, aggregates = !options.aggregates.empty(),
                        repeats = repeat_policy_of(options), &schemas](const client::received& record) {
-    const auto passes = passes_repeat_policy(record, repeats, repeated_rows_flag);
+    const auto passes = earlier ? earlier->passes(record, repeated_rows_flag)
+                                : passes_repeat_policy(record, repeats, repeated_rows_flag);
     if (passes && !*passes) return evaluated{.kept = false};
     try {
       auto out = evaluate_by_schemas(evaluate, record, aggregates, schemas);
@@ -377,7 +386,7 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
   app.tag(streams::statement_tag, checksum_of_flags(options, to));
   auto read = [&](const std::string& topic) {
     return app.read<std::optional<std::string>, evaluated>(
-        topic, {.time = &evaluated::time, .decode = decode, .gate = schemas.gate()});
+        topic, {.time = &evaluated::time, .decode = decode, .gate = gate});
   };
   auto input = read(options.from.front());
   for (size_t i = 1; i < options.from.size(); ++i)

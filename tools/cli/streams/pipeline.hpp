@@ -44,6 +44,6 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
                                                 const warning_sink& warn,
                                                 const std::shared_ptr<key_sample>& keys,
                                                 const std::shared_ptr<absence_watch>& absences,
-                                                stream_schemas& schemas);
+                                                stream_schemas& schemas, const client::cluster& cluster);
 
 } // namespace pessoa::cli

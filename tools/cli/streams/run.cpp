@@ -50,7 +50,7 @@ int run_application(console& term, const run_options& o) {
   const interrupts signals;
   stream_schemas schemas{*opened, warn};
   if (!o.to) schemas.preview_signals = &signals;
-  const auto app = make_pipeline(o.pipeline, to, warn, keys, absences, schemas);
+  const auto app = make_pipeline(o.pipeline, to, warn, keys, absences, schemas, *cluster);
   if (!app) return fail(term, app.error());
   // The worker reports an input that cannot be read, with its remedy.
   if (keys && o.to) (void)keys->add_recent(*cluster, o.pipeline.from);
@@ -108,8 +108,9 @@ void add_pipeline_flags(command app, pipeline_options& o) {
   app.add_parsed("--session", o.session, parse_duration, "Aggregate in sessions that end after this gap");
   app.add_parsed("--grace", o.grace, parse_duration,
                  "How long a window waits for records that are out of order");
-  app.add_parsed(repeated_rows_flag, o.repeated_rows, parse_repeat_policy,
-                 "For rows that a snapshot sends again: stop (default with aggregates), skip or keep");
+  app.add_parsed(
+      repeated_rows_flag, o.repeated_rows, parse_repeat_policy,
+      "For rows that a snapshot sends again: stop, skip or keep (aggregates skip where that is safe)");
   app.add_text("--emit", o.emit, "final: each window once (default); updates: after each record");
 }
 

@@ -1,6 +1,6 @@
 // The policy of a reader that counts or appends, for rows that a new snapshot has sent again.
 //
-// Skipping cannot be the default: compaction may have removed the earlier record before the reader saw it.
+// Compaction may have removed the earlier record before the reader saw it, so only earlier_rows skips by default.
 #pragma once
 
 #include "pessoa/error.hpp"

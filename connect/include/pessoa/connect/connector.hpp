@@ -88,6 +88,8 @@ struct index_step {
   std::string topic; // is read after this batch; empty: the index is dropped
   bool writes_equal_rows = false;
   bool lacks_history = false; // readers may have had rows under keys that the topic lacks
+  bool lacks_changes =
+      false; // a row may differ by an update that the topic lacks, and not only by a migration
 };
 
 struct source_batch {
