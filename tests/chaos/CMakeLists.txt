@@ -20,7 +20,8 @@ set(damage leader_bit_flip leader_cut_short stopped_leader_cut_short follower_sc
   metadata_bit_flip sole_metadata_bit_flip)
 set(scaling grow_and_shrink interrupted_moves rolling_restart replaced_volumes unclean_election bad_requests)
 set(backup other_sizes interrupted repeated kafka_details bad_backups)
-foreach(kind stale_disks damage scaling backup)
+set(streams_unclean shorter_log level_log longer_log aggregate)
+foreach(kind stale_disks damage scaling backup streams_unclean)
   foreach(scenario ${${kind}})
     add_test(NAME "chaos: ${kind} ${scenario}" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py ${scenario})
     set_tests_properties("chaos: ${kind} ${scenario}" PROPERTIES
@@ -83,4 +84,5 @@ pessoa_long_tests(
   "chaos: stale_disks offsets_removed" "chaos: fenced_disk" "chaos: scaling grow_and_shrink"
   "chaos: producers coordinator_behind" "chaos: full_disks filled_by_transaction" "chaos: full_disks last_byte"
   "chaos: full_disks group_reads" "chaos: producers abort_after_lost_answer" "chaos: producers abort_before_late_request"
-  "chaos: full_disks evicted" "chaos: backup other_sizes" "chaos: sites for ten minutes")
+  "chaos: full_disks evicted" "chaos: backup other_sizes" "chaos: sites for ten minutes"
+  "chaos: streams_unclean shorter_log" "chaos: streams_unclean level_log" "chaos: streams_unclean aggregate")
