@@ -40,7 +40,7 @@ public:
   [[nodiscard]] std::string guarantee() const override { return "exactly once"; }
   [[nodiscard]] batch_limits limits() const override { return limits_; }
   // Whole records have their headers, and a restore needs all of them.
-  [[nodiscard]] result<bool> appends(const std::string& /*topic*/) const override {
+  result<bool> appends(const sink_partition& /*partition*/) override {
     return format_ == line_format::values;
   }
   check_report check_all(const check_context& context) override {

@@ -7,8 +7,8 @@ namespace pessoa::connect {
 
 class appending_sink : public sink {
 public:
-  // Requires: a partition of the topic is open.
-  [[nodiscard]] virtual result<bool> appends(const std::string& topic) const = 0;
+  // As the destination is now. Requires: the partition is open.
+  virtual result<bool> appends(const sink_partition& partition) = 0;
 };
 
 } // namespace pessoa::connect

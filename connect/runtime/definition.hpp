@@ -10,8 +10,11 @@ enum class bad_record_policy : uint8_t { stop, skip, dead_letter };
 // None: the record is filtered out. The error invalid_record makes it a bad record. Runs on the connector's thread.
 using record_transform = std::function<result<std::optional<key_and_value>>(const client::received&)>;
 
+using record_predicate = std::function<result<bool>(const client::received&)>;
 // For a row that a snapshot has sent again. False: the sink skips it. Runs on the connector's thread.
-using repeat_filter = std::function<result<bool>(const client::received&, bool sink_appends)>;
+// `is_appended` tells which records the sink would append; it is empty for a sink that does not append.
+using repeat_filter =
+    std::function<result<bool>(const client::received&, const record_predicate& is_appended)>;
 using repeat_filter_maker = std::function<repeat_filter(const client::cluster&)>;
 
 struct definition {

@@ -55,8 +55,7 @@ void row_index::compare(source_record& row) {
   const bool is_equal = std::exchange(known->second, hash) == hash; // a computed key may come again
   row.only_marks = is_equal && !step_.writes_equal_rows;
   // Unless only the columns have changed, a difference may be an update that no reader has seen.
-  const bool is_repeated =
-      is_equal || (step_.writes_equal_rows && !step_.lacks_changes && !has_computed_keys_);
+  const bool is_repeated = is_equal || (!step_.lacks_changes && !has_computed_keys_);
   record.headers.push_back(
       {is_repeated ? captured_row::again_header : captured_row::maybe_again_header, "true"});
 }

@@ -50,15 +50,18 @@ bool is_repeated_row(const client::received& record) {
   return !captured_row::repeat_header_of(record).empty();
 }
 
-result<bool> passes_repeat_filter(const definition& of, const sink& to, const client::received& record) {
+result<bool> passes_repeat_filter(const definition& of, bool appends, const client::received& record) {
   if (!of.passes_repeat || !is_repeated_row(record)) return true;
-  const auto* appending = dynamic_cast<const appending_sink*>(&to);
-  PESSOA_TRY(const bool appends,
-             appending != nullptr ? appending->appends(std::string{record.topic}) : false);
-  auto passes = of.passes_repeat(record, appends);
-  if (passes || !of.transform) return passes;
-  const auto output = transform_input(of, record);
-  return output && !*output ? result<bool>{false} : passes; // a row that `where` drops needs no decision
+  const record_predicate is_offered = [&of](const client::received& each) -> result<bool> {
+    if (!of.transform) return true;
+    const auto output = transform_input(of, each);
+    if (!output && output.error().code != ec::invalid_record) return output.error();
+    return output && output->has_value();
+  };
+  auto passes = of.passes_repeat(record, appends ? is_offered : nullptr);
+  if (passes) return passes;
+  PESSOA_TRY(const bool needs_decision, is_offered(record));
+  return needs_decision ? passes : true; // it is filtered out, or bad
 }
 
 } // namespace
@@ -76,6 +79,7 @@ struct sink_runner::buffer {
   std::deque<key_and_value> changed;
   std::map<size_t, std::string> reasons; // of bad entries
   size_t ready = 0;                      // the entries before it are transformed
+  bool has_skipped_repeats = false;
 
   void refuse(size_t index, const std::string& reason) {
     entries[index].is = fate::bad;
@@ -83,15 +87,16 @@ struct sink_runner::buffer {
   }
 
   // A few bytes can decode to megabytes, so it stops when the records have grown that much. Requires: the ready ones are stored.
-  result<void> transform(const definition& of, const sink& to, size_t growth_max) {
+  result<void> transform(const definition& of, bool appends, size_t growth_max) {
     changed.clear();
     const auto first = ready;
     for (size_t growth = 0; ready < entries.size() && growth <= growth_max; ++ready) {
       const auto& record = *entries[ready].record;
-      const auto passes = passes_repeat_filter(of, to, record);
+      const auto passes = passes_repeat_filter(of, appends, record);
       // The records before it are stored first, since compaction may remove them while the sink is blocked.
       if (!passes) return ready > first ? result<void>{} : passes.error();
       if (!*passes) entries[ready].is = fate::filtered;
+      has_skipped_repeats = has_skipped_repeats || !*passes;
       if (!*passes || (!of.transform && !of.conversion)) continue;
       auto outcome = transform_input(of, record);
       if (!outcome && outcome.error().code != ec::invalid_record) return outcome.error();
@@ -340,19 +345,31 @@ routine<void> sink_runner::flush(session& at) {
     PESSOA_AWAIT_CHECK(commit(at, at.from));
   }
   auto& gathered = *at.gathered;
-  if (!context_.of().transform && !context_.of().conversion
-      && std::ranges::none_of(gathered.entries,
-                              [](const auto& each) { return is_repeated_row(*each.record); }))
+  const bool has_repeats =
+      std::ranges::any_of(gathered.entries, [](const auto& each) { return is_repeated_row(*each.record); });
+  bool appends = false;
+  if (auto to = std::dynamic_pointer_cast<appending_sink>(share_->destination); to && has_repeats) {
+    const std::function<result<bool>()> ask = [to, partition = at.partition] {
+      return to->appends(*partition);
+    };
+    PESSOA_AWAIT_TRY(appends, context_.call<bool>(ask));
+  }
+  if (!context_.of().transform && !context_.of().conversion && !has_repeats)
     gathered.ready = gathered.entries.size();
-  const std::function<result<void>()> transform =
-      [all = at.gathered, of = context_.options.of, to = share_->destination,
-       growth_max = context_.options.memory_bytes / 2] { return all->transform(*of, *to, growth_max); };
+  const std::function<result<void>()> transform = [all = at.gathered, of = context_.options.of, appends,
+                                                   growth_max = context_.options.memory_bytes / 2] {
+    return all->transform(*of, appends, growth_max);
+  };
   size_t count_max = SIZE_MAX;
   for (size_t first = 0; at.from < at.next;) {
     if (first == gathered.ready && first < gathered.entries.size())
       PESSOA_AWAIT_CHECK(context_.call<void>(transform));
     PESSOA_AWAIT_TRY(first, write_part(at, first, count_max));
   }
+  if (gathered.has_skipped_repeats)
+    context_.report({{joined("rows that a snapshot has sent again to topic ", at_.topic,
+                             " are skipped; set repeated_rows to keep to write such rows too")},
+                     {}});
   at.clear();
   context_.cluster.step_within(duration::zero());
   co_return result<void>{};

@@ -127,6 +127,46 @@ class Repeats(CaptureWorld):
             self.assertEqual(self.sql("SELECT id FROM log ORDER BY 1"), ["1", "2", "3"])
 
     @long_test
+    def test_readers_stop_if_they_could_not_use_the_earlier_record(self):
+        self.migrate()
+        self.fails(1, "no earlier record", *STREAM, "--sum", "w=value->>'w'")
+        self.is_blocked(self.sink(table="log", where="value->>'w' > 0"), "no earlier record")
+
+    @long_test
+    def test_readers_go_on_after_migrations_that_rewrite_the_table(self):
+        for change in "ADD u uuid DEFAULT gen_random_uuid()", "ALTER v TYPE numeric(10, 2)", "ALTER v TYPE numeric(12, 4)":
+            self.sql(f"ALTER TABLE t {change}")
+            self.catch_up(self.source())
+            self.assertIn("are skipped", self.catch_up(self.file_sink()))
+        self.assertEqual(self.written_ids(), [1, 2])
+        self.sql("ALTER TABLE t ALTER v TYPE numeric(12, 4) USING v + 1")
+        self.catch_up(self.source())
+        self.is_blocked(self.file_sink(), "may have sent")
+
+    @long_test
+    def test_a_running_sink_notices_a_new_primary_key(self):
+        self.worker(self.config(self.sink(table="log")))
+        self.until(lambda: len(self.sql("TABLE log")) == 2, "the first rows")
+        self.sql("ALTER TABLE log ADD PRIMARY KEY (id); ALTER TABLE t ADD w int DEFAULT 7")
+        self.catch_up(self.source())
+        self.until(lambda: not self.differences(copy="log"), "the new values")
+
+    @long_test
+    def test_only_a_migration_alone_explains_the_changed_rows_of_partitions(self):
+        self.sql("CREATE TYPE tone AS ENUM ('red', 'blue'); CREATE TABLE p (id tone PRIMARY KEY, v int) PARTITION BY LIST (id);"
+                 "CREATE TABLE p1 PARTITION OF p FOR VALUES IN ('red'); CREATE TABLE p2 (LIKE p); INSERT INTO p VALUES ('red', 1)")
+        source = self.source(tables=["t", "p"])
+        self.catch_up(source)
+        for header, statement in (
+                ("again", "ALTER TABLE p ATTACH PARTITION p2 DEFAULT; ALTER TABLE p ADD w int DEFAULT 7"),
+                ("maybe-again", "ALTER TABLE p1 SET UNLOGGED; UPDATE p SET v = 2; ALTER TABLE p1 SET LOGGED; ALTER TABLE p DROP w"),
+                ("again", "ALTER TABLE p ALTER v TYPE text"),
+                ("maybe-again", "ALTER TYPE tone RENAME VALUE 'red' TO 'pink'")):
+            self.sql(statement)
+            self.catch_up(source)
+            self.assertIn(header, [each for each in self.records("shop.p") if each["value"]][-1]["headers"], statement)
+
+    @long_test
     def test_a_key_of_several_rows_keeps_its_latest_value(self):
         self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
         source = self.source(key="'all'")

@@ -103,9 +103,10 @@ public:
     return or_disconnect(read_offset(partition));
   }
   result<rejections> write(const sink_batch& batch) override { return or_disconnect(store(batch)); }
-  [[nodiscard]] result<bool> appends(const std::string& topic) const override {
-    const auto& to = targets_.at(topic);
-    if (!to.is_ready) return unavailable("the table for topic " + topic + " is not ready");
+  result<bool> appends(const sink_partition& partition) override {
+    auto& to = targets_[partition.topic.name];
+    PESSOA_CHECK(connect());
+    PESSOA_CHECK(or_disconnect(prepare(partition, to)));
     return !to.table.has_key();
   }
 

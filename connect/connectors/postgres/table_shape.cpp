@@ -78,10 +78,9 @@ snapshot_need compare_partitions(const table_shape& before, const table_shape& n
     if (part.file == 0) continue;
     const auto* known = before.find_part(part.id);
     if (known != nullptr && known->attached_by != part.attached_by)
-      out.add(with_missed_changes(
-          {.cause = "a partition was detached and attached", .removed_rows = true, .parts = {part.id}}));
+      out.add({.cause = "a partition was detached and attached", .removed_rows = true, .parts = {part.id}});
     if (known == nullptr && !known_attachments.contains(part.attached_by))
-      out.add(with_missed_changes({.cause = "a partition was attached", .parts = {part.id}}));
+      out.add({.cause = "a partition was attached", .parts = {part.id}});
     // A table's first file has its id.
     if (part.file != (known != nullptr ? known->file : part.id))
       out.add({.cause = "a partition was truncated or rewritten", .removed_rows = true, .parts = {part.id}});
@@ -92,6 +91,28 @@ snapshot_need compare_partitions(const table_shape& before, const table_shape& n
 // The log has the TRUNCATE of a plain table, and VACUUM FULL keeps its rows.
 bool was_rewritten(const table_shape& before, const table_shape& now) {
   return before.parts != now.parts && (before.column_versions != now.column_versions || !now.is_listed);
+}
+
+// Whether a change of columns accounts for the new files: ALTER TABLE rewrites all partitions or none.
+bool is_only_migrated(const table_shape& before, const table_shape& now) {
+  const auto is_same = [](const auto& a, const auto& b) {
+    return shows_the_same(a, b) && a.modifier == b.modifier;
+  };
+  if (std::ranges::equal(before.stored_columns(), now.stored_columns(), is_same)) return false;
+  std::set<bool> is_rewritten;
+  for (const auto& part : before.parts) {
+    const auto* present = now.find_part(part.id);
+    if (present == nullptr || present->attached_by != part.attached_by) return false;
+    if (part.file != 0) is_rewritten.insert(present->file != part.file);
+  }
+  return is_rewritten.size() < 2;
+}
+
+bool has_user_type_in_key(const table_shape& shape) {
+  constexpr uint32_t first_user_oid = 16384;
+  return std::ranges::any_of(shape.columns, [&](const auto& each) {
+    return each.type >= first_user_oid && std::ranges::count(shape.key, each.name) > 0;
+  });
 }
 
 } // namespace
@@ -156,12 +177,15 @@ snapshot_need compare_shapes(const table_shape& before, const table_shape& now) 
   auto out = compare_columns(before, now);
   if (now.is_partitioned) out.add(compare_partitions(before, now));
   if (!now.is_partitioned && was_rewritten(before, now)) out.add({"it was rewritten", true, true});
+  out.lacks_changes = out && before.parts != now.parts && !is_only_migrated(before, now);
   if (before.membership != now.membership)
     out.add(with_missed_changes({"its publication has changed", true, true}));
   if (before.key_constraint != now.key_constraint) out.add({"its primary key was created again", true, true});
   for (const auto& [id, text] : before.spelling)
-    if (const auto found = now.spelling.find(id); found != now.spelling.end() && found->second != text)
+    if (const auto found = now.spelling.find(id); found != now.spelling.end() && found->second != text) {
       out.add(changed_columns("the type of a column was altered", true));
+      out.lacks_history = has_user_type_in_key(now);
+    }
   return out;
 }
 

@@ -216,12 +216,6 @@ std::string describe_aggregates(const pipeline_options& options) {
   return join(parts, ", ");
 }
 
-// Without an aggregate the row keeps its header, so that the reader of the results decides.
-repeat_policy repeat_policy_of(const pipeline_options& options) {
-  return options.repeated_rows.value_or(options.aggregates.empty() ? repeat_policy::keep
-                                                                   : repeat_policy::stop);
-}
-
 // Of the flags that decide the results.
 std::string checksum_of_flags(const pipeline_options& o, const std::string& to) {
   auto parts = o.from;
@@ -229,7 +223,7 @@ std::string checksum_of_flags(const pipeline_options& o, const std::string& to) 
   parts.insert(parts.end(), {to, describe_aggregates(o), describe_conversions(o.schemas, o.time_zone),
                              o.window ? o.emit.value_or("final") : "",
                              joined(o.time_unit ? static_cast<int>(*o.time_unit) : -1, ' ',
-                                    static_cast<int>(repeat_policy_of(o)))});
+                                    o.repeated_rows ? static_cast<int>(*o.repeated_rows) : -1)});
   for (const auto& text : {o.where, o.key, o.value, o.time})
     parts.push_back(text.value_or(""));
   for (const auto& span : {o.window, o.advance, o.session, o.grace})
@@ -254,6 +248,24 @@ evaluated evaluate_by_schemas(const evaluator& evaluate, const client::received&
   // State has the key as text, which no new version of a schema changes.
   if (out.key && schemas.encoders.keys) std::ignore = schemas.encoded_key(*out.key);
   return out;
+}
+
+client::result<evaluator> make_silent_evaluator(const pipeline_options& options) {
+  const warning_sink ignore = [](const std::string&) {};
+  return evaluator::make(options, ignore, nullptr, std::make_shared<absence_watch>(ignore));
+}
+
+// The record itself, its key, and the operands that are not NULL.
+size_t count_aggregated_values(const evaluator& evaluate, const client::received& record,
+                               stream_schemas& schemas) {
+  try {
+    const auto out = evaluate_by_schemas(evaluate, record, true, schemas);
+    if (!out.kept || !out.payload) return 0;
+    const auto operands = numbers::decode(*out.payload).values;
+    return (out.key ? 2 : 1) + operands.size() - static_cast<size_t>(std::ranges::count(operands, number{}));
+  } catch (const std::runtime_error&) {
+    return 0;
+  }
 }
 
 // SQLite reads a framed record only as far as its first byte.
@@ -351,8 +363,7 @@ std::optional<std::string> find_contradiction(const pipeline_options& o) {
 }
 
 client::result<void> check_expressions(const pipeline_options& options) {
-  const warning_sink ignore = [](const std::string&) {};
-  PESSOA_CHECK(evaluator::make(options, ignore, nullptr, std::make_shared<absence_watch>(ignore)));
+  PESSOA_CHECK(make_silent_evaluator(options));
   return {};
 }
 
@@ -362,16 +373,22 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
                                                 const std::shared_ptr<absence_watch>& absences,
                                                 stream_schemas& schemas, const client::cluster& cluster) {
   PESSOA_TRY(const auto evaluate, evaluator::make(options, warn, keys, absences));
+  PESSOA_TRY(const auto silent, make_silent_evaluator(options));
+  const earlier_rows::value_counter count = [silent, &schemas](const client::received& record) {
+    return count_aggregated_values(silent, record, schemas);
+  };
+  // Without an aggregate the row keeps its header, so that the reader of the results decides.
   const auto earlier =
       options.repeated_rows || options.aggregates.empty() ? nullptr : std::make_shared<earlier_rows>(cluster);
   auto gate = schemas.gate();
   if (earlier && schemas.preview_signals == nullptr) // a preview waits in passes()
-    gate = [earlier, has_schemas = gate](const client::received& record) {
-      return earlier->is_ready(record) && (!has_schemas || has_schemas(record));
+    gate = [earlier, count, has_schemas = gate](const client::received& record) {
+      return (!has_schemas || has_schemas(record)) && earlier->is_ready(record, count);
     };
-  const auto decode = [evaluate, earlier, aggregates = !options.aggregates.empty(),
-                       repeats = repeat_policy_of(options), &schemas](const client::received& record) {
-    const auto passes = earlier ? earlier->passes(record, repeated_rows_flag)
+  const auto decode = [evaluate, earlier, count, aggregates = !options.aggregates.empty(),
+                       repeats = options.repeated_rows.value_or(repeat_policy::keep),
+                       &schemas](const client::received& record) {
+    const auto passes = earlier ? earlier->passes(record, repeated_rows_flag, count)
                                 : passes_repeat_policy(record, repeats, repeated_rows_flag);
     if (passes && !*passes) return evaluated{.kept = false};
     try {

@@ -10,7 +10,14 @@ namespace pessoa::cli {
 
 namespace {
 
-constexpr std::hash<std::string_view> hash_row_key;
+constexpr uint64_t value_count_mask = 0xff;
+
+client::result<uint64_t> scan_entry(const client::received& record,
+                                    const earlier_rows::value_counter& count) {
+  PESSOA_TRY(const auto values, count(record));
+  return (std::hash<std::string_view>{}(record.key.value_or("")) & ~value_count_mask)
+         | std::min<uint64_t>(values, value_count_mask);
+}
 
 bool is_known_repeat(const client::received& record) {
   return captured_row::repeat_header_of(record) == captured_row::again_header;
@@ -18,22 +25,25 @@ bool is_known_repeat(const client::received& record) {
 
 } // namespace
 
-bool earlier_rows::is_ready(const client::received& record) {
-  return !is_known_repeat(record) || advance(record, std::chrono::milliseconds{0}).outcome.has_value();
+bool earlier_rows::is_ready(const client::received& record, const value_counter& count) {
+  return !is_known_repeat(record) || advance(record, std::chrono::milliseconds{0}, count).outcome.has_value();
 }
 
-client::result<bool> earlier_rows::passes(const client::received& record, std::string_view setting) {
+client::result<bool> earlier_rows::passes(const client::received& record, std::string_view setting,
+                                          const value_counter& count) {
   if (!is_known_repeat(record)) return passes_repeat_policy(record, repeat_policy::stop, setting);
   for (;;) {
-    auto& scan = advance(record, std::chrono::seconds{30});
+    auto& scan = advance(record, std::chrono::seconds{30}, count);
     if (!scan.outcome) continue;
     if (const auto outcome = *scan.outcome; !outcome) {
       scans_.erase({std::string{record.topic}, record.partition});
       return outcome.error();
     }
-    if (!record.key || !std::ranges::binary_search(scan.keys, hash_row_key(*record.key))) {
+    PESSOA_TRY(const auto wanted, scan_entry(record, count));
+    if (const auto found = std::ranges::lower_bound(scan.keys, wanted);
+        found == scan.keys.end() || *found > (wanted | value_count_mask)) {
       auto why = passes_repeat_policy(record, repeat_policy::stop, setting).error();
-      why.message += ", and the partition has no earlier record of it now";
+      why.message += ", and the partition has no earlier record of it that this reader can use";
       return why;
     }
     scan.last_skipped = record.offset;
@@ -41,8 +51,8 @@ client::result<bool> earlier_rows::passes(const client::received& record, std::s
   }
 }
 
-earlier_rows::key_scan& earlier_rows::advance(const client::received& record,
-                                              std::chrono::milliseconds wait) {
+earlier_rows::key_scan& earlier_rows::advance(const client::received& record, std::chrono::milliseconds wait,
+                                              const value_counter& count) {
   const client::topic_partition at{std::string{record.topic}, record.partition};
   const auto snapshot = captured_row::header_of(record, "lsn");
   auto& scan = scans_[at];
@@ -50,7 +60,7 @@ earlier_rows::key_scan& earlier_rows::advance(const client::received& record,
   if (scan.snapshot != snapshot || record.offset < scan.end || record.offset <= scan.last_skipped)
     scan = {std::string{snapshot}, record.offset};
   if (scan.outcome) return scan;
-  if (const auto has_ended = read(at, scan, wait); !has_ended || *has_ended) {
+  if (const auto has_ended = read(at, scan, wait, count); !has_ended || *has_ended) {
     scan.outcome = has_ended ? client::result<void>{} : has_ended.error();
     scan.reader.reset();
     scan.sort_keys();
@@ -60,12 +70,12 @@ earlier_rows::key_scan& earlier_rows::advance(const client::received& record,
 }
 
 client::result<bool> earlier_rows::read(const client::topic_partition& at, key_scan& scan,
-                                        std::chrono::milliseconds wait) const {
+                                        std::chrono::milliseconds wait, const value_counter& count) const {
   if (!scan.reader) {
     client::settings given;
     PESSOA_CHECK(given.set("isolation.level", "read_committed"));
     PESSOA_CHECK(given.set("auto.offset.reset", "earliest"));
-    PESSOA_CHECK(given.set("fetch.max.bytes", "1048576"));
+    PESSOA_CHECK(given.set("fetch.max.bytes", "262144"));
     PESSOA_TRY(auto made, client::consumer::create(cluster_, given));
     PESSOA_CHECK(made.assign({at}));
     scan.reader = std::move(made);
@@ -73,7 +83,10 @@ client::result<bool> earlier_rows::read(const client::topic_partition& at, key_s
   auto& reader = *scan.reader;
   PESSOA_TRY(const auto records, reader.poll(wait));
   for (const auto& each : records)
-    if (each.offset < scan.end && each.key && each.value) scan.keys.push_back(hash_row_key(*each.key));
+    if (each.offset < scan.end && each.key && each.value) {
+      PESSOA_TRY(const auto entry, scan_entry(each, count));
+      scan.keys.push_back(entry);
+    }
   if (scan.keys.size() > 2 * scan.sorted_keys) scan.sort_keys();
   PESSOA_TRY(const auto position, reader.position(at));
   if (position < scan.end && records.empty() && wait.count() > 0)
