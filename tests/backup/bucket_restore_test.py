@@ -11,7 +11,7 @@ from backup_world import BackupWorld
 from confluent_kafka import Consumer, TopicPartition
 from kafka_wire import Connection
 from s3_stand_in import S3StandIn
-from world import PATIENCE
+from world import PATIENCE, find_files
 
 SCHEMA = b'{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}'
 
@@ -133,7 +133,8 @@ class BucketRestore(BackupWorld):
         self.assertEqual([self.committed("billing"), self.committed("ahead")], [[1234, -1], [3000, -1]])
         self.assertIn(b"Order", self.ok("schema", "show", "orders-value").out)
         self.assertEqual(self.status()["archive"], archive)
-        self.until(lambda: [path.name for path in self.bucket.glob("[!.]*") if any(path.rglob("*/*"))] == [archive], "one archive is left")
+        self.until(lambda: [path.name for path in self.bucket.glob("[!.]*") if find_files(path, "*/**/*")] == [archive],
+                   "one archive is left")
         self.ok("cluster", "health", "-e")
 
         self.write("orders", [(None, "new")], partition=1)

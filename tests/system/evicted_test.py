@@ -12,7 +12,7 @@ import confluent_kafka
 from evicted_world import FOR_EVER, EvictedWorld, lines
 from kafka_batch import batch, batch_of
 from record_history import read_values, seeded
-from world import PATIENCE
+from world import PATIENCE, find_files
 
 EARLIEST, LARGEST_TIME, EARLIEST_LOCAL, LATEST_TIERED = -2, -3, -4, -5
 CORRUPT_MESSAGE, INVALID_CONFIG = 2, 40
@@ -127,7 +127,7 @@ class OneNode(EvictedWorld):
     def test_deleted_records_leave_the_bucket(self):
         def stored_bytes(pattern):
             sizes = []
-            for file in self.bucket.glob(pattern):
+            for file in find_files(self.bucket, pattern):
                 try:
                     sizes.append(file.stat().st_size)
                 except FileNotFoundError:

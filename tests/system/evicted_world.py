@@ -9,7 +9,7 @@ import confluent_kafka
 
 from kafka_batch import records_in
 from kafka_wire import Connection
-from world import BINARY, PATIENCE, World
+from world import BINARY, PATIENCE, World, find_files
 
 FOR_EVER = 2000 * PATIENCE  # ms; a request that waited so long would fail the test
 
@@ -86,7 +86,7 @@ class EvictedWorld(World):
 
     def objects(self, topic):
         """The oldest first."""
-        return sorted(self.bucket.glob(self.folder_pattern(topic)), reverse=True)
+        return sorted(find_files(self.bucket, self.folder_pattern(topic)), reverse=True)
 
     @contextlib.contextmanager
     def outage(self):

@@ -2,6 +2,7 @@
 
 Every wait has a bound, every port is given by the system, and nothing of it is left behind.
 """
+import glob
 import json
 import os
 import re
@@ -28,6 +29,11 @@ class Ended:
 
     def __repr__(self):
         return f"status {self.status}\nstdout {self.out[-2000:]!r}\nstderr {self.err.decode(errors='replace')[-2000:]}"
+
+
+def find_files(root, pattern):
+    """Unlike Path.glob(), it passes over directories that vanish meanwhile."""
+    return [root / name for name in glob.glob(pattern, root_dir=root, recursive=True, include_hidden=True)]
 
 
 def reserve_port():
