@@ -18,6 +18,22 @@ class Insert(SqlWorld):
                          [("1", {"name": "Ana"}), ("1", None), ("2", {"name": "Bo"}), ("3", {"name": "Cy"}), ("3", None)])
         self.assertEqual(self.column("SELECT name FROM portuguese"), ["Bo"])
 
+    def test_a_record_sees_the_rows_that_were_written_while_its_transaction_was_open(self):
+        self.stream("t", [{"id": 1}])
+        self.table("people", [("1", {"id": 1, "name": "first"})])
+        writer = self.open_transaction("t", "slow", '{"id":2}')
+        join = "SELECT p.name FROM t LEFT JOIN people p ON p.id = t.id"
+        self.insert(f"INSERT INTO out {join}")
+        query = self.spawn([BINARY, "sql", join])
+        self.await_written("out", 1)
+        self.await_log(query, "held back by transaction 'slow'")
+        self.put("people", [("2", {"id": 2, "name": "second"})])
+        writer.communicate(timeout=PATIENCE)
+        with self.subTest("continuous"):
+            self.assertEqual([value["name"] for _, value in self.await_written("out", 2)], ["first", "second"])
+        self.assertEqual(query.process.wait(PATIENCE), 0)
+        self.assertIn("second", query.log())
+
     def test_a_group_that_ceases_to_satisfy_having_gets_a_tombstone(self):
         self.stream("moves", [{"account": account, "n": n} for account, n in ((7, 1), ("7", 9), (None, 8), (7.0, -9), (7, -1), (7, 6))])
         self.insert("INSERT INTO rich (id, total) SELECT account, sum(n) FROM moves GROUP BY account HAVING sum(n) > 5")

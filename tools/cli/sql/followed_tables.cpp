@@ -3,6 +3,7 @@
 #include "tools/common/program/values.hpp"
 #include "tools/common/query/part_decoder.hpp"
 #include "tools/common/reports/partition_choice.hpp"
+#include "tools/common/reports/range_reader.hpp"
 
 namespace pessoa::cli {
 
@@ -23,7 +24,7 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
                                                                         planned_query query,
                                                                         size_t memory_bytes,
                                                                         bool skips_bad_records) {
-  PESSOA_TRY(auto source, make_uncommitted_consumer(cluster));
+  PESSOA_TRY(auto source, create_lone_consumer(cluster, {{"isolation.level", "read_committed"}}));
   std::unique_ptr<followed_tables> out{
       new followed_tables{cluster, std::move(query), std::move(source), memory_bytes, skips_bad_records}};
   auto* self = out.get();
@@ -115,7 +116,7 @@ void followed_tables::follow(const std::stop_token& stop) {
 }
 
 client::result<void> followed_tables::run_round(const std::stop_token& stop) {
-  // A record that the worker has seen is written, whatever a node that is behind says of its partition.
+  // A record that the worker has seen is committed, whatever a node that is behind says of its partition.
   auto ends = [this] {
     const auto held = lock();
     return wanted_;

@@ -1,7 +1,7 @@
 // The joined tables of a continuous query, whole and in memory, and the thread that follows their topics.
 //
-// It works in rounds: it notes the ends of the query's first source, reads each table to its high watermarks, and only
-// then admits the source's records below those ends. So a record sees every row that was committed before it was written.
+// It works in rounds: it notes the stable ends of the query's first source, reads each table to its high watermarks, and only
+// then admits the source's records below those ends. So a record sees every row that was committed before it or with it.
 #pragma once
 
 #include "sql/execution/row_table.hpp"
@@ -49,7 +49,7 @@ private:
 
   client::cluster cluster_;
   planned_query query_;
-  client::consumer source_; // for its high watermarks
+  client::consumer source_; // for its last stable offsets: an open transaction may still write rows
   bool skips_bad_records_;
   sql::memory_budget memory_;
   record_decoding decoding_;

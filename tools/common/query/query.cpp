@@ -30,6 +30,7 @@ public:
                                     size_t fetch_bytes) {
     // The first source's ends are noted first, so that its records find the rows that were written before them.
     for (const auto& topic : query.topics) {
+      if (!readers_.empty()) PESSOA_CHECK(await_transactions(readers_.back()));
       PESSOA_TRY(auto reader, topic_reader::open(cluster, topic, fetch_bytes, hooks_.say));
       PESSOA_CHECK(readers_.emplace_back(std::move(reader)).note_ends());
     }
@@ -44,6 +45,15 @@ public:
   }
 
 private:
+  // An open transaction may still write the rows that its records refer to.
+  client::result<void> await_transactions(topic_reader& reader) const {
+    for (;;) {
+      PESSOA_TRY(const bool is_stable, reader.are_ends_stable());
+      if (is_stable) return {};
+      PESSOA_CHECK(hooks_.check(0));
+    }
+  }
+
   client::result<void> read_source(size_t source) {
     auto& reader = readers_[source];
     auto add = [this, source](const client::received& record) {

@@ -1,11 +1,11 @@
 #include "tools/common/query/topic_reader.hpp"
 
 #include "client/worker/remedy.hpp"
-#include "tools/common/reports/open_transactions.hpp"
 #include "tools/common/reports/partition_choice.hpp"
 #include "tools/common/reports/range_reader.hpp"
 
 #include <algorithm>
+#include <thread>
 
 namespace pessoa::cli {
 
@@ -15,10 +15,6 @@ constexpr std::chrono::milliseconds poll_time{20}, silent_wait_max{1000};
 
 } // namespace
 
-client::result<client::consumer> make_uncommitted_consumer(const client::cluster& cluster) {
-  return create_lone_consumer(cluster, {{"isolation.level", "read_uncommitted"}});
-}
-
 client::result<topic_reader> topic_reader::open(const client::cluster& cluster, client::topic_info topic,
                                                 size_t fetch_bytes,
                                                 std::function<void(const std::string&)> say) {
@@ -27,7 +23,7 @@ client::result<topic_reader> topic_reader::open(const client::cluster& cluster, 
                                             {"auto.offset.reset", "none"},
                                             {"fetch.max.bytes", std::to_string(fetch_bytes)},
                                             {"max.partition.fetch.bytes", std::to_string(fetch_bytes / 8)}}));
-  PESSOA_TRY(auto uncommitted, make_uncommitted_consumer(cluster));
+  PESSOA_TRY(auto uncommitted, create_lone_consumer(cluster, {{"isolation.level", "read_uncommitted"}}));
   return topic_reader{cluster, std::move(topic), std::move(committed), std::move(uncommitted),
                       std::move(say)};
 }
@@ -127,13 +123,7 @@ client::result<void> topic_reader::read(const std::function<void(const client::r
   return {};
 }
 
-// Asking for the offsets also ends the wait, with an error, if a partition has no leader.
-client::result<void> topic_reader::explain_wait() {
-  const auto now = clock::now();
-  if (!quiet_since_) quiet_since_ = now;
-  if (now - *quiet_since_ < silent_wait_max) return {};
-  quiet_since_ = now;
-  PESSOA_CHECK(find_same_topic());
+client::result<std::vector<blocked_partition>> topic_reader::find_blocked() const {
   std::vector<client::topic_partition> waiting;
   waiting.reserve(unread_.size());
   for (const auto index : unread_)
@@ -143,6 +133,26 @@ client::result<void> topic_reader::explain_wait() {
   for (size_t i = 0; i < waiting.size(); ++i)
     if (const auto end = partitions_[static_cast<size_t>(unread_[i])].end; stable[i].end < end)
       blocked.push_back({waiting[i], {stable[i].end, end}});
+  return blocked;
+}
+
+client::result<bool> topic_reader::are_ends_stable() {
+  if (unread_.empty()) return true;
+  PESSOA_TRY(const auto blocked, find_blocked());
+  if (blocked.empty()) return true;
+  PESSOA_CHECK(explain_wait());
+  std::this_thread::sleep_for(poll_time);
+  return false;
+}
+
+// Asking for the offsets also ends the wait, with an error, if a partition has no leader.
+client::result<void> topic_reader::explain_wait() {
+  const auto now = clock::now();
+  if (!quiet_since_) quiet_since_ = now;
+  if (now - *quiet_since_ < silent_wait_max) return {};
+  quiet_since_ = now;
+  PESSOA_CHECK(find_same_topic());
+  PESSOA_TRY(const auto blocked, find_blocked());
   if (!blocked.empty() && !std::exchange(has_explained_, true))
     say_("waiting for open transactions: " + describe_blocked(client::admin{cluster_}, blocked));
   if (const auto troubles = committed_.troubles(); !troubles.empty() && !std::exchange(has_explained_, true))

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "tools/common/reports/compaction_catch_up.hpp"
+#include "tools/common/reports/open_transactions.hpp"
 
 #include <functional>
 
@@ -16,6 +17,8 @@ public:
   // Moves the ends to the present high watermarks, also of new partitions. Error also: unknown_topic_id.
   client::result<void> note_ends();
   [[nodiscard]] bool is_at_ends() const { return unread_.empty(); }
+  // Whether no transaction is open below the ends; if one is, it waits a short time. Requires: no read() yet.
+  client::result<bool> are_ends_stable();
   // Passes on the records that come within a short time. An open transaction below an end holds it up. With `overshoots`
   // it passes on those beyond the ends too, which suits a caller that will move the ends again.
   client::result<void> read(const std::function<void(const client::received&)>& visit, bool overshoots);
@@ -39,6 +42,7 @@ private:
   [[nodiscard]] client::result<client::topic_info> find_same_topic() const;
   void move_end(int32_t index, int64_t end);
   client::result<void> start_fetching();
+  [[nodiscard]] client::result<std::vector<blocked_partition>> find_blocked() const;
   client::result<void> explain_wait();
 
   client::cluster cluster_;
@@ -52,8 +56,5 @@ private:
   std::optional<clock::time_point> quiet_since_;
   bool has_explained_ = false; // the present wait
 };
-
-// A consumer whose offsets_of() gives high watermarks.
-client::result<client::consumer> make_uncommitted_consumer(const client::cluster& cluster);
 
 } // namespace pessoa::cli
