@@ -65,6 +65,19 @@ std::vector<found_offset> arrange(const exchange& x, const question& q,
   return out;
 }
 
+// When its coordinator has moved, librdkafka repeats the request only if a partition is unstable. Otherwise it stays in the
+// group, and reads nothing until the next rebalance.
+outcome failed_fetch(const question& q, int16_t code) {
+  outcome out{{}, code};
+  const bool has_moved = code == +number::not_coordinator || code == +number::coordinator_not_available;
+  if (!has_moved || !q.stable || !q.partitions) return out;
+  protocol::fetched_offset unknown;
+  unknown.unstable = true;
+  for (const auto& partition : *q.partitions)
+    out.offsets.push_back({partition.topic, partition.index, unknown});
+  return out;
+}
+
 kj::Promise<outcome> ask(const exchange& x, question q) {
   protocol::fetch_offsets request;
   request.group = q.group;
@@ -77,9 +90,9 @@ kj::Promise<outcome> ask(const exchange& x, question q) {
       if (partition.key) request.partitions->push_back(*partition.key);
   }
   return x.to().ask_group(q.group, std::move(request)).then([x, q](result<protocol::group_answer> done) {
-    if (!done) return outcome{{}, x.number_of(done.error().code)};
+    if (!done) return failed_fetch(q, x.number_of(done.error().code));
     auto& fetched = std::get<protocol::offsets_fetched>(*done);
-    if (fetched.error != protocol::group_error::none) return outcome{{}, +fetched.error};
+    if (fetched.error != protocol::group_error::none) return failed_fetch(q, +fetched.error);
     return outcome{arrange(x, q, fetched), 0};
   });
 }

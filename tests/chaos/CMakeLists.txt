@@ -65,9 +65,10 @@ endif()
 # These have librdkafka, a package of Debian's own Python, in their process, and send Kafka requests of their own.
 set(producers abort_after_lost_answer abort_before_late_request retry_at_new_replica overtaken_first_batch coordinator_behind
   topic_created_again end_at_marker replaced_at_same_address)
+set(consumers move_during_offset_fetch)
 set(full_disks filled_by_transaction last_byte group_reads evicted)
 set(path ${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/kafka:${CMAKE_SOURCE_DIR}/third_party/python)
-foreach(kind producers full_disks)
+foreach(kind producers consumers full_disks)
   foreach(scenario ${${kind}})
     add_test(NAME "chaos: ${kind} ${scenario}" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py ${scenario})
     set_tests_properties("chaos: ${kind} ${scenario}" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos

@@ -1,0 +1,45 @@
+#!/usr/bin/env python3
+"""Kafka's consumers meet a coordinator that moves. One scenario per run."""
+from __future__ import annotations
+
+import sys
+
+from confluent_kafka import Consumer, TopicPartition
+
+from cluster import PATIENCE
+from disks import Run, Scenario, expect, main
+from kafka_clients import settings, transactional_producer
+from producers_test import ask
+
+GROUP, INPUT = "billing", "input"
+NOT_COORDINATOR, UNSTABLE_OFFSET_COMMIT = 16, 88
+
+
+def move_during_offset_fetch(run: Run) -> None:
+    """A new member waits for the offset of an open transaction while its coordinator is drained."""
+    run.cluster.create_topic(INPUT, 1)
+    expect(run.cluster.ask("produce", INPUT, stdin="first\nsecond\n")[0] == 0, "the input was not written")
+    consumer = Consumer({**settings(run), "group.id": GROUP, "enable.auto.commit": False})
+    producer = transactional_producer(run, {"transaction.timeout.ms": 300_000})
+    producer.begin_transaction()
+    producer.send_offsets_to_transaction([TopicPartition(INPUT, 0, 1)], consumer.consumer_group_metadata(), PATIENCE)
+    consumer.subscribe([INPUT])
+    run.wait(lambda: consumer.poll(0.1) is None and bool(consumer.assignment()), "the member has its partition")
+
+    found = ask(run.nodes[0], "find_coordinator", 4, coordinator_keys=GROUP)["node_id"]
+    former = next(node for node in run.nodes if node.id in found)
+    run.must("node", "drain", str(former.id))
+
+    def error_codes(version: int, is_stable: bool) -> list[int]:
+        return sorted(ask(former, "offset_fetch", version, group_id=GROUP, name=INPUT, require_stable=is_stable)["error_code"])
+
+    run.wait(lambda: error_codes(7, False) == [NOT_COORDINATOR], "the coordinator has moved")
+    producer.commit_transaction(PATIENCE)
+    record = consumer.poll(PATIENCE)
+    expect(record is not None and record.value() == b"second", f"the member has read {record and record.value()}")
+    for version in 7, 9:
+        expect(error_codes(version, True) == [NOT_COORDINATOR, UNSTABLE_OFFSET_COMMIT], f"version {version} does not ask for a retry")
+
+
+if __name__ == "__main__":
+    sys.exit(main([Scenario(move_during_offset_fetch)]))
