@@ -166,12 +166,19 @@ private:
                     .eagerlyEvaluate(nullptr);
   }
 
+  void leave_with(const error& why) {
+    leave_reason_ = why;
+    member_.leave();
+    wake();
+  }
+
   void finish(std::optional<error> why) {
     alarm_ = nullptr;
     to_->end_members();
     for (auto& each : leaving_)
       each->fulfill();
     leaving_.clear();
+    if (!why) why = std::exchange(leave_reason_, std::nullopt);
     if (!why) return;
     over_ = *why;
     tell([this] {
@@ -220,9 +227,12 @@ private:
             return member_.over() ? kj::READY_NOW : assign(parts, until);
           if (answer) {
             send_assignment(parts, std::get<protocol::offsets_fetched>(*answer), *to_->routes());
-          } else if (answer.error().code == ec::overloaded) {
+          } else if (answer.error().code == ec::group_denied) {
+            leave_with(answer.error());
+          } else if (!member_.over()) {
+            // The group counts them as assigned, and the member's next heartbeat may well succeed.
             return to_->after(pause).then([this, parts, until] { return assign(parts, until); });
-          } // else this membership ends with its next question, and the client has never heard of them
+          }
           return kj::READY_NOW;
         });
   }
@@ -351,7 +361,7 @@ private:
   wire::GroupListener::Client listener_;
   std::unique_ptr<api::front> to_;
   protocol::group_member member_;
-  std::optional<error> over_;
+  std::optional<error> over_, leave_reason_;
   std::shared_ptr<membership*> this_ = std::make_shared<membership*>(this); // for tasks that may outlive it
   bool awake_ = false;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> leaving_;

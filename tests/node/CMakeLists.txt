@@ -28,6 +28,7 @@ pessoa_test(node_rpc CAF
     join_request_test.cpp
     rpc_producer_test.cpp
     rpc_many_test.cpp
+    rpc_membership_test.cpp
     rpc_session_test.cpp
     supervision_test.cpp
   LINK pessoa_node pessoa_sim_disk)
