@@ -2,12 +2,16 @@
 from __future__ import annotations
 
 import itertools
+import signal
 import sys
 import time
 from collections.abc import Callable
 from typing import Any
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+
+# send_offsets_to_transaction can wait for ever for a coordinator that has failed, and only a new producer helps.
+SEND_OFFSETS_SECONDS_MAX = 40
 
 
 def committed(consumer: Any) -> Any:
@@ -43,6 +47,16 @@ def commit(producer: Any) -> None:
     with_retries(producer.commit_transaction)
 
 
+def send_offsets(consumer: Any, producer: Any, records: list[Any]) -> None:
+    ends = {(record.topic(), record.partition()): record.offset() + 1 for record in records}
+    signal.alarm(SEND_OFFSETS_SECONDS_MAX)
+    try:
+        with_retries(producer.send_offsets_to_transaction, [TopicPartition(*at, end) for at, end in ends.items()],
+                     consumer.consumer_group_metadata())
+    finally:
+        signal.alarm(0)
+
+
 def book(consumer: Any, producer: Any, ledger: str, transfers: list[Any], aborts: bool) -> bool:
     """Whether it was committed."""
     producer.begin_transaction()
@@ -51,9 +65,7 @@ def book(consumer: Any, producer: Any, ledger: str, transfers: list[Any], aborts
             payer, payee, amount = transfer.value().decode().split()
             producer.produce(ledger, f"-{amount}", payer)
             producer.produce(ledger, amount, payee)
-        ends = {(transfer.topic(), transfer.partition()): transfer.offset() + 1 for transfer in transfers}
-        with_retries(producer.send_offsets_to_transaction, [TopicPartition(*at, end) for at, end in ends.items()],
-                     consumer.consumer_group_metadata())
+        send_offsets(consumer, producer, transfers)
         if not aborts:
             commit(producer)
             return True
@@ -79,6 +91,8 @@ def main() -> None:
         while len(batch) < 500 and (transfer := consumer.poll(0 if batch else 1)) is not None:
             if transfer.error() is None:
                 batch.append(transfer)
+            else:
+                print(name, transfer.error(), file=sys.stderr)
         if batch and not book(consumer, producer, ledger, batch, number % 10 == 0):
             rewind(consumer)
         batch.clear()

@@ -78,17 +78,19 @@ class Bank:
         self.oldest_open = 0.0
         self.faults: Counter[str] = Counter()
         self.feeder = self.spawn("produce", "transfers", "-f", "%k:%v\n", "--delivery-timeout", "1d", stdin=subprocess.PIPE)
+        self.readers: dict[str, subprocess.Popen[bytes]] = {}
         for kind in kinds:
             with (root / f"{kind}.seen").open("wb") as seen:
-                self.spawn("consume", kind, "-f", "%k %v\n", stdout=seen.fileno())
+                self.readers[kind] = self.spawn("consume", kind, "-f", "%k %v\n", stdout=seen.fileno())
         self.workers = [Worker([*worker_command(kind, self.cluster), "transfers", kind, f"{kind}-{number}"], root / f"{kind}.log")
                         for kind in kinds for number in (1, 2)]
         for worker in self.workers:
             cleanup.callback(worker.kill)
 
     def spawn(self, *arguments: str, stdin: int | None = None, stdout: int | None = None) -> subprocess.Popen[bytes]:
-        process = subprocess.Popen([*DIES_WITH_US, *self.cluster.command(*arguments)], stdin=stdin, stdout=stdout,
-                                   stderr=subprocess.DEVNULL, env=environment())
+        with (self.root / "commands.log").open("ab") as log:
+            process = subprocess.Popen([*DIES_WITH_US, *self.cluster.command(*arguments)], stdin=stdin, stdout=stdout, stderr=log,
+                                       env=environment())
         self.cleanup.callback(process.wait)
         self.cleanup.callback(process.kill)
         return process
@@ -115,6 +117,9 @@ class Bank:
         for worker in self.workers:
             worker.supervise()
         self.cluster.check_running()
+        for kind, reader in self.readers.items():
+            if reader.poll() is not None:
+                raise Trouble(f"the reader of {kind} ended with {reader.returncode}")
         oldest = max(self.open_seconds(node) for node in self.cluster.nodes if node.process and not node.paused)
         self.oldest_open = max(self.oldest_open, oldest)
         return oldest
@@ -166,6 +171,19 @@ class Bank:
         aborted = self.read(kind, "--uncommitted").total() - self.expected.total()
         print(f"{kind}: {self.expected.total()} entries, each once, sum 0; {aborted} aborted ones are hidden")
 
+    def describe_backlog(self, kind: str) -> str:
+        """Tells a stalled reader from a stalled worker, and both from lost entries."""
+        unseen, unstored = self.expected - self.seen(kind), self.expected - self.read(kind)
+        group = self.cluster.ask("group", "describe", f"{kind}-booking")[1] if unstored else ""
+        return f"{group}{kind}: the reader lacks {unseen.total()} entries, and the ledger {unstored.total()}: {list(unstored)[:6]}"
+
+    def await_bookings(self) -> None:
+        try:
+            until(lambda: self.watch() >= 0 and all(self.seen(kind).total() >= self.expected.total() for kind in self.kinds),
+                  "all transfers are booked", 180)
+        except Trouble as trouble:
+            raise Trouble("\n".join([str(trouble), *map(self.describe_backlog, self.kinds)])) from None
+
     def run(self, seconds: float, seed: int) -> None:
         stop = threading.Event()
         feeding = threading.Thread(target=self.feed, args=(stop, random.Random(seed)), daemon=True)
@@ -178,8 +196,7 @@ class Bank:
         feeding.join()
         if self.feeder.wait(120) != 0:
             raise Trouble("not all transfers were written")
-        until(lambda: self.watch() >= 0 and all(self.seen(kind).total() >= self.expected.total() for kind in self.kinds),
-              "all transfers are booked", 180)
+        self.await_bookings()
         until(lambda: self.watch() == 0, "no transaction is open")
         for kind in self.kinds:
             self.judge(kind)

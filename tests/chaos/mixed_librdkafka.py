@@ -1,21 +1,18 @@
 """librdkafka in the roles of mixed_test.py. See mixed_load.py."""
 from __future__ import annotations
 
-import signal
 import sys
 from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 import mixed_load as load
-from bank_librdkafka import commit, rewind, with_retries
+from bank_librdkafka import commit, rewind, send_offsets
 from mixed_judge import LEDGER, PLAIN, key_of
 from mixed_load import note, paced
 
 Settings = dict[str, Any]
 MEMBER: Settings = {"auto.offset.reset": "earliest", "session.timeout.ms": 6000, "heartbeat.interval.ms": 1000}
-# send_offsets_to_transaction can wait for ever for a node that was replaced, and only a new producer helps.
-SEND_OFFSETS_SECONDS_MAX = 40
 
 
 def idempotent(common: Settings, session: str) -> None:
@@ -87,13 +84,7 @@ def copy(consumer: Any, producer: Any, records: list[Any], aborts: bool) -> bool
     try:
         for record in records:
             producer.produce("librdkafka-copy", record.value(), partition=record.partition())
-        ends = {record.partition(): record.offset() + 1 for record in records}
-        signal.alarm(SEND_OFFSETS_SECONDS_MAX)
-        try:
-            with_retries(producer.send_offsets_to_transaction, [TopicPartition(PLAIN, *end) for end in ends.items()],
-                         consumer.consumer_group_metadata())
-        finally:
-            signal.alarm(0)
+        send_offsets(consumer, producer, records)
         if not aborts:
             commit(producer)
             return True
