@@ -5,6 +5,7 @@
 #include "connect/command/config_file.hpp"
 #include "pessoa/consumer.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/common/reports/range_reader.hpp"
 
 namespace pessoa::connect {
 
@@ -25,11 +26,9 @@ struct followed_state {
 };
 
 result<client::consumer> make_reader(const client::cluster& cluster, const char* isolation) {
-  client::settings given;
-  PESSOA_CHECK(given.set("isolation.level", isolation));
-  PESSOA_CHECK(given.set("auto.offset.reset", "earliest"));
-  PESSOA_CHECK(given.set("fetch.max.bytes", "1048576"));
-  return client::consumer::create(cluster, given);
+  return cli::create_lone_consumer(
+      cluster,
+      {{"isolation.level", isolation}, {"auto.offset.reset", "earliest"}, {"fetch.max.bytes", "1048576"}});
 }
 
 // A transaction's records can be readable in another topic before they are in this one. So the end is the high watermark.

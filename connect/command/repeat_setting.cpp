@@ -1,7 +1,7 @@
 #include "connect/command/repeat_setting.hpp"
 
-#include "tools/common/program/earlier_rows.hpp"
 #include "tools/common/program/repeated_rows.hpp"
+#include "tools/common/reports/earlier_rows.hpp"
 
 namespace pessoa::connect {
 

@@ -44,7 +44,6 @@ pessoa_library(pessoa_cli_base PRECOMPILED pessoa_cli_headers
     program/program.cpp
     program/status.cpp
     program/repeated_rows.cpp
-    program/earlier_rows.cpp
   LINK pessoa_cli_words pessoa_client
   PRIVATE_LINK CLI11::CLI11)
 target_compile_definitions(pessoa_cli_base PUBLIC PESSOA_VERSION="${PROJECT_VERSION}")
@@ -54,6 +53,7 @@ pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
   SOURCES
     reports/bucket_json.cpp
     reports/compaction_catch_up.cpp
+    reports/earlier_rows.cpp
     reports/event_order.cpp
     reports/group_progress.cpp
     reports/mirror_status.cpp

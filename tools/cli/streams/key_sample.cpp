@@ -2,6 +2,7 @@
 
 #include "schema/base/result.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/common/reports/range_reader.hpp"
 
 #include <fmt/format.h>
 
@@ -32,7 +33,7 @@ client::result<void> key_sample::add_recent(const client::cluster& cluster,
       partitions.push_back({name, each.index});
   }
   if (partitions.size() == topics.size()) return {};
-  PESSOA_TRY(auto reader, client::consumer::create(cluster));
+  PESSOA_TRY(auto reader, create_lone_consumer(cluster));
   PESSOA_CHECK(reader.assign(partitions));
   PESSOA_TRY(const auto ranges, reader.offsets_of(partitions));
   for (size_t i = 0; i < partitions.size(); ++i)

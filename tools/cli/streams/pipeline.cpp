@@ -2,13 +2,14 @@
 
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/row_headers.hpp"
 #include "schema/topic_config.hpp"
 #include "streams/core/failure.hpp"
 #include "streams/core/statement_tag.hpp"
 #include "tools/cli/streams/event_time.hpp"
-#include "tools/common/program/earlier_rows.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/earlier_rows.hpp"
 #include "tools/common/worker/expression_tokens.hpp"
 #include "tools/common/worker/record_query.hpp"
 
@@ -207,6 +208,16 @@ private:
   bool tombstones_keep_time_ = false, tombstones_stay_ = false;
 };
 
+// Warns once for each snapshot of a topic.
+auto make_skip_warning(const warning_sink& warn) {
+  using snapshots = std::set<std::pair<std::string, std::string>>;
+  return [warn, warned = std::make_shared<snapshots>()](const client::received& record) {
+    if (warned->emplace(record.topic, captured_row::header_of(record, "lsn")).second)
+      warn(joined("rows that a snapshot has sent again to topic ", record.topic,
+                  " are skipped; if a migration has changed their values, the aggregates keep the old ones"));
+  };
+}
+
 std::string describe_aggregates(const pipeline_options& options) {
   constexpr const char* functions[] = {"count", "sum", "min", "max", "mean"};
   std::vector<std::string> parts;
@@ -385,12 +396,16 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
     gate = [earlier, count, has_schemas = gate](const client::received& record) {
       return (!has_schemas || has_schemas(record)) && earlier->is_ready(record, count);
     };
-  const auto decode = [evaluate, earlier, count, aggregates = !options.aggregates.empty(),
+  const auto decode = [evaluate, earlier, count, warn_of_skip = make_skip_warning(warn),
+                       aggregates = !options.aggregates.empty(),
                        repeats = options.repeated_rows.value_or(repeat_policy::keep),
                        &schemas](const client::received& record) {
     const auto passes = earlier ? earlier->passes(record, repeated_rows_flag, count)
                                 : passes_repeat_policy(record, repeats, repeated_rows_flag);
-    if (passes && !*passes) return evaluated{.kept = false};
+    if (passes && !*passes) {
+      if (earlier) warn_of_skip(record);
+      return evaluated{.kept = false};
+    }
     try {
       auto out = evaluate_by_schemas(evaluate, record, aggregates, schemas);
       if (passes || !out.kept) return out;

@@ -4,6 +4,7 @@
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/early_end.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/range_reader.hpp"
 #include "tools/common/reports/readable_logs.hpp"
 
 #include <algorithm>
@@ -160,7 +161,7 @@ void report_skipped(const streams::metrics& counted, console& term) {
 
 client::result<void> preview(const streams::topology& app, const client::cluster& cluster,
                              const preview_options& options, console& term, const interrupts& signals) {
-  PESSOA_TRY(auto reader, client::consumer::create(cluster));
+  PESSOA_TRY(auto reader, create_lone_consumer(cluster));
   previewer input{std::move(reader), options, term, signals};
   PESSOA_TRY(const auto partitions, input.assign(cluster));
   auto settings = options.settings;

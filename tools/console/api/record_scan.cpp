@@ -6,6 +6,7 @@
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/partition_choice.hpp"
 #include "tools/common/reports/place_offsets.hpp"
+#include "tools/common/reports/range_reader.hpp"
 #include "tools/common/reports/readable_logs.hpp"
 #include "tools/console/http/message.hpp"
 
@@ -22,7 +23,7 @@ constexpr std::chrono::milliseconds scan_poll_wait{50};
 
 client::result<record_scan> record_scan::open(const client::cluster& cluster, const scan_request& wanted) {
   PESSOA_TRY(const auto topic, cluster.topic(wanted.topic));
-  PESSOA_TRY(auto reader, client::consumer::create(cluster));
+  PESSOA_TRY(auto reader, create_lone_consumer(cluster));
   record_scan scan{std::move(reader), topic};
   PESSOA_CHECK(wanted.cursor ? scan.parse_cursor(*wanted.cursor, topic.partitions.size())
                              : scan.locate_range(cluster, topic, wanted));

@@ -1,8 +1,9 @@
-#include "tools/common/program/earlier_rows.hpp"
+#include "tools/common/reports/earlier_rows.hpp"
 
 #include "schema/base/joined.hpp"
 #include "schema/row_headers.hpp"
 #include "tools/common/program/repeated_rows.hpp"
+#include "tools/common/reports/range_reader.hpp"
 
 #include <algorithm>
 
@@ -72,11 +73,9 @@ earlier_rows::key_scan& earlier_rows::advance(const client::received& record, st
 client::result<bool> earlier_rows::read(const client::topic_partition& at, key_scan& scan,
                                         std::chrono::milliseconds wait, const value_counter& count) const {
   if (!scan.reader) {
-    client::settings given;
-    PESSOA_CHECK(given.set("isolation.level", "read_committed"));
-    PESSOA_CHECK(given.set("auto.offset.reset", "earliest"));
-    PESSOA_CHECK(given.set("fetch.max.bytes", "262144"));
-    PESSOA_TRY(auto made, client::consumer::create(cluster_, given));
+    PESSOA_TRY(auto made, create_lone_consumer(cluster_, {{"isolation.level", "read_committed"},
+                                                          {"auto.offset.reset", "earliest"},
+                                                          {"fetch.max.bytes", "262144"}}));
     PESSOA_CHECK(made.assign({at}));
     scan.reader = std::move(made);
   }
