@@ -6,7 +6,10 @@ namespace pessoa::kafka {
 
 namespace {
 
-constexpr int16_t first_with_error = 2, first_with_groups = 8;
+constexpr int16_t first_with_error = 2, first_with_stable = 7, first_with_groups = 8;
+// If its assignment has changed meanwhile, librdkafka uses an unstable partition's offset in spite of the error. At -1
+// it would apply auto.offset.reset; this value tells it to fetch the committed offset.
+constexpr int64_t unstable_offset = -1000;
 
 struct partition_question {
   std::string topic;
@@ -25,7 +28,7 @@ struct found_offset {
   std::string topic;
   int32_t index = 0;
   protocol::fetched_offset stored;
-  int16_t denied = 0;
+  int16_t error_code = 0;
 };
 struct outcome {
   std::vector<found_offset> offsets;
@@ -65,16 +68,18 @@ std::vector<found_offset> arrange(const exchange& x, const question& q,
   return out;
 }
 
-// When its coordinator has moved, librdkafka repeats the request only if a partition is unstable. Otherwise it stays in the
-// group, and reads nothing until the next rebalance.
-outcome failed_fetch(const question& q, int16_t code) {
+// The group's error is repeated in the partitions where clients need that. Version 1 has no other place for it, and
+// aiokafka looks at no other, so it would take the offsets for missing. librdkafka asks a new coordinator only if a
+// partition is unstable; otherwise it reads nothing until the next rebalance.
+outcome failed_fetch(const exchange& x, const question& q, int16_t code) {
   outcome out{{}, code};
-  const bool has_moved = code == +number::not_coordinator || code == +number::coordinator_not_available;
-  if (!has_moved || !q.stable || !q.partitions) return out;
   protocol::fetched_offset unknown;
-  unknown.unstable = true;
+  unknown.unstable = q.stable
+                     && (code == +number::not_coordinator || code == +number::coordinator_not_available
+                         || code == +number::coordinator_load_in_progress);
+  if (!q.partitions || (x.version >= first_with_stable && !unknown.unstable)) return out;
   for (const auto& partition : *q.partitions)
-    out.offsets.push_back({partition.topic, partition.index, unknown});
+    out.offsets.push_back({partition.topic, partition.index, unknown, code});
   return out;
 }
 
@@ -90,9 +95,9 @@ kj::Promise<outcome> ask(const exchange& x, question q) {
       if (partition.key) request.partitions->push_back(*partition.key);
   }
   return x.to().ask_group(q.group, std::move(request)).then([x, q](result<protocol::group_answer> done) {
-    if (!done) return failed_fetch(q, x.number_of(done.error().code));
+    if (!done) return failed_fetch(x, q, x.number_of(done.error().code));
     auto& fetched = std::get<protocol::offsets_fetched>(*done);
-    if (fetched.error != protocol::group_error::none) return failed_fetch(q, +fetched.error);
+    if (fetched.error != protocol::group_error::none) return failed_fetch(x, q, +fetched.error);
     return outcome{arrange(x, q, fetched), 0};
   });
 }
@@ -106,8 +111,8 @@ std::vector<Topic> topics_of(const std::vector<found_offset>& offsets,
     if (out.empty() || out.back().name != found.topic) out.emplace_back().name = found.topic;
     auto& entry = (out.back().*partitions).emplace_back();
     entry.partition_index = found.index;
-    entry.committed_offset = found.stored.unstable ? -1 : found.stored.next.value();
-    entry.error_code = found.denied;
+    entry.committed_offset = found.stored.unstable ? unstable_offset : found.stored.next.value();
+    entry.error_code = found.error_code;
     if (found.stored.unstable) entry.error_code = +protocol::group_error::unstable_offset_commit;
     entry.committed_leader_epoch = found.stored.epoch.value();
     entry.metadata = found.stored.metadata;
@@ -115,31 +120,13 @@ std::vector<Topic> topics_of(const std::vector<found_offset>& offsets,
   return out;
 }
 
-// Version 1 has no other place for what went wrong.
-answer refuse_each(const exchange& x, const offset_fetch_request& asked, int16_t number) {
-  offset_fetch_response out;
-  if (asked.topics)
-    for (auto& topic : *asked.topics) {
-      auto& entry = out.topics.emplace_back();
-      entry.name = topic.name;
-      for (auto index : topic.partition_indexes) {
-        auto& refused = entry.partitions.emplace_back();
-        refused.partition_index = index;
-        refused.committed_offset = -1;
-        refused.error_code = number;
-      }
-    }
-  return reply(x, out);
-}
-
 kj::Promise<answer> answer_one(exchange x, offset_fetch_request asked) {
   auto q = read(x, asked.group_id, asked.topics);
   q.stable = asked.require_stable;
-  return ask(x, std::move(q)).then([x, asked = std::move(asked)](outcome done) -> kj::Promise<answer> {
-    if (done.number != 0 && x.version < first_with_error) return refuse_each(x, asked, done.number);
+  return ask(x, std::move(q)).then([x](outcome done) -> kj::Promise<answer> {
     return in_room(x, [x, done = std::move(done)] {
       offset_fetch_response out;
-      out.error_code = done.number;
+      if (x.version >= first_with_error) out.error_code = done.number;
       out.topics = topics_of(done.offsets, &offset_fetch_response::topic::partitions);
       return reply(x, out);
     });

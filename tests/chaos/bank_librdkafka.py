@@ -15,7 +15,7 @@ SEND_OFFSETS_SECONDS_MAX = 40
 
 
 def committed(consumer: Any) -> Any:
-    """librdkafka leaves it to the caller to ask again when the coordinator moves."""
+    """librdkafka may leave it to the caller to ask again when the coordinator moves."""
     moving = (KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS)
     assigned = consumer.assignment()
     for _ in range(300):

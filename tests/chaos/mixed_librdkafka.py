@@ -4,7 +4,7 @@ from __future__ import annotations
 import sys
 from typing import Any
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
 import mixed_load as load
 from bank_librdkafka import commit, rewind, send_offsets
