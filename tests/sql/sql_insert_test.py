@@ -34,6 +34,17 @@ class Insert(SqlWorld):
         self.assertEqual(query.process.wait(PATIENCE), 0)
         self.assertIn("second", query.log())
 
+    def test_a_stream_behind_an_empty_table_sees_the_rows_of_its_transaction(self):
+        self.stream("t", [{"id": 1}])
+        self.ok("topic", "create", "people", "-c", "cleanup.policy=compact")
+        writer = self.open_transaction("t", "slow", '{"id":2}')
+        query = self.spawn([BINARY, "sql", "SELECT p.name FROM people p JOIN t ON p.id = t.id"])
+        self.await_log(query, "held back by transaction 'slow'")
+        self.put("people", [("2", {"id": 2, "name": "Porto"})])
+        writer.communicate(timeout=PATIENCE)
+        self.assertEqual(query.process.wait(PATIENCE), 0)
+        self.assertIn("Porto", query.log())
+
     def test_a_group_that_ceases_to_satisfy_having_gets_a_tombstone(self):
         self.stream("moves", [{"account": account, "n": n} for account, n in ((7, 1), ("7", 9), (None, 8), (7.0, -9), (7, -1), (7, 6))])
         self.insert("INSERT INTO rich (id, total) SELECT account, sum(n) FROM moves GROUP BY account HAVING sum(n) > 5")

@@ -28,12 +28,11 @@ public:
 
   client::result<query_summary> run(const client::cluster& cluster, const planned_query& query,
                                     size_t fetch_bytes) {
-    // The first source's ends are noted first, so that its records find the rows that were written before them.
     for (const auto& topic : query.topics) {
-      if (!readers_.empty()) PESSOA_CHECK(await_transactions(readers_.back()));
       PESSOA_TRY(auto reader, topic_reader::open(cluster, topic, fetch_bytes, hooks_.say));
-      PESSOA_CHECK(readers_.emplace_back(std::move(reader)).note_ends());
+      readers_.push_back(std::move(reader));
     }
+    PESSOA_CHECK(note_ends());
     for (; !readers_.empty(); readers_.pop_back()) {
       PESSOA_CHECK(read_source(readers_.size() - 1));
       offsets_done_ += readers_.back().offsets_wanted();
@@ -45,6 +44,19 @@ public:
   }
 
 private:
+  // Streams come first, so that their records find the rows that were written before them.
+  client::result<void> note_ends() {
+    topic_reader* previous = nullptr;
+    for (const bool is_table : {false, true})
+      for (size_t source = 0; source < readers_.size(); ++source) {
+        if (plan_.sources[source].is_table != is_table) continue;
+        if (previous != nullptr) PESSOA_CHECK(await_transactions(*previous));
+        previous = &readers_[source];
+        PESSOA_CHECK(previous->note_ends());
+      }
+    return {};
+  }
+
   // An open transaction may still write the rows that its records refer to.
   client::result<void> await_transactions(topic_reader& reader) const {
     for (;;) {
