@@ -43,6 +43,8 @@ node::node_settings knobs::of_node(const std::string& address, const std::string
     if (what_.has_transactions() && (info.name == "offsets-retention" || info.name == "producers-max"))
       continue;
     auto drawn = draw(what_.draw_node, address, info.name);
+    // A new coordinator waits a whole session for a dead member, which must be over within the run.
+    if (drawn == huge && info.name == "group-session" && what_.group_newer_members > 0) continue;
     if (drawn == usual && !depends_on_machine(info)) continue;
     flags.emplace(info.name, drawn == huge ? info.huge : info.tiny);
   }

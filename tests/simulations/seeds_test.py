@@ -65,7 +65,7 @@ class Seeds(unittest.TestCase):
         first = first_fresh_seed()
         print(f"fresh seeds {first}..{first + FRESH - 1}", file=sys.stderr)
         run = sim("--seeds", f"{first}..{first + FRESH - 1}", "--jobs", str(os.cpu_count()), "--probes")
-        self.assertEqual(run.returncode, 0, run.stderr[-6000:])
+        self.assertEqual(run.returncode, 0, run.stderr[:6000])
         told = lines(run)
         self.assertEqual(len(told), FRESH)
         self.assertEqual({line["rerun"] for line in told if line["seed"] % 50 == 0} or {True}, {True})
