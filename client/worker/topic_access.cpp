@@ -56,7 +56,7 @@ routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t par
 
 result<void> read_partition(const cluster& from, const topic_partition& at, const record_visitor& visit) {
   settings given;
-  PESSOA_CHECK(given.set("isolation.level", "read_uncommitted"));
+  PESSOA_CHECK(given.set_all({{"isolation.level", "read_uncommitted"}, {"group.id", ""}}));
   PESSOA_TRY(auto reader, consumer::create(from, given));
   PESSOA_CHECK(reader.assign({at}));
   PESSOA_TRY(const auto range, reader.offsets(at));

@@ -80,7 +80,7 @@ class Repeats(CaptureWorld):
         self.assertEqual(sum("again" in each["headers"] for each in self.records("shop.t")), 6)
         self.assertEqual(self.sql("SELECT id FROM log ORDER BY 1"), ["1", "2", "3", "4"])
         self.assertEqual(self.written_ids(), [1, 2, 3, 4])
-        preview = self.ok(*STREAM, "-X", "group.id=of-the-profile")
+        preview = self.ok(*STREAM, "--client-config", "group.id=of-the-profile")
         self.assertEqual(preview.out.split()[-1], b'{"v":61}')
         self.assertEqual(preview.err.count(b"the aggregates keep the old ones"), 2)
         self.until(lambda: self.read("sums", 1)[-1][1] == '{"v":61}', "the worker's sum")

@@ -159,6 +159,12 @@ class Remedies(World):
         self.ok("consume", "out", "-n", "1")
         self.assertRegex(self.ok("streams", "list").out, rb"\ncopy +Stable +1 +1 +\d+\n$")
         self.assertEqual([each["application"] for each in self.ok("streams", "list", "--output", "json").json()["applications"]], ["copy"])
+        Path(self.path("grouped.conf")).write_text("group.id=billing\ngroup.instance.id=first\n")
+        grouped = "--client-settings", self.path("grouped.conf")
+        self.assertIn(b"\ncopy ", self.ok("streams", "list", *grouped).out)
+        self.assertIn(b"\nlogs ", self.ok("connect", "list", *grouped).out)
+        consumed = self.ok("consume", "out", "-e", *grouped)
+        self.assertEqual((consumed.out, b"give -g" in consumed.err), (b"{}\n", True))
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/early_end.hpp"
 #include "tools/common/reports/partition_choice.hpp"
+#include "tools/common/reports/range_reader.hpp"
 #include "tools/common/reports/readable_logs.hpp"
 
 #include <fmt/format.h>
@@ -103,7 +104,7 @@ int bench_consume(console& term, bench_options& o) {
   for (int64_t c = 0; c < clients; ++c) {
     if (c > 0) cluster = client::cluster::connect(settings);
     if (!cluster) return fail(term, cluster.error());
-    auto consumer = client::consumer::create(*cluster, settings);
+    auto consumer = create_lone_consumer(*cluster);
     if (!consumer) return fail(term, consumer.error());
     workers.push_back(std::make_unique<consume_worker>(*cluster, *consumer, progress, o.records));
     if (auto taken = workers.back()->take(partitions, *logs, c, clients); !taken)

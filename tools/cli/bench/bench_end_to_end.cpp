@@ -1,6 +1,7 @@
 // pessoa bench end-to-end: from the moment a record was due to be sent to the moment a consumer has it, in one process, so
 // that both moments are on one clock.
 #include "tools/cli/bench/bench.hpp"
+#include "tools/common/reports/range_reader.hpp"
 
 #include <fmt/format.h>
 
@@ -114,7 +115,7 @@ int bench_end_to_end(console& term, const bench_options& o) {
   if (!reading) return fail(term, reading.error());
   auto producer = client::producer::create(*writing, settings);
   if (!producer) return fail(term, producer.error());
-  auto consumer = client::consumer::create(*reading, settings);
+  auto consumer = create_lone_consumer(*reading);
   if (!consumer) return fail(term, consumer.error());
 
   bench_progress progress;

@@ -277,6 +277,9 @@ int consume_alone(console& term, const consume_options& o) {
   auto to = resolve(o.connection, term);
   if (!to) return term.fail(to.error());
   auto settings = settings_for(*to);
+  if (!settings.get("group.id").value().empty())
+    term.warn("the group.id of the client settings is ignored; give -g to read in a group");
+  settings.set("group.id", "").value();
   settings.set("auto.offset.reset", "none").value(); // records that are gone are told, not skipped
   settings.set("max.poll.records", "10000").value();
   set_reading_options(settings, o);
