@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from typing import Any
 
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import OFFSET_STORED, Consumer, TopicPartition
 
 from cluster import PATIENCE
 from disks import Run, Scenario, expect, main
@@ -39,6 +39,8 @@ def assignment_during_offset_fetch(run: Run) -> None:
     for partition in 0, 1:
         consumer.incremental_assign([TopicPartition(INPUT, partition)])
     consumer.committed([TopicPartition(INPUT, 1)], PATIENCE)  # is answered after the fetch of partition 0
+    unstable = ask(run.nodes[0], "offset_fetch", 7, group_id=GROUP, name=INPUT, require_stable=True)["committed_offset"]
+    expect(unstable == [OFFSET_STORED], f"an unstable partition has the offset {unstable}")
     commit_and_read(consumer, producer)
 
 
