@@ -59,7 +59,7 @@ if(PROJECT_IS_TOP_LEVEL) # the client alone needs neither
     PRIVATE_LINK ${CMAKE_DL_LIBS})
   target_include_directories(pessoa_http SYSTEM PRIVATE ${libcurl_INCLUDE_DIRS})
   pessoa_library(pessoa_s3
-    SOURCES http/s3_messages.cpp
+    SOURCES http/s3_messages.cpp http/s3_signature.cpp
     LINK pessoa_http
     PRIVATE_LINK PkgConfig::pugixml)
 endif()

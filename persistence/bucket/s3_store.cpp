@@ -2,6 +2,7 @@
 
 #include "persistence/bucket/credentials.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/seams/seams_posix.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::persistence {
@@ -144,7 +145,7 @@ private:
     s3_exchange out{"cannot " + verb + ' ' + path_of(key), credentials_->current()};
     auto connection = take_connection();
     const auto once = [&] {
-      auto request = connection.endpoint.request_for(call, out.login.credentials);
+      auto request = connection.endpoint.request_for(call, out.login.credentials, clock_->wall());
       request.time_max = transfer_time_max(size);
       auto sent = connection.transport.send(request);
       if (sent) correct_s3_status(call, *sent);
@@ -194,6 +195,7 @@ private:
   const bucket_address address_; // with an endpoint and a region
   const std::string root_;       // in front of every key
   const std::unique_ptr<credentials_source> credentials_;
+  const std::unique_ptr<clock> clock_ = make_system_clock(); // the server compares it with its own
   std::atomic<bool> cancelled_{false};
   std::mutex mutex_;
   std::vector<s3_connection> idle_;

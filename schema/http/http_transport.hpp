@@ -22,7 +22,6 @@ struct http_request {
   std::vector<std::pair<std::string, std::string>> headers = {}; // without control characters
   std::optional<std::string_view> body = {};
   std::string user = {}, password = {};
-  std::string aws_signature = {};                    // "aws:amz:REGION:s3": signs with the two above
   std::optional<std::chrono::seconds> time_max = {}; // instead of that of the options
 };
 
@@ -42,7 +41,8 @@ struct http_response {
 };
 
 struct http_url {
-  std::string authority; // HOST:PORT
+  std::string authority;   // HOST:PORT
+  std::string host_header; // without the scheme's default port, and in ASCII
   bool has_login = false;
 };
 // Error: invalid_config, a sentence that goes on after the name of the URL's setting.

@@ -3,12 +3,12 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/seams/shared_library_posix.hpp"
 
 #include <curl/curl.h>
 
 #include <algorithm>
 #include <charconv>
-#include <dlfcn.h>
 
 namespace pessoa {
 
@@ -16,18 +16,9 @@ namespace {
 
 constexpr long connect_seconds = 10, silence_seconds = 30;
 constexpr size_t reserved_bytes_max = 32 << 20, summary_bytes_max = 400;
+constexpr std::string_view libcurl_remedy = "install the package libcurl4, or the one that has libcurl.so.4";
 
-class curl_library {
-  void* handle_ = ::dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
-  bool is_usable_ = handle_ != nullptr;
-
-  template <class Function>
-  Function* find(const char* name) {
-    void* address = is_usable_ ? ::dlsym(handle_, name) : nullptr;
-    is_usable_ = address != nullptr;
-    return reinterpret_cast<Function*>(address);
-  }
-
+class curl_library : shared_library {
 public:
 #define PESSOA_CURL_FUNCTION(name) decltype(curl_##name)* name = find<decltype(curl_##name)>("curl_" #name)
   PESSOA_CURL_FUNCTION(easy_cleanup);
@@ -48,8 +39,11 @@ public:
   PESSOA_CURL_FUNCTION(url_set);
 #undef PESSOA_CURL_FUNCTION
 
-  curl_library() { is_usable_ = is_usable_ && global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK; }
+  curl_library() : shared_library("libcurl.so.4") {}
   [[nodiscard]] bool is_usable() const { return is_usable_; }
+
+private:
+  bool is_usable_ = is_loaded() && global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK; // after the functions
 };
 
 const curl_library& libcurl() {
@@ -57,12 +51,13 @@ const curl_library& libcurl() {
   return loaded;
 }
 
-std::optional<std::string> url_part(const std::string& url, CURLUPart which) {
+std::optional<std::string> url_part(const std::string& url, CURLUPart which,
+                                    unsigned flags = CURLU_DEFAULT_PORT) {
   const auto& curl = libcurl();
   const std::unique_ptr<CURLU, decltype(curl.url_cleanup)> parsed{curl.url(), curl.url_cleanup};
   char* part = nullptr;
   if (curl.url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK
-      || curl.url_get(parsed.get(), which, &part, CURLU_DEFAULT_PORT) != CURLUE_OK)
+      || curl.url_get(parsed.get(), which, &part, flags) != CURLUE_OK)
     return std::nullopt;
   const std::unique_ptr<char, decltype(curl.free)> release{part, curl.free};
   return part;
@@ -70,6 +65,11 @@ std::optional<std::string> url_part(const std::string& url, CURLUPart which) {
 
 std::string authority_of(const std::string& url) {
   return url_part(url, CURLUPART_HOST).value_or("?") + ':' + url_part(url, CURLUPART_PORT).value_or("?");
+}
+
+std::string host_header_of(const std::string& url) {
+  const auto port = url_part(url, CURLUPART_PORT, CURLU_NO_DEFAULT_PORT);
+  return url_part(url, CURLUPART_HOST, CURLU_PUNYCODE).value_or("?") + (port ? ':' + *port : "");
 }
 
 std::optional<int64_t> parse_header_number(std::string_view text) {
@@ -143,11 +143,12 @@ std::string http_response::summary(const std::set<std::string>& secrets) const {
 }
 
 result<http_url> parse_http_url(const std::string& url) {
-  if (!libcurl().is_usable()) return {ec::invalid_config, "needs libcurl: install the package libcurl4"};
+  if (!libcurl().is_usable()) return {ec::invalid_config, joined("needs libcurl: ", libcurl_remedy)};
   const auto scheme = url_part(url, CURLUPART_SCHEME);
   if (scheme != "http" && scheme != "https")
     return {ec::invalid_config, "must be a URL that begins with http:// or https://"};
-  return http_url{authority_of(url), url_part(url, CURLUPART_USER) || url_part(url, CURLUPART_PASSWORD)};
+  return http_url{authority_of(url), host_header_of(url),
+                  url_part(url, CURLUPART_USER) || url_part(url, CURLUPART_PASSWORD)};
 }
 
 void http_transport::closer::operator()(void* handle) const { libcurl().easy_cleanup(handle); }
@@ -197,8 +198,9 @@ result<void> http_transport::perform(const std::string& url) {
 
 std::string http_transport::remedy_for(const error& failure) const {
   if (failure.code != ec::invalid_config) return {};
-  if (!libcurl().is_usable()) return "install the package libcurl4";
-  return "use the name that the server's certificate has, and give its authority as " + options_.ca_setting;
+  if (!libcurl().is_usable()) return std::string{libcurl_remedy};
+  return "use the name that the server's certificate has, and give its authority as " + options_.ca_setting
+         + (options_.ca_file.empty() ? "; public authorities come with the package ca-certificates" : "");
 }
 
 result<void> http_transport::reach(const std::string& url) {
@@ -228,8 +230,6 @@ result<http_response> http_transport::send(const http_request& request) {
   if (!request.user.empty()) {
     curl.easy_setopt(handle, CURLOPT_USERNAME, request.user.c_str());
     curl.easy_setopt(handle, CURLOPT_PASSWORD, request.password.c_str());
-    if (!request.aws_signature.empty())
-      curl.easy_setopt(handle, CURLOPT_AWS_SIGV4, request.aws_signature.c_str());
   }
   if (request.time_max)
     curl.easy_setopt(handle, CURLOPT_TIMEOUT, static_cast<long>(request.time_max->count()));

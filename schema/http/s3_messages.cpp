@@ -57,28 +57,23 @@ s3_endpoint::s3_endpoint(std::string url, const std::string& bucket, bool by_hos
     bucket_url_.insert(host + 3, bucket + '.');
   else
     bucket_url_ += '/' + bucket;
+  if (const auto parsed = parse_http_url(bucket_url_)) host_ = parsed->host_header;
 }
 
-// curl signs the URL as it is written, so it must be canonical: encoded, and with sorted parameters.
-http_request s3_endpoint::request_for(s3_call call, const std::optional<s3_credentials>& credentials) const {
+// The URL is signed as it is written, so it must be canonical: encoded, and with sorted parameters.
+http_request s3_endpoint::request_for(s3_call call, const std::optional<s3_credentials>& credentials,
+                                      timestamp now) const {
   http_request request{std::move(call.method), bucket_url_ + '/' + percent_encode(call.key, "/"),
                        std::move(call.headers), call.body};
   char separator = '?';
   for (const auto& [name, value] : call.query)
     request.url += joined(std::exchange(separator, '&'), name, '=', percent_encode(value));
   const auto digest = digest_of(digest_kind::sha256, call.body.value_or(""));
-  if (credentials) {
-    request.user = credentials->access_key;
-    request.password = credentials->secret_key;
-    request.aws_signature = "aws:amz:" + region_ + ":s3";
-    request.headers.emplace_back("x-amz-content-sha256", to_hex(digest));
-  }
   if (call.body && takes_checksums_) {
     request.headers.emplace_back("x-amz-sdk-checksum-algorithm", "SHA256");
     request.headers.emplace_back("x-amz-checksum-sha256", to_base64(digest));
   }
-  if (credentials && !credentials->session_token.empty())
-    request.headers.emplace_back("x-amz-security-token", credentials->session_token);
+  if (credentials) sign_s3_request(request, *credentials, {host_, region_, digest, now});
   return request;
 }
 

@@ -1,14 +1,9 @@
 // The requests and answers of S3, for the nodes' bucket and for connectors. Nothing here sends.
 #pragma once
 
-#include "schema/http/http_transport.hpp"
+#include "schema/http/s3_signature.hpp"
 
 namespace pessoa {
-
-struct s3_credentials {
-  std::string access_key, secret_key;
-  std::string session_token = {}; // may be empty
-};
 
 struct s3_call {
   std::string method;
@@ -31,8 +26,8 @@ public:
   [[nodiscard]] const std::string& region() const { return region_; }
 
   // Signed with SigV4, which covers the body, if there are credentials. It refers to the call's body.
-  [[nodiscard]] http_request request_for(s3_call call,
-                                         const std::optional<s3_credentials>& credentials) const;
+  [[nodiscard]] http_request request_for(s3_call call, const std::optional<s3_credentials>& credentials,
+                                         timestamp now) const;
 
   // `send` makes the request of a PUT, and returns a result with its http_response. The request has a checksum, which buckets
   // with Object Lock require. If the server refuses that, it is made again without one, and so are all later ones.
@@ -49,7 +44,7 @@ public:
 private:
   static bool may_refuse_checksum(const http_response& answer);
 
-  std::string bucket_url_, region_;
+  std::string bucket_url_, host_, region_;
   bool takes_checksums_ = true;
 };
 

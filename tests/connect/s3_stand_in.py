@@ -12,6 +12,7 @@ from local_server import StandIn
 
 Stored = namedtuple("Stored", "body etag metadata")
 PAGE_KEYS = 1000
+TOKEN_START = "1+/="  # Amazon's continuation tokens are base64
 
 
 def refusal(status, code, headers=None):
@@ -66,7 +67,8 @@ class S3StandIn(StandIn, Bucket):
 
     @staticmethod
     def list_objects(objects, query):
-        after = bytes.fromhex(query.get("continuation-token", "")).decode() or query.get("start-after", "")
+        after = bytes.fromhex(query.get("continuation-token", "").removeprefix(TOKEN_START)).decode() \
+            or query.get("start-after", "")
         page = min(int(query.get("max-keys", PAGE_KEYS)), PAGE_KEYS)
         keys = sorted(key for key in objects if key.startswith(query.get("prefix", "")) and key > after)
         encodes = query.get("encoding-type") == "url"
@@ -76,7 +78,7 @@ class S3StandIn(StandIn, Bucket):
             parts.append("<EncodingType>url</EncodingType>")
         parts.append(f"<IsTruncated>{str(len(keys) > page).lower()}</IsTruncated>")
         if len(keys) > page:
-            parts.append(f"<NextContinuationToken>{keys[page - 1].encode().hex()}</NextContinuationToken>")
+            parts.append(f"<NextContinuationToken>{TOKEN_START}{keys[page - 1].encode().hex()}</NextContinuationToken>")
         return 200, f"<ListBucketResult>{''.join(parts)}</ListBucketResult>"
 
     def put_object(self, request, bucket, key):

@@ -24,6 +24,7 @@ pessoa_test(schema
     varint_test.cpp
   LINK pessoa_schema PkgConfig::lz4 PkgConfig::zlib PkgConfig::zstd)
 target_compile_definitions(test_schema PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+pessoa_test(s3 SOURCES s3_signature_test.cpp LINK pessoa_s3)
 pessoa_test(wire
   SOURCES
     io_loop_test.cpp

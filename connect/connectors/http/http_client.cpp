@@ -56,8 +56,7 @@ result<std::string> http_client::reveal(const secret& hidden) {
 result<http_response> http_client::send(const http_request& request) {
   for (const auto& [name, value] : request.headers)
     PESSOA_CHECK(check_header(name, value));
-  if (!request.user.empty() && request.aws_signature.empty())
-    revealed_.insert(to_base64(request.user + ':' + request.password));
+  if (!request.user.empty()) revealed_.insert(to_base64(request.user + ':' + request.password));
   auto answer = transport_.send(request);
   if (!answer) return with_remedy(answer.error());
   return std::move(*answer);

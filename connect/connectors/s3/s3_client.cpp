@@ -58,7 +58,7 @@ result<http_response> s3_client::send(const char* method, const std::string& key
     }
   }
   const s3_call call{method, key, std::move(extra), body, query};
-  auto answer = client_.send(endpoint_.request_for(call, credentials));
+  auto answer = client_.send(endpoint_.request_for(call, credentials, clock_->wall()));
   if (answer) correct_s3_status(call, *answer);
   return answer;
 }

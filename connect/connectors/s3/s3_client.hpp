@@ -3,6 +3,7 @@
 
 #include "connect/connectors/http/http_client.hpp"
 #include "schema/http/s3_messages.hpp"
+#include "schema/seams/seams_posix.hpp"
 
 namespace pessoa::connect {
 
@@ -37,6 +38,7 @@ private:
   std::string region_, bucket_, url_;
   std::optional<secret> access_key_, secret_key_, session_token_;
   s3_endpoint endpoint_;
+  std::unique_ptr<pessoa::clock> clock_ = make_system_clock();
 };
 
 } // namespace pessoa::connect
