@@ -28,11 +28,11 @@
 #include "node/rpc/session.hpp"
 #include "node/security/caller_of.hpp"
 #include "protocol/metadata/node_rules.hpp"
+#include "schema/seams/process_posix.hpp"
 
 #include <caf/send.hpp>
 
 #include <algorithm>
-#include <thread>
 
 namespace pessoa::node {
 
@@ -327,7 +327,7 @@ result<void> running_node::bind() {
   }
   PESSOA_CHECK(bind_peers());
   auto count = settings_.network_threads;
-  if (count == 0) count = std::max(1u, std::thread::hardware_concurrency() / 2);
+  if (count == 0) count = std::max(1u, usable_cpus() / 2);
   for (uint32_t i = 0; i < count; ++i)
     loops_.push_back(seams_.net->make_loop("pessoa-net-" + std::to_string(i)));
   if (http_socket_) http_loop_ = seams_.net->make_loop("pessoa-http");
@@ -384,8 +384,7 @@ std::string running_node::ready_line() const {
 void running_node::make_actor_system() {
   actor_config_.set("scheduler.policy", caf::atom("sharing"));
   actor_config_.set("scheduler.max-throughput", messages_per_turn);
-  auto workers =
-      settings_.workers != 0 ? settings_.workers : std::max(1u, std::thread::hardware_concurrency());
+  auto workers = settings_.workers != 0 ? settings_.workers : usable_cpus();
   actor_config_.set("scheduler.max-threads", static_cast<size_t>(workers));
   if (seams_.configure_actors) seams_.configure_actors(actor_config_);
   system_ = std::make_unique<caf::actor_system>(actor_config_);

@@ -243,10 +243,13 @@ const std::vector<row>& rows() {
         "0", "1GiB"},
        set_bytes<&s::disk_reserve_bytes, 0, 1ull << 40>},
       // The defaults of these three depend on the machine, so simulated nodes draw other values.
-      {{"workers", "count", "0 to 256", "0", "Threads that run actors; 0 is one per core.", "1", "8"},
+      {{"workers", "count", "0 to 256", "0",
+        "Threads that run actors; 0 is one per CPU that the node may use, by its affinity and its cgroup's "
+        "quota.",
+        "1", "8"},
        set_count<&s::workers, 0, 256>},
-      {{"network-threads", "count", "0 to 64", "0", "Threads that serve connections; 0 is one per two cores.",
-        "1", "4"},
+      {{"network-threads", "count", "0 to 64", "0",
+        "Threads that serve connections; 0 is one per two CPUs that the node may use.", "1", "4"},
        set_count<&s::network_threads, 0, 64>},
       {{"io-threads", "count", "1 to 64", "4", "Threads that may block on the disk.", "1", "16"},
        set_count<&s::io_threads, 1, 64>},

@@ -1,6 +1,9 @@
 #include "schema/seams/process_posix.hpp"
 
+#include "schema/base/text.hpp"
+
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
@@ -8,12 +11,50 @@
 #include <fstream>
 #include <initializer_list>
 #include <malloc.h>
+#include <sched.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 namespace pessoa {
+
+namespace {
+
+struct cgroup_folder {
+  std::string path;
+  bool is_unified = false; // version 2
+};
+
+// The cgroups whose limits of this controller apply to a process: its own, and their parents.
+std::vector<cgroup_folder> cgroup_folders(std::istream& groups, const std::string& root,
+                                          const std::string& controller) {
+  std::vector<cgroup_folder> out;
+  for (std::string line; std::getline(groups, line);) { // ID:CONTROLLER,CONTROLLER:PATH
+    const auto fields = split_at(line, ':');
+    const bool is_unified = line.starts_with("0::");
+    if (fields.size() < 3 || !(is_unified || std::ranges::count(split_at(fields[1], ','), controller) > 0))
+      continue;
+    const auto mount = is_unified ? root : root + '/' + controller;
+    // Up to the root, which in a container is the container's own group.
+    for (auto group = line.substr(fields[0].size() + fields[1].size() + 2);;) {
+      out.push_back({mount + group, is_unified});
+      const auto parent = group.rfind('/');
+      if (parent == std::string::npos) break;
+      group.resize(parent);
+    }
+  }
+  return out;
+}
+
+uint32_t cpus_of_affinity() {
+  std::array<cpu_set_t, 8> sets{}; // one holds 1,024 CPUs, and Linux can have 8,192
+  if (::sched_getaffinity(0, sizeof sets, sets.data()) == 0)
+    return static_cast<uint32_t>(CPU_COUNT_S(sizeof sets, sets.data()));
+  return static_cast<uint32_t>(std::max(1L, ::sysconf(_SC_NPROCESSORS_ONLN)));
+}
+
+} // namespace
 
 void keep_standard_streams() {
   // The lowest free number is the one that is missing, because those below are there by now.
@@ -44,21 +85,31 @@ uint64_t descriptor_limit() {
 
 uint64_t cgroup_memory_limit(std::istream& groups, const std::string& root) {
   uint64_t lowest = UINT64_MAX;
-  for (std::string line; std::getline(groups, line);) {
-    const bool unified = line.starts_with("0::");
-    if (!unified && line.find(":memory:") == std::string::npos) continue;
-    // Up to the root, which in a container is the container's own group.
-    for (auto group = line.substr(line.find(':', line.find(':') + 1) + 1);;) {
-      auto path = root;
-      path.append(unified ? "" : "/memory").append(group);
-      path.append(unified ? "/memory.max" : "/memory.limit_in_bytes");
-      if (uint64_t limit = 0; std::ifstream{path} >> limit) lowest = std::min(lowest, limit);
-      const auto parent = group.rfind('/');
-      if (parent == std::string::npos) break;
-      group.resize(parent);
-    }
+  for (const auto& [path, is_unified] : cgroup_folders(groups, root, "memory")) {
+    std::ifstream file{path + (is_unified ? "/memory.max" : "/memory.limit_in_bytes")};
+    if (uint64_t limit = 0; file >> limit) lowest = std::min(lowest, limit);
   }
   return lowest;
+}
+
+uint32_t cgroup_cpu_limit(std::istream& groups, const std::string& root) {
+  int64_t lowest = UINT32_MAX;
+  for (const auto& [path, is_unified] : cgroup_folders(groups, root, "cpu")) {
+    int64_t quota = 0, period = 0; // without a limit the quota is "max", or -1 in version 1
+    if (is_unified) {
+      std::ifstream{path + "/cpu.max"} >> quota >> period;
+    } else {
+      std::ifstream{path + "/cpu.cfs_quota_us"} >> quota;
+      std::ifstream{path + "/cpu.cfs_period_us"} >> period;
+    }
+    if (quota > 0 && period > 0) lowest = std::min(lowest, (quota - 1) / period + 1);
+  }
+  return static_cast<uint32_t>(lowest);
+}
+
+uint32_t usable_cpus() {
+  std::ifstream groups{"/proc/self/cgroup"};
+  return std::min(cpus_of_affinity(), cgroup_cpu_limit(groups, "/sys/fs/cgroup"));
 }
 
 uint64_t usable_memory_bytes() {

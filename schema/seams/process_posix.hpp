@@ -30,6 +30,13 @@ constexpr uint64_t descriptors_for_connections(uint64_t limit) { return limit - 
 // the format of /proc/self/cgroup, and `root` is where they are mounted.
 [[nodiscard]] uint64_t cgroup_memory_limit(std::istream& groups, const std::string& root);
 
+// The CPUs that this process can use, at least 1: those of its affinity mask, or the quota of its cgroup if that is lower.
+[[nodiscard]] uint32_t usable_cpus();
+
+// The lowest CPU quota of a process's cgroups and their parents, rounded up to whole CPUs; UINT32_MAX without one. The
+// arguments are those of cgroup_memory_limit().
+[[nodiscard]] uint32_t cgroup_cpu_limit(std::istream& groups, const std::string& root);
+
 // Names the present run of this machine: another text after each restart, the same for all containers on it. Empty if the system
 // does not tell.
 [[nodiscard]] std::string machine_boot();

@@ -1,6 +1,7 @@
 """A node in the foreground: how it starts, what it refuses, how it ends."""
 import ctypes
 import os
+import pathlib
 import signal
 import socket
 import struct
@@ -67,6 +68,16 @@ class Start(World):
         self.assertEqual(second.end(), 0)
         again = self.start(self.path("second"), new=False)
         self.assertEqual(again.at["node"], "2")
+
+    def test_threads_follow_the_cpus_that_the_node_may_use(self):
+        def threads(name, *flags, prefix=()):
+            node = self.start(self.path(name), "--peer-listen", "127.0.0.1:0", *flags, prefix=prefix)
+            names = [task.read_text().strip() for task in pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/comm")]
+            return sorted(name for name in names if name.startswith(("caf.", "pessoa-net")))
+
+        confined = threads("confined", prefix=("taskset", "--cpu-list", str(min(os.sched_getaffinity(0)))))
+        self.assertEqual(confined, threads("one", "--workers", "1", "--network-threads", "1"))
+        self.assertEqual(len(threads("more", "--workers", "2", "--network-threads", "2")), len(confined) + 2)
 
     def test_a_directory_in_use_is_refused_untouched(self):
         self.start().until(lambda: os.path.exists(self.path("data", "ballast")))
