@@ -1,8 +1,15 @@
-# The runtime, which sees only the client: the simulator runs it.
+# The records of a connector's topic, and the errors of connectors.
 find_package(nlohmann_json REQUIRED)
-pessoa_library(pessoa_connect_runtime PLANTED
+pessoa_library(pessoa_connect_state
   SOURCES
     runtime/connector.cpp
+    runtime/stored_state.cpp
+  LINK pessoa_client_worker nlohmann_json::nlohmann_json)
+target_include_directories(pessoa_connect_state PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
+
+# The runtime, which sees only the client: the simulator runs it.
+pessoa_library(pessoa_connect_runtime PLANTED
+  SOURCES
     runtime/context.cpp
     runtime/key_sweep.cpp
     runtime/restored_topics.cpp
@@ -10,13 +17,18 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/setup.cpp
     runtime/sink_runner.cpp
     runtime/source_runner.cpp
-    runtime/stored_state.cpp
     runtime/table_topics.cpp
     runtime/task.cpp
     runtime/worker.cpp
-  LINK pessoa_client_worker nlohmann_json::nlohmann_json)
-target_include_directories(pessoa_connect_runtime PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
+  LINK pessoa_connect_state)
 pessoa_has_coroutines(pessoa_connect_runtime pessoa_connect_runtime_planted)
+
+# A library of its own, so that the console shows connectors without linking their runtime.
+pessoa_library(pessoa_connect_status PRECOMPILED pessoa_cli_headers
+  SOURCES
+    command/description.cpp
+    command/status.cpp
+  LINK pessoa_connect_state pessoa_cli_reports)
 
 # The TOML file, threads and the verbs. With the runtime, this is pessoa::connect.
 pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
@@ -25,7 +37,6 @@ pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
     command/check.cpp
     command/command.cpp
     command/config_file.cpp
-    command/description.cpp
     command/expressions.cpp
     command/maintenance.cpp
     command/prometheus.cpp
@@ -33,8 +44,7 @@ pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
     command/run.cpp
     command/settings.cpp
     command/snapshot.cpp
-    command/status.cpp
-  LINK pessoa_connect_runtime pessoa_cli_reports pessoa_cli_worker)
+  LINK pessoa_connect_runtime pessoa_connect_status pessoa_cli_worker)
 
 pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connectors/postgres/row_encoder.cpp LINK pessoa_cli_words)
 
@@ -89,7 +99,8 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/s3/s3_source.cpp
     connectors/schema_conversion.cpp
   LINK pessoa_connect_command pessoa_s3 pessoa_pgoutput pessoa_cli_schemas
-  PRIVATE_LINK PkgConfig::libpq PkgConfig::zlib PkgConfig::zstd)
+  PRIVATE_LINK ${CMAKE_DL_LIBS} PkgConfig::zlib PkgConfig::zstd)
+target_include_directories(pessoa_connectors SYSTEM PRIVATE ${libpq_INCLUDE_DIRS}) # it loads libpq when that is first needed
 
 add_executable(pessoa-connect main.cpp)
 target_link_libraries(pessoa-connect PRIVATE -Wl,--as-needed pessoa_connectors)

@@ -13,25 +13,30 @@ pessoa_library(pessoa_node_requests
     rpc/requests.cpp
   LINK pessoa_wire pessoa_protocol)
 
-# Bytes in and out: what stands between a socket and a capability.
-pessoa_library(pessoa_node_io
+# Listeners, HTTP and the registry of metrics. The console and the workers use them too, so they link nothing of protocol/.
+pessoa_library(pessoa_node_http
   SOURCES
     http/http_request.cpp
     http/http_server.cpp
-    kafka/kafka_frame_reader.cpp
     metrics/metrics.cpp
+    stream/byte_budget.cpp
+    stream/connection_caps.cpp
+    stream/foreign_protocol.cpp
+    stream/linger.cpp
+    stream/stream_listener.cpp
+  LINK pessoa_wire)
+
+# Bytes in and out: what stands between a socket and a capability.
+pessoa_library(pessoa_node_io
+  SOURCES
+    kafka/kafka_frame_reader.cpp
     metrics/node_metrics.cpp
     rpc/rpc_abort.cpp
     rpc/rpc_connection.cpp
     rpc/zero_copy_network.cpp
     rpc/rpc_listener.cpp
     rpc/stream_filter.cpp
-    stream/byte_budget.cpp
-    stream/connection_caps.cpp
-    stream/foreign_protocol.cpp
-    stream/linger.cpp
-    stream/stream_listener.cpp
-  LINK pessoa_wire pessoa_node_requests)
+  LINK pessoa_node_http pessoa_node_requests)
 
 # The same for Kafka's clients; their requests go to actors.
 pessoa_library(pessoa_node_kafka

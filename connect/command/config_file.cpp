@@ -4,6 +4,7 @@
 
 #include "connect/command/expressions.hpp"
 #include "connect/command/repeat_setting.hpp"
+#include "connect/runtime/stored_state.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
@@ -22,7 +23,7 @@ namespace pessoa::connect {
 
 namespace {
 
-constexpr size_t name_bytes_max = 48, memory_bytes_min = 1 << 20, file_bytes_max = 4 << 20;
+constexpr size_t memory_bytes_min = 1 << 20, file_bytes_max = 4 << 20;
 
 using entries = std::map<std::string, settings::entry>;
 
@@ -211,7 +212,7 @@ result<void> add_connectors(const std::string& path, const std::string& section,
       return mistake_at(path, body.source(), pessoa::quoted(name) + " belongs to no connector", remedy);
     if (!is_connector_name(name))
       return mistake_at(path, body.source(), pessoa::quoted(name) + " cannot be a connector's name",
-                        joined("use up to ", name_bytes_max, " letters, digits, '_' and '-'"));
+                        joined("use up to ", connector_name_bytes_max, " letters, digits, '_' and '-'"));
     if (std::ranges::any_of(out.connectors, [&](const auto& other) { return other->name == name; }))
       return mistake_at(path, body.source(), "a source is called " + name + " too",
                         "give each connector a name of its own");
@@ -267,10 +268,6 @@ result<void> add_worker_setting(const std::string& path, const std::string& key,
 }
 
 } // namespace
-
-bool is_connector_name(std::string_view name) {
-  return name.size() <= name_bytes_max && name.find('.') == name.npos && check_topic_name(name).ok();
-}
 
 result<config_file> load_config(const std::string& path, const registry& types,
                                 const conversion_reader& read_conversion) {

@@ -33,6 +33,4 @@ definition with_positions(definition of, const position_reader& read);
 // An object for check() or reset().
 std::unique_ptr<connector> make_connector(const definition& of);
 
-bool is_connector_name(std::string_view name);
-
 } // namespace pessoa::connect

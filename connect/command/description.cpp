@@ -2,7 +2,6 @@
 
 #include "client/worker/remedy.hpp"
 #include "client/worker/topic_access.hpp"
-#include "connect/command/config_file.hpp"
 #include "pessoa/consumer.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/reports/range_reader.hpp"

@@ -2,6 +2,7 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -79,6 +80,11 @@ std::string stored_state::differences(const definition& from) const {
   for (const auto& [key, checksum] : differing)
     out += (out.empty() ? "" : ", ") + key;
   return out;
+}
+
+bool is_connector_name(std::string_view name) {
+  return name.size() <= connector_name_bytes_max && name.find('.') == name.npos
+         && check_topic_name(name).ok();
 }
 
 client::record settings_record(const definition& of) {

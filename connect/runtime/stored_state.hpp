@@ -39,6 +39,10 @@ struct stored_state {
   [[nodiscard]] std::string differences(const definition& from) const;
 };
 
+// A connector's name is part of its topic's.
+inline constexpr size_t connector_name_bytes_max = 48;
+bool is_connector_name(std::string_view name);
+
 client::record settings_record(const definition& of);
 client::record status_record(const std::string& task, const task_status& status);
 client::record position_record(int32_t task, const std::string& key, const std::optional<std::string>& value);

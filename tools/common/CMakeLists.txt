@@ -100,5 +100,5 @@ pessoa_library(pessoa_cli_worker PRECOMPILED pessoa_cli_headers
     worker/metrics_page.cpp
     worker/operand_text.cpp
     worker/record_query.cpp
-  LINK pessoa_cli_base pessoa_node_io pessoa_sql_zones
+  LINK pessoa_cli_base pessoa_node_http pessoa_sql_zones
   PRIVATE_LINK pessoa_sqlite)

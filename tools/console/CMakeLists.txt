@@ -15,7 +15,7 @@ pessoa_library(pessoa_console_http
     http/path_pattern.cpp
     http/request_parser.cpp
     http/workers.cpp
-  LINK pessoa_node_io pessoa_cli_words pessoa_client
+  LINK pessoa_node_http pessoa_cli_words pessoa_client
   PRIVATE_LINK Boost::headers)
 
 pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
@@ -46,7 +46,7 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/topic_routes.cpp
     api/usage_routes.cpp
     api/without_flags.cpp
-  LINK pessoa_console_http pessoa_console_pages pessoa_cli_query pessoa_cli_schemas pessoa_cli_stream_reports pessoa_connect_command pessoa_registry)
+  LINK pessoa_console_http pessoa_console_pages pessoa_cli_query pessoa_cli_schemas pessoa_cli_stream_reports pessoa_connect_status pessoa_registry)
 
 pessoa_library(pessoa_console_registry PRECOMPILED pessoa_cli_headers
   SOURCES

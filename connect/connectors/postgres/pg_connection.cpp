@@ -3,6 +3,7 @@
 #include "connect/connectors/postgres/anchor_file.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "schema/seams/shared_library_posix.hpp"
 
 #include <libpq-fe.h>
 
@@ -14,6 +15,51 @@
 namespace pessoa::connect {
 
 namespace {
+
+// libpq is not linked. The archive carries it with Kerberos, LDAP and GnuTLS, and if it were, the host's libcurl would call
+// those copies instead of its own.
+struct libpq_functions : shared_library {
+  libpq_functions() : shared_library("libpq.so.5") {}
+#define PESSOA_PQ_FUNCTION(name) decltype(PQ##name)* name = find<decltype(PQ##name)>("PQ" #name)
+  PESSOA_PQ_FUNCTION(clear);
+  PESSOA_PQ_FUNCTION(cmdTuples);
+  PESSOA_PQ_FUNCTION(connectdb);
+  PESSOA_PQ_FUNCTION(conninfoFree);
+  PESSOA_PQ_FUNCTION(conninfoParse);
+  PESSOA_PQ_FUNCTION(consumeInput);
+  PESSOA_PQ_FUNCTION(errorMessage);
+  PESSOA_PQ_FUNCTION(finish);
+  PESSOA_PQ_FUNCTION(flush);
+  PESSOA_PQ_FUNCTION(fname);
+  PESSOA_PQ_FUNCTION(freemem);
+  PESSOA_PQ_FUNCTION(ftype);
+  PESSOA_PQ_FUNCTION(getCopyData);
+  PESSOA_PQ_FUNCTION(getResult);
+  PESSOA_PQ_FUNCTION(getisnull);
+  PESSOA_PQ_FUNCTION(getlength);
+  PESSOA_PQ_FUNCTION(getvalue);
+  PESSOA_PQ_FUNCTION(isBusy);
+  PESSOA_PQ_FUNCTION(nfields);
+  PESSOA_PQ_FUNCTION(ntuples);
+  PESSOA_PQ_FUNCTION(ping);
+  PESSOA_PQ_FUNCTION(putCopyData);
+  PESSOA_PQ_FUNCTION(resultErrorField);
+  PESSOA_PQ_FUNCTION(resultErrorMessage);
+  PESSOA_PQ_FUNCTION(resultStatus);
+  PESSOA_PQ_FUNCTION(sendQuery);
+  PESSOA_PQ_FUNCTION(sendQueryParams);
+  PESSOA_PQ_FUNCTION(setNoticeProcessor);
+  PESSOA_PQ_FUNCTION(setSingleRowMode);
+  PESSOA_PQ_FUNCTION(setnonblocking);
+  PESSOA_PQ_FUNCTION(socket);
+  PESSOA_PQ_FUNCTION(status);
+#undef PESSOA_PQ_FUNCTION
+};
+
+const libpq_functions& libpq() {
+  static const libpq_functions loaded;
+  return loaded;
+}
 
 constexpr std::chrono::seconds answer_time_max{60};
 // When a stream runs dry, this lets messages collect, which saves a wakeup for each.
@@ -43,8 +89,8 @@ bool state_may_pass(std::string_view state) {
 
 // Empty if the connection string names none.
 std::string find_ca_file(const std::string& options) {
-  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> parsed{
-      PQconninfoParse(options.c_str(), nullptr), PQconninfoFree};
+  const std::unique_ptr<PQconninfoOption, decltype(libpq_functions::conninfoFree)> parsed{
+      libpq().conninfoParse(options.c_str(), nullptr), libpq().conninfoFree};
   for (const auto* option = parsed.get(); option != nullptr && option->keyword != nullptr; ++option)
     if (option->val != nullptr && std::string_view{option->keyword} == "sslrootcert") return option->val;
   return "";
@@ -61,8 +107,12 @@ pg_login::pg_login(settings& given)
                {"keepalives_count", "4"},
                {"application_name", "pessoa-connect " + given.name()}},
       password_(given.secret("password")) {
-  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> parsed{
-      PQconninfoParse(given.text("url").c_str(), nullptr), PQconninfoFree};
+  if (!libpq().is_loaded()) {
+    given.refuse("url", "needs libpq: install the package libpq5");
+    return;
+  }
+  const std::unique_ptr<PQconninfoOption, decltype(libpq_functions::conninfoFree)> parsed{
+      libpq().conninfoParse(given.text("url").c_str(), nullptr), libpq().conninfoFree};
   if (!parsed) given.refuse("url", "must look like postgresql://USER@HOST:PORT/DATABASE");
   for (const auto* option = parsed.get(); option != nullptr && option->keyword != nullptr; ++option)
     if (option->val != nullptr) options_[option->keyword] = option->val;
@@ -94,34 +144,36 @@ result<pg_connection> pg_connection::open(const pg_login& login, bool replicatio
   PESSOA_TRY(auto options, login.connection_string(replication));
   const anchor_file anchors{find_ca_file(options)};
   if (!anchors.path().empty()) options += "sslrootcert=" + anchors.path(); // the last value of a key wins
-  pg_connection out{PQconnectdb(options.c_str())};
-  const auto is_connected = [&out] { return PQstatus(out.connection_.get()) == CONNECTION_OK; };
+  pg_connection out{libpq().connectdb(options.c_str())};
+  const auto is_connected = [&out] { return libpq().status(out.connection_.get()) == CONNECTION_OK; };
   // A refusal has no SQLSTATE. It needs a person if the server is up, and refuses once more.
-  if (!is_connected() && PQping(options.c_str()) != PQPING_OK) return out.failure();
-  if (!is_connected()) out.connection_.reset(PQconnectdb(options.c_str()));
+  if (!is_connected() && libpq().ping(options.c_str()) != PQPING_OK) return out.failure();
+  if (!is_connected()) out.connection_.reset(libpq().connectdb(options.c_str()));
   if (!is_connected())
     return blocked(out.failure().message,
                    replication ? "the user needs the right to replicate: ALTER ROLE ... REPLICATION"
                                : "check url, password and pg_hba.conf");
-  PQsetNoticeProcessor(
+  libpq().setNoticeProcessor(
       out.connection_.get(), [](void*, const char*) {}, nullptr);
-  PQsetnonblocking(out.connection_.get(), 1);
+  libpq().setnonblocking(out.connection_.get(), 1);
   PESSOA_CHECK(out.query(session_settings));
   return out;
 }
 
 // -- rows ---
 
-void pg_rows::closer::operator()(pg_result* owned) const { PQclear(owned); }
-int pg_rows::size() const { return PQntuples(result_.get()); }
-int pg_rows::columns() const { return PQnfields(result_.get()); }
-std::string_view pg_rows::column_name(int column) const { return PQfname(result_.get(), column); }
-uint32_t pg_rows::column_type(int column) const { return PQftype(result_.get(), column); }
-bool pg_rows::is_null(int row, int column) const { return PQgetisnull(result_.get(), row, column) != 0; }
+void pg_rows::closer::operator()(pg_result* owned) const { libpq().clear(owned); }
+int pg_rows::size() const { return libpq().ntuples(result_.get()); }
+int pg_rows::columns() const { return libpq().nfields(result_.get()); }
+std::string_view pg_rows::column_name(int column) const { return libpq().fname(result_.get(), column); }
+uint32_t pg_rows::column_type(int column) const { return libpq().ftype(result_.get(), column); }
+bool pg_rows::is_null(int row, int column) const {
+  return libpq().getisnull(result_.get(), row, column) != 0;
+}
 
 std::string_view pg_rows::view(int row, int column) const {
-  return {PQgetvalue(result_.get(), row, column),
-          static_cast<size_t>(PQgetlength(result_.get(), row, column))};
+  return {libpq().getvalue(result_.get(), row, column),
+          static_cast<size_t>(libpq().getlength(result_.get(), row, column))};
 }
 
 int64_t pg_rows::number(int row, int column) const {
@@ -131,7 +183,7 @@ int64_t pg_rows::number(int row, int column) const {
   return out;
 }
 
-size_t pg_rows::affected() const { return std::strtoull(PQcmdTuples(result_.get()), nullptr, 10); }
+size_t pg_rows::affected() const { return std::strtoull(libpq().cmdTuples(result_.get()), nullptr, 10); }
 
 std::string quote_identifier(std::string_view name) {
   std::string out = "\"";
@@ -149,21 +201,21 @@ std::string quote_literal(std::string_view text) {
 
 // -- waiting ---
 
-void pg_connection::closer::operator()(pg_conn* owned) const { PQfinish(owned); }
-void pg_connection::closer::operator()(char* owned) const { PQfreemem(owned); }
+void pg_connection::closer::operator()(pg_conn* owned) const { libpq().finish(owned); }
+void pg_connection::closer::operator()(char* owned) const { libpq().freemem(owned); }
 
 error pg_connection::failure(const pg_result* of) {
   const auto field = [of](int code) {
-    const char* text = PQresultErrorField(of, code);
+    const char* text = libpq().resultErrorField(of, code);
     return on_one_line(text != nullptr ? text : "");
   };
   error_state_ = field(PG_DIAG_SQLSTATE);
   error_routine_ = field(PG_DIAG_SOURCE_FUNCTION);
   error_column_ = field(PG_DIAG_COLUMN_NAME);
   if (error_state_.empty())
-    return unavailable(
-        server_error_prefix
-        + on_one_line(of != nullptr ? PQresultErrorMessage(of) : PQerrorMessage(connection_.get())));
+    return unavailable(server_error_prefix
+                       + on_one_line(of != nullptr ? libpq().resultErrorMessage(of)
+                                                   : libpq().errorMessage(connection_.get())));
   const auto detail = field(PG_DIAG_MESSAGE_DETAIL), hint = field(PG_DIAG_MESSAGE_HINT);
   auto message = joined(server_error_prefix, field(PG_DIAG_MESSAGE_PRIMARY), " (", error_state_, ')',
                         detail.empty() ? "" : ": ", detail);
@@ -175,16 +227,17 @@ error pg_connection::failure(const pg_result* of) {
 
 // False: the time is over.
 result<bool> pg_connection::wait(clock::time_point until, bool for_writing) {
-  pollfd watched{PQsocket(connection_.get()), static_cast<short>(POLLIN | (for_writing ? POLLOUT : 0)), 0};
+  pollfd watched{libpq().socket(connection_.get()), static_cast<short>(POLLIN | (for_writing ? POLLOUT : 0)),
+                 0};
   if (watched.fd < 0) return failure();
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - clock::now());
   if (::poll(&watched, 1, static_cast<int>(std::max<int64_t>(0, left.count()))) == 0) return false;
-  if (PQconsumeInput(connection_.get()) == 0) return failure();
+  if (libpq().consumeInput(connection_.get()) == 0) return failure();
   return true;
 }
 
 result<void> pg_connection::flush() {
-  for (int status = 0; (status = PQflush(connection_.get())) != 0;) {
+  for (int status = 0; (status = libpq().flush(connection_.get())) != 0;) {
     if (status < 0) return failure();
     PESSOA_TRY(const bool is_ready, wait(clock::now() + answer_time_max, true));
     if (!is_ready)
@@ -194,13 +247,13 @@ result<void> pg_connection::flush() {
 }
 
 result<pg_rows> pg_connection::next_result() {
-  while (PQisBusy(connection_.get()) != 0) {
+  while (libpq().isBusy(connection_.get()) != 0) {
     PESSOA_TRY(const bool is_ready, wait(clock::now() + answer_time_max, false));
     if (!is_ready)
       return unavailable(joined("PostgreSQL has not answered for ", answer_time_max.count(),
                                 " s; it may wait for a lock or an open transaction"));
   }
-  return pg_rows{PQgetResult(connection_.get())};
+  return pg_rows{libpq().getResult(connection_.get())};
 }
 
 // -- statements ---
@@ -210,15 +263,15 @@ result<pg_rows> pg_connection::query(const std::string& sql, const std::vector<s
   std::vector<const char*> values(parameters.size());
   std::ranges::transform(parameters, values.begin(), &std::string::c_str);
   auto* raw = connection_.get();
-  const int sent = values.empty() ? PQsendQuery(raw, sql.c_str())
-                                  : PQsendQueryParams(raw, sql.c_str(), static_cast<int>(values.size()),
-                                                      nullptr, values.data(), nullptr, nullptr, 0);
+  const int sent = values.empty() ? libpq().sendQuery(raw, sql.c_str())
+                                  : libpq().sendQueryParams(raw, sql.c_str(), static_cast<int>(values.size()),
+                                                            nullptr, values.data(), nullptr, nullptr, 0);
   if (sent == 0) return failure();
   PESSOA_CHECK(flush());
   for (result<pg_rows> last = pg_rows{};;) {
     PESSOA_TRY(auto next, next_result());
     if (!next.result_) return last;
-    const auto status = PQresultStatus(next.result_.get());
+    const auto status = libpq().resultStatus(next.result_.get());
     if (status == PGRES_COPY_BOTH) return next;
     if (last)
       last = status == PGRES_FATAL_ERROR || status == PGRES_BAD_RESPONSE
@@ -228,14 +281,15 @@ result<pg_rows> pg_connection::query(const std::string& sql, const std::vector<s
 }
 
 result<void> pg_connection::begin_rows(const std::string& sql) {
-  if (PQsendQuery(connection_.get(), sql.c_str()) == 0 || PQsetSingleRowMode(connection_.get()) == 0)
+  if (libpq().sendQuery(connection_.get(), sql.c_str()) == 0
+      || libpq().setSingleRowMode(connection_.get()) == 0)
     return failure();
   return flush();
 }
 
 result<pg_rows> pg_connection::next_row() {
   PESSOA_TRY(auto next, next_result());
-  const auto status = PQresultStatus(next.result_.get());
+  const auto status = libpq().resultStatus(next.result_.get());
   if (status == PGRES_SINGLE_TUPLE) return next;
   if (status != PGRES_TUPLES_OK) return failure(next.result_.get());
   return next_result();
@@ -246,13 +300,13 @@ result<pg_rows> pg_connection::next_row() {
 result<std::optional<std::string_view>> pg_connection::receive(clock::time_point until) {
   for (;;) {
     char* data = nullptr;
-    const int size = PQgetCopyData(connection_.get(), &data, 1);
+    const int size = libpq().getCopyData(connection_.get(), &data, 1);
     message_.reset(data);
     if (size > 0) return std::optional{std::string_view{data, static_cast<size_t>(size)}};
     if (size < -1) return failure();
     if (size == -1) {
       PESSOA_TRY(const auto ended, next_result());
-      const bool has_failed = PQresultStatus(ended.result_.get()) == PGRES_FATAL_ERROR;
+      const bool has_failed = libpq().resultStatus(ended.result_.get()) == PGRES_FATAL_ERROR;
       return has_failed ? failure(ended.result_.get()) : unavailable("PostgreSQL has ended the replication");
     }
     if (clock::now() >= until) return std::optional<std::string_view>{};
@@ -264,7 +318,7 @@ result<std::optional<std::string_view>> pg_connection::receive(clock::time_point
 }
 
 result<void> pg_connection::send(std::string_view message) {
-  if (PQputCopyData(connection_.get(), message.data(), static_cast<int>(message.size())) != 1)
+  if (libpq().putCopyData(connection_.get(), message.data(), static_cast<int>(message.size())) != 1)
     return failure();
   return flush();
 }

@@ -1,6 +1,5 @@
 // Upserts and deletions. Each transaction first moves the partition's row of pessoa_offsets, which fences a worker that is late.
 #include "client/worker/remedy.hpp"
-#include "connect/command/config_file.hpp"
 #include "connect/connectors/built_in.hpp"
 #include "connect/connectors/postgres/capture_rules.hpp"
 #include "connect/connectors/postgres/column_types.hpp"
@@ -8,6 +7,7 @@
 #include "connect/connectors/postgres/pgoutput.hpp"
 #include "connect/connectors/postgres/row_writer.hpp"
 #include "connect/runtime/appending_sink.hpp"
+#include "connect/runtime/stored_state.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/row_headers.hpp"
