@@ -19,6 +19,7 @@
 #include "bench/support/command.hpp"
 #include "bench/support/failover_witness.hpp"
 #include "bench/support/percentile.hpp"
+#include "schema/seams/process_posix.hpp"
 
 #include <pessoa/admin.hpp>
 
@@ -83,7 +84,7 @@ struct figures {
 class busy_cores {
 public:
   busy_cores() {
-    for (unsigned i = 0; i < std::max(1u, std::thread::hardware_concurrency()); ++i)
+    for (unsigned i = 0; i < pessoa::usable_cpus(); ++i)
       threads_.emplace_back([this] {
         while (!ending_) {
         }

@@ -3,8 +3,13 @@ set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
-# In somebody else's project a warning is no error: their flags and compiler may see what ours do not.
-add_compile_options(-Wall -Wextra $<$<BOOL:${PROJECT_IS_TOP_LEVEL}>:-Werror> -Wno-missing-field-initializers)
+# Warnings are errors only with the compilers that we test, and not in somebody else's project: other compilers and flags may
+# see what ours do not.
+add_compile_options(-Wall -Wextra)
+if(PROJECT_IS_TOP_LEVEL AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|GNU 14|Clang 14)[.]")
+  add_compile_options(-Werror)
+endif()
+add_compile_options(-Wno-missing-field-initializers)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # -Wthread-safety checks the annotations of schema/base/mutex.hpp; -beta adds the lock order.
   add_compile_options(-Wno-missing-braces -Wthread-safety -Wthread-safety-beta)

@@ -18,10 +18,10 @@ std::string to_string(const host_port& address) {
 
 result<host_port> parse_host_port(std::string_view text) {
   auto refuse = [&](const std::string& why) -> result<host_port> {
-    return {ec::invalid_argument, quoted(text) + " is not HOST:PORT: " + why};
+    return {ec::invalid_argument, pessoa::quoted(text) + " is not HOST:PORT: " + why};
   };
   if (const auto scheme = text.find("://"); scheme != std::string_view::npos)
-    return refuse("leave out " + quoted(text.substr(0, scheme + 3)));
+    return refuse("leave out " + pessoa::quoted(text.substr(0, scheme + 3)));
   std::string_view host, port;
   if (text.starts_with('[')) {
     auto end = text.find(']');

@@ -52,7 +52,7 @@ std::string normalized(config_type type, std::string_view value) {
 
 result<setting_kind> check_ignored(const ignored_config_key& key, std::string_view given) {
   const auto refuse = [&](std::string_view why) {
-    return error{ec::invalid_config, joined(key.name, '=', quoted(given), " is not ", why)};
+    return error{ec::invalid_config, joined(key.name, '=', pessoa::quoted(given), " is not ", why)};
   };
   const auto value = normalized(key.type, given);
   if (value.size() > ignored_value_bytes_max) return refuse("shorter than 32 KiB");

@@ -29,7 +29,7 @@ bool take_separator(std::string_view& rest, char separator) {
 result<schema_guard> schema_guard::parse(std::string_view setting, std::string_view text) {
   const auto malformed = [&] {
     return error{ec::invalid_config,
-                 joined(setting, '=', quoted(text),
+                 joined(setting, '=', pessoa::quoted(text),
                         " is not REVISION:ID,ID,...; `pessoa schema require TOPIC` sets it")};
   };
   schema_guard guard;

@@ -33,7 +33,8 @@ result<std::string> setting_without_unit(std::string_view key, std::string_view 
   if (value == "unlimited") return unlimited_value(key);
   const auto number = unit == setting_unit::bytes ? parse_size(value) : parse_milliseconds(value);
   if (number) return std::to_string(*number);
-  return {ec::invalid_config, std::string{key} + '=' + quoted(value) + " is " + number.error().message};
+  return {ec::invalid_config,
+          std::string{key} + '=' + pessoa::quoted(value) + " is " + number.error().message};
 }
 
 std::string setting_with_unit(std::string_view key, std::string_view value) {

@@ -22,7 +22,7 @@ result<int64_t> parse_number(std::string_view key, std::string_view text, int64_
     std::string range = high == no_maximum ? "of at least " + std::to_string(low)
                                            : "from " + std::to_string(low) + " to " + std::to_string(high);
     return error{ec::invalid_config,
-                 std::string{key} + '=' + quoted(text) + " is not a whole number " + range};
+                 std::string{key} + '=' + pessoa::quoted(text) + " is not a whole number " + range};
   };
   auto digits = text;
   if (digits.size() > 1 && digits[0] == '+' && digits[1] != '-') digits.remove_prefix(1);
@@ -71,7 +71,7 @@ result<void> set_timestamp_type(topic_config& config, std::string_view name, std
     config.message_timestamp_type = timestamp_type::log_append_time;
   } else {
     return error{ec::invalid_config,
-                 std::string{name} + '=' + quoted(text) + " is neither CreateTime nor LogAppendTime"};
+                 std::string{name} + '=' + pessoa::quoted(text) + " is neither CreateTime nor LogAppendTime"};
   }
   return {};
 }
@@ -88,8 +88,8 @@ result<void> set_cleanup_policy(topic_config& config, std::string_view name, std
     auto comma = std::min(rest.find(','), rest.size());
     auto word = trim_setting(rest.substr(0, comma));
     if (word != "compact" && word != "delete")
-      return error{ec::invalid_config,
-                   std::string{name} + '=' + quoted(text) + " is not delete, compact or compact,delete"};
+      return error{ec::invalid_config, std::string{name} + '=' + pessoa::quoted(text)
+                                           + " is not delete, compact or compact,delete"};
     (word == "compact" ? compact : remove) = true;
     if (comma == rest.size()) break;
     rest.remove_prefix(comma + 1);
@@ -110,7 +110,8 @@ result<void> set_dirty_ratio(topic_config& config, std::string_view name, std::s
   auto* end = text.data() + text.size();
   auto [stopped, problem] = std::from_chars(text.data(), end, ratio);
   if (problem != std::errc{} || stopped != end || !(ratio >= 0 && ratio <= 1))
-    return error{ec::invalid_config, std::string{name} + '=' + quoted(text) + " is not a number from 0 to 1"};
+    return error{ec::invalid_config,
+                 std::string{name} + '=' + pessoa::quoted(text) + " is not a number from 0 to 1"};
   config.min_cleanable_dirty_ratio = ratio;
   return {};
 }
@@ -144,7 +145,7 @@ result<void> set_leader_rack(topic_config& config, std::string_view name, std::s
   constexpr size_t rack_bytes_max = 512; // as that of a node
   const auto is_control = [](unsigned char c) { return c < ' ' || c == '\x7f'; };
   if (text.size() > rack_bytes_max || std::ranges::any_of(text, is_control))
-    return error{ec::invalid_config, std::string{name} + '=' + quoted(text)
+    return error{ec::invalid_config, std::string{name} + '=' + pessoa::quoted(text)
                                          + " is not a rack: at most 512 bytes, without control characters"};
   config.leader_rack = text;
   return {};
@@ -152,7 +153,8 @@ result<void> set_leader_rack(topic_config& config, std::string_view name, std::s
 
 result<void> set_remote_storage(topic_config& config, std::string_view name, std::string_view text) {
   if (text != "true" && text != "false")
-    return error{ec::invalid_config, std::string{name} + '=' + quoted(text) + " is not true or false"};
+    return error{ec::invalid_config,
+                 std::string{name} + '=' + pessoa::quoted(text) + " is not true or false"};
   config.remote_storage = text == "true";
   return {};
 }
@@ -163,7 +165,7 @@ row fixed(topic_config_key key) {
   auto set = [](topic_config&, std::string_view name, std::string_view text) -> result<void> {
     if (text == Value) return {};
     auto& kafkas = find_key(name)->ignored;
-    auto what = std::string{name} + '=' + quoted(text);
+    auto what = std::string{name} + '=' + pessoa::quoted(text);
     if (std::find(kafkas.begin(), kafkas.end(), text) != kafkas.end())
       return error{ec::invalid_config, what + " is not supported: Kafka's values other than "
                                            + std::string{Value} + " are not implemented yet"};
@@ -178,7 +180,7 @@ result<void> check_compression_type(topic_config& /*config*/, std::string_view n
   const auto* key = find_key(name);
   if (text == producer || std::ranges::count(key->ignored, text) > 0) return {};
   return error{ec::invalid_config,
-               std::string{name} + '=' + quoted(text) + " is not " + std::string{key->type}};
+               std::string{name} + '=' + pessoa::quoted(text) + " is not " + std::string{key->type}};
 }
 
 // All about each setting but its default, which topic_config.hpp has. In order of name.
@@ -403,7 +405,7 @@ error unknown(std::string_view key) {
   if (find_ignored_config_key(key) != nullptr)
     return {ec::invalid_config,
             std::string{key} + " is a setting of Kafka that has no effect here yet: leave it out"};
-  auto text = "no topic setting is called " + quoted(key);
+  auto text = "no topic setting is called " + pessoa::quoted(key);
   if (auto near = nearest(key, names); !near.empty()) text.append(", did you mean ").append(near).append("?");
   return {ec::invalid_config, std::move(text)};
 }

@@ -36,7 +36,7 @@ size_t edits(std::string_view a, std::string_view b, size_t most) {
 
 result<void> check_topic_name(std::string_view text) {
   auto refuse = [text](std::string_view why) {
-    return error{ec::invalid_topic_name, "topic name " + quoted(text) + ' ' + std::string{why}};
+    return error{ec::invalid_topic_name, "topic name " + pessoa::quoted(text) + ' ' + std::string{why}};
   };
   if (text.empty()) return refuse("is empty");
   if (text.size() > topic_name_bytes_max)
@@ -45,7 +45,8 @@ result<void> check_topic_name(std::string_view text) {
   if (text == "." || text == "..") return refuse("is reserved");
   auto bad = std::find_if_not(text.begin(), text.end(), letter_of_a_name);
   if (bad != text.end())
-    return refuse("has " + quoted({&*bad, 1}) + " at position " + std::to_string(bad - text.begin() + 1));
+    return refuse("has " + pessoa::quoted({&*bad, 1}) + " at position "
+                  + std::to_string(bad - text.begin() + 1));
   return {};
 }
 

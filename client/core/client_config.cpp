@@ -311,14 +311,15 @@ const row* find(std::string_view key) {
 }
 
 error bad_value(const row& r, std::string_view value, const std::string& wanted) {
-  return {ec::invalid_config, std::string{r.info.name} + " is " + quoted(value) + ", must be " + wanted};
+  return {ec::invalid_config,
+          std::string{r.info.name} + " is " + pessoa::quoted(value) + ", must be " + wanted};
 }
 
 error unknown_key(std::string_view key) {
   std::vector<std::string_view> names;
   for (auto& r : table())
     names.push_back(r.info.name);
-  error e{ec::invalid_config, "there is no setting " + quoted(key)};
+  error e{ec::invalid_config, "there is no setting " + pessoa::quoted(key)};
   auto near = nearest(key, names);
   e.hint =
       near.empty() ? "docs/reference/client-settings.md lists the settings" : "did you mean '" + near + "'?";
@@ -333,7 +334,7 @@ result<std::string> check_number(const row& r, std::string_view value) {
     const auto scaled = r.type == kind::ms ? parse_milliseconds(value) : parse_size(value);
     // In the message, because tools that read a file of settings pass on no hint.
     refusal.message +=
-        "; " + quoted(value) + " is " + (scaled ? std::to_string(*scaled) : scaled.error().message);
+        "; " + pessoa::quoted(value) + " is " + (scaled ? std::to_string(*scaled) : scaled.error().message);
     if (!scaled) return refusal;
     number = *scaled;
   } else {

@@ -2,6 +2,7 @@
 
 #include "client/rpc/wire_words.hpp"
 #include "schema/internal_topics.hpp"
+#include "schema/wire/cancellation.hpp"
 #include "schema/wire/convert.hpp"
 
 #include <algorithm>
@@ -48,7 +49,7 @@ result<bool> done(const Answer& answer) {
 } // namespace
 
 // Receives the node's calls to this member.
-class group_engine::listener final : public wire::GroupListener::Server {
+class group_engine::listener final : public cancellable_server<wire::GroupListener> {
 public:
   listener(std::weak_ptr<group_engine> to, uint64_t life) : to_(std::move(to)), life_(life) {}
 
@@ -59,7 +60,7 @@ public:
   kj::Promise<void> revoke(RevokeContext context) override {
     auto to = to_.lock();
     if (!to) return kj::READY_NOW;
-    context.allowCancellation();
+    allow_cancellation(context);
     return to->revoked(life_, context.getParams());
   }
   kj::Promise<void> end(EndContext context) override {

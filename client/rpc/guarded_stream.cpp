@@ -85,7 +85,7 @@ result<void> frame_guard::feed(const uint8_t* data, size_t size) {
       if (text == "SSH-") return foreign("answers in SSH");
       if (load_le<uint32_t>(word_) >= segments_max)
         return foreign("does not speak Cap'n Proto; it began with "
-                       + quoted({reinterpret_cast<const char*>(word_), word_bytes_}));
+                       + pessoa::quoted({reinterpret_cast<const char*>(word_), word_bytes_}));
     }
     if (word_bytes_ < sizeof word_) continue;
     word_bytes_ = 0;

@@ -66,7 +66,7 @@ result<std::shared_ptr<producer_engine::topic_sink>> producer_engine::find(std::
       }
       here->take_metadata();
     });
-  return {ec::overloaded, "the metadata of topic " + quoted(topic) + " is being fetched"};
+  return {ec::overloaded, "the metadata of topic " + pessoa::quoted(topic) + " is being fetched"};
 }
 
 result<producer_engine::sink_ptr> producer_engine::choose(topic_sink& topic, const record_ref& record,
@@ -140,7 +140,7 @@ result<void> producer_engine::append(std::string_view topic, const record_ref& r
       buffered_.fetch_sub(charge);
       if (closed_) return {ec::shutting_down, "the producer was closed"};
       if (!sink->gone) return outside_transaction();
-      return {ec::overloaded, "topic " + quoted(topic) + " is being replaced"};
+      return {ec::overloaded, "topic " + pessoa::quoted(topic) + " is being replaced"};
     }
     if (!sink->queue.fits(bytes)) { // max.message.bytes was lowered this moment
       buffered_.fetch_sub(charge);

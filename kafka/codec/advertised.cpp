@@ -55,13 +55,13 @@ result<advertised_apis> advertised_apis::limited(std::string_view text) {
 result<void> advertised_apis::limit(std::string_view part) {
   auto equals = part.find('=');
   if (equals == std::string_view::npos)
-    return {ec::invalid_config, quoted(part) + " is not API=VERSION or API=off"};
+    return {ec::invalid_config, pessoa::quoted(part) + " is not API=VERSION or API=off"};
   auto name = part.substr(0, equals), value = part.substr(equals + 1);
   if (value == "off") return hide(name);
   int16_t version = -1;
   auto [end, wrong] = std::from_chars(value.data(), value.data() + value.size(), version);
   if (wrong != std::errc{} || end != value.data() + value.size())
-    return {ec::invalid_config, quoted(part) + " is not API=VERSION or API=off"};
+    return {ec::invalid_config, pessoa::quoted(part) + " is not API=VERSION or API=off"};
   return cap(name, version);
 }
 
@@ -71,7 +71,7 @@ result<advertised_api*> advertised_apis::named(std::string_view name) {
   std::vector<std::string_view> names;
   for (auto& entry : apis_)
     names.push_back(entry.api->name);
-  auto text = "there is no advertised API " + quoted(name);
+  auto text = "there is no advertised API " + pessoa::quoted(name);
   if (auto near = nearest(name, names); !near.empty())
     text.append(", did you mean ").append(near).append("?");
   return error{ec::invalid_config, std::move(text)};

@@ -50,7 +50,7 @@ kj::Promise<answer> api_versions_handler::handle(exchange x, api_versions_reques
   api_versions_response out;
   if (x.version >= 3) {
     if (is_software_name(asked.client_software_name) && is_software_name(asked.client_software_version))
-      x.from->software = quoted(asked.client_software_name + " " + asked.client_software_version);
+      x.from->software = pessoa::quoted(asked.client_software_name + " " + asked.client_software_version);
     else
       out.error_code = +number::invalid_request;
   }

@@ -44,7 +44,7 @@ std::string with_parts(std::string_view now, std::string_view change, config_ope
 
 // The value that the setting is to have.
 result<std::string> value_of(const config_change& in, const actors::topic_route& topic) {
-  if (!in.value) return error{ec::invalid_argument, quoted(in.name) + " has no value"};
+  if (!in.value) return error{ec::invalid_argument, pessoa::quoted(in.name) + " has no value"};
   if (in.operation == config_operation::set) return *in.value;
   for (auto& setting : show_settings(topic.config, topic.chosen, 1, false)) {
     if (setting.name != in.name) continue;
@@ -59,7 +59,7 @@ result<void> add(const config_change& in, const actors::topic_route& topic, int3
                  alteration& out) {
   if (in.operation < config_operation::set || in.operation > config_operation::subtract)
     return {ec::invalid_argument, "operation " + std::to_string(static_cast<int>(in.operation)) + " on "
-                                      + quoted(in.name)
+                                      + pessoa::quoted(in.name)
                                       + " is not one of set (0), delete (1), append (2), subtract (3)"};
   if (in.operation == config_operation::remove) {
     // Any name may be deleted: MirrorMaker deletes all that are at their default in a newer Kafka.
@@ -73,7 +73,7 @@ result<void> add(const config_change& in, const actors::topic_route& topic, int3
   PESSOA_TRY(auto value, value_of(in, topic));
   if (value.empty() && is_setting_name(in.name) && !classify_setting(in.name, value))
     return {ec::invalid_config,
-            quoted(in.name) + " needs a value; delete the setting to restore its default"};
+            pessoa::quoted(in.name) + " needs a value; delete the setting to restore its default"};
   // The controller trims values, and takes an empty one for a deletion.
   if (should_store(in.name, value, feature_level))
     out.config[in.name] = value.empty() ? " " : std::move(value);
@@ -92,11 +92,11 @@ bool changes_only_throttles(const resource_change& in) {
 
 result<void> check_once(const open_changes& r, const resource_change& in) {
   if (r.twice.contains({in.type, in.name}))
-    return error{ec::invalid_argument, quoted(in.name) + " is in the request twice"};
+    return error{ec::invalid_argument, pessoa::quoted(in.name) + " is in the request twice"};
   std::set<std::string_view> seen;
   for (const auto& change : in.configs)
     if (!seen.insert(change.name).second)
-      return error{ec::invalid_argument, quoted(change.name) + " is changed twice in one request"};
+      return error{ec::invalid_argument, pessoa::quoted(change.name) + " is changed twice in one request"};
   return {};
 }
 
@@ -106,8 +106,10 @@ result<peer::configure_queue> read_queue_change(const open_changes& r, const res
   for (const auto& change : in.configs) {
     const bool sets = change.operation == config_operation::set;
     if (!sets && change.operation != config_operation::remove)
-      return error{ec::invalid_config, quoted(change.name) + " is not a list: it can only be set or deleted"};
-    if (sets && !change.value) return error{ec::invalid_argument, quoted(change.name) + " has no value"};
+      return error{ec::invalid_config,
+                   pessoa::quoted(change.name) + " is not a list: it can only be set or deleted"};
+    if (sets && !change.value)
+      return error{ec::invalid_argument, pessoa::quoted(change.name) + " has no value"};
     out.changes[change.name] = sets ? *change.value : "";
   }
   return out;

@@ -35,17 +35,18 @@ std::optional<refusal> refuse(const open_request& r, const topic_question& in) {
     return refusal{r.x.number_of(code), {code, std::move(what)}};
   };
   if (r.twice.contains(in.name))
-    return because(ec::invalid_argument, quoted(in.name) + " is in the request twice");
+    return because(ec::invalid_argument, pessoa::quoted(in.name) + " is in the request twice");
   if (r.x.to().time().now() >= r.deadline)
-    return because(ec::timed_out, quoted(in.name) + " was not changed: the request timed out in the queue");
+    return because(ec::timed_out,
+                   pessoa::quoted(in.name) + " was not changed: the request timed out in the queue");
   auto routes = r.x.to().routes();
   auto topic = r.x.topic_for(api::rights::add_partitions, *routes, in.name);
   if (!topic) return because(topic.error().code, topic.error().message);
   auto have = (*topic)->partitions.size();
   // Fewer and too many are the controller's to refuse; as many as there are would be no error to it.
   if (in.count > 0 && static_cast<size_t>(in.count) == have)
-    return because(ec::invalid_partitions,
-                   "topic " + quoted(in.name) + " has " + std::to_string(have) + " partitions already");
+    return because(ec::invalid_partitions, "topic " + pessoa::quoted(in.name) + " has " + std::to_string(have)
+                                               + " partitions already");
   if (in.count > 0 && static_cast<size_t>(in.count) > have) return refuse_assignment(in, **topic);
   return std::nullopt;
 }

@@ -40,7 +40,7 @@ std::variant<create_topic_request, refusal> read(const open_request& r, const to
     return refusal{r.x.number_of(code), {code, std::move(what)}};
   };
   if (r.twice.contains(in.name))
-    return refuse(ec::invalid_argument, quoted(in.name) + " is in the request twice");
+    return refuse(ec::invalid_argument, pessoa::quoted(in.name) + " is in the request twice");
   create_topic_request out;
   out.name = in.name;
   out.validate_only = r.asked.validate_only;
@@ -57,7 +57,7 @@ std::variant<create_topic_request, refusal> read(const open_request& r, const to
     out.replicas = static_cast<int32_t>(out.assignment.front().replicas.size());
   } // Defaults came with version 4 (KIP-464), but Kafka takes them in every version, and kafkajs sends them in 3.
   for (auto& setting : in.configs) {
-    if (!setting.value) return refuse(ec::invalid_config, quoted(setting.name) + " has no value");
+    if (!setting.value) return refuse(ec::invalid_config, pessoa::quoted(setting.name) + " has no value");
     if (should_store(setting.name, *setting.value, r.x.to().routes()->feature_level))
       out.config[setting.name] = *setting.value;
   }
@@ -113,7 +113,8 @@ kj::Promise<void> create_next(const std::shared_ptr<open_request>& r) {
     if (auto* refused = std::get_if<refusal>(&made)) {
       refuse(*r, out, refused->code, refused->why);
     } else if (r->x.to().time().now() >= r->deadline) {
-      error late{ec::timed_out, quoted(in.name) + " was not created: the request timed out in the queue"};
+      error late{ec::timed_out,
+                 pessoa::quoted(in.name) + " was not created: the request timed out in the queue"};
       refuse(*r, out, r->x.number_of(late.code), late);
     } else {
       auto request = std::get<create_topic_request>(std::move(made));

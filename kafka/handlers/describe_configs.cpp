@@ -143,7 +143,7 @@ result<void> describe_node(const exchange& x, const describe_configs_request& as
   auto parsed = std::from_chars(in.resource_name.data(), end, id);
   auto found = routes.nodes.find(node_id{id});
   if (parsed.ec != std::errc{} || parsed.ptr != end || found == routes.nodes.end())
-    return {ec::invalid_argument, "there is no broker " + quoted(in.resource_name)};
+    return {ec::invalid_argument, "there is no broker " + pessoa::quoted(in.resource_name)};
   describe(x, asked, in, found->second, broker_addresses(x, routes), out);
   return {};
 }

@@ -1,5 +1,6 @@
 #include "node/kafka/kafka_frame_reader.hpp"
 
+#include "node/stream/foreign_protocol.hpp"
 #include "schema/base/assert.hpp"
 #include "schema/base/endian.hpp"
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/rpc/caller.hpp"
+#include "schema/wire/cancellation.hpp"
 
 #include <capnp/schema.h>
 
@@ -16,7 +17,7 @@ bool admit_call(rpc_caller& caller, const capnp::InterfaceSchema& interface, uin
 
 // The base of every capability behind the login.
 template <class Interface>
-class guarded_server : public Interface::Server {
+class guarded_server : public cancellable_server<Interface> {
 public:
   // The derived class keeps `caller` alive.
   explicit guarded_server(rpc_caller& caller, std::string group = {})
@@ -27,7 +28,7 @@ public:
     if (!guarded_.to.who().is_unrestricted() && interface == capnp::typeId<Interface>()
         && !admit_call(guarded_, capnp::Schema::from<Interface>(), method, guarded_group_, call))
       return {kj::READY_NOW, false};
-    return Interface::Server::dispatchCall(interface, method, call);
+    return cancellable_server<Interface>::dispatchCall(interface, method, call);
   }
 
 private:

@@ -6,6 +6,7 @@
 #include "node/rpc/queue_work.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
+#include "schema/wire/cancellation.hpp"
 
 namespace pessoa::node {
 
@@ -153,7 +154,7 @@ public:
     if (auto reads = caller_->check_reads_responses(); !reads) return fail(context, reads.error());
     if (auto leader = caller_->leader_elsewhere(asked->topic, asked->partition);
         leader && !locality_of(*asked).in_rack) {
-      context.allowCancellation();
+      allow_cancellation(context);
       auto relayed =
           caller_->others.sessions().ask(leader, context, relay_timeout(*asked), ec::leader_not_available,
                                          [context](wire::Session::Client there) mutable {
@@ -168,7 +169,7 @@ public:
     if (!place) return fail(context, place.error());
 
     context.releaseParams();
-    context.allowCancellation();
+    allow_cancellation(context);
     return read(*asked)
         .then([this, context](result<fetch_kind::value> got) mutable {
           if (!got) return refuse(context, got.error());
@@ -195,7 +196,7 @@ public:
     auto asked = read_fetch_records_request(context.getParams().getRequest());
     if (!asked) return fail(context, asked.error());
     if (auto reads = caller_->check_reads_responses(); !reads) return fail(context, reads.error());
-    context.allowCancellation();
+    allow_cancellation(context);
     auto range = asked->batches;
     if (auto leader = caller_->leader_elsewhere(range.topic, range.partition))
       return caller_->others.sessions()

@@ -3,6 +3,7 @@
 #include "api/bridge.hpp"
 #include "node/rpc/translate.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/wire/cancellation.hpp"
 
 namespace pessoa::node {
 
@@ -85,7 +86,7 @@ kj::Promise<void> forward(rpc_caller& caller, events_context context, node_id no
 } // namespace
 
 kj::Promise<void> serve_events(const std::shared_ptr<rpc_caller>& caller, events_context context) {
-  context.allowCancellation();
+  allow_cancellation(context);
   auto parked = caller->park();
   if (!parked) return fail(context, parked.error());
   const node_id node{context.getParams().getNode()};

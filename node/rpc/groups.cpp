@@ -9,6 +9,7 @@
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
 #include "schema/records/consumer_assignment.hpp"
+#include "schema/wire/cancellation.hpp"
 #include "schema/wire/convert.hpp"
 
 namespace pessoa::node {
@@ -168,7 +169,7 @@ kj::Promise<void> delete_group(rpc_caller& caller, delete_group_context context)
 
 kj::Promise<void> seek_group(rpc_caller& caller, seek_group_context context) {
   auto id = text_of(context.getParams().getGroup());
-  context.allowCancellation();
+  allow_cancellation(context);
   return ensure_coordinator(caller, id)
       .then([&caller, id, context](coordinator_route route) mutable -> kj::Promise<void> {
         if (!route) return fail(context, route.error());

@@ -8,6 +8,7 @@
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 #include "protocol/group/group_member.hpp"
+#include "schema/wire/cancellation.hpp"
 
 namespace pessoa::node {
 
@@ -90,7 +91,7 @@ public:
     if (auto known = api::resolve_offsets(*offsets, *to_->routes()); !known)
       return fail(context, known.error());
     context.releaseParams();
-    context.allowCancellation();
+    allow_cancellation(context);
     member_.heard(now());
     // One after the other, so that commits keep their order.
     auto before = committed_.addBranch();
@@ -379,7 +380,7 @@ kj::Promise<void> join_group(const std::shared_ptr<rpc_caller>& caller, join_gro
   if (auto level = asked->bundles.empty() ? result<void>{} : api::check_upgraded(*caller->to.routes());
       !level)
     return fail(context, level.error());
-  context.allowCancellation();
+  allow_cancellation(context);
   auto routed = ensure_coordinator(*caller, asked->group);
   return routed.then([caller, context,
                       asked = std::move(*asked)](coordinator_route route) mutable -> kj::Promise<void> {

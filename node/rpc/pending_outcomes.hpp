@@ -10,6 +10,7 @@
 
 #include "node/rpc/caller.hpp"
 #include "node/rpc/translate.hpp"
+#include "schema/wire/cancellation.hpp"
 
 #include <deque>
 
@@ -44,7 +45,7 @@ public:
       return fail(context, {ec::invalid_argument, "an earlier call of `next` has no response yet"});
     if (open_ == 0 && ready_.empty())
       return fail(context, {ec::invalid_argument, "all outcomes were sent already"});
-    context.allowCancellation();
+    allow_cancellation(context);
     responding_ = true;
     expiry_ = nullptr;
     auto done = kj::defer([this] {
@@ -69,7 +70,7 @@ private:
   static constexpr duration unclaimed_max = std::chrono::seconds{30};
   static constexpr size_t entry_bytes = 512; // beside its data; enough for most errors
 
-  using rest_server = typename Kind::outcomes::Rest::Server;
+  using rest_server = cancellable_server<typename Kind::outcomes::Rest>;
   class handle final : public rest_server {
   public:
     explicit handle(kj::Own<pending_outcomes> outcomes) : outcomes_(kj::mv(outcomes)) {}

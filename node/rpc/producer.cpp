@@ -4,6 +4,7 @@
 #include "node/rpc/pending_outcomes.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
+#include "schema/wire/cancellation.hpp"
 
 namespace pessoa::node {
 
@@ -72,7 +73,7 @@ private:
   kj::Promise<void> submit(Context& context, const produce_target& to, byte_view data) {
     auto request = request_for(to, data);
     context.releaseParams();
-    return send_within_quota(std::move(request), to.at_least, [&] { context.allowCancellation(); })
+    return send_within_quota(std::move(request), to.at_least, [&] { allow_cancellation(context); })
         .then([context](result<produced> stored) mutable {
           if (!stored) return refuse(context, stored.error());
           produce_kind::write(*stored, context.getResults().initResult());

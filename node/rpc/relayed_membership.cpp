@@ -3,6 +3,7 @@
 #include "node/rpc/call_rights.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
+#include "schema/wire/cancellation.hpp"
 
 namespace pessoa::node {
 
@@ -50,7 +51,7 @@ private:
   kj::Promise<void> forward(Context context, capnp::Request<Params, Results> request, duration timeout,
                             ec if_lost) {
     if (ended_) return fail(context, coordinator_lost(ec::not_leader));
-    context.allowCancellation();
+    allow_cancellation(context);
     kj::Promise<capnp::Response<Results>> sent = request.send();
     return caller_->to.loop()
         .timer()

@@ -10,6 +10,7 @@
 #include "node/rpc/transactions.hpp"
 #include "node/rpc/translate.hpp"
 #include "schema/internal_topics.hpp"
+#include "schema/wire/cancellation.hpp"
 
 namespace pessoa::node {
 
@@ -51,7 +52,7 @@ public:
     auto read = read_metadata_request(context.getParams().getRequest());
     if (!read) return fail(context, read.error());
     context.releaseParams();
-    context.allowCancellation();
+    allow_cancellation(context);
     auto asked = std::make_shared<const metadata_request>(std::move(*read));
     auto place = caller_->park();
     if (!place) return fail(context, place.error());

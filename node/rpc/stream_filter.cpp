@@ -1,5 +1,6 @@
 #include "node/rpc/stream_filter.hpp"
 
+#include "node/stream/foreign_protocol.hpp"
 #include "node/stream/linger.hpp"
 #include "schema/base/assert.hpp"
 

@@ -6,6 +6,7 @@
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/wire/cancellation.hpp"
 
 #include <capnp/any.h>
 
@@ -171,7 +172,7 @@ kj::Promise<void> init_transactions(
     rpc_caller& caller,
     capnp::CallContext<wire::Session::InitTransactionsParams, wire::Session::InitTransactionsResults>
         context) {
-  context.allowCancellation();
+  allow_cancellation(context);
   const protocol::init_transactions request{text_of(context.getParams().getTransactionalId()),
                                             context.getParams().getTimeoutMs()};
   return ensure_coordinator(caller, request.id, transactions_topic)
@@ -192,7 +193,7 @@ kj::Promise<void> init_transactions(
 kj::Promise<void> end_transaction(
     rpc_caller& caller,
     capnp::CallContext<wire::Session::EndTransactionParams, wire::Session::EndTransactionResults> context) {
-  context.allowCancellation();
+  allow_cancellation(context);
   const auto in = context.getParams();
   const protocol::end_transaction request{text_of(in.getTransactionalId()), read_producer(in.getProducer()),
                                           in.getCommit(), true};
@@ -210,7 +211,7 @@ kj::Promise<void> end_transaction(
 kj::Promise<void> send_offsets(
     rpc_caller& caller,
     capnp::CallContext<wire::Session::SendOffsetsParams, wire::Session::SendOffsetsResults> context) {
-  context.allowCancellation();
+  allow_cancellation(context);
   const auto in = context.getParams();
   const auto producer = read_producer(in.getProducer());
   auto offsets = read_group_positions(in.getOffsets());
@@ -246,7 +247,7 @@ kj::Promise<void> send_offsets(
 kj::Promise<void> stable_offsets(
     rpc_caller& caller,
     capnp::CallContext<wire::Session::StableOffsetsParams, wire::Session::StableOffsetsResults> context) {
-  context.allowCancellation();
+  allow_cancellation(context);
   const auto request = read_stable_fetch(context.getParams(), *caller.to.routes());
   if (!request) return fail(context, request.error());
   auto answer = [context](const result<protocol::group_answer>& done) mutable {
@@ -277,7 +278,7 @@ kj::Promise<void> stable_offsets(
 kj::Promise<void> list_transactions(
     rpc_caller& caller,
     capnp::CallContext<wire::Admin::ListTransactionsParams, wire::Admin::ListTransactionsResults> context) {
-  context.allowCancellation();
+  allow_cancellation(context);
   const auto route =
       route_to_coordinator(caller, partition_id{context.getParams().getPartition()}, transactions_topic);
   if (!route) return fail(context, route.error());
@@ -293,7 +294,7 @@ kj::Promise<void> describe_transaction(
     rpc_caller& caller,
     capnp::CallContext<wire::Admin::DescribeTransactionParams, wire::Admin::DescribeTransactionResults>
         context) {
-  context.allowCancellation();
+  allow_cancellation(context);
   const auto id = text_of(context.getParams().getTransactionalId());
   return at_coordinator(
       caller, context, route_to_coordinator(caller, id, transactions_topic), ec::leader_not_available,
@@ -311,7 +312,7 @@ kj::Promise<void> describe_transaction(
 kj::Promise<void> abort_transaction(
     rpc_caller& caller,
     capnp::CallContext<wire::Admin::AbortTransactionParams, wire::Admin::AbortTransactionResults> context) {
-  context.allowCancellation();
+  allow_cancellation(context);
   const auto id = text_of(context.getParams().getTransactionalId());
   return at_coordinator(
       caller, context, route_to_coordinator(caller, id, transactions_topic), ec::unknown_result,

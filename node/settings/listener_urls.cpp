@@ -17,12 +17,12 @@ result<std::string> parse_listener_name(std::string_view text) {
   if (name.empty() || name.size() > listener_name_bytes_max
       || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-") != std::string::npos)
     return error{ec::invalid_argument,
-                 quoted(text) + " is no listener name: use 1 to 32 letters, digits, '_' and '-'"};
+                 pessoa::quoted(text) + " is no listener name: use 1 to 32 letters, digits, '_' and '-'"};
   if (name == "default")
     return error{ec::invalid_argument, "the listener 'default' is set with kafka-listen"};
   // Kafka's users would take a listener of such a name for a secured one.
   if (name == "ssl" || name == "sasl_ssl" || name == "sasl_plaintext")
-    return error{ec::invalid_argument, quoted(text)
+    return error{ec::invalid_argument, pessoa::quoted(text)
                                            + " names a security protocol: choose another name, and set "
                                              "?security= to PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"};
   return name;
@@ -37,7 +37,7 @@ result<void> apply_listener_option(named_listener& listener, std::string_view op
   }
   if (key != "security")
     return error{ec::invalid_argument,
-                 "unknown option " + quoted(key) + "; there are advertise and security"};
+                 "unknown option " + pessoa::quoted(key) + "; there are advertise and security"};
   using enum listener_protocol;
   for (const auto& [name, protocol] : {std::pair{"plaintext", plaintext},
                                        {"ssl", ssl},
@@ -47,15 +47,15 @@ result<void> apply_listener_option(named_listener& listener, std::string_view op
     listener.security = protocol;
     return {};
   }
-  return error{ec::invalid_argument,
-               "security=" + quoted(value) + " is not one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"};
+  return error{ec::invalid_argument, "security=" + pessoa::quoted(value)
+                                         + " is not one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"};
 }
 
 result<named_listener> parse_listener_url(std::string_view url) {
   constexpr std::string_view separator = "://";
   const auto name_end = url.find(separator);
   if (name_end == std::string_view::npos)
-    return error{ec::invalid_argument, quoted(url) + " has no name, as in outside://0.0.0.0:9094"};
+    return error{ec::invalid_argument, pessoa::quoted(url) + " has no name, as in outside://0.0.0.0:9094"};
   named_listener out;
   PESSOA_TRY(out.name, parse_listener_name(url.substr(0, name_end)));
   const auto rest = url.substr(name_end + separator.size());
@@ -75,7 +75,7 @@ result<std::vector<named_listener>> parse_listener_urls(std::string_view text) {
   for (const auto& url : split_at(text, ',')) {
     PESSOA_TRY(auto listener, parse_listener_url(url));
     if (std::ranges::count(out, listener.name, &named_listener::name) > 0)
-      return error{ec::invalid_argument, "two listeners are called " + quoted(listener.name)};
+      return error{ec::invalid_argument, "two listeners are called " + pessoa::quoted(listener.name)};
     if (out.size() == listeners_max) return error{ec::invalid_argument, "more than 16 listeners"};
     out.push_back(std::move(listener));
   }

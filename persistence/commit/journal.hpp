@@ -36,8 +36,8 @@ public:
 
   // A log's part of a round.
   struct entry {
-    journal_record record;     // key, generation, base, end, frame_count
-    std::vector<bytes> frames; // partition_log::last_written_frames
+    journal_record record;             // key, generation, base, end, frame_count
+    std::vector<pessoa::bytes> frames; // partition_log::last_written_frames
     std::shared_ptr<segment_sync> log;
   };
   // Writes and syncs all of them. After an error the journal is over: usable() is false.

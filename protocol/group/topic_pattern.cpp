@@ -11,7 +11,7 @@ namespace pessoa::protocol {
 namespace {
 
 error invalid_pattern(std::string_view text, const std::string& reason) {
-  return {ec::invalid_argument, "the topic pattern " + quoted(text) + " " + reason};
+  return {ec::invalid_argument, "the topic pattern " + pessoa::quoted(text) + " " + reason};
 }
 
 // RE2's message is "REASON: FRAGMENT". The fragment is the client's text, so it is cut and quoted.
@@ -19,7 +19,7 @@ std::string syntax_error_of(const RE2& compiled) {
   auto reason = compiled.error().substr(0, compiled.error().find(": "));
   std::string_view fragment = compiled.error_arg();
   if (fragment.empty() || fragment == compiled.pattern()) return reason;
-  return reason + " at " + quoted(fragment);
+  return reason + " at " + pessoa::quoted(fragment);
 }
 
 } // namespace

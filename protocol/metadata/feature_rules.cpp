@@ -52,7 +52,7 @@ result<void> check_settings_readable(const std::map<std::string, std::string>& c
                                      const metadata_image& image) {
   for (const auto& [name, value] : config)
     if (image.feature_level() < feature_level_2 && !topic_config{}.set(name, value))
-      return check_level(feature_level_2, joined(name, '=', quoted(value), " can be set"), image);
+      return check_level(feature_level_2, joined(name, '=', pessoa::quoted(value), " can be set"), image);
   for (auto& setting : topic_config_keys()) {
     auto wanted = config.find(std::string{setting.name});
     if (image.feature_level() >= setting.feature_level || wanted == config.end()) continue;

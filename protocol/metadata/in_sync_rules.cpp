@@ -24,7 +24,7 @@ result<place_of_partition> find(const partition_key& key, const metadata_image& 
     return error{ec::unknown_topic_id, joined("there is no topic with the id ", key.topic)};
   if (key.index < partition_id{0} || static_cast<size_t>(key.index.value()) >= topic->partitions.size())
     return error{ec::unknown_partition,
-                 joined("topic ", quoted(topic->name), " has no partition ", key.index)};
+                 joined("topic ", pessoa::quoted(topic->name), " has no partition ", key.index)};
   return place_of_partition{topic, static_cast<size_t>(key.index.value())};
 }
 

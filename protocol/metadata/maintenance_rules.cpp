@@ -83,7 +83,7 @@ result<void> check_enough_nodes(const remove_nodes_request& request, const metad
     for (const auto& partition : image.find(id)->partitions)
       if (const auto& replicas = final_replicas(partition);
           replicas.size() > left && has_any(replicas, request.nodes))
-        return error{ec::node_needed, joined("topic ", quoted(name), " has ", replicas.size(),
+        return error{ec::node_needed, joined("topic ", pessoa::quoted(name), " has ", replicas.size(),
                                              " replicas, and ", left, left == 1 ? " node" : " nodes",
                                              " would be left: add nodes first, or pass --lower-replicas")};
   return {};

@@ -394,14 +394,14 @@ metadata_image::first_states(const std::vector<partition_assignment>& wanted,
 }
 
 result<void> metadata_image::take(const topic_created& r, metadata_index) {
-  if (r.topic.is_nil()) return wrong("topic ", quoted(r.name), " has no id");
+  if (r.topic.is_nil()) return wrong("topic ", pessoa::quoted(r.name), " has no id");
   if (find(r.topic)) return wrong("topic id ", r.topic, " exists");
-  if (find(r.name)) return wrong("topic ", quoted(r.name), " exists");
+  if (find(r.name)) return wrong("topic ", pessoa::quoted(r.name), " exists");
   PESSOA_CHECK(check_topic_name(r.name));
   if (r.wanted_replicas < 1)
-    return wrong("topic ", quoted(r.name), " wants ", r.wanted_replicas, " replicas");
+    return wrong("topic ", pessoa::quoted(r.name), " wants ", r.wanted_replicas, " replicas");
   if (r.partitions.empty() || r.partitions.size() > static_cast<size_t>(partitions_per_topic_max)) {
-    return wrong("topic ", quoted(r.name), " has ", r.partitions.size(), " partitions");
+    return wrong("topic ", pessoa::quoted(r.name), " has ", r.partitions.size(), " partitions");
   }
   PESSOA_TRY(auto settings, settings_in_force(r.name, r.config));
   PESSOA_TRY(auto partitions, first_states(r.partitions, settings));

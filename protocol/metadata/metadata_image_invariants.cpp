@@ -29,18 +29,19 @@ std::optional<std::string> metadata_image::check_invariants() const {
   for (auto& [id, topic] : topics_) {
     auto name = names_.find(topic.name);
     if (topic.id != id || name == names_.end() || name->second != id)
-      return joined("topic ", id, " is not found by its name, ", quoted(topic.name));
+      return joined("topic ", id, " is not found by its name, ", pessoa::quoted(topic.name));
     auto settings = settings_in_force(topic.name, topic.config);
     if (settings)
       settings->held_for_backup = std::ranges::any_of(
           holds_, [&](const auto& each) { return each.second.topics.contains(topic.id); });
     if (!settings || *settings != topic.settings)
-      return joined("topic ", quoted(topic.name), " has other settings than those that were made for it");
+      return joined("topic ", pessoa::quoted(topic.name),
+                    " has other settings than those that were made for it");
     if (topic.partitions.empty() || topic.partitions.size() > static_cast<size_t>(partitions_per_topic_max))
-      return joined("topic ", quoted(topic.name), " has ", topic.partitions.size(), " partitions");
+      return joined("topic ", pessoa::quoted(topic.name), " has ", topic.partitions.size(), " partitions");
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       auto& partition = topic.partitions[i];
-      auto where = joined("partition ", i, " of topic ", quoted(topic.name), ": ");
+      auto where = joined("partition ", i, " of topic ", pessoa::quoted(topic.name), ": ");
       if (auto right = check(partition); !right.ok()) return where + right.error().message;
       for (auto member : partition.isr)
         if (find_node(member)->fenced) return joined(where, "node ", member, " is fenced and in sync");

@@ -8,9 +8,11 @@ namespace pessoa::protocol {
 result<const topic_state*> topic_with(const std::string& name, partition_id partition,
                                       const metadata_image& image) {
   const auto* topic = image.find(name);
-  if (topic == nullptr) return error{ec::unknown_topic, joined("topic ", quoted(name), " does not exist")};
+  if (topic == nullptr)
+    return error{ec::unknown_topic, joined("topic ", pessoa::quoted(name), " does not exist")};
   if (image.find(partition_key{topic->id, partition}) == nullptr)
-    return error{ec::unknown_partition, joined("topic ", quoted(name), " has no partition ", partition)};
+    return error{ec::unknown_partition,
+                 joined("topic ", pessoa::quoted(name), " has no partition ", partition)};
   return topic;
 }
 

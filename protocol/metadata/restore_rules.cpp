@@ -16,7 +16,7 @@ namespace {
 result<void> check_source(const topic_state& topic, uint64_t source) {
   if (topic.restore.source == source) return {};
   return error{ec::topic_exists,
-               joined("topic ", quoted(topic.name), " exists, and is not from this backup")};
+               joined("topic ", pessoa::quoted(topic.name), " exists, and is not from this backup")};
 }
 
 result<void> check_origins(const create_topic_request& request, const metadata_image& image) {
@@ -50,8 +50,8 @@ topic_origin origin_in_bucket(const create_topic_request& request, const metadat
 result<void> check_only_topics_from(const archive_id& archive, const metadata_image& image) {
   for (const auto& [id, topic] : image.topics())
     if (!is_internal_topic(topic.name) && topic.restore.archived.archive != archive)
-      return error{ec::topic_exists,
-                   joined("topic ", quoted(topic.name), " exists, and is not from archive ", archive)};
+      return error{ec::topic_exists, joined("topic ", pessoa::quoted(topic.name),
+                                            " exists, and is not from archive ", archive)};
   return {};
 }
 
@@ -74,7 +74,7 @@ result<void> check_archived(const create_topic_request& request, const metadata_
     return error{ec::not_found, "the cluster has no archive in a bucket yet"};
   if (const auto* topic = image.find(request.name)) {
     if (topic->id == request.id && topic->restore.archived == request.archived) return {};
-    return error{ec::topic_exists, joined("topic ", quoted(request.name),
+    return error{ec::topic_exists, joined("topic ", pessoa::quoted(request.name),
                                           " exists, and differs from the one in archive ", archive)};
   }
   if (archive == image.bucket().archive)
@@ -90,20 +90,21 @@ result<metadata_records> begin_restore(const create_topic_request& request, cons
                                        random_source& random) {
   PESSOA_CHECK(check_level(feature_level_2, "a backup can be restored", image));
   if (is_internal_topic(request.name))
-    return error{ec::denied, joined("the internal topic ", quoted(request.name), " cannot be restored")};
+    return error{ec::denied,
+                 joined("the internal topic ", pessoa::quoted(request.name), " cannot be restored")};
   if (request.mirror) PESSOA_CHECK(check_level(feature_level_3, "a topic can be mirrored", image));
   PESSOA_CHECK(check_archived(request, image));
   if (const auto* topic = image.find(request.name)) {
     if (request.mirror && (!topic->restore.mirror || topic->restore.source != request.restore_source))
-      return error{ec::topic_exists,
-                   joined("topic ", quoted(request.name), " exists, and is no mirror of this source")};
+      return error{ec::topic_exists, joined("topic ", pessoa::quoted(request.name),
+                                            " exists, and is no mirror of this source")};
     PESSOA_CHECK(check_source(*topic, request.restore_source));
     if (!tells_mirror_ends(request) || !topic->restore.running) return metadata_records{};
     PESSOA_CHECK(check_origins(request, image));
     return metadata_records{origins_changed{topic->id, request.origins}};
   }
   if (tells_mirror_ends(request))
-    return error{ec::unknown_topic, joined("topic ", quoted(request.name), " does not exist")};
+    return error{ec::unknown_topic, joined("topic ", pessoa::quoted(request.name), " does not exist")};
   PESSOA_CHECK(check_origins(request, image));
   const auto wanted = std::min(request.replicas, static_cast<int32_t>(replicas_per_partition_max));
   auto fitting = request;
@@ -119,11 +120,12 @@ result<metadata_records> begin_restore(const create_topic_request& request, cons
 result<metadata_records> finish_restore(const alter_topic_request& request, const metadata_image& image) {
   const auto* topic = image.find(request.name);
   if (topic == nullptr)
-    return error{ec::unknown_topic, joined("topic ", quoted(request.name), " does not exist")};
+    return error{ec::unknown_topic, joined("topic ", pessoa::quoted(request.name), " does not exist")};
   PESSOA_CHECK(check_source(*topic, request.restore_source));
   if (!topic->restore.running) return metadata_records{};
   if (topic->restore.awaits_archive())
-    return error{ec::denied, joined("topic ", quoted(request.name), " is restored with its whole archive")};
+    return error{ec::denied,
+                 joined("topic ", pessoa::quoted(request.name), " is restored with its whole archive")};
   return metadata_records{topic_restored{topic->id}};
 }
 

@@ -98,7 +98,7 @@ void keep_newer_guards(std::map<std::string, std::string>& config, const topic_c
 
 result<const topic_state*> existing(std::string_view name, const metadata_image& image) {
   if (auto* topic = image.find(name)) return topic;
-  return refusal(ec::unknown_topic, "topic ", quoted(name), " does not exist");
+  return refusal(ec::unknown_topic, "topic ", pessoa::quoted(name), " does not exist");
 }
 
 // The lost cluster may have had more leaders after its last upload, and its clients remember them.
@@ -165,7 +165,7 @@ result<metadata_records> create_topic(const create_topic_request& request, const
                                       random_source& random) {
   PESSOA_CHECK(check_topic_name(request.name));
   if (image.find(request.name))
-    return refusal(ec::topic_exists, "topic ", quoted(request.name), " exists already");
+    return refusal(ec::topic_exists, "topic ", pessoa::quoted(request.name), " exists already");
   const auto& chosen = request.assignment;
   auto partitions = request.partitions == -1 ? 1 : request.partitions;
   if (!chosen.empty()) partitions = static_cast<int32_t>(chosen.size());
@@ -249,7 +249,7 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
     PESSOA_CHECK(check_partitions(request.partitions));
     auto have = topic->partitions.size(), want = static_cast<size_t>(request.partitions);
     if (want < have) {
-      return refusal(ec::invalid_partitions, "topic ", quoted(topic->name), " has ", have,
+      return refusal(ec::invalid_partitions, "topic ", pessoa::quoted(topic->name), " has ", have,
                      " partitions, more than the ", want, " asked for");
     }
     if (want > have && is_internal_topic(topic->name)) // a group's place follows from their number

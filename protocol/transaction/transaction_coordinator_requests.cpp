@@ -10,7 +10,7 @@ namespace pessoa::protocol {
 namespace {
 
 error unknown_id(ec code, const std::string& id) {
-  return {code, "there is no transactional id " + quoted(id)};
+  return {code, "there is no transactional id " + pessoa::quoted(id)};
 }
 
 } // namespace
@@ -126,11 +126,11 @@ void transaction_coordinator::repeat_end(request_id id, const entry& of, const e
   }
   if (repeats && record.last_result != transaction_result::fenced)
     return refuse(id,
-                  {ec::invalid_transaction_state, joined("the last transaction of ", quoted(asked.id),
+                  {ec::invalid_transaction_state, joined("the last transaction of ", pessoa::quoted(asked.id),
                                                          " was ", asked.commit ? "aborted" : "committed")});
   if (asked.from == record.current)
     return refuse(id, {ec::invalid_transaction_state,
-                       "transactional id " + quoted(asked.id) + " has no open transaction"});
+                       "transactional id " + pessoa::quoted(asked.id) + " has no open transaction"});
   refuse(id, of.state.refusal_of(asked.from));
 }
 
@@ -172,7 +172,8 @@ bool transaction_coordinator::perform(const waiting_request& from, const force_a
   }
   const auto& record = of->state.record();
   if (!of->state.is_open() && !of->state.is_used()) {
-    refuse(from.id, {ec::not_found, "transactional id " + quoted(asked.id) + " has no open transaction"});
+    refuse(from.id,
+           {ec::not_found, "transactional id " + pessoa::quoted(asked.id) + " has no open transaction"});
     return true;
   }
   if (!fence(*of, at)) return false;

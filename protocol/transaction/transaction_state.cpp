@@ -87,11 +87,11 @@ bool transaction_state::owes_below(int64_t number,
 error transaction_state::refusal_of(const producer_identity& from) const {
   const auto& current = record_.current;
   if (from.producer != current.producer && from.producer != record_.previous.producer)
-    return {ec::unknown_producer,
-            joined("transactional id ", quoted(record_.id), " does not have producer id ", from.producer)};
+    return {ec::unknown_producer, joined("transactional id ", pessoa::quoted(record_.id),
+                                         " does not have producer id ", from.producer)};
   const bool aborted_for_it = from == record_.previous && record_.last_result == transaction_result::fenced;
   return {ec::producer_fenced,
-          joined("epoch ", from.epoch, " of transactional id ", quoted(record_.id), " is over: ",
+          joined("epoch ", from.epoch, " of transactional id ", pessoa::quoted(record_.id), " is over: ",
                  aborted_for_it ? "its transaction timed out or was aborted by an operator"
                                 : "a newer one has begun")};
 }

@@ -1,6 +1,7 @@
 #include "tests/client/fake_node.hpp"
 
 #include "schema/limits.hpp"
+#include "schema/wire/cancellation.hpp"
 #include "schema/wire/convert.hpp"
 
 #include <capnp/rpc-twoparty.h>
@@ -136,12 +137,12 @@ private:
   int32_t node_;
 };
 
-class consumer_server final : public wire::Consumer::Server {
+class consumer_server final : public cancellable_server<wire::Consumer> {
 public:
   consumer_server(fake_world& world, int32_t node) : world_(world), node_(node) {}
 
   kj::Promise<void> fetch(FetchContext context) override {
-    context.allowCancellation();
+    allow_cancellation(context);
     ++world_.fetches;
     if (world_.silent.count(node_) != 0) return kj::NEVER_DONE;
     if (world_.fetch_error)
@@ -340,7 +341,7 @@ private:
   fake_world& world_;
 };
 
-class session_server final : public wire::Session::Server {
+class session_server final : public cancellable_server<wire::Session> {
 public:
   session_server(fake_world& world, int32_t node) : world_(world), node_(node) {}
 
@@ -367,7 +368,7 @@ public:
   // Waits for an index as a node does.
   kj::Promise<void> metadata(MetadataContext context) override {
     ++world_.metadata_requests;
-    context.allowCancellation();
+    allow_cancellation(context);
     return answer_when_known(context,
                              world_.loop->timer().now()
                                  + context.getParams().getRequest().getTimeoutMs() * kj::MILLISECONDS);

@@ -1,4 +1,5 @@
 #include "node/rpc/rpc_listener.hpp"
+#include "schema/wire/cancellation.hpp"
 #include "schema/wire/client.capnp.h"
 #include "tests/node/test_loop.hpp"
 
@@ -16,7 +17,7 @@ namespace {
 
 // Answers metadata with as many bytes as `timeoutMs` says; never answers `admin`; ends the connection on
 // `producer`.
-class dummy_session final : public wire::Session::Server {
+class dummy_session final : public cancellable_server<wire::Session> {
 public:
   dummy_session(std::shared_ptr<connection_context> context, std::atomic<int>& alive)
       : context_(std::move(context)), alive_(alive) {
@@ -30,7 +31,7 @@ public:
     return kj::READY_NOW;
   }
   kj::Promise<void> admin(AdminContext call) override {
-    call.allowCancellation(); // else it would live on without its connection
+    allow_cancellation(call); // else it would live on without its connection
     return kj::NEVER_DONE;
   }
   kj::Promise<void> producer(ProducerContext) override {
