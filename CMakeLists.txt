@@ -14,6 +14,10 @@ set(PESSOA_CAF_PREFIX "" CACHE PATH "A CAF core built elsewhere (scripts/setup -
 
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
+# scripts/setup touches this file when it has installed something, which CMake may not have found before.
+file(GLOB setup_stamp CONFIGURE_DEPENDS third_party/installed)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${setup_stamp})
+
 include(cmake/toolchain.cmake)
 include(cmake/dependencies.cmake)
 include(GNUInstallDirs)
@@ -34,7 +38,11 @@ if(PESSOA_FUZZ)
   add_subdirectory(tests/fuzz)
 else()
   enable_testing()
-  add_subdirectory(tests)
+  if(Catch2_FOUND)
+    add_subdirectory(tests)
+  else()
+    message(STATUS "The tests are not built: they need Catch2, which scripts/setup installs")
+  endif()
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/bench/CMakeLists.txt)
     add_subdirectory(bench)
   endif()

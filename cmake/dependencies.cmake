@@ -28,7 +28,7 @@ if(NOT PROJECT_IS_TOP_LEVEL) # the client alone needs no more
   return()
 endif()
 find_package(fmt REQUIRED)
-find_package(Catch2 2 REQUIRED)
+find_package(Catch2 QUIET) # 2 or 3, for the tests alone
 
 # leveldb::leveldb links a bare -lsnappy, which the package does not bring: name the library alone.
 find_path(LEVELDB_INCLUDE leveldb/db.h REQUIRED)

@@ -92,7 +92,8 @@ install(FILES ${CMAKE_BINARY_DIR}/generated/pessoa-config.cmake ${CMAKE_BINARY_D
 set(installed ${CMAKE_BINARY_DIR}/installed)
 add_test(NAME "install: the client's package installs"
   COMMAND ${CMAKE_COMMAND} --install ${CMAKE_BINARY_DIR} --prefix ${installed} --component client)
-set_tests_properties("install: the client's package installs" PROPERTIES FIXTURES_SETUP installed_package TIMEOUT 60 LABELS install)
+set_tests_properties("install: the client's package installs" PROPERTIES FIXTURES_SETUP installed_package TIMEOUT 60 LABELS install
+  REQUIRED_FILES "$<TARGET_FILE:pessoa_client_shared>;$<TARGET_FILE:pessoa_streams_shared>;$<TARGET_FILE:pessoa_connect_shared>")
 
 add_test(NAME "install: every public header compiles alone, against the package only"
   COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test ${CMAKE_SOURCE_DIR}/tests/install ${CMAKE_BINARY_DIR}/tests/install

@@ -8,8 +8,7 @@ pessoa_library(pessoa_sim_disk
     disk/sim_tree.cpp
   LINK pessoa_persistence)
 
-# Logs and their commit service on that disk, driven from a seed. The planted library comes whole and first, so that none
-# of the product's objects is taken in its place.
+# Logs and their commit service on that disk, driven from a seed.
 pessoa_library(pessoa_sim_storage
   SOURCES
     storage/compaction_seed.cpp
@@ -19,7 +18,7 @@ pessoa_library(pessoa_sim_storage
     storage/storage_lookups.cpp
     storage/storage_world.cpp
     storage/table_seed.cpp
-  LINK $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted> pessoa_sim_disk)
+  LINK pessoa_sim_disk pessoa_protocol)
 
 # Whole nodes in virtual time, and faults that strike them. Without planted bugs and probes: the test kit links it too.
 pessoa_library(pessoa_sim_core PLANTED PRECOMPILED pessoa_actor_headers
@@ -41,7 +40,7 @@ pessoa_library(pessoa_sim_core PLANTED PRECOMPILED pessoa_actor_headers
     world/world.cpp
   LINK pessoa_sim_disk pessoa_node)
 
-# Clients, drawn faults and checkers in that world. Planted libraries as above.
+# Clients, drawn faults and checkers in that world.
 pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
   SOURCES
     check/archived_objects.cpp
@@ -132,9 +131,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/worker_hosts.cpp
     workload/writer.cpp
     world/client_process.cpp
-  LINK
-    $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted,pessoa_actors_planted,pessoa_routing_planted,pessoa_client_planted,pessoa_streams_planted,pessoa_connect_runtime_planted,pessoa_kafka_planted,pessoa_sim_core_planted>
-    pessoa_sim_core pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_streams pessoa_connect_runtime pessoa_client)
+  LINK pessoa_sim_core pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_streams pessoa_connect_runtime pessoa_client)
 target_compile_definitions(pessoa_sim_world PRIVATE PESSOA_PROBES) # it has probes of its own
 
 # The command that `pessoa simulate` runs, built beside it. Scenarios are built in.
@@ -163,7 +160,6 @@ pessoa_library(pessoa_sim_page_files SOURCES ${page_files})
 pessoa_library(pessoa_sim_command
   SOURCES
     ${built_in}
-    ${planted_bugs}
     command/batch.cpp
     command/find_plants.cpp
     command/lists.cpp
@@ -175,6 +171,14 @@ pessoa_library(pessoa_sim_command
     command/story_text.cpp
     run/scenario.cpp
   LINK pessoa_sim_world pessoa_sim_page_files nlohmann_json::nlohmann_json fmt::fmt)
-add_executable(pessoa-sim command/main.cpp command/memory.cpp)
-target_link_libraries(pessoa-sim PRIVATE pessoa_sim_command CLI11::CLI11)
-set_target_properties(pessoa-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+# tests/simulations links it too, with the product's own objects.
+add_library(pessoa_sim_main OBJECT command/main.cpp command/memory.cpp)
+target_link_libraries(pessoa_sim_main PUBLIC pessoa_sim_command PRIVATE CLI11::CLI11)
+
+# The planted libraries come whole and first, so that none of the product's objects is taken in their place.
+set(planted persistence protocol actors routing client streams connect_runtime kafka sim_core)
+list(TRANSFORM planted REPLACE "(.+)" "pessoa_\\1_planted")
+list(JOIN planted , planted)
+add_executable(pessoa-sim ${planted_bugs})
+target_link_libraries(pessoa-sim PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,${planted}> pessoa_sim_main)
+set_target_properties(pessoa-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR} PESSOA_LONG ON)

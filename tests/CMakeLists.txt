@@ -1,5 +1,14 @@
 # tests/ mirrors the tree: one executable per folder, one ctest per test case.
-include(/usr/lib/cmake/Catch2/Catch.cmake)
+include(${Catch2_DIR}/Catch.cmake)
+include(programs.cmake)
+
+# The tests are written for Catch2 2.
+if(Catch2_VERSION VERSION_LESS 3)
+  set(fail_without_tests --warn NoTests)
+else()
+  target_include_directories(Catch2::Catch2 INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/support/catch2_v3)
+  set(fail_without_tests --warn UnmatchedTestSpec)
+endif()
 
 # What a test asserts runs once and is compiled often: -Og is the quickest level that still inlines. The libraries,
 # where the suite's time goes, keep the flags of the preset.
@@ -50,7 +59,7 @@ function(pessoa_test name)
   else()
     pessoa_precompile(test_${name} pessoa_test_headers)
   endif()
-  catch_discover_tests(test_${name} EXTRA_ARGS --warn NoTests PROPERTIES TIMEOUT 300 PROCESSORS ${busy_slots})
+  catch_discover_tests(test_${name} EXTRA_ARGS ${fail_without_tests} PROPERTIES TIMEOUT 300 PROCESSORS ${busy_slots})
 endfunction()
 
 # Keeps sources out of the unity batches: their names or macros clash with others in a way that unity_batches.py does not see.
@@ -58,7 +67,7 @@ function(pessoa_compile_alone)
   set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
-foreach(folder schema protocol persistence actors api kafka node client streams sql registry cli connect simulations testkit scripts tidy system security backup dev console python chaos interop released packages fuzz bench)
+foreach(folder schema protocol persistence actors api kafka node client streams sql registry cli connect simulations testkit scripts tidy changed system security backup dev console python chaos interop released packages fuzz bench)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

@@ -7,6 +7,7 @@ foreach(scenario kill power pause roll cuts disk broken_disk hung_disk fenced_di
   set_tests_properties("chaos: ${scenario}" PROPERTIES
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS chaos)
 endforeach()
+set_property(TEST "chaos: hung_disk" "chaos: fenced_disk" APPEND PROPERTY ENVIRONMENT "PESSOA_SLOW_DISK=$<TARGET_FILE:slow_disk>")
 foreach(scenario cut_link cut_link_all_needed cut_from_followers cut_from_controller cut_from_distant_controller isolated
                  isolated_controller one_way one_way_controller full_disk lone_survivor)
   add_test(NAME "chaos: partial ${scenario}"
@@ -30,9 +31,12 @@ foreach(kind stale_disks damage scaling backup streams_unclean)
 endforeach()
 add_test(NAME "chaos: actors" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/actors_test.py)
 set_tests_properties("chaos: actors" PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 300 LABELS chaos)
+set(last_release 17c1c2f)
+add_test(NAME "chaos: the last release is built" COMMAND ${CMAKE_SOURCE_DIR}/scripts/build-release ${last_release} pessoa)
+set_tests_properties("chaos: the last release is built" PROPERTIES FIXTURES_SETUP last_release RUN_SERIAL ON TIMEOUT 7200 LABELS "chaos;long")
 add_test(NAME "chaos: upgrade" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
-set_tests_properties("chaos: upgrade" PROPERTIES
-  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)
+set_tests_properties("chaos: upgrade" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 600 LABELS "chaos;long"
+  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${CMAKE_SOURCE_DIR}/build/releases/${last_release}/build/release/pessoa")
 add_test(NAME "chaos: forming" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/forming_test.py)
 add_test(NAME "chaos: kubernetes" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_test.py) # Debian's has yaml
 set_tests_properties("chaos: forming" "chaos: kubernetes" PROPERTIES
@@ -87,3 +91,7 @@ pessoa_long_tests(
   "chaos: full_disks group_reads" "chaos: producers abort_after_lost_answer" "chaos: producers abort_before_late_request"
   "chaos: full_disks evicted" "chaos: backup other_sizes" "chaos: sites for ten minutes"
   "chaos: streams_unclean shorter_log" "chaos: streams_unclean level_log" "chaos: streams_unclean aggregate")
+
+pessoa_starts(pessoa-streams "chaos: streams" "chaos: streams_unclean longer_log")
+pessoa_starts(pessoa-connect "chaos: scaling unclean_election")
+pessoa_limit_programs()

@@ -244,7 +244,7 @@ def with_failing_writes(_: str) -> tuple[list[Place], list[str]]:
 
 
 def with_hanging_syncs(root: str) -> tuple[list[Place], list[str]]:
-    preload = f"LD_PRELOAD={Path(BINARY).resolve().parent / 'bench' / 'libslow_disk.so'}"
+    preload = f"LD_PRELOAD={os.environ.get('PESSOA_SLOW_DISK', Path(BINARY).resolve().parent / 'bench' / 'libslow_disk.so')}"
     places = [replace(place, inside=("env", preload, f"PESSOA_SLOW_HANG_FILE={hang_file(root, place)}"))
               for place in loopback_places(NODES)]
     return places, ["--replica-lag-max", "2s"]

@@ -19,7 +19,6 @@ from stale_disks_test import one_stale
 from witness import Witness
 
 LOAD = "load"
-SKIPPED = 77  # for ctest
 
 
 def upgrade(run: Run) -> None:
@@ -63,8 +62,8 @@ def upgrade(run: Run) -> None:
 def main() -> int:
     old = os.environ.get("PESSOA_OLD_BIN")
     if not old:
-        print("chaos: SKIPPED: set PESSOA_OLD_BIN to the pessoa command of the previous release")
-        return SKIPPED
+        print("chaos: FAILED: set PESSOA_OLD_BIN to the command of an earlier release; scripts/build-release makes it", file=sys.stderr)
+        return 2
     if not os.access(old, os.X_OK):
         print(f"chaos: FAILED: PESSOA_OLD_BIN is {old}, which is not a program", file=sys.stderr)
         return 2

@@ -7,3 +7,4 @@ foreach(file effects run spread up)
 endforeach()
 # Its killed node must get the default ports back, and any node without --peer-listen takes one of them if it is free.
 set_tests_properties(dev.up PROPERTIES RUN_SERIAL ON)
+pessoa_limit_programs()

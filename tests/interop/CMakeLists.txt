@@ -10,11 +10,12 @@ add_executable(native_member native_member.cpp)
 target_link_libraries(native_member PRIVATE pessoa_client)
 add_executable(plain_member plain_member.cpp)
 target_link_libraries(plain_member PRIVATE pessoa_wire)
-# It also runs examples/group.cpp, where that was built.
+# It also runs examples/group.cpp.
 set_tests_properties(interop.native_groups PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_GROUP_EXAMPLE=${CMAKE_BINARY_DIR}/examples/group;PESSOA_NATIVE_MEMBER=$<TARGET_FILE:native_member>;PESSOA_PLAIN_MEMBER=$<TARGET_FILE:plain_member>"
-  DEPENDS "examples: they build against the installed package")
+  FIXTURES_REQUIRED built_examples)
 add_executable(native_transactions native_transactions.cpp)
 target_link_libraries(native_transactions PRIVATE pessoa_client)
 set_property(TEST interop.transactions APPEND PROPERTY ENVIRONMENT "PESSOA_NATIVE_TRANSACTIONS=$<TARGET_FILE:native_transactions>")
 pessoa_long_tests(interop.kcat) # interop.confluent has the same library, librdkafka
+pessoa_limit_programs()

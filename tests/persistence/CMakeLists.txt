@@ -37,4 +37,5 @@ pessoa_test(storage_crash
     compaction_crash_test.cpp
     log_crash_test.cpp
     table_crash_test.cpp
-  LINK pessoa_sim_storage)
+  # The planted libraries come whole and first, so that none of the product's objects is taken in their place.
+  LINK $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_persistence_planted,pessoa_protocol_planted> pessoa_sim_storage)

@@ -17,3 +17,6 @@ foreach(file access admin aio examples groups login parity plugin process queue_
 endforeach()
 set_property(TEST python.queue_examples PROPERTY FIXTURES_REQUIRED built_examples) # tests/client has the fixture
 set_property(TEST python.queue_examples APPEND PROPERTY ENVIRONMENT PESSOA_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
+pessoa_starts(pessoa-streams python.shop)
+pessoa_starts(pessoa-connect python.shop)
+pessoa_limit_programs()

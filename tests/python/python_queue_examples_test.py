@@ -10,13 +10,13 @@ import pytest
 import pessoa
 from world import PATIENCE
 
-ROOT = Path(__file__).resolve().parents[2]
+SOURCES = Path(os.environ.get("PESSOA_EXAMPLE_SOURCES", Path(__file__).resolve().parents[2] / "examples"))
 
 
-@pytest.mark.parametrize("language", ["python", "c++"])
+@pytest.mark.parametrize("language", ["python", "cpp"])
 def test_an_example_accepts_rejects_and_ends_in_order(world, until, language):
     address = world.start().rpc
-    command = ([sys.executable, ROOT / "examples/python/queue_worker.py"] if language == "python" else
+    command = ([sys.executable, SOURCES / "python/queue_worker.py"] if language == "python" else
                [Path(os.environ["PESSOA_EXAMPLES"], "queue_worker"), address, "mail", "jobs"])
     with pessoa.connect(address) as cluster:
         admin = cluster.admin()

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
-SHOP = Path(__file__).resolve().parents[2] / "examples/shop"
+SHOP = Path(os.environ.get("PESSOA_EXAMPLE_SOURCES", Path(__file__).resolve().parents[2] / "examples"), "shop")
 PROGRAMS = Path(os.environ["PESSOA_BIN"]).parent
 
 
@@ -20,6 +20,7 @@ def home(monkeypatch):
         home = Path(directory)
         home.chmod(0o711)  # for PostgreSQL's user
         shutil.copytree(SHOP, home / "shop")
+        subprocess.run(["chmod", "-R", "u+w", home / "shop"], check=True)  # a release's files may be read-only
         monkeypatch.syspath_prepend(home / "shop")
         for name, value in {"HOME": home, "TMPDIR": home, "PATH": f"{PROGRAMS}:{os.environ['PATH']}"}.items():
             monkeypatch.setenv(name, str(value))

@@ -35,3 +35,8 @@ foreach(entry rest:rest_test.py:Routes rest_secured:rest_test.py:Secured rest_de
 endforeach()
 set_tests_properties(registry.rest_dev PROPERTIES RESOURCE_LOCK default-ports)
 pessoa_long_tests(registry.failures_long)
+
+pessoa_starts(pessoa-streams registry.pipeline registry.produce_consume registry.remote registry.sql)
+pessoa_starts(pessoa-connect registry.connect)
+pessoa_starts(pessoa-console registry.failures registry.remote registry.rest registry.rest_dev registry.rest_secured)
+pessoa_limit_programs()

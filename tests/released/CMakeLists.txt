@@ -1,4 +1,4 @@
-# The programs of earlier releases work unchanged, and the interfaces have only grown. tests/system opens the releases' data.
+# The data of earlier releases opens whole, their programs work unchanged, and the interfaces have only grown.
 # Most tests are those of today's examples: PESSOA_EXAMPLE_SOURCES gives them a release's folder in place of examples/.
 set(tests ${CMAKE_SOURCE_DIR}/tests)
 set(python /usr/bin/python3 -B) # Debian's, for pycapnp
@@ -8,10 +8,10 @@ foreach(interface http rpc)
   set_tests_properties(released.${interface}_growth PROPERTIES TIMEOUT 120)
 endforeach()
 
-# released_test(NAME [NEEDS fixture] [ENVIRONMENT NAME=VALUE...] COMMAND words...): a test of ${release}, whose programs are in
-# ${sources}. One that needs a fixture has C++ to build, and is long.
+# released_test(NAME [NEEDS fixture] [STARTS programs...] [ENVIRONMENT NAME=VALUE...] COMMAND words...): a test of ${release},
+# whose programs are in ${sources}. One that needs a fixture has C++ to build, and is long.
 function(released_test name)
-  cmake_parse_arguments(arg "" "NEEDS" "ENVIRONMENT;COMMAND" ${ARGN})
+  cmake_parse_arguments(arg "" "NEEDS" "STARTS;ENVIRONMENT;COMMAND" ${ARGN})
   set(test released.${release}.${name})
   set(path ${CMAKE_BINARY_DIR}/python/package ${tests}/system ${tests}/security ${tests}/chaos ${tests}/connect)
   list(JOIN path : path)
@@ -22,6 +22,9 @@ function(released_test name)
   if(arg_NEEDS)
     set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED released.${release}.${arg_NEEDS} LABELS long)
   endif()
+  foreach(program IN LISTS arg_STARTS)
+    pessoa_starts(${program} ${test})
+  endforeach()
 endfunction()
 
 # released_build(NAME PROJECT PACKAGE FIXTURE): the fixture NAME builds PROJECT into ${built}/NAME, against the PACKAGE that
@@ -41,10 +44,34 @@ function(released_build name project package fixture)
 endfunction()
 
 get_filename_component(released ${CMAKE_SOURCE_DIR}/../shared/released ABSOLUTE)
-file(GLOB releases RELATIVE ${released} ${released}/*/programs)
-if(NOT releases)
+if(NOT EXISTS ${released}/check)
   return()
 endif()
+
+# The clusters of all releases have the same fixed addresses, so one runs at a time.
+file(GLOB releases CONFIGURE_DEPENDS RELATIVE ${released} ${released}/*/stopped.tar.zst)
+list(TRANSFORM releases REPLACE "/.*" "")
+foreach(release IN LISTS releases)
+  set(sources ${released}/${release})
+  set(starts "")
+  if(EXISTS ${sources}/programs) # the releases before them had no workers
+    set(starts pessoa-streams pessoa-connect)
+  endif()
+  released_test(data STARTS ${starts} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_data_test.py Released.test_data_opens_whole)
+  set_tests_properties(released.${release}.data PROPERTIES RESOURCE_LOCK released-addresses COST ${starts_early})
+  if(release STREQUAL "63af63f")
+    released_test(offsets COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_data_test.py
+      Released.test_offsets_of_63af63f_are_read_in_kafkas_format)
+    set_tests_properties(released.${release}.offsets PROPERTIES RESOURCE_LOCK released-addresses)
+  endif()
+  if(EXISTS ${sources}/every_call.cpp)
+    add_executable(every_call_${release} ${sources}/every_call.cpp)
+    target_compile_options(every_call_${release} PRIVATE -w)
+    target_link_libraries(every_call_${release} PRIVATE pessoa_client)
+    released_test(every_call ENVIRONMENT PESSOA_RELEASED_PROGRAM=$<TARGET_FILE:every_call_${release}>
+      COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_data_test.py Released.test_the_program_runs_unchanged)
+  endif()
+endforeach()
 
 # The test kit gets a prefix of its own: the fixture installed_package is the client alone.
 set(with_testkit ${CMAKE_CURRENT_BINARY_DIR}/installed)
@@ -55,22 +82,35 @@ foreach(component client testkit)
     FIXTURES_SETUP installed_testkit RESOURCE_LOCK installed_testkit TIMEOUT 60 LABELS long)
 endforeach()
 
+file(GLOB releases CONFIGURE_DEPENDS RELATIVE ${released} ${released}/*/programs)
 foreach(folder ${releases})
   get_filename_component(release ${folder} DIRECTORY)
   set(sources ${released}/${folder})
   set(built ${CMAKE_CURRENT_BINARY_DIR}/${release})
 
   released_test(interfaces COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_interfaces_test.py)
-  released_test(connector_files COMMAND ${python} ${tests}/connect/connect_examples_test.py Examples.test_each_file_is_valid)
-  released_test(connectors COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_connectors_test.py)
+  released_test(connector_files STARTS pessoa-connect
+    COMMAND ${python} ${tests}/connect/connect_examples_test.py Examples.test_each_file_is_valid)
+  released_test(connectors STARTS pessoa-connect COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_connectors_test.py)
   released_test(pycapnp
     COMMAND ${python} ${tests}/interop/pycapnp_test.py Rpc.test_the_example_creates_produces_and_consumes_through_each_node)
   if(TARGET pessoa_python AND NOT PESSOA_SANITIZE) # tests/python reports a package that is missing
-    released_test(python ENVIRONMENT PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 PYTEST_PLUGINS=pessoa.pytest_plugin
-      COMMAND ${Python_EXECUTABLE} -m pytest -q -p no:cacheprovider
+    set(pytest ${Python_EXECUTABLE} -m pytest -q -p no:cacheprovider)
+    set(plugins PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 PYTEST_PLUGINS=pessoa.pytest_plugin)
+    released_test(python ENVIRONMENT ${plugins}
+      COMMAND ${pytest}
         ${tests}/python/python_examples_test.py::test_the_first_example_survives_a_leader
         ${tests}/python/python_examples_test.py::test_a_producer_and_the_asyncio_example_neither_lose_nor_repeat_a_record
         ${tests}/python/python_plugin_test.py::test_the_example_sees_a_record_twice_without_idempotence)
+    if(EXISTS ${sources}/python/queue_worker.py)
+      released_test(python_queue_worker ENVIRONMENT ${plugins} COMMAND ${pytest} ${tests}/python/python_queue_examples_test.py -k "not cpp")
+      released_test(queue_worker NEEDS build ENVIRONMENT ${plugins} PESSOA_EXAMPLES=${built}/build
+        COMMAND ${pytest} ${tests}/python/python_queue_examples_test.py -k cpp)
+    endif()
+    if(EXISTS ${sources}/shop) # its SQL files, connectors' files, schema and queue worker together
+      released_test(shop STARTS pessoa-streams pessoa-connect ENVIRONMENT ${plugins}
+        COMMAND ${pytest} ${tests}/python/python_shop_test.py::test_results_are_exact_and_wrong_ones_are_found)
+    endif()
   endif()
 
   released_build(build ${sources} ${CMAKE_BINARY_DIR}/installed installed_package)
@@ -92,3 +132,4 @@ foreach(folder ${releases})
     COMMAND ${python} ${tests}/testkit/example_test.py ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER} -O0
       Example.test_it_finds_double_billing_with_a_seed_that_repeats_it Example.test_it_passes_with_a_transaction)
 endforeach()
+pessoa_limit_programs()

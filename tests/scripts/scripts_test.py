@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
-SCRIPTS = ["setup", "build", "test", "check", "demo", "interop", "package", "wheel"]
+SCRIPTS = ["setup", "build", "build-release", "test", "check", "demo", "interop", "package", "wheel"]
 STUB = os.path.join(ROOT, "tests", "scripts", "stub_pessoa.py")
 
 
@@ -28,7 +28,7 @@ class Every(unittest.TestCase):
                     self.assertTrue(done.stdout.startswith(f"usage: scripts/{name}"), done.stdout)
 
     def test_an_unknown_option_is_a_usage_error(self):
-        for name in ["setup", "build", "demo", "interop", "package", "wheel"]:  # test and check hand theirs to ctest
+        for name in ["setup", "build", "build-release", "demo", "interop", "package", "wheel"]:  # test and check hand theirs to ctest
             with self.subTest(name=name):
                 done = run(name, "--no-such-option")
                 self.assertEqual(done.returncode, 2)
@@ -36,6 +36,14 @@ class Every(unittest.TestCase):
 
     def test_an_unknown_preset_is_a_usage_error(self):
         self.assertEqual(run("build", "--preset", "nonesuch").returncode, 2)
+
+    def test_a_release_that_git_lacks_fails_with_the_remedy(self):
+        done = run("build-release", "0" * 40, "pessoa")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("git fetch --unshallow", done.stderr)
+
+    def test_changed_does_not_go_with_all(self):
+        self.assertEqual(run("test", "--changed", "--all").returncode, 2)
 
     def test_ci_runs_the_test_script(self):
         with open(os.path.join(ROOT, ".ci", "run"), encoding="utf-8") as stream:
@@ -79,7 +87,7 @@ class Setup(unittest.TestCase):
         self.folder = tempfile.TemporaryDirectory()
         self.bin = os.path.join(self.folder.name, "bin")
         os.mkdir(self.bin)
-        for tool in ("bash", "dirname", "cat", "sed", "env"):
+        for tool in ("bash", "dirname", "cat", "sed", "env", "mkdir"):
             os.symlink(shutil.which(tool), os.path.join(self.bin, tool))
         self.calls = os.path.join(self.folder.name, "calls")
         self.stand_in("apt-get", f'echo "apt-get $*" >>{self.calls}')
@@ -146,6 +154,43 @@ class Setup(unittest.TestCase):
                 done = self.setup_script()
                 self.assertEqual((done.returncode, self.called()), (1, []))
                 self.assertIn("\n  apt-get update && apt-get install -y --no-install-recommends mold libcaf-dev\n", done.stderr)
+
+    def offers(self, *names):
+        self.stand_in("apt-cache", f'case "$2" in {"|".join(names)}) echo "  Candidate: 1.0" ;; *) echo "  Candidate: (none)" ;; esac')
+
+    def test_names_are_chosen_by_what_the_system_offers(self):
+        self.installed(missing=["libboost1.81-dev", "libboost-dev", "libcatch2-dev", "catch2"])
+        self.stand_in("id", "echo 1000")
+        for offered, line in ((["libboost1.81-dev", "libboost-dev", "catch2"], "libboost1.81-dev catch2"),
+                              (["libboost-dev", "libcatch2-dev", "catch2"], "libboost-dev libcatch2-dev"),
+                              (["-"], "'libboost1.81-dev|libboost-dev, libcatch2-dev|catch2'")):
+            with self.subTest(offered=offered):
+                self.offers(*offered)
+                verb = "satisfy" if "|" in line else "install"
+                self.assertIn(f"apt-get {verb} -y --no-install-recommends {line}\n", self.setup_script().stderr)
+
+    def test_an_installed_package_that_is_too_old_does_not_count(self):
+        self.installed(missing=["libboost1.81-dev"])
+        self.offers("libboost1.81-dev", "libboost-dev")
+        self.assertIn("missing: libboost1.81-dev\n", self.setup_script("--check").stderr)
+        self.offers("libboost-dev")
+        self.assertEqual(self.setup_script("--check").returncode, 0)
+
+    def test_a_system_without_apt_gets_the_list_of_requirements(self):
+        done = self.setup_script("--build-only")
+        self.assertEqual((done.returncode, self.called()), (1, []))
+        self.assertRegex(done.stderr, r"(?s)has no apt.*CAF 0\.17.*PESSOA_SKIP_PACKAGES=1")
+        self.assertNotIn("Catch2", done.stderr)
+        self.assertEqual(run(self.script, "--build-only", PATH=self.bin, PESSOA_SKIP_PACKAGES="1").returncode, 0)
+
+    def test_a_package_that_the_system_lacks_is_named(self):
+        self.installed(missing=["mold", "libcctz-dev"])
+        self.offers("mold")
+        self.stand_in("id", "echo 0")
+        self.stand_in("apt-get", '[[ $* != *install* ]]')
+        done = self.setup_script()
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, r"(?s)does not offer the packages libcctz-dev\..*Building needs")
 
     def test_check_only_says_what_is_missing(self):
         self.installed(missing=["libcaf-dev"])

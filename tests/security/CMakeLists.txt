@@ -9,3 +9,7 @@ set_tests_properties(security.secured_nodes PROPERTIES RESOURCE_LOCK default-por
 pessoa_long_tests(security.foreign_producer)
 math(EXPR rpc_rights_timeout "3 * ${end_to_end_timeout}") # it runs hundreds of commands, which is slow on a busy machine
 set_tests_properties(security.rpc_rights PROPERTIES TIMEOUT ${rpc_rights_timeout})
+pessoa_starts(pessoa-streams security.secured_login)
+pessoa_starts(pessoa-connect security.secured_login security.trust_anchors)
+pessoa_starts(pessoa-console security.equal_rights security.unmatched_entries)
+pessoa_limit_programs()

@@ -9,6 +9,7 @@ pessoa_test(simulations
     kafka_style_test.cpp
     loss_check_test.cpp
     mixed_test.cpp
+    no_planted_bugs.cpp
     queue_history_test.cpp
     scenario_test.cpp
     seams_test.cpp
@@ -18,12 +19,18 @@ pessoa_test(simulations
   LINK pessoa_sim_command)
 pessoa_compile_alone(disk_leveldb_test.cpp)
 
+# The short tier's simulator. It runs the product's own objects, which have no planted bugs or probes, so they are compiled once.
+add_executable(plain_sim no_planted_bugs.cpp)
+target_link_libraries(plain_sim PRIVATE pessoa_sim_main)
+
 find_program(PESSOA_PYTHON python3 REQUIRED)
-set(environment "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>" "PESSOA_BIN=$<TARGET_FILE:pessoa>" "PESSOA_SANITIZE=${PESSOA_SANITIZE}"
-  "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system" PYTHONDONTWRITEBYTECODE=1)
+set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>" "PESSOA_SANITIZE=${PESSOA_SANITIZE}" "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system"
+  PYTHONDONTWRITEBYTECODE=1)
+set(short_environment ${environment} "PESSOA_SIM=$<TARGET_FILE:plain_sim>" PESSOA_SHORT_TIER=1)
+list(APPEND environment "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>")
 add_test(NAME simulations.few_seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/seeds_test.py)
 set_tests_properties(simulations.few_seeds PROPERTIES
-  ENVIRONMENT "${environment};PESSOA_SHORT_TIER=1;PESSOA_FRESH_SEEDS=8" TIMEOUT 1800 PROCESSORS ${busy_slots} COST ${starts_early})
+  ENVIRONMENT "${short_environment};PESSOA_FRESH_SEEDS=8" TIMEOUT 1800 PROCESSORS ${busy_slots} COST ${starts_early})
 add_test(NAME simulations.seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/seeds_test.py)
 set_tests_properties(simulations.seeds PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 1800 RUN_SERIAL ON)
 if(PESSOA_SANITIZE) # the kept seeds alone take a quarter of an hour
@@ -35,6 +42,10 @@ set_tests_properties(simulations.story PROPERTIES
   ENVIRONMENT "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>;PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONDONTWRITEBYTECODE=1" TIMEOUT 1800)
 
 add_test(NAME simulations.sites COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/sites_test.py)
-set_tests_properties(simulations.sites PROPERTIES
-  ENVIRONMENT "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>;PYTHONDONTWRITEBYTECODE=1" TIMEOUT 120)
-pessoa_long_tests(simulations.seeds simulations.story)
+set_tests_properties(simulations.sites PROPERTIES ENVIRONMENT "${short_environment}" TIMEOUT 120)
+add_test(NAME simulations.planted_sites COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/sites_test.py)
+set_tests_properties(simulations.planted_sites PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 120)
+pessoa_long_tests(simulations.seeds simulations.story simulations.planted_sites)
+
+pessoa_starts(pessoa-sim simulations.few_seeds)
+pessoa_limit_programs()

@@ -7,7 +7,7 @@ import sys
 import time
 import unittest
 
-from tier import long_test
+from tier import is_short_tier, long_test
 
 SIM = os.environ["PESSOA_SIM"]
 PRODUCT = os.environ["PESSOA_BIN"]
@@ -117,6 +117,7 @@ class Seeds(unittest.TestCase):
                 whole = sim("--seed", seed, *where(plant)[2:])
                 self.assertEqual(lines(whole)[0]["verdict"], "ok", "it fails without the plant")
 
+    @long_test
     def test_the_search_for_a_planted_bug_is_a_table(self):
         run = sim("--find-plants", "1..3", "--plant", "no_epoch_bump", "--scenario", "default")
         self.assertEqual(run.returncode, 0, run.stderr)
@@ -135,6 +136,7 @@ class Seeds(unittest.TestCase):
                 self.assertEqual(run.returncode, 0, run.stderr + run.stdout)
                 self.assertRegex(run.stdout, rf"\| {plant} \| \d+ \| \w+ \| ok \| \w+ \|")
 
+    @long_test
     def test_the_product_has_no_sites(self):
         with open(PRODUCT, "rb") as file:
             product = file.read()
@@ -169,7 +171,7 @@ class Words(unittest.TestCase):
                 self.assertEqual((run.returncode, run.stdout, run.stderr), (own.returncode, own.stdout, own.stderr))
 
     def test_lists_are_whole(self):
-        for name in ("scenarios", "bugs", "checkers", "faults", "probes"):
+        for name in ("scenarios", "checkers", "faults", "probes", *([] if is_short_tier else ["bugs"])):
             listed = json.loads(sim("--list", name).stdout)
             self.assertTrue(listed)
             for entry in listed:

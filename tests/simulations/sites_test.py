@@ -6,6 +6,8 @@ import re
 import subprocess
 import unittest
 
+from tier import long_test
+
 SIM = os.environ["PESSOA_SIM"]
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -56,6 +58,7 @@ def listed(what):
 
 
 class Sites(unittest.TestCase):
+    @long_test
     def test_every_planted_bug_is_listed_and_there(self):
         self.assertEqual(set(planted_texts()), set(listed("bugs")))
 

@@ -7,4 +7,7 @@ set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>"
 foreach(part equivalence insert oracle postgres select)
   add_test(NAME sql.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/sql_${part}_test.py)
   set_tests_properties(sql.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 600 COST ${starts_early} PROCESSORS ${busy_slots})
+  pessoa_starts(pessoa-streams sql.${part})
 endforeach()
+pessoa_starts(pessoa-connect sql.postgres)
+pessoa_limit_programs()

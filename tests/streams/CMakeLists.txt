@@ -14,6 +14,7 @@ find_program(PESSOA_PYTHON python3 REQUIRED)
 add_test(NAME "examples: stream applications" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py)
 set_tests_properties("examples: stream applications" PROPERTIES FIXTURES_REQUIRED built_examples TIMEOUT 300
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_EXAMPLES=${CMAKE_BINARY_DIR}/examples")
+pessoa_limit_programs()
 
 # Our side of `scripts/interop stream_operators`.
 add_executable(streams_cases EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/tests/interop/streams_cases.cpp)

@@ -22,25 +22,6 @@ foreach(file mirror mirror_faults mirror_promotion)
   set_tests_properties(system.${file} PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
     "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
 endforeach()
-# Data and programs of earlier releases, where they are kept beside this project.
-set(released ${CMAKE_SOURCE_DIR}/../shared/released)
-find_program(PESSOA_ZSTD zstd)
-if(EXISTS ${released}/check AND PESSOA_ZSTD)
-  set(programs "")
-  file(GLOB sources ${released}/*/every_call.cpp)
-  foreach(source ${sources})
-    get_filename_component(release ${source} DIRECTORY)
-    get_filename_component(release ${release} NAME)
-    add_executable(every_call_${release} ${source})
-    target_compile_options(every_call_${release} PRIVATE -w)
-    target_link_libraries(every_call_${release} PRIVATE pessoa_client)
-    string(APPEND programs "$<TARGET_FILE:every_call_${release}>:")
-  endforeach()
-  add_test(NAME system.released COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/released_test.py)
-  set_tests_properties(system.released PROPERTIES
-    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_RELEASED_CHECK=${released}/check;PESSOA_RELEASED_PROGRAMS=${programs};PYTHONDONTWRITEBYTECODE=1"
-    TIMEOUT ${end_to_end_timeout})
-endif()
 set_tests_properties(system.monitoring system.reach PROPERTIES SKIP_RETURN_CODE 77) # where no network of its own is to be had
 # These run clusters of `pessoa dev` on the default ports, which a node that is started again must get back.
 set_tests_properties(system.dev system.kafka system.tutorial PROPERTIES RESOURCE_LOCK default-ports)
@@ -52,3 +33,11 @@ add_test(NAME system.evicted COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_
 add_test(NAME system.local_start COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/local_start_test.py)
 set_tests_properties(system.nearby system.evicted system.local_start PROPERTIES TIMEOUT ${end_to_end_timeout}
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
+
+set(every_command system.hints system.manual) # they walk through the help
+pessoa_starts(pessoa-streams ${every_command} system.evicted system.expressions system.mirror_promotion system.nearby system.offsets
+  system.records system.streams system.tables system.tutorial)
+pessoa_starts(pessoa-connect ${every_command} system.evicted system.expressions system.mirror_promotion)
+pessoa_starts(pessoa-console ${every_command})
+pessoa_starts(pessoa-sim ${every_command})
+pessoa_limit_programs()

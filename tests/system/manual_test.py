@@ -24,7 +24,6 @@ from world import BINARY, PATIENCE, World
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 USERS_PAGES = sorted(ROOT.glob("docs/*.md"))
-WORDS_MAX = 26_000
 
 FENCED = re.compile(r"^ *```([^\n]*)\n(.*?)^ *```$", re.M | re.S)
 INDENTED = re.compile(r"(?<=\n\n)(?: {4}.*\n)+")
@@ -159,10 +158,6 @@ class Manual(World):
     def test_the_reference_names_only_commands_that_exist(self):
         self.assertEqual([f"{path.name}: {mistake}" for path in sorted(ROOT.glob("docs/reference/*.md"))
                           for mistake in mistakes(path.read_text(encoding="utf-8"))], [])
-
-    def test_the_users_pages_are_short(self):
-        words = {path.name: len(path.read_text(encoding="utf-8").split()) for path in USERS_PAGES}
-        self.assertLessEqual(sum(words.values()), WORDS_MAX, words)
 
     def test_a_wrong_subcommand_or_flag_is_found(self):
         places = ["Run `{}`.\n", "Text\n\n    {}   # comment\n", "```sh not-run\nseq 3 | A=b {} > file\n```\n",

@@ -2,4 +2,5 @@
 import os
 import unittest
 
-long_test = unittest.skipIf(os.environ.get("PESSOA_SHORT_TIER"), "scripts/test --all runs it")
+is_short_tier = bool(os.environ.get("PESSOA_SHORT_TIER"))
+long_test = unittest.skipIf(is_short_tier, "scripts/test --all runs it")

@@ -26,3 +26,7 @@ add_test(NAME "tidy: flake8" COMMAND flake8)
 add_test(NAME "tidy: mypy" COMMAND mypy --cache-dir ${CMAKE_BINARY_DIR}/mypy)
 set_tests_properties("tidy: flake8" "tidy: mypy" PROPERTIES WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} TIMEOUT 180 LABELS tidy
   PROCESSORS ${busy_slots})
+
+# `scripts/test --changed` runs these on the changed files instead.
+set_property(TEST "tidy: format" "tidy: clang-tidy" "tidy: flake8" "tidy: mypy" APPEND PROPERTY LABELS linter)
+set_tests_properties("tidy: format" PROPERTIES SKIP_RETURN_CODE 77) # with another version of clang-format

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """Runs clang-tidy on every C++ file that unlinted.txt does not list: sources, headers and tests.
 
-usage: lint.py --build DIR [--jobs N] [FILE...]
+usage: lint.py --build DIR [--jobs N] [--cache DIR] [--only FILE]... [FILE...]
        lint.py --update-list
 
---build DIR     a build tree in which the generated headers have been built; the cache is in DIR/lint
+--build DIR     a build tree in which the generated headers have been built
+--cache DIR     where clean files are remembered, for all work trees (default: pessoa/lint in the user's cache)
+--only FILE     lint no other file than this one, a path from the root
 --jobs N        how many clang-tidy processes run at once (default: one per core)
 FILE...         lint these too, even if they are listed
 --update-list   rewrite unlinted.txt after listed files were moved or removed; needs the git history
@@ -38,6 +40,7 @@ UNLINTED = "tests/tidy/unlinted.txt"
 UNLINTED_COMMIT = "63af63f"
 # clang-tidy spends most of its time in the headers of libraries, so files share a translation unit.
 BATCH_FILES_MAX = 40
+CACHE_SECONDS = 30 * 86400
 # The build precompiles these for every target with actors, and sources rely on it.
 CAF_PRELUDE = ["#include <caf/event_based_actor.hpp>", "#include <caf/typed_event_based_actor.hpp>"]
 _DIAGNOSTIC = re.compile(r"^(?:(.+?):\d+:\d+: )?(?:error|warning): .*\[([\w.,-]+)\]$", re.M)
@@ -86,7 +89,8 @@ class Linter:
         self.flags = compiler_flags(build)
         self.config = Path(tree.root, ".clang-tidy")
         version = subprocess.run(["clang-tidy", "--version"], capture_output=True, text=True, check=True).stdout
-        self.setup = [version, self.config.read_text(), Path(__file__).read_text(), *self.flags]
+        self.setup = [version, self.config.read_text(), Path(__file__).read_text()]
+        self.setup += sorted(flag.replace(str(build), "BUILD").replace(tree.root, "ROOT") for flag in self.flags)
         # Stands for the generated headers.
         self.setup += [file.text for file in tree.files
                        if file.suffix == ".capnp" or file.path.startswith(("kafka/definitions/", "kafka/generator/"))]
@@ -151,21 +155,32 @@ class Linter:
         return findings
 
 
-def lint(tree: Tree, build: Path, also: list[str], jobs: int) -> int:
+def remember(cache: Path, fingerprints: list[str]) -> None:
+    """An empty file for each, so that several runs can share the folder."""
+    try:
+        cache.mkdir(parents=True, exist_ok=True)
+        for fingerprint in fingerprints:
+            (cache / fingerprint).touch()
+        for entry in cache.glob("[0-9a-f]" * 64):
+            if time.time() - entry.stat().st_mtime > CACHE_SECONDS:
+                entry.unlink(missing_ok=True)
+    except OSError as failure:
+        print(f"lint: the next run starts again, because the cache cannot be written: {failure}")
+
+
+def lint(tree: Tree, build: Path, also: list[str], only: list[str] | None, cache: Path, jobs: int) -> int:
     started = time.monotonic()
     unlinted = set(tree.by_path[UNLINTED].text.splitlines()) - set(also)
-    paths = [file.path for file in tree.code if file.path not in unlinted]
+    paths = [file.path for file in tree.code if file.path not in unlinted and (only is None or file.path in only)]
     linter = Linter(tree, build, paths)
-    cache = linter.work / "clean.txt"
-    known_clean = set(cache.read_text().split()) if cache.exists() else set()
     fingerprints = {path: linter.fingerprint(path) for path in paths}
-    pending = [path for path in paths if fingerprints[path] not in known_clean]
+    pending = [path for path in paths if not (cache / fingerprints[path]).exists()]
     batches = batches_of(pending)
     with ThreadPoolExecutor(jobs) as pool:
         results = list(pool.map(linter.lint, batches))
     # A finding in a template may depend on the file that instantiates it, so its whole batch stays out of the cache.
     unclean = {path for batch, findings in zip(batches, results) if findings for path in batch}
-    cache.write_text("".join(fingerprints[path] + "\n" for path in paths if path not in unclean))
+    remember(cache, [fingerprints[path] for path in paths if path not in unclean])
     texts = sorted({finding.text for findings in results for finding in findings})
     for text in texts:
         print(text)
@@ -194,6 +209,8 @@ def main(arguments: list[str]) -> int:
     parser.add_argument("--root", default=str(Path(__file__).resolve().parents[2]))
     parser.add_argument("--build", type=Path)
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
+    parser.add_argument("--cache", type=Path, default=Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "pessoa/lint"))
+    parser.add_argument("--only", action="append")
     parser.add_argument("--update-list", action="store_true")
     parser.add_argument("files", nargs="*")
     options = parser.parse_args(arguments)
@@ -210,7 +227,7 @@ def main(arguments: list[str]) -> int:
     for path in also:
         if path not in tree.by_path or not tree.by_path[path].is_code:
             parser.error(f"{path} is not a C++ file of the tree")
-    return lint(tree, options.build.resolve(), also, options.jobs)
+    return lint(tree, options.build.resolve(), also, options.only, options.cache, options.jobs)
 
 
 if __name__ == "__main__":

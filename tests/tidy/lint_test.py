@@ -24,6 +24,7 @@ class LintTest(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.root = Path(folder.name)
+        self.cache = self.root / "build/cache"
         shutil.copy(HERE.parents[1] / ".clang-tidy", self.root)
         self.write("tests/tidy/unlinted.txt", "lib/old.hpp\nlib/old.cpp\n")
         self.write("lib/old.hpp", "#pragma once\n" + faulty("old_header"))
@@ -38,8 +39,8 @@ class LintTest(unittest.TestCase):
         (self.root / path).write_text(text)
 
     def lint(self, status, *arguments):
-        done = subprocess.run([sys.executable, HERE / "lint.py", "--root", self.root, "--build", self.root / "build", *arguments],
-                              capture_output=True, text=True, timeout=60)
+        done = subprocess.run([sys.executable, HERE / "lint.py", "--root", self.root, "--build", self.root / "build",
+                               "--cache", self.cache, *arguments], capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
@@ -54,6 +55,18 @@ class LintTest(unittest.TestCase):
         output = self.lint(1)
         self.assertRegex(output, r"lib/new.hpp:2:.*bugprone-integer-division")
         self.assertNotIn("old.hpp", output)
+
+    def test_only_the_named_files_are_linted(self):
+        self.write("lib/a.cpp", faulty("a"))
+        self.assertIn("0 findings in 1 files", self.lint(0, "--only", "lib/new.cpp", "--only", "lib/old.cpp"))
+        self.lint(1, "--only", "lib/a.cpp")
+
+    def test_another_work_tree_uses_the_same_cache(self):
+        self.lint(0)
+        cache = self.cache
+        self.setUp()
+        self.cache = cache
+        self.assertIn("(1 unchanged since a clean run)", self.lint(0))
 
     def test_a_finding_in_a_new_test_fails(self):
         self.write("tests/new_test.cpp", "static_assert(ANSWER == 42);\n" + faulty("new_test"))

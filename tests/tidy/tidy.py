@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """The rules of the house that a compiler does not know, as tests. README.md beside this file names them all.
 
-usage: tidy.py [--root DIR] [--build DIR]... [--list] [--verbose] [RULE...]
+usage: tidy.py [--root DIR] [--build DIR]... [--only FILE]... [--list] [--verbose] [RULE...]
 
-Without RULE every rule runs. Findings are printed as FILE:LINE: RULE: WHAT. Exit status: 0 tidy, 1 findings, 2 usage.
+Without RULE every rule runs. Findings are printed as FILE:LINE: RULE: WHAT. Exit status: 0 tidy, 1 findings, 2 usage,
+77 if the only rule given cannot be checked here.
 --build DIR   a build tree whose compile_commands.json says what is built (default: every build/*/)
+--only FILE   look only at this file, a path from the root; for rules that judge each file alone
 --list        print the names of the rules
 --verbose     print each warning, not only their number
 """
@@ -31,6 +33,7 @@ RULES: dict[str, Rule] = {
     "waits": seams.waits,
     "snapshots": words.snapshots,
     "caf-all": words.caf_all,
+    "quoted": words.quoted,
     "unordered": words.unordered,
     "dead-files": words.dead_files,
     "test-names": words.test_names,
@@ -67,6 +70,7 @@ def main(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(usage=__doc__)
     parser.add_argument("--root", default=os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
     parser.add_argument("--build", action="append", default=[])
+    parser.add_argument("--only", action="append")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--verbose", action="store_true")
     parser.add_argument("rules", nargs="*")
@@ -83,9 +87,17 @@ def main(arguments: list[str]) -> int:
     if not tree.code:
         print(f"tidy: {tree.root} holds no code: is it the root of the tree?", file=sys.stderr)
         return 2
+    if options.only:
+        tree.files = [file for file in tree.files if file.path in options.only]
     red = 0
     for name in options.rules or names:
-        found = run(tree, name, options.verbose)
+        try:
+            found = run(tree, name, options.verbose)
+        except words.OtherVersion as reason:
+            print(f"tidy: {name}: SKIPPED: {reason}")
+            if options.rules == [name]:
+                return 77
+            continue
         red += len(found) if name in RULES else 0
     return 1 if red else 0
 

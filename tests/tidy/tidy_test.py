@@ -7,6 +7,7 @@ import contextlib
 import io
 import json
 import os
+import shutil
 import sys
 import tempfile
 import unittest
@@ -131,6 +132,7 @@ PLANTS = {
                 *[("schema/b.cpp", f"\n{example}\n", "schema/b.cpp:2") for _, example in seams.PATTERNS["sockets"]]],
     "waits": [("client/b.cpp", f"\n{example}\n", "client/b.cpp:2") for _, example in seams.WAITS],
     "snapshots": [("tests/b.cpp", "\nauto s = db->GetSnapshot();\n", "tests/b.cpp:2")],
+    "quoted": [("schema/b.cpp", "auto s = pessoa::quoted(name);\nauto t = quoted(name);", "schema/b.cpp:2")],
     "caf-all": [("node/b.cpp", '#include <caf/all.hpp>\n', "node/b.cpp:1"),
                 ("tests/b.cpp", '#include "caf/all.hpp"\n', "tests/b.cpp:1")],
     "unordered": [
@@ -218,6 +220,9 @@ def planted(root, files):
         write_tree(root, {path: CLEAN[path] for path in files if path in CLEAN})
 
 
+CHECKED_HERE = [rule for rule in PLANTS if rule != "format" or shutil.which(tidy.words.CLANG_FORMAT)]
+
+
 class TidyTest(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
@@ -230,14 +235,14 @@ class TidyTest(unittest.TestCase):
 
     def test_a_clean_tree_passes(self):
         compile_commands(self.root, CLEAN)
-        for rule in PLANTS:
+        for rule in CHECKED_HERE:
             with self.subTest(rule=rule):
                 self.assertEqual(findings(self.root, rule), [])
 
     def test_each_plant_is_found(self):
         compile_commands(self.root, CLEAN)
-        for rule, plants in PLANTS.items():
-            for path, text, expected in plants:
+        for rule in CHECKED_HERE:
+            for path, text, expected in PLANTS[rule]:
                 with self.subTest(rule=rule, path=path, text=text), planted(self.root, {path: text}):
                     self.assertIn(expected, findings(self.root, rule))
 

@@ -4,11 +4,13 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import subprocess
 
 from tree import Report, Tree, line_of
 
 _SNAPSHOT = re.compile(r"\bGetSnapshot\s*\(")
+_UNQUALIFIED_QUOTED = re.compile(r"(?<![\w:.])(?<!string )quoted\(")
 _TEST_NAME = re.compile(r'\b(?:TEST_CASE|TEST_CASE_METHOD|TEMPLATE_TEST_CASE|TEMPLATE_LIST_TEST_CASE|SCENARIO)\s*\('
                         r'(?:\s*[\w:<>]+\s*,)?\s*((?:"(?:\\.|[^"\\\n])*"\s*)+)')
 _UNORDERED = re.compile(r"\bunordered_(?:map|set|multimap|multiset)\s*<")
@@ -30,6 +32,15 @@ def caf_all(tree: Tree, report: Report) -> None:
                 report(file.path, include.line, "costs three seconds and 300 MB per file: include what is used")
 
 
+def quoted(tree: Tree, report: Report) -> None:
+    for file in tree.code:
+        if any(include.name == "node/stream/foreign_protocol.hpp" for include in file.includes):  # its quoted() takes no string
+            continue
+        for match in _UNQUALIFIED_QUOTED.finditer(file.bare):
+            report(file.path, line_of(file.bare, match.start()),
+                   "write pessoa::quoted: for a std::string, the headers of g++ 14 make this std::quoted")
+
+
 def test_names(tree: Tree, report: Report) -> None:
     for file in tree.code:
         for match in _TEST_NAME.finditer(file.without_comments):
@@ -47,13 +58,21 @@ def notes(tree: Tree, report: Report) -> None:
                 start = file.text.find(word, start + 1)
 
 
+CLANG_FORMAT = "clang-format-14"
+
+
+class OtherVersion(Exception):
+    """The installed tool would judge differently from the one that the tree follows."""
+
+
 def formatted(tree: Tree, report: Report) -> None:
-    names = [file.path for file in tree.code]
-    try:
-        done = subprocess.run(["clang-format", "--dry-run", *names], cwd=tree.root, capture_output=True, text=True, check=False)
-    except FileNotFoundError:
+    if not shutil.which("clang-format"):
         report(".clang-format", 1, "clang-format is not installed: run scripts/setup")
         return
+    if not shutil.which(CLANG_FORMAT):
+        raise OtherVersion(f"the tree has the layout of {CLANG_FORMAT}, which is not installed; other versions break lines differently")
+    names = [file.path for file in tree.code]
+    done = subprocess.run([CLANG_FORMAT, "--dry-run", *names], cwd=tree.root, capture_output=True, text=True, check=False)
     lines: dict[str, int] = {}
     for match in re.finditer(r"^([^:\n]+):(\d+):\d+: warning: code should be clang-formatted", done.stderr, re.M):
         lines.setdefault(match.group(1), int(match.group(2)))

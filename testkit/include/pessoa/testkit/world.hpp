@@ -145,7 +145,7 @@ private:
   std::unique_ptr<state> state_;
 };
 
-// The world, if there is one, prints its seed and story at its end. With Catch2 2 every failed assertion calls this.
+// The world, if there is one, prints its seed and story at its end. With Catch2 every failed assertion calls this.
 void mark_failed();
 
 } // namespace pessoa::testkit

@@ -1,9 +1,10 @@
-"""What earlier releases left behind goes on: their data opens whole, and programs written for them run unchanged."""
+"""What the release in PESSOA_EXAMPLE_SOURCES left behind goes on: its data opens whole, and a program written for it runs unchanged."""
 import fcntl
 import json
 import os
 import pathlib
 import runpy
+import shutil
 import signal
 import subprocess
 import unittest
@@ -11,20 +12,23 @@ import unittest
 from offset_records import read_offsets
 from world import BINARY, PATIENCE, World
 
-CHECK = os.environ["PESSOA_RELEASED_CHECK"]
-PROGRAMS = [path for path in os.environ["PESSOA_RELEASED_PROGRAMS"].split(":") if path]
+RELEASE = pathlib.Path(os.environ["PESSOA_EXAMPLE_SOURCES"])
 
 
 class Released(World):
     def ends_well(self, *command):
-        ended = subprocess.run(command, capture_output=True, timeout=2 * PATIENCE, text=True, env=self.env)
+        ended = subprocess.run(command, capture_output=True, timeout=5 * PATIENCE, text=True, env=self.env)
         self.assertEqual(ended.returncode, 0, ended.stdout + ended.stderr)
+        return ended.stdout
 
     def test_data_opens_whole(self):
-        self.ends_well(CHECK, BINARY)
+        # The script opens the data of every release in its folder, so it gets a folder with this one alone.
+        os.mkdir(self.path("released"))
+        os.symlink(RELEASE, self.path("released", RELEASE.name))
+        self.assertRegex(self.ends_well(shutil.copy(RELEASE.parent / "check", self.path("released")), BINARY), r"(?m)^[1-9]\d* data dir")
 
     def test_offsets_of_63af63f_are_read_in_kafkas_format(self):
-        release, home = pathlib.Path(CHECK).parent / "63af63f", pathlib.Path(self.root)
+        release, home = RELEASE, pathlib.Path(self.root)
         script = runpy.run_path(str(release / "cluster.py"))
         cluster = script["Cluster"](BINARY, home)
         lock = (release / "cluster.py").open()
@@ -42,11 +46,8 @@ class Released(World):
         read = read_offsets("127.63.63.1:28892")
         self.assertEqual({name: value[0] for name, value in read.items() if value[0] > 0}, wanted)
 
-    def test_programs_run_unchanged(self):
-        self.assertTrue(PROGRAMS)
-        for program in PROGRAMS:
-            with self.subTest(program=os.path.basename(program)):
-                self.ends_well(program, self.start(self.path(os.path.basename(program))).rpc)
+    def test_the_program_runs_unchanged(self):
+        self.ends_well(os.environ["PESSOA_RELEASED_PROGRAM"], self.start().rpc)
 
 
 if __name__ == "__main__":

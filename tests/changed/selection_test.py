@@ -1,0 +1,75 @@
+"""The choice of tests, on this project's own build. usage: selection_test.py BUILD"""
+import sys
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/tidy"))
+
+from selection import Change, Project, list_tests  # noqa: E402
+from tree import Tree  # noqa: E402
+
+BUILD = str(Path(sys.argv.pop(1)).resolve())
+
+
+class Selection(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.project = Project(Tree(str(ROOT)), BUILD)
+        cls.all_tests = list_tests(BUILD, [])
+        cls.tests = {test.name: test for test in cls.all_tests}
+
+    def check(self, path, runs, spares=(), builds=(), leaves=()):
+        self.assertTrue((ROOT / path).exists(), path)
+        change = Change(self.project, [path], self.all_tests)
+        self.assertEqual(change.doubts, [])
+        self.assertEqual([name for name in (*runs, *spares) if change.affects(self.tests[name])], list(runs))
+        targets = change.targets([self.tests[name] for name in runs])
+        self.assertEqual([name for name in (*builds, *leaves) if name in targets], list(builds))
+
+    def test_a_source_affects_the_tests_that_start_its_program(self):
+        self.check("connect/connectors/lines.cpp", ["connect.files", "registry.connect", "tidy: layers"],
+                   ["chaos: kill", "console.login", "sql.select"],
+                   builds=["pessoa-connect", "tests/connect/test_connect", "tests/programs/pessoa+connect/pessoa"],
+                   leaves=["tests/actors/test_actors", "tests/simulations/plain_sim"])
+        self.check("sql/evaluator/casts.cpp", ["sql.select", "console.query"], ["connect.files", "system.topic"],
+                   builds=["pessoa-streams", "pessoa-console"])
+        self.check("tools/console/api/router.cpp", ["console.api", "registry.rest"], ["sql.select", "connect.files"])
+
+    def test_a_library_of_the_node_affects_all_tests_on_nodes(self):
+        self.check("protocol/group/classic_members.cpp", ["chaos: kill", "connect.files", "simulations.few_seeds"], ["chaos: judge"],
+                   builds=["tests/protocol/test_protocol"], leaves=["tests/client/test_client", "pessoa-connect", "pessoa-sim"])
+
+    def test_a_header_affects_the_sources_that_include_it(self):
+        self.check("schema/http/s3_signature.hpp", ["connect.s3", "system.bucket_stores"], builds=["tests/schema/test_s3"],
+                   leaves=["tests/protocol/test_protocol"])
+
+    def test_generated_sources_follow_their_inputs(self):
+        self.check("tools/console/pages/style.css", ["console.pages"], ["system.topic"], builds=["pessoa-console"])
+        self.check("schema/wire/peer.capnp", ["chaos: kill"], builds=["tests/schema/test_wire"])
+
+    def test_a_fixture_passes_its_inputs_on(self):
+        self.check("examples/word_count.cpp", ["examples: stream applications"], ["system.topic"], builds=["libpessoa_streams.so.0.1.0"],
+                   leaves=["tests/actors/test_actors"])
+
+    def test_python_files_affect_their_importers(self):
+        self.check("tests/connect/s3_stand_in.py", ["connect.s3", "system.bucket_stores"], ["system.topic"])
+        self.check("python/pessoa/aio.py", ["python.aio", "python.plugin"], ["chaos: kill"])
+
+    def test_a_page_affects_the_tests_that_read_it(self):
+        self.check("docs/queues.md", ["system.manual", "tidy: links"], ["system.topic", "connect.files"])
+        self.check("connect/README.md", ["tidy: links"], ["connect.files"])
+
+    def test_a_folders_build_file_affects_its_targets_and_tests(self):
+        self.check("tests/sql/CMakeLists.txt", ["sql.select"], ["system.topic"], builds=["tests/sql/test_sql"])
+
+    def test_in_doubt_everything_runs(self):
+        for path in "cmake/toolchain.cmake", "CMakeLists.txt", "node/removed.cpp", next(ROOT.glob(".container*")).name:  # no test names it
+            with self.subTest(path=path):
+                change = Change(self.project, [path], self.all_tests)
+                self.assertTrue(all(map(change.affects, self.all_tests)))
+                self.assertEqual(change.targets([]), ["short_tier"])
+
+
+if __name__ == "__main__":
+    unittest.main()
