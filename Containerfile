@@ -1,6 +1,8 @@
 # A node in a container, from the package for this kind of processor:
 #   scripts/package && podman build -t pessoa . && podman run -p 127.0.0.1:9092:9092 -p 127.0.0.1:18880:18880 -v pessoa:/var/lib/pessoa pessoa
-FROM debian:bookworm-slim
+# On Debian 13, whose packages need its own libraries, add --build-arg DEBIAN=trixie.
+ARG DEBIAN=bookworm
+FROM debian:${DEBIAN}-slim
 RUN --mount=type=bind,source=build/packages,target=/packages \
     apt-get update \
     && apt-get install -y --no-install-recommends /packages/pessoa_*.deb \

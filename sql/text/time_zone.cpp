@@ -39,8 +39,11 @@ result<time_zone> time_zone::find(const std::string& name) {
   else if (name != "utc" && (!is_zone_name(name) || !cctz::load_time_zone(name, &out.rules_->zone)))
     return error{ec::invalid_argument,
                  pessoa::quoted(name)
-                     + " is not a time zone: UTC, an offset such as +01:00, or a name of the "
-                       "package tzdata such as Europe/Lisbon"};
+                     + (cctz::load_time_zone("Europe/Lisbon", &out.rules_->zone)
+                            ? " is not a time zone: UTC, an offset such as +01:00, or a name of the "
+                              "package tzdata such as Europe/Lisbon"
+                            : " cannot be looked up, because this system has no time zones: install the "
+                              "package tzdata, or give an offset such as +01:00")};
   return out;
 }
 

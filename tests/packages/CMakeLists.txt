@@ -1,5 +1,5 @@
-# What users install, from nothing to a record read back: the Debian package, the image, the wheel, the shop, the C++ client. All but the last
-# run in a Debian of our own, which needs root and, once, a network; without them they say so and are skipped.
+# What users install, from nothing to a record read back: the Debian package, the archive, the image, the wheel, the shop, the C++ client.
+# All but the last run in a Debian of our own, which needs root and, once, a network; without them they say so and are skipped.
 if(PESSOA_SANITIZE)
   return()
 endif()
@@ -27,5 +27,19 @@ packages_test("the wheel runs the README's program without a compiler" NEEDS deb
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/wheel_test.py ${debian} ${packages})
 packages_test("the shop runs from them" NEEDS debian_root debian_packages
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_shop_test.py ${debian} ${packages})
+# An archive needs the glibc of the system that made it, or a later one.
+cmake_host_system_information(RESULT own_release QUERY DISTRIB_VERSION_CODENAME)
+set(releases ${own_release} trixie)
+list(REMOVE_DUPLICATES releases)
+foreach(release IN LISTS releases)
+  set(root debian)
+  if(NOT release STREQUAL own_release)
+    set(root ${release})
+    packages_test("a Debian ${release} of our own" MAKES ${root}_root
+      COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/debian_root.py ${CMAKE_BINARY_DIR}/${root}.tar ${release})
+  endif()
+  packages_test("the archive runs on ${release}" NEEDS ${root}_root debian_packages
+    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/archive_test.py ${CMAKE_BINARY_DIR}/${root}.tar ${packages})
+endforeach()
 packages_test("the client, from a git URL and from libpessoa-dev" NEEDS debian_packages
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/client_test.py ${packages})

@@ -54,7 +54,7 @@ def build(context: str, root: Root) -> Image:
                 image.entrypoint = json.loads(rest)
             elif what == "CMD":
                 image.command = json.loads(rest)
-            elif what != "EXPOSE":
+            elif what not in ("EXPOSE", "ARG"):
                 raise ValueError(f"Containerfile: {what} is not known here")
     return image
 

@@ -1,7 +1,7 @@
 """A Debian of our own, made by debootstrap, for tests that install what users install.
 
-debian_root.py FILE makes it and keeps it as a tar; a test unpacks that into memory which goes with it. Needs root: without it, without
-network or without debootstrap a test says so and is skipped.
+debian_root.py FILE [RELEASE] makes it, by default of this machine's release, and keeps it as a tar; a test unpacks that into memory which
+goes with it. Needs root: without it, without network or without debootstrap a test says so and is skipped.
 """
 from __future__ import annotations
 
@@ -118,13 +118,14 @@ def mirror() -> tuple[str, str]:
     raise AssertionError
 
 
-def make(tar: str) -> None:
+def make(tar: str, release: str = "") -> None:
     if os.path.exists(tar) and time.time() - os.path.getmtime(tar) < FRESH:
         print(f"{tar} is there")
         return
     if shutil.which("debootstrap") is None:
         skip("debootstrap is not installed (scripts/setup installs it)")
-    release, address = mirror()
+    own_release, address = mirror()
+    release = release or own_release
     at = memory()
     settings = os.path.join(at, "etc/dpkg/dpkg.cfg.d")
     os.makedirs(settings)
@@ -142,4 +143,4 @@ def make(tar: str) -> None:
 
 if __name__ == "__main__":
     enter()
-    make(sys.argv[1])
+    make(*sys.argv[1:3])

@@ -66,6 +66,9 @@ class Images(unittest.TestCase):
         self.addCleanup(published.server_close)
         self.addCleanup(published.shutdown)
 
+    def test_it_has_the_public_certificate_authorities(self) -> None:
+        self.assertGreater(self.image.root.ok("cat", "/etc/ssl/certs/ca-certificates.crt").count("BEGIN CERTIFICATE"), 100)
+
     def test_one_container_begins_a_cluster(self) -> None:
         node = containers.Container(self.image, self.places[0].inside, {}, {self.volume("data"): self.image.volumes[0]})
         self.start(node, [])
