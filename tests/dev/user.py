@@ -25,7 +25,7 @@ class User:
         nobody = pwd.getpwnam("nobody")
         self.identity = {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []} if os.getuid() == 0 else {}
         # Root's own TMPDIR, like its checkout, may be closed to others.
-        self.root = tempfile.mkdtemp(prefix="pessoa dev-", dir="/tmp" if self.identity else None)
+        self.root = tempfile.mkdtemp(prefix="pessoa dev;-", dir="/tmp" if self.identity else None)
         for folder in ("bin", "lib/pessoa", "home", "tmp"):
             os.makedirs(self.path(folder))
         shutil.copy(os.environ["PESSOA_BIN"], self.path("bin"))

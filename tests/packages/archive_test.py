@@ -22,7 +22,7 @@ from connect_servers import DIRECT, Minio, Postgres  # noqa: E402
 from s3_stand_in import S3StandIn  # noqa: E402
 
 TAR, PACKAGES = sys.argv[1:3]
-HOME = "/srv/my downloads"
+HOME = "/srv/my downloads/v=1"
 AS_USER = ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "env", f"HOME={HOME}")
 
 

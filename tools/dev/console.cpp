@@ -1,6 +1,7 @@
 #include "tools/dev/console.hpp"
 
 #include "schema/base/joined.hpp"
+#include "tools/common/program/console.hpp"
 #include "tools/common/program/files.hpp"
 #include "tools/dev/processes.hpp"
 
@@ -36,12 +37,12 @@ std::optional<service_process> find_service(const std::string& directory, const 
 result<service_process> spawn_service(const std::string& name, const std::string& profile,
                                       const std::string& log, std::optional<int64_t> port) {
   constexpr std::string_view ready = "ready url=";
-  // Without the variable, which would win over the profile.
-  std::vector<std::string> arguments{"/usr/bin/env", "-u",   "PESSOA_BOOTSTRAP", own_path(), name,
-                                     "--profile",    profile};
+  auto variables = process_environment();
+  variables.erase("PESSOA_BOOTSTRAP"); // it would win over the profile
+  std::vector<std::string> arguments{own_path(), name, "--profile", profile};
   if (port) arguments.insert(arguments.end(), {"--listen", joined("127.0.0.1:", *port)});
   PESSOA_CHECK(write_file(log, ""));
-  PESSOA_TRY(const auto runs, spawn({std::move(arguments), log}));
+  PESSOA_TRY(const auto runs, spawn({.arguments = std::move(arguments), .log = log, .variables = variables}));
   const auto line = await_line(runs, log, 0, ready, service_timeout);
   if (line) return service_process{runs, line->substr(ready.size())};
   send_signal(runs, SIGKILL);

@@ -1,5 +1,6 @@
 #include "tools/dev/guardian/node_launcher.hpp"
 
+#include "schema/base/joined.hpp"
 #include "tools/common/program/files.hpp"
 #include "tools/dev/dev_sites.hpp"
 
@@ -41,8 +42,17 @@ result<std::string> find_faults_library() {
                                   + beside.string() + " nor in " + installed.parent_path().string()};
 }
 
+// The loader splits LD_PRELOAD at spaces and colons, and expands $LIB in it, so such a path is given as a descriptor's.
+result<std::string> node_launcher::preload_path() {
+  PESSOA_TRY(auto path, find_faults_library());
+  if (path.find_first_of(" :$") == std::string::npos) return path;
+  if (!library_) library_ = owned_descriptor{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+  if (!library_) return file_error("cannot open", path, errno);
+  return joined("/proc/", ::getpid(), "/fd/", library_.get());
+}
+
 result<environment> node_launcher::prepare_faults(const dev_cluster& cluster, dev_node& node) {
-  PESSOA_TRY(const std::filesystem::path library, find_faults_library());
+  PESSOA_TRY(const auto library, preload_path());
   const auto path = cluster.folder_of(node) + "/faults";
   if (!controls_.contains(node.place())) {
     PESSOA_TRY(auto created, create_controls(path));
@@ -55,10 +65,7 @@ result<environment> node_launcher::prepare_faults(const dev_cluster& cluster, de
   PESSOA_CHECK(proxy_.open(node.place(), node.at, cluster.secret_file.empty()));
   auto variables = process_environment();
   variables[node_controls_variable] = path;
-  // LD_PRELOAD is split at spaces, and LD_LIBRARY_PATH is not.
-  const bool has_space = library.string().find(' ') != std::string::npos;
-  append_to_list(variables["LD_PRELOAD"], has_space ? library.filename() : library);
-  if (has_space) append_to_list(variables["LD_LIBRARY_PATH"], library.parent_path());
+  append_to_list(variables["LD_PRELOAD"], library);
   // A node that is built with AddressSanitizer would refuse any library in front of that.
   append_to_list(variables["ASAN_OPTIONS"], "verify_asan_link_order=0");
   return variables;

@@ -1,6 +1,7 @@
 // The nodes that a guardian starts: their processes, and with --faults their proxies and controls. Not thread-safe.
 #pragma once
 
+#include "tools/dev/descriptor.hpp"
 #include "tools/dev/faults/node_controls.hpp"
 #include "tools/dev/guardian/proxy.hpp"
 
@@ -24,8 +25,10 @@ public:
   void set_rules(traffic_rules rules) { proxy_.set_rules(std::move(rules)); }
 
 private:
+  result<std::string> preload_path();
   result<environment> prepare_faults(const dev_cluster& cluster, dev_node& node);
 
+  owned_descriptor library_; // see preload_path()
   proxy proxy_;
   std::map<pid_t, dev_node> running_;
   std::map<int, std::shared_ptr<node_controls>> controls_; // by place; they outlast a restart
