@@ -41,7 +41,8 @@ std::string_view remedy_for(std::string_view code, long status) {
   if (code == "RequestTimeTooSkewed") return "set this machine's clock";
   if (code == "ExpiredToken" || code == "InvalidToken" || code == "TokenRefreshRequired")
     return "renew session_token and its keys";
-  if (code == "KeyTooLongError" || code == "XMinioInvalidObjectName" || status == 414)
+  if (code == "KeyTooLongError" || code == "XMinioInvalidObjectName" || code == "XMinioInvalidResourceName"
+      || status == 414)
     return "choose another prefix";
   if (code.starts_with("KMS.")) return "check the bucket's encryption key, and the right to use it";
   if (code.ends_with("QuotaExceeded") || status == 507) return "free some space, or raise the quota";

@@ -51,7 +51,8 @@ canonical_headers canonical_headers_of(const http_request& request) {
 
 // The path and the query, each on a line.
 std::string canonical_target(std::string_view url) {
-  const auto target = url.substr(std::min(url.find('/', url.find("://") + 3), url.size()));
+  const auto host = url.find_first_not_of('/', url.find(':') + 1); // libcurl takes one to three slashes
+  const auto target = url.substr(std::min(url.find('/', host), url.size()));
   const auto mark = target.find('?');
   return joined(target.substr(0, mark), '\n', mark == target.npos ? "" : target.substr(mark + 1), '\n');
 }

@@ -90,3 +90,11 @@ TEST_CASE("s3_signature: a session token is signed, and nothing is without crede
   const s3_endpoint open{"https://s3.example", "b", false, "us-east-1"};
   CHECK(open.request_for({"GET", "k"}, std::nullopt, example_time).headers.empty());
 }
+
+TEST_CASE("s3_signature: a URL with one slash after its scheme is signed like one with two", "[schema][s3]") {
+  const auto authorization_at = [](const char* url) {
+    const s3_endpoint endpoint{url, "b", false, "us-east-1"};
+    return header_of(endpoint.request_for({"GET", "k"}, example_keys, example_time), "Authorization");
+  };
+  CHECK(authorization_at("http:/s3.example") == authorization_at("http://s3.example"));
+}
