@@ -63,19 +63,23 @@ def build(base: str, list_file: Path, options: list[str]) -> int:
     changed = changed_files(base)
     print(f"test: {len(changed)} {'file differs' if len(changed) == 1 else 'files differ'} from {base[:8]}", flush=True)
     if not changed:
-        return 0
+        print("test: nothing was tested. Name the commit before your change, as in --changed HEAD~1.", file=sys.stderr)
+        return 2
     build_targets(["build.ninja"])
     project = Project(Tree(str(ROOT)), BUILD)
     # The cases of a unit test are known only once its program is built.
     build_targets(Change(project, changed, list_tests(BUILD, [])).targets([]))
     change = Change(project, changed, list_tests(BUILD, []))
     tests = list_tests(BUILD, options)
+    if not tests:
+        print("test: no test matches the options. ctest --test-dir build/release -N lists their names.", file=sys.stderr)
+        return 2
     chosen = [test for test in tests if (changes_linters(changed) if "linter" in test.values("LABELS") else change.affects(test))]
     build_targets(change.targets(chosen))
     if [test.name for test in list_tests(BUILD, options)] != [test.name for test in tests]:  # an outdated program had other cases
         return build(base, list_file, options)
     for reason in change.doubts[:3]:
-        print(f"test: every test runs, because {reason}")
+        print(f"test: every test but the linters runs, because {reason}")
     print(f"test: {len(chosen)} of {len(tests)} tests can be affected")
     if chosen:
         list_file.write_text("0,0,0," + ",".join(str(test.number) for test in chosen) + "\n")
@@ -87,7 +91,7 @@ def lint(base: str) -> int:
     if changes_linters(changed):  # their tests lint all files
         return 0
     present = [path for path in changed if (ROOT / path).is_file()]
-    code, python = ([path for path in present if os.path.splitext(path)[1] in suffixes] for suffixes in (CODE, {".py"}))
+    code, python = ([path for path in present if os.path.splitext(path)[1] in suffixes] for suffixes in (CODE, {".py", ".pyi"}))
     commands = []
     if code:
         commands += [[sys.executable, "tests/tidy/tidy.py", *(f"--only={path}" for path in code), "format"],

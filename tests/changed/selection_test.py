@@ -60,6 +60,9 @@ class Selection(unittest.TestCase):
         self.check("docs/queues.md", ["system.manual", "tidy: links"], ["system.topic", "connect.files"])
         self.check("connect/README.md", ["tidy: links"], ["connect.files"])
 
+    def test_a_source_affects_the_tests_of_the_bugs_planted_in_it(self):
+        self.check("connect/connectors/postgres/pgoutput.cpp", ["fuzz: every target has a bug to find"])
+
     def test_a_folders_build_file_affects_its_targets_and_tests(self):
         self.check("tests/sql/CMakeLists.txt", ["sql.select"], ["system.topic"], builds=["tests/sql/test_sql"])
 

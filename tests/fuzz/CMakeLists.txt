@@ -10,7 +10,8 @@ if(NOT PESSOA_FUZZ)
   # Each target has a bug to find, which still fits the code. Finding it takes a build: plants.py without --check.
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
   add_test(NAME "fuzz: every target has a bug to find" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/plants.py --check)
-  set_tests_properties("fuzz: every target has a bug to find" PROPERTIES TIMEOUT 60 LABELS fuzz)
+  set_tests_properties("fuzz: every target has a bug to find" PROPERTIES TIMEOUT 60 LABELS fuzz
+    REQUIRED_FILES ${CMAKE_SOURCE_DIR}) # it reads the sources that the plants name, so any change may affect it
 endif()
 
 # pessoa_fuzz(NAME [SOURCES NAME_fuzz.cpp...] [LINK libs...]): builds NAME_fuzz. Seeds lie in corpus/NAME.
