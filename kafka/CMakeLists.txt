@@ -40,6 +40,7 @@ target_include_directories(pessoa_kafka_codec PUBLIC $<BUILD_INTERFACE:${CMAKE_B
 # Random messages, for tests and fuzzing only.
 pessoa_library(pessoa_kafka_draw SOURCES ${draw_sources} LINK pessoa_kafka_codec)
 target_compile_options(pessoa_kafka_draw PRIVATE -Og) # as tests are: it runs for seconds, and is much code
+set_target_properties(pessoa_kafka_draw PROPERTIES DISABLE_PRECOMPILE_HEADERS ON) # g++ 14 refuses those of another level
 add_dependencies(pessoa_kafka_draw pessoa_kafka_codec)
 
 # The handlers, which answer requests over the front.

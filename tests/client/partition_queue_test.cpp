@@ -1,6 +1,8 @@
 #include "client/core/send_gate.hpp"
 #include "tests/client/terrible_node.hpp"
 
+#include <numeric>
+
 namespace pessoa::client::test {
 
 using namespace std::chrono_literals;
