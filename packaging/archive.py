@@ -43,7 +43,8 @@ def libraries_of(file: Path) -> dict[str, Path]:
 
 
 def private_name(soname: str) -> str:
-    """The host's libcurl and OpenSSL need some of the same libraries. Under their usual names they would get our older copies."""
+    """The host's libcurl and OpenSSL need some of the same libraries. Under their usual names, our older copies would hide
+    the host's, and a symbol that only the newer version has would be missing."""
     return soname if soname == LOADED_AT_RUN_TIME else soname.replace("lib", "libpessoa-", 1)
 
 

@@ -18,7 +18,7 @@ find_program() {
 check_libraries() {
   local loaded
   # The loader lists the libraries instead of running the program, as for ldd.
-  loaded=$(LC_ALL=C LD_TRACE_LOADED_OBJECTS=1 "$pessoa_program" 2>&1 </dev/null) || loaded+=$'\n(failed)'
+  loaded=$(LD_TRACE_LOADED_OBJECTS=1 "$pessoa_program" 2>&1 </dev/null) || loaded+=$'\n(failed)'
   case "$loaded" in
     *"Permission denied"*)
       cannot_run "$pessoa_program may not be executed" "unpack the archive with tar, on a file system that is not mounted with noexec" ;;
