@@ -54,21 +54,29 @@ public:
   listener(std::weak_ptr<group_engine> to, uint64_t life) : to_(std::move(to)), life_(life) {}
 
   kj::Promise<void> assign(AssignContext context) override {
-    if (auto to = to_.lock()) to->assigned(life_, context.getParams());
+    if (auto to = receiver()) to->assigned(life_, context.getParams());
     return kj::READY_NOW;
   }
   kj::Promise<void> revoke(RevokeContext context) override {
-    auto to = to_.lock();
+    auto to = receiver();
     if (!to) return kj::READY_NOW;
     allow_cancellation(context);
     return to->revoked(life_, context.getParams());
   }
   kj::Promise<void> end(EndContext context) override {
-    if (auto to = to_.lock()) to->ended(life_, error_of(context.getParams().getError()));
+    if (auto to = receiver()) to->ended(life_, error_of(context.getParams().getError()));
     return kj::READY_NOW;
   }
 
 private:
+  // The engine may give up its link during a call, and Cap'n Proto 1 aborts if a call destroys its own connection.
+  // So the link is kept until a later turn of the loop.
+  std::shared_ptr<group_engine> receiver() {
+    auto to = to_.lock();
+    if (to && to->place_) to->cluster_->run(kj::evalLater([kept = to->place_->at] {}));
+    return to;
+  }
+
   std::weak_ptr<group_engine> to_;
   uint64_t life_;
 };
