@@ -29,7 +29,17 @@ public:
     unwritten_.insert(unwritten_.end(), buffers.begin(), buffers.end());
   }
 
+  // Of the write in progress, which Cap'n Proto 1 has taken out of its queue. Always 0 with earlier versions.
+  [[nodiscard]] size_t dequeued_bytes() const { return dequeued_bytes_; }
+
   kj::Promise<void> write(kj::ArrayPtr<const piece> pieces) override {
+    if constexpr (CAPNP_VERSION_MAJOR < 1) return write_padded(pieces);
+    for (const auto& each : pieces)
+      dequeued_bytes_ += each.size();
+    return write_padded(pieces).attach(kj::defer([this] { dequeued_bytes_ = 0; }));
+  }
+
+  kj::Promise<void> write_padded(kj::ArrayPtr<const piece> pieces) {
     if (unwritten_.empty()) return inner_.write(pieces);
     static constexpr std::array<kj::byte, sizeof(capnp::word)> zeros{};
     kj::Vector<piece> padded;
@@ -59,6 +69,7 @@ public:
 private:
   kj::AsyncIoStream& inner_;
   std::deque<bytes> unwritten_; // in the order of their segments
+  size_t dequeued_bytes_ = 0;
 };
 
 class zero_copy_network::message final : public capnp::OutgoingRpcMessage {
@@ -108,6 +119,8 @@ zero_copy_network::zero_copy_network(kj::AsyncIoStream& stream, capnp::ReaderOpt
       inner_(*stream_, capnp::rpc::twoparty::Side::SERVER, options) {}
 
 zero_copy_network::~zero_copy_network() noexcept(false) = default;
+
+size_t zero_copy_network::queued_bytes() { return inner_.getCurrentQueueSize() + stream_->dequeued_bytes(); }
 
 data_writer zero_copy_network::begin_response(kj::FunctionParam<void()> init_results) {
   shared_buffers buffers;

@@ -49,7 +49,7 @@ public:
   data_writer begin_response(kj::FunctionParam<void()> init_results);
 
   kj::Promise<void> on_disconnect() { return inner_.onDisconnect(); }
-  [[nodiscard]] size_t queued_bytes() { return inner_.getCurrentQueueSize(); }
+  [[nodiscard]] size_t queued_bytes(); // with those that are being written
 
   kj::Maybe<kj::Own<Connection>> connect(capnp::rpc::twoparty::VatId::Reader peer) override;
   kj::Promise<kj::Own<Connection>> accept() override;

@@ -7,6 +7,7 @@
 #include <catch2/catch.hpp>
 #include <kj/async-unix.h>
 
+#include <csignal>
 #include <poll.h>
 
 using namespace pessoa;
@@ -124,6 +125,9 @@ struct served {
 struct client_side {
   kj::AsyncIoContext io = kj::setupAsyncIo();
   kj::WaitScope& scope = io.waitScope;
+
+  // KJ 1 does this only for the first loop of a process, and io_loop undoes that.
+  client_side() { std::signal(SIGPIPE, SIG_IGN); }
 
   kj::Own<kj::AsyncIoStream> connect(served& s) {
     return io.provider->getNetwork()
