@@ -295,7 +295,7 @@ TEST_CASE("expressions: a path comes before the member of its name", "[expressio
   check_all({{"value->>'a.b'", "1"},
              {"value->>'a.c'", "NULL"},
              {"value->>'$.\"a.b\"'", "2"},
-             {"value->>'$.a['", "bad"}},
+             {"value->>'$.a.'", "bad"}},
             R"({"a.b":2,"a.c":3,"a":{"b":1,"c":null}})");
   check_all({{"value->>0", "5"}, {"value->>'[#-1]'", "6"}}, "[5,6]");
 }

@@ -19,13 +19,19 @@ constexpr std::string_view name_characters =
     "0123456789_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 constexpr std::string_view index_characters = name_characters.substr(0, 10);
 
+std::string string_literal(std::string_view text) {
+  std::string out = "'";
+  for (const char c : text)
+    out.append(c == '\'' ? 2 : 1, c);
+  return out + "'";
+}
+
 // Cut short, because operands nest and each of them is quoted.
 std::string source_literal(std::string_view source) {
   constexpr size_t size_max = 80;
-  std::string out = "'";
-  for (const char c : abbreviated(source, size_max))
-    out.append(c == '\'' ? 2 : 1, c == '\n' ? ' ' : c);
-  return out + "'";
+  auto literal = string_literal(abbreviated(source, size_max));
+  std::ranges::replace(literal, '\n', ' ');
+  return literal;
 }
 
 bool is_string_literal(const sql_operand& operand) {
@@ -125,14 +131,9 @@ size_t path_step_size(std::string_view path) {
   return path.starts_with('[') && end != path.npos && end > begin && path[end] == ']' ? end + 1 : 0;
 }
 
-// SQLite completes a path without $ in the same way. It fails on a malformed one, but only when it gets that far.
-bool is_well_formed_path(std::string_view name) {
-  if (name.empty()) return false;
-  const std::string full = name.front() == '$'                                ? std::string{name.substr(1)}
-                           : index_characters.find(name.front()) != name.npos ? fmt::format("[{}]", name)
-                           : name.front() == '['                              ? std::string{name}
-                                                                              : fmt::format(".{}", name);
-  for (std::string_view rest = full; !rest.empty();) {
+// SQLite fails on a malformed one, but only when it gets that far.
+bool is_well_formed_path(std::string_view path) {
+  for (auto rest = path.substr(1); !rest.empty();) {
     const auto size = path_step_size(rest);
     if (size == 0) return false;
     rest.remove_prefix(size);
@@ -259,14 +260,20 @@ std::optional<std::string> checked_extreme(std::string_view function, sql_operan
   return sql;
 }
 
+std::string full_json_path(std::string_view name) {
+  if (name.starts_with('$')) return std::string{name};
+  if (name.find_first_of(index_characters) == 0) return fmt::format("$[{}]", name);
+  return fmt::format("${}{}", name.starts_with('[') ? "" : ".", name);
+}
+
 std::optional<std::string> checked_member(const sql_operand& json, std::string_view arrow,
                                           const sql_operand& path, std::optional<std::string_view> name) {
   if (name && is_plain_name(*name)) return std::nullopt;
   const auto search = fmt::format("pessoa_member({}, {}, {})", json.sql, path.sql, arrow == "->" ? 1 : 0);
-  if (!name || !is_well_formed_path(*name) || !is_plain_name(json.source)) return search;
+  if (!name || !is_well_formed_path(full_json_path(*name)) || !is_plain_name(json.source)) return search;
   // The function parses the JSON again, so it is called only if the name may be there, literally or with escapes.
-  return fmt::format("coalesce({0} {1} {2}, CASE WHEN instr({0}, {2}) OR instr({0}, '\\') THEN {3} END)",
-                     json.sql, arrow, path.sql, search);
+  return fmt::format("coalesce({0} {1} {4}, CASE WHEN instr({0}, {2}) OR instr({0}, '\\') THEN {3} END)",
+                     json.sql, arrow, path.sql, search, string_literal(full_json_path(*name)));
 }
 
 } // namespace pessoa::cli

@@ -84,6 +84,9 @@ std::optional<std::string> checked_in(const sql_operand& subject, sql_operands l
 std::optional<std::string> checked_extreme(std::string_view function, sql_operands arguments,
                                            std::string_view source);
 
+// The path that the right side of an arrow stands for. SQLite 3.40 completes it in this way, and 3.46 differently.
+std::string full_json_path(std::string_view name);
+
 // `arrow` is -> or ->>, and `name` the content of a literal path. pessoa_member(json, path, gives_json) looks for the path,
 // and then for the member of exactly that name.
 std::optional<std::string> checked_member(const sql_operand& json, std::string_view arrow,

@@ -189,7 +189,7 @@ void find_member(sqlite3_context* context, arguments given) {
   };
   const auto json = text_of(given[0]), name = text_of(given[1]);
   std::string whole;
-  if (!finds(json, name)) {
+  if (!finds(json, full_json_path(name))) {
     if (!finds(json, "$")) throw std::runtime_error{failure};
     whole = text_of(sqlite3_column_value(arrows, 0));
     const auto members = whole.starts_with('{') ? json_members(whole) : std::vector<json_member>{};
