@@ -90,8 +90,9 @@ def conclude(world: World) -> None:
     world.insist("cluster", "verify")
     world.watch()
     history = history_of(clients)
+    sessions = {client.name: client.sessions for client in clients if client.is_transactional}
     print(f"chaos: mixed: passed: {len(history.committed)} writes acknowledged, {len(history.aborted)} aborted, of {len(history.begun)}; "
-          f"sessions: { {client.name: client.sessions for client in clients if client.is_transactional} }")
+          f"sessions: {sessions}")
 
 
 def main() -> int:

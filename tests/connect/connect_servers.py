@@ -1,12 +1,16 @@
 """Real servers on loopback, in directories of their own: PostgreSQL, MinIO, SeaweedFS and OpenSearch. Each dies with the test."""
 import base64
+import contextlib
 import hashlib
+import hmac
+import http.client
 import json
 import os
 import shutil
 import signal
 import subprocess
 import tempfile
+import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -104,18 +108,36 @@ class Bucket:
     USER, PASSWORD = "tester", "tester-secret"
     url = ""
 
+    def signature(self, method, path, query, signed_headers, body, scope):
+        """SigV4. The path and the query are not encoded. Some versions of curl sign wrongly, so it is not used."""
+        quote, names = urllib.parse.quote, sorted(signed_headers)
+        canonical = "\n".join([method, quote(path), "&".join(f"{name}={quote(query[name], safe='')}" for name in sorted(query)),
+                               *(f"{name}:{signed_headers[name]}" for name in names), "", ";".join(names),
+                               hashlib.sha256(body).hexdigest()])
+        text = "\n".join(["AWS4-HMAC-SHA256", signed_headers["x-amz-date"], scope, hashlib.sha256(canonical.encode()).hexdigest()])
+        key = f"AWS4{self.PASSWORD}".encode()
+        for part in (*scope.split("/"), text):
+            key = hmac.digest(key, part.encode(), "sha256")
+        return key.hex()
+
     def request(self, method, key, body=b"", query="", headers=None, bucket="bucket"):
-        """Status and body."""
-        headers = {"x-amz-content-sha256": hashlib.sha256(body).hexdigest(), **(headers or {})}
+        """Status and body; 0 if the server does not answer."""
+        host, path, now = urllib.parse.urlsplit(self.url).netloc, f"/{bucket}/{key}", time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+        headers = {"host": host, "x-amz-date": now, "x-amz-content-sha256": hashlib.sha256(body).hexdigest(),
+                   **{name.lower(): value for name, value in (headers or {}).items()}}
         if method == "PUT":
-            headers["Content-MD5"] = base64.b64encode(hashlib.md5(body).digest()).decode()
-        done = subprocess.run(["curl", "-s", "--noproxy", "*", "--path-as-is", "-m", "60", "-X", method, "-w", "%{http_code}",
-                               "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", f"{self.USER}:{self.PASSWORD}",
-                               *(word for name, value in headers.items() for word in ("-H", f"{name}: {value}")),
-                               *(["--data-binary", "@-"] if method == "PUT" else []),
-                               f"{self.url}/{bucket}/{urllib.parse.quote(key)}{query}"],
-                              input=body, capture_output=True, check=False)
-        return int(done.stdout[-3:]), done.stdout[:-3]
+            headers["content-md5"] = base64.b64encode(hashlib.md5(body).digest()).decode()
+        scope = f"{now[:8]}/us-east-1/s3/aws4_request"
+        signature = self.signature(method, path, dict(urllib.parse.parse_qsl(query[1:], keep_blank_values=True)), headers, body, scope)
+        headers["authorization"] = (f"AWS4-HMAC-SHA256 Credential={self.USER}/{scope}, SignedHeaders={';'.join(sorted(headers))}, "
+                                    f"Signature={signature}")
+        try:
+            with contextlib.closing(http.client.HTTPConnection(host, timeout=60)) as connection:
+                connection.request(method, urllib.parse.quote(path) + query, body, headers)
+                answer = connection.getresponse()
+                return answer.status, answer.read()
+        except (OSError, http.client.HTTPException):
+            return 0, b""
 
     def put(self, key, body, **more):
         status, answer = self.request("PUT", key, body, **more)

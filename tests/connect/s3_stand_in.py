@@ -1,10 +1,9 @@
 """The part of S3 that connectors and nodes use: signatures, listings, ranges, conditions, checksums and Object Lock."""
 import base64
 import hashlib
-import hmac
 import re
 from collections import namedtuple
-from urllib.parse import parse_qsl, quote, quote_plus, unquote
+from urllib.parse import parse_qsl, quote_plus, unquote
 from xml.sax.saxutils import escape
 
 from connect_servers import Bucket
@@ -32,14 +31,8 @@ class S3StandIn(StandIn, Bucket):
         scope, names, signature = given.groups()
         if any(name.lower().startswith("x-amz-") and name.lower() not in names.split(";") for name in request.headers):
             return False
-        canonical = "\n".join([request.method, quote(path), "&".join(f"{name}={quote(query[name], safe='')}" for name in sorted(query)),
-                               *(f"{name}:{request.headers[name]}" for name in names.split(";")), "", names,
-                               hashlib.sha256(request.body).hexdigest()])
-        text = "\n".join(["AWS4-HMAC-SHA256", request.headers["x-amz-date"], scope, hashlib.sha256(canonical.encode()).hexdigest()])
-        key = f"AWS4{self.PASSWORD}".encode()
-        for part in (*scope.split("/"), text):
-            key = hmac.digest(key, part.encode(), "sha256")
-        return key.hex() == signature
+        signed_headers = {name: request.headers[name] for name in names.split(";")}
+        return self.signature(request.method, path, query, signed_headers, request.body, scope) == signature
 
     def follow_rules(self, request):
         path, _, query = request.path.partition("?")

@@ -44,15 +44,18 @@ class SecuredWorld(World):
     def certificate(self, name, subject, *extensions, issuer=None, days=2):
         """Writes NAME.pem and NAME.key."""
         def openssl(*arguments):
-            subprocess.run(["openssl", *arguments], cwd=self.root, check=True, capture_output=True, timeout=PATIENCE)
+            return subprocess.run(["openssl", *arguments], cwd=self.root, check=True, capture_output=True, timeout=PATIENCE)
         key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", f"{name}.key", "-utf8", "-subj", subject]
         if issuer is None:
-            openssl("req", "-x509", *key, "-out", f"{name}.pem")
+            openssl("req", "-x509", *key, "-addext", "keyUsage=keyCertSign,digitalSignature", "-out", f"{name}.pem")
         else:
             if not any(each.startswith("basicConstraints") for each in extensions):
                 extensions += ("basicConstraints=CA:FALSE",)
             openssl("req", *key, "-out", "request")
-            openssl("x509", "-req", "-in", "request", "-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key", "-days", str(days),
+            validity = ["-days", str(days)]
+            if days < 0 and b"-not_after" in openssl("x509", "-help").stderr:  # these versions refuse an end before the start
+                validity = ["-not_before", "20200101000000Z", "-not_after", "20200102000000Z"]
+            openssl("x509", "-req", "-in", "request", "-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key", *validity,
                     "-extfile", self.save("extensions", "\n".join(extensions)), "-out", f"{name}.pem")
         return self.path(f"{name}.pem"), self.path(f"{name}.key")
 

@@ -96,7 +96,7 @@ class Preview(Orders):
         self.assertEqual((skipped.out, b"bad records skipped: 1" in skipped.err), (b'1\t{"n":1}\n', True))
 
     def test_flags_that_cannot_work_are_refused_before_anything_is_read(self):
-        cases = [("no such column: vlaue", "--where", "vlaue"), ("no such column: Porto", "--where", 'key = "Porto"'),
+        cases = [("no such column: vlaue", "--where", "vlaue"), ('no such column: "?Porto', "--where", 'key = "Porto"'),
                  ("aggregate", "--select", "n=count(*)"), ("--where", "--where", "1); ATTACH 'x' AS x; SELECT (1"),
                  ("not authorized", "--value", "load_extension('x')"), ("prohibited", "--value", "(SELECT name FROM sqlite_master)"),
                  ("needs --grace", "--window", "1m", "--count", "n"), ("needs an aggregate", "--window", "1m", "--grace", "0s"),

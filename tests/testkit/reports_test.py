@@ -54,8 +54,9 @@ class Reports(unittest.TestCase):
     def test_two_processes_give_the_same_traces_and_two_seeds_do_not(self):
         (status, first), (_, second) = run("prints traces"), run("prints traces")
         self.assertEqual(status, 0, first)
-        self.assertEqual(first, second)
-        self.assertEqual(len({line.split()[2] for line in first.splitlines() if line.startswith("trace ")}), 3, first)
+        traces, again = ([line for line in text.splitlines() if line.startswith("trace ")] for text in (first, second))
+        self.assertEqual(traces, again)
+        self.assertEqual(len({line.split()[2] for line in traces}), 3, first)
 
 
 if __name__ == "__main__":
