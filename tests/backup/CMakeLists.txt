@@ -7,6 +7,6 @@ foreach(file cut going_on busy_cluster completeness exclusive_restore transfers 
 endforeach()
 set_tests_properties(backup.busy_cluster PROPERTIES TIMEOUT 1800)
 pessoa_long_tests(backup.busy_cluster)
-pessoa_starts(pessoa-streams backup.going_on)
+pessoa_starts(pessoa-streams backup.going_on backup.completeness)
 pessoa_starts(pessoa-connect backup.going_on backup.completeness)
 pessoa_limit_programs()
