@@ -204,6 +204,9 @@ public:
   // The frames up to `end` are durable elsewhere (in the journal): raises durable_end without syncing the
   // segment.
   virtual void note_durable_in_journal(offset end) = 0;
+  // The work that the last commits have left and that no answer needs, such as write-back; empty if there is none. It blocks,
+  // may run beside anything else or never, and does nothing once the log is closed.
+  virtual std::function<void()> take_deferred_work() { return {}; }
   // Encoded frames of what the last write() appended, for the journal: pieces that lie one after another in
   // the segment (header, batch, padding), the batches shared and not copied. Empty once they are durable.
   virtual std::vector<bytes> last_written_frames() const = 0;

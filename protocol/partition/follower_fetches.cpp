@@ -7,6 +7,8 @@
 
 namespace pessoa::protocol {
 
+const duration follower_fetches::news_delay = std::chrono::milliseconds{5};
+
 bool follower_fetches::state::may_answer() const {
   return parked && !reading && (unsynced_bytes == 0 || unsynced_bytes < parked->window_bytes);
 }

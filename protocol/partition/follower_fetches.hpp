@@ -25,7 +25,7 @@ struct sent_batches {
 class follower_fetches {
 public:
   // How long a new high watermark may wait to be sent together with data. Not for a follower with consumers.
-  static constexpr duration news_delay = std::chrono::milliseconds{5};
+  static const duration news_delay;
 
   struct due {
     node_id follower;
