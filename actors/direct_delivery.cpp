@@ -42,6 +42,7 @@ void direct_delivery::deliver(caf::abstract_actor& to, caf::mailbox_element_ptr 
     system.scheduler().enqueue(woken.job);
   else
     intrusive_ptr_release(woken.job);
+  if (ran_) ran_(to);
   // A spawn leaves the system's logger with this thread, and the system's end would wait for it.
   caf::logger::set_current_actor_system(nullptr);
 }

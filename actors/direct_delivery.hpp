@@ -12,14 +12,19 @@
 #include <caf/response_type.hpp>
 
 #include <atomic>
+#include <functional>
 #include <shared_mutex>
 
 namespace pessoa::actors {
 
 class direct_delivery {
 public:
-  // Until it is opened, and after it is closed, the scheduler runs all receivers.
-  void open() { open_ = true; }
+  // Until it is opened, and after it is closed, the scheduler runs all receivers. `ran` may be empty; it is told of each
+  // receiver that a sender has run.
+  void open(std::function<void(caf::abstract_actor&)> ran = {}) {
+    ran_ = std::move(ran);
+    open_ = true;
+  }
   // Waits for the receivers that run. The actor system does not know these threads, so this comes before its
   // end.
   void close();
@@ -37,6 +42,7 @@ public:
 private:
   void deliver(caf::abstract_actor& to, caf::mailbox_element_ptr message) const;
 
+  std::function<void(caf::abstract_actor&)> ran_;
   std::atomic<bool> open_{false};
   mutable std::shared_mutex running_; // shared by the threads that run a receiver
 };

@@ -388,7 +388,7 @@ void running_node::make_actor_system() {
   actor_config_.set("scheduler.max-threads", static_cast<size_t>(workers));
   if (seams_.configure_actors) seams_.configure_actors(actor_config_);
   system_ = std::make_unique<caf::actor_system>(actor_config_);
-  if (seams_.direct_delivery) env_.direct.open();
+  if (seams_.direct_delivery) env_.direct.open(seams_.ran_directly);
 }
 
 result<void> running_node::start_actors() {

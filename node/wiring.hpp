@@ -60,8 +60,9 @@ struct node_seams {
   std::function<result<std::unique_ptr<object_store>>(const node_settings&)> make_store;
   // The last word on the actor system's configuration (the simulator brings its own scheduler). May be empty.
   std::function<void(caf::actor_system_config&)> configure_actors;
-  // Other threads may run actors too (actors/direct_delivery.hpp). Not with a scheduler that must see each step.
+  // Other threads may run actors too (actors/direct_delivery.hpp).
   bool direct_delivery = false;
+  std::function<void(caf::abstract_actor&)> ran_directly; // for the simulator's checkers; may be empty
   // Hears of every actor (actors/environment.hpp). May be empty.
   std::function<void(const caf::actor_addr&)> born;
   // An internal error. Must not return in production.
