@@ -22,7 +22,6 @@ pessoa_bench(failover SOURCES failover.cpp support/failover_producer.cpp support
   LINK pessoa_client ${CMAKE_DL_LIBS})
 pessoa_bench(scale SOURCES scale.cpp support/cluster.cpp support/processes.cpp LINK pessoa_client)
 pessoa_bench(many_groups SOURCES many_groups.cpp support/cluster.cpp support/processes.cpp LINK pessoa_client pessoa_schema)
-pessoa_bench(latency SOURCES latency.cpp support/cluster.cpp support/processes.cpp)
 pessoa_bench(moves SOURCES moves.cpp support/cluster.cpp support/processes.cpp)
 pessoa_bench(rebalance SOURCES rebalance.cpp support/group_members.cpp support/group_witness.cpp support/cluster.cpp support/processes.cpp)
 pessoa_bench(restart SOURCES restart.cpp support/log_doubt.cpp support/processes.cpp)
@@ -35,11 +34,15 @@ pessoa_bench(cold_reader SOURCES cold_reader.cpp support/processes.cpp)
 pessoa_bench(flood SOURCES flood.cpp support/processes.cpp LINK pessoa_kafka_codec)
 pessoa_bench(waiting_clients SOURCES waiting_clients.cpp support/processes.cpp LINK pessoa_kafka_codec)
 
+# For bench/latency and bench/commit_cost.
+pessoa_bench(floor SOURCES commits/floor.cpp commits/floor_journal.cpp commits/steady_load.cpp LINK pessoa_schema)
+pessoa_bench(steady_client SOURCES commits/steady_client.cpp commits/steady_load.cpp LINK pessoa_schema)
+
 # The worker of bench/nexmark.
 pessoa_bench(nexmark_worker SOURCES beside_streams/nexmark_worker.cpp LINK pessoa_streams)
 
 # Loaded into processes that are measured, by LD_PRELOAD.
-foreach(name slow_disk probe)
+foreach(name slow_disk probe count_allocations)
   add_library(${name} MODULE support/${name}_posix.cpp)
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${name} PRIVATE ${CMAKE_DL_LIBS})

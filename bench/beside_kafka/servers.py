@@ -36,6 +36,7 @@ class Cluster:
         self.processes: list[subprocess.Popen[str]] = []
         self.addresses: list[str] = []
         self.rpc = ""  # of a Pessoa node
+        self.http_addresses: list[str] = []  # of all Pessoa nodes
         self.is_kafka = False
         self.topics_made = 0
 
@@ -58,6 +59,7 @@ class Cluster:
                 raise RuntimeError(f"{' '.join(command)} did not start: {log.read_text()}")
             self.addresses.append(ready["kafka"])
             self.rpc = ready["rpc"]
+            self.http_addresses.append(ready["http"])
             entry = ["--join", ready["peer"]]
 
     def start_kafka(self, jars: str, nodes: int, more_settings: dict[str, int] | None = None) -> None:
@@ -154,11 +156,8 @@ class Cluster:
         raise RuntimeError(f"topic {topic} has no leader")
 
     def cpu_seconds(self) -> float:
-        ticks = 0
-        for process in self.processes:
-            fields = Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()
-            ticks += int(fields[11]) + int(fields[12])
-        return ticks / os.sysconf("SC_CLK_TCK")
+        # The id is that of clock_getcpuclockid(3), which Python lacks. /proc counts only in ticks of 10 ms.
+        return sum(time.clock_gettime(~process.pid << 3 | 2) for process in self.processes)
 
     def resident_mb(self) -> float:
         pages = sum(int(Path(f"/proc/{process.pid}/statm").read_text().split()[1]) for process in self.processes)

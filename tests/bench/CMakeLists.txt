@@ -12,3 +12,4 @@ bench_smoke_test(commit_crossover ${CMAKE_CURRENT_BINARY_DIR} 1)
 bench_smoke_test(pump_ratio --rounds 1 --gib 0.05)
 bench_smoke_test(round_trip --rounds 1 --records 100)
 bench_smoke_test(kafka_fetch --rounds 1 --gib 0.05)
+bench_smoke_test(floor ${CMAKE_CURRENT_BINARY_DIR} --records 20000) # more than its ring holds
