@@ -130,8 +130,8 @@ const std::vector<row>& table() {
         "Stored at most once and in order, however often it is retried; needs acks=all."},
        kind::boolean},
       {{"linger.ms", "ms", "0", "producer",
-        "How long a batch waits to fill; 0 sends at once while fewer than two batches of the partition are "
-        "in flight, else when they return or it is 15 ms old; a steady stream is sent every 2 to 4 ms."},
+        "How long a batch waits to fill; 0 sends at once if its node has answered the last request, "
+        "else with that answer or after 15 ms."},
        kind::ms,
        0,
        ms_max,

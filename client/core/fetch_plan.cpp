@@ -598,7 +598,10 @@ bool fetch_plan::advance(const chunk& taken, int64_t position) {
   return true;
 }
 
-void fetch_plan::release(const chunk& taken) { buffered_ -= taken.data.size(); }
+bool fetch_plan::release(const chunk& taken) {
+  buffered_ -= taken.data.size();
+  return !to_fetch_.empty();
+}
 
 std::optional<error> fetch_plan::take_error() {
   for (auto* at : failed_) {

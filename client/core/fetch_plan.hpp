@@ -149,7 +149,7 @@ public:
   // Of a chunk taken: everything below `position` was handed out. False: a seek came between, drop the rest.
   bool advance(const chunk& taken, int64_t position);
   // The chunk's memory is free.
-  void release(const chunk& taken);
+  bool release(const chunk& taken); // true: a fetch waits for the room
   std::optional<error> take_error();
   // Instead of those above: the chunk counts as handed out and released. The partition's error comes once.
   result<partition_read> take_from(const topic_partition& at);

@@ -1,5 +1,6 @@
 #include "client/core/partition_queue.hpp"
 
+#include "client/core/send_gate.hpp"
 #include "schema/base/assert.hpp"
 #include "schema/probes.hpp"
 
@@ -10,10 +11,8 @@ namespace pessoa::client {
 namespace {
 
 // With linger.ms = 0: as many unfilled batches may be on their way; the next one waits for an answer and
-// fills.
+// fills, for at most unfilled_wait_max.
 constexpr size_t unfilled_in_flight_max = 2;
-// Or it leaves at this age, so that a distant cluster's round trip is not paid twice.
-constexpr duration unfilled_wait_max = std::chrono::milliseconds{15};
 
 // Sequences run from 0 to 2^31-1 and begin again.
 int32_t sequence_after(int32_t base, size_t count) {

@@ -195,8 +195,7 @@ result<records> consumer_engine::take() {
         plan_.seek(current_->of().at, current_->position()); // fetched anew: the node may have a good copy
     }
     if (failure || current_->done()) {
-      plan_.release(current_->of());
-      released = true;
+      released |= plan_.release(current_->of()) || failure.has_value();
       current_.reset();
     }
   }

@@ -147,9 +147,7 @@ result<void> producer_engine::append(std::string_view topic, const record_ref& r
       return {ec::message_too_large,
               "a record of " + std::to_string(bytes) + " bytes is above the topic's max.message.bytes"};
     }
-    const auto now = cluster_->now();
-    newest_record_.store(now, std::memory_order_relaxed);
-    due = sink->queue.append(view, charge, std::move(done), now);
+    due = sink->queue.append(view, charge, std::move(done), cluster_->now());
     ++sink->accepted;
   }
   records_sent_.fetch_add(1, std::memory_order_relaxed);
@@ -287,6 +285,7 @@ void producer_engine::drain_dirty() {
 }
 
 void producer_engine::pump(const sink_ptr& sink) {
+  const auto held_before = std::exchange(sink->held_until, std::nullopt);
   auto topic = sink->topic.lock();
   if (!topic || closed_) return;
   {
@@ -307,25 +306,30 @@ void producer_engine::pump(const sink_ptr& sink) {
     auto found = got.ok() ? gates_.find(*got) : gates_.end();
     return found == gates_.end() ? nullptr : &found->second;
   }();
-  const bool congested = gate && gate->busy();
-  auto way = congested || pacer_.is_pausing(cluster_->now()) ? partition_queue::way::busy
-                                                             : partition_queue::way::free;
+  const auto now = cluster_->now();
+  // A batch that has waited its time does not wait again for a request that has left meanwhile.
+  const bool may_hold = gate != nullptr && now < held_before.value_or(instant::max());
+  const auto held_until = may_hold ? gate->held_until(now) : std::nullopt;
+  auto way = held_until || (gate && gate->busy()) ? partition_queue::way::busy : partition_queue::way::free;
   partition_queue::actions actions;
   {
     std::lock_guard lock{sink->mutex};
-    actions = sink->queue.advance(cluster_->now(), hindrance, way);
+    actions = sink->queue.advance(now, hindrance, way);
   }
-  if (actions.held_back) congested ? gate->wait(sink) : hold_until_pause_ends(sink);
+  if (actions.held_back) {
+    gate->wait(sink);
+    sink->held_until = held_until;
+  }
   carry_out(sink, std::move(actions), got.ok() ? *got : nullptr);
 }
 
 // One request less is in flight, so a waiting one may be sent.
-void producer_engine::answered(const std::shared_ptr<link>& at) {
-  gates_.at(at).answered();
+void producer_engine::answered(const std::shared_ptr<link>& at, uint64_t number) {
+  gates_.at(at).answered(number);
   for (;;) {
     auto found = gates_.find(at);
     if (found == gates_.end()) return;
-    auto next = found->second.next();
+    auto next = found->second.next(cluster_->now());
     if (!next) {
       if (found->second.unused()) gates_.erase(found);
       return;
@@ -455,26 +459,13 @@ void producer_engine::schedule(const sink_ptr& sink) {
     std::lock_guard lock{sink->mutex};
     at = sink->queue.next_wakeup();
   }
+  if (at && sink->held_until) at = std::min(*at, *sink->held_until);
   if (at == sink->wakeup) return;
   if (sink->wakeup) wakeups_.erase({*sink->wakeup, sink->number});
   sink->wakeup = at;
   if (!at) return;
   wakeups_.emplace(std::pair{*at, sink->number}, sink);
   alarm_.set(wakeups_.begin()->first.first);
-}
-
-void producer_engine::hold_until_pause_ends(const sink_ptr& sink) {
-  paused_.emplace(sink->number, sink);
-  alarm_.set(pacer_.pause_end());
-}
-
-// Requires: within together().
-void producer_engine::resume_after_pause() {
-  const auto now = cluster_->now();
-  if (paused_.empty() || pacer_.is_pausing(now)) return;
-  pacer_.resumed(now, newest_record_.load(std::memory_order_relaxed));
-  for (const auto& [number, sink] : std::exchange(paused_, {}))
-    pump(sink);
 }
 
 void producer_engine::ring() {
@@ -488,7 +479,6 @@ void producer_engine::ring() {
     }
   });
   if (!wakeups_.empty()) alarm_.set(wakeups_.begin()->first.first);
-  if (!paused_.empty()) alarm_.set(pacer_.pause_end());
 }
 
 // -- metadata ---
@@ -608,7 +598,6 @@ void producer_engine::end(const error& why) {
     end_topic(topic, why);
   alarm_.stop();
   wakeups_.clear();
-  paused_.clear();
   check_flushed();
   changed();
 }

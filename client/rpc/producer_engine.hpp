@@ -7,7 +7,6 @@
 #include "client/core/partition_queue.hpp"
 #include "client/core/partitioner.hpp"
 #include "client/core/send_gate.hpp"
-#include "client/core/send_pacer.hpp"
 #include "client/rpc/engine.hpp"
 #include "client/rpc/many_call.hpp"
 #include "pessoa/producer.hpp"
@@ -82,7 +81,8 @@ private:
     std::weak_ptr<topic_sink> topic;
     // -- of the loop ---
     std::optional<instant> wakeup;
-    std::set<int64_t> ids; // producer ids used here
+    std::optional<instant> held_until; // by its gate
+    std::set<int64_t> ids;             // producer ids used here
     bool wants_id = false;
   };
   struct topic_sink {
@@ -111,7 +111,7 @@ private:
 
   void drain_dirty();
   void pump(const sink_ptr& sink);
-  void answered(const std::shared_ptr<link>& at);
+  void answered(const std::shared_ptr<link>& at, uint64_t number);
   void carry_out(const sink_ptr& sink, partition_queue::actions&& actions, const std::shared_ptr<link>& at);
   void call_back(const sink_ptr& sink, partition_queue::finished& end);
   // -- requests (producer_engine_requests.cpp) ---
@@ -120,7 +120,7 @@ private:
     partition_queue::send what;
     topic_id topic;
     int32_t epoch;
-    instant sent{};
+    uint64_t number = 0; // at its gate
   };
   // Batches that become ready during `work` share requests.
   void together(const std::function<void()>& work);
@@ -141,8 +141,6 @@ private:
   void ask_identity(std::function<void(result<int64_t>)> done);
   void schedule(const sink_ptr& sink);
   void ring();
-  void hold_until_pause_ends(const sink_ptr& sink);
-  void resume_after_pause();
   void take_metadata();
   std::shared_ptr<topic_sink> make_topic(const known_topic& known);
   void update_topic(topic_sink& topic, const known_topic& known);
@@ -179,7 +177,6 @@ private:
   std::atomic<bool> accepting_;              // records
 
   std::atomic<uint64_t> records_sent_{0}, records_stored_{0}, records_failed_{0};
-  std::atomic<instant> newest_record_{};
   std::atomic<uint64_t> batches_sent_{0}, batches_repeated_{0}, bytes_sent_{0};
 
   // -- of the loop ---
@@ -191,8 +188,6 @@ private:
   std::map<std::shared_ptr<link>, send_gate<sink_ptr>> gates_; // while a request is on its way
   by_link<outgoing_batch> outgoing_;                           // within together()
   bool collecting_ = false;
-  send_pacer pacer_;
-  std::map<uint64_t, sink_ptr> paused_; // by number
   // Never in the order of addresses: a run must be replayable.
   std::map<std::pair<instant, uint64_t>, sink_ptr> wakeups_; // by moment and sink's number
   uint64_t sinks_ = 0;                                       // made so far

@@ -34,11 +34,10 @@ void producer_engine::together(const std::function<void()>& work) {
     collecting_ = true;
     KJ_DEFER(collecting_ = false);
     work();
-    resume_after_pause();
   }
   const auto collected = outgoing_.take();
-  if (!collected.empty() && config_.linger == duration{0})
-    pacer_.sent(cluster_->now(), records_sent_ - records_stored_ - records_failed_);
+  for (const auto& [at, batches] : collected)
+    gates_.at(at).await_answer(batches.front().number, cluster_->now());
   for (const auto& [at, batches] : collected)
     send_to(at, batches);
 }
@@ -50,8 +49,8 @@ void producer_engine::send(const sink_ptr& sink, const partition_queue::send& wh
   PESSOA_ASSERT(topic && at, sink->index);
   (what.number == 1 ? batches_sent_ : batches_repeated_) += 1;
   bytes_sent_ += what.size;
-  gates_.try_emplace(at, batches_in_flight_busy, batches_per_burst).first->second.sent();
-  outgoing_.add(at, {sink, what, topic->known.id, epoch_of(*topic, *sink), cluster_->now()});
+  auto& gate = gates_.try_emplace(at, batches_in_flight_busy, batches_per_burst).first->second;
+  outgoing_.add(at, {sink, what, topic->known.id, epoch_of(*topic, *sink), gate.sent()});
 }
 
 void producer_engine::send_to(const std::shared_ptr<link>& at, std::span<const outgoing_batch> batches) {
@@ -147,7 +146,6 @@ void producer_engine::send_many(const std::shared_ptr<link>& at, std::span<const
 void producer_engine::take_outcome(const std::shared_ptr<link>& at, const outgoing_batch& batch,
                                    const result<stored>& outcome) {
   const auto& sink = batch.sink;
-  if (outcome.ok()) pacer_.acknowledged(cluster_->now() - batch.sent);
   partition_queue::actions actions;
   {
     std::lock_guard lock{sink->mutex};
@@ -156,7 +154,7 @@ void producer_engine::take_outcome(const std::shared_ptr<link>& at, const outgoi
       sink->queue.leader_changed(); // while it was on its way
   }
   carry_out(sink, std::move(actions), nullptr);
-  answered(at);
+  answered(at, batch.number);
   pump(sink);
 }
 

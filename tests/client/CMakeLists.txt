@@ -12,7 +12,6 @@ pessoa_test(client
     partition_queue_test.cpp
     process_test.cpp
     round_trip_test.cpp
-    send_pacer_test.cpp
     throughput_bench.cpp
     truncation_test.cpp
     wakeup_test.cpp

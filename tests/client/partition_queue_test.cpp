@@ -217,18 +217,18 @@ TEST_CASE("send gate: who waits goes in the order of waiting, once, and only whe
   CHECK(gate.busy());
   for (int who : {7, 8, 7, 9})
     gate.wait(who);
-  CHECK(gate.next() == std::nullopt);
-  gate.answered();
-  CHECK(gate.next() == 7);
+  CHECK(gate.next({}) == std::nullopt);
+  gate.answered(1);
+  CHECK(gate.next({}) == 7);
   gate.sent();
-  CHECK(gate.next() == std::nullopt);
-  gate.answered();
-  gate.answered();
-  CHECK(gate.next() == 8);
+  CHECK(gate.next({}) == std::nullopt);
+  gate.answered(1);
+  gate.answered(1);
+  CHECK(gate.next({}) == 8);
   gate.wait(7);
-  CHECK(gate.next() == 9);
-  CHECK(gate.next() == 7);
-  CHECK(gate.next() == std::nullopt);
+  CHECK(gate.next({}) == 9);
+  CHECK(gate.next({}) == 7);
+  CHECK(gate.next({}) == std::nullopt);
   CHECK(gate.unused());
 }
 
@@ -241,12 +241,37 @@ TEST_CASE("send gate: waiting partitions leave in bursts, although answers come 
     gate.wait(who);
   std::vector<int> released;
   while (!gate.unused()) {
-    gate.answered();
+    gate.answered(1);
     released.push_back(0);
-    for (; gate.next(); ++released.back())
+    for (; gate.next({}); ++released.back())
       gate.sent();
   }
   CHECK(released == std::vector{0, 0, 3, 0, 0, 3, 0, 0, 1, 0, 0, 0, 0});
+}
+
+TEST_CASE("send gate: unfilled batches wait for the answer to the last request, but not for ever",
+          "[client][producer]") {
+  send_gate<int> gate{6, 3};
+  const instant now{std::chrono::seconds{1}};
+  const auto first = gate.sent();
+  gate.await_answer(first, now);
+  gate.wait(7);
+  CHECK(gate.next(now) == std::nullopt);
+  SECTION("the answer releases them at once") {
+    gate.answered(first);
+    CHECK(gate.next(now) == 7);
+  }
+  SECTION("a full batch that passes does not prolong the wait") {
+    gate.await_answer(gate.sent(), now + unfilled_wait_max / 2);
+    CHECK(gate.held_until(now) == now + unfilled_wait_max);
+  }
+  SECTION("a distant node gets requests at intervals, whatever older answers arrive") {
+    const auto later = now + unfilled_wait_max;
+    CHECK(gate.next(later) == 7);
+    gate.await_answer(gate.sent(), later);
+    gate.answered(first);
+    CHECK(gate.held_until(later) == later + unfilled_wait_max);
+  }
 }
 
 TEST_CASE("partition queue: what cannot leave grows up to the largest request and no further",
