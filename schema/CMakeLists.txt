@@ -74,6 +74,7 @@ pessoa_library(pessoa_wire
     ${wire_sources}
     seams/io_loop_posix.cpp
     seams/io_loop_socket_posix.cpp
+    seams/tcp_stream_posix.cpp
     seams/transport_security.cpp
     tls/certificate_warnings.cpp
     tls/certificates.cpp

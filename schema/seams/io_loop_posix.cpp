@@ -3,6 +3,7 @@
 #include "schema/seams/io_loop.hpp"
 #include "schema/seams/io_loop_socket_posix.hpp"
 #include "schema/seams/process_posix.hpp"
+#include "schema/seams/tcp_stream_posix.hpp"
 
 #include <kj/async-unix.h>
 #include <kj/debug.h>
@@ -88,11 +89,9 @@ private:
 
   connection take(unique_fd fd, const sockaddr_storage& peer, socklen_t length) {
     set_connection_options(fd.get());
-    using flags = kj::LowLevelAsyncIoProvider;
     auto text = address_text(reinterpret_cast<const sockaddr*>(&peer), length);
     auto reached = local_address_text(fd.get());
-    auto stream = io_.lowLevelProvider->wrapSocketFd(
-        fd.release(), flags::TAKE_OWNERSHIP | flags::ALREADY_CLOEXEC | flags::ALREADY_NONBLOCK);
+    auto stream = make_tcp_stream(io_.unixEventPort, kj::mv(fd));
     return connection{kj::mv(stream), std::move(text), std::move(reached)};
   }
 
@@ -137,8 +136,7 @@ public:
     do
       n = ::write(wake_fd_.get(), &one, sizeof one);
     while (n < 0 && errno == EINTR);
-    PESSOA_ASSERT(n == sizeof one || errno == EAGAIN,
-                  errno); // EAGAIN: the counter is full, so the loop is woken
+    PESSOA_ASSERT(n == sizeof one, errno);
   }
 
   kj::Timer& timer() override { return io_->provider->getTimer(); }
@@ -161,9 +159,10 @@ public:
                           .then([this](addresses found) {
                             return connect_to_any(std::make_shared<const addresses>(std::move(found)), 0);
                           })
-                          .then([](kj::Own<kj::AsyncIoStream> stream) {
-                            KJ_IF_MAYBE (fd, stream->getFd()) set_connection_options(*fd);
-                            return kj::mv(stream);
+                          .then([this](kj::Own<kj::AsyncIoStream> stream) {
+                            auto socket = duplicate_socket(stream->getFd().orDefault(-1));
+                            set_connection_options(socket.get());
+                            return make_tcp_stream(io_->unixEventPort, kj::mv(socket));
                           });
     auto expired =
         timer()
@@ -285,20 +284,17 @@ private:
   }
 
   kj::Promise<void> drain(kj::UnixEventPort::FdObserver& wakes) {
-    uint64_t count;
-    while (::read(wake_fd_.get(), &count, sizeof count) < 0 && errno == EINTR) {
-    }
-    std::vector<std::function<void()>> batch;
     {
       std::lock_guard guard{mutex_};
-      batch.swap(tasks_);
+      running_.swap(tasks_);
     }
-    for (auto& task : batch) {
+    for (auto& task : running_) {
       auto current = std::move(task);
       task = nullptr;
       KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { current(); })) KJ_LOG(ERROR, "a posted task threw", *e);
     }
-    // The counter was read before the tasks were taken, so later posts have raised it again.
+    running_.clear();
+    // Each write to the eventfd is a new edge, so its counter of 64 bits is never read.
     return wakes.whenBecomesReadable().then([this, &wakes] { return drain(wakes); });
   }
 
@@ -308,7 +304,8 @@ private:
   std::vector<std::function<void()>> tasks_; // guarded by mutex_, as are ended_ and failure_
   bool ended_ = false;
   std::unique_ptr<kj::Exception> failure_;
-  kj::AsyncIoContext* io_ = nullptr; // set once, before the constructor returns
+  kj::AsyncIoContext* io_ = nullptr;           // set once, before the constructor returns
+  std::vector<std::function<void()>> running_; // on the loop
   kj::Own<kj::PromiseFulfiller<void>> end_;
   std::thread thread_;
 };

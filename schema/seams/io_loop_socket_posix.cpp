@@ -141,9 +141,9 @@ accept_failure judge_accept_errno(int number) {
   }
 }
 
-kj::AutoCloseFd listening_socket_posix::duplicate() const {
+kj::AutoCloseFd duplicate_socket(int fd) {
   int copy = -1;
-  KJ_SYSCALL(copy = ::fcntl(fd_.get(), F_DUPFD_CLOEXEC, 0));
+  KJ_SYSCALL(copy = ::fcntl(fd, F_DUPFD_CLOEXEC, 0));
   return kj::AutoCloseFd{copy};
 }
 

@@ -18,6 +18,9 @@ struct socket_address {
 // Asks the system for the addresses of a host, which may take long if it is a name. `flags`: as getaddrinfo(3) has them.
 result<std::vector<socket_address>> find_addresses(const std::string& host, uint16_t port, int flags);
 
+// Throws a kj::Exception when there is no descriptor left.
+kj::AutoCloseFd duplicate_socket(int fd);
+
 // One listening socket. Loops accept from duplicates of its descriptor, so that each can watch it in its own
 // epoll set and the socket closes when all are gone.
 class listening_socket_posix final : public listening_socket {
@@ -27,8 +30,7 @@ public:
   ~listening_socket_posix() noexcept override {}
   [[nodiscard]] uint16_t port() const override { return port_; }
   [[nodiscard]] std::string address() const override { return address_; }
-  // Throws a kj::Exception when there is no descriptor left.
-  [[nodiscard]] kj::AutoCloseFd duplicate() const;
+  [[nodiscard]] kj::AutoCloseFd duplicate() const { return duplicate_socket(fd_.get()); }
 
 private:
   listening_socket_posix(kj::AutoCloseFd fd, std::string address, uint16_t port)

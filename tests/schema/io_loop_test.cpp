@@ -132,6 +132,28 @@ TEST_CASE("io_loop: connections are quick for small writes and notice a peer tha
   }
 }
 
+TEST_CASE("io_loop: a reader gets the bytes behind a header, and an end that arrives with them",
+          "[io_loop]") {
+  system_network_under_test t;
+  auto loop = t.net().make_loop("both");
+  auto w = connect_pair(t, *loop, *loop);
+  const auto data = pattern(GENERATE(size_t{8}, size_t{100}, size_t{4104}, size_t{20'000}), 1);
+  t.on(*loop, [&] {
+    auto& reader = *w.server;
+    reader.received.resize(8);
+    reader.start(reader.stream->read(reader.received.data(), 8)
+                     .then([&reader] { return reader.read_more(); })
+                     .then([&reader] { reader.finished = true; }));
+    w.client->write_all(data);
+  });
+  CHECK(t.run_until([&] { return w.server->finished.load(); }));
+  t.on(*loop, [&] {
+    w.server->drop();
+    w.client->drop();
+  });
+  CHECK(w.server->received == *data);
+}
+
 TEST_CASE("io_loop: writing to a peer that is gone raises no SIGPIPE, and the program's own stays",
           "[io_loop]") {
   struct sigaction plain {
