@@ -151,12 +151,13 @@ void group_commit::post_round_if_due() {
 void group_commit::take_waiting(round& current) {
   std::unique_lock lock{mutex_};
   await_expected_frames(lock);
-  // A log's second request waits for the next round.
-  std::set<const partition_log*> seen;
-  std::vector<request> later;
-  for (auto& r : waiting_)
-    (seen.insert(r.of).second ? current.requests : later).push_back(std::move(r));
-  waiting_ = std::move(later);
+  if (newest_waiting_.size() == waiting_.size()) {
+    current.requests.swap(waiting_);
+  } else { // a log's second request waits for the next round
+    std::set<const partition_log*> seen;
+    for (auto& r : std::exchange(waiting_, {}))
+      (seen.insert(r.of).second ? current.requests : waiting_).push_back(std::move(r));
+  }
   newest_waiting_.clear();
   for (size_t i = 0; i < waiting_.size(); ++i)
     newest_waiting_[waiting_[i].of] = i;
@@ -262,6 +263,7 @@ void group_commit::answer_share(round& current, share& part) {
     expect_frames_after(current);
     if (!current.overlaps) writing_ = false;
   });
+  post_deferred_work();
 }
 
 // -- room on the disk ---

@@ -106,6 +106,7 @@ private:
   void sync_share(share& part);
   void sync_journal(share& part);
   void answer_share(round& current, share& part);
+  void post_deferred_work();
   void trim();
   void trim_if_wanted();
   bool write(request& r);
@@ -142,6 +143,8 @@ private:
   mutable instant probed_{};
   mutable bool probing_ = false;
   commit_counters counters_;
+  std::vector<std::function<void()>> deferred_; // by logs, until their commits are answered
+  bool runs_deferred_ = false;
   bool trimming_ = false;
   std::unique_ptr<journal> journal_;
 

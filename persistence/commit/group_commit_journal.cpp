@@ -50,12 +50,32 @@ void group_commit::sync_journal(share& part) {
     if (written.ok()) {
       r.log->note_durable_in_journal(entries[i].record.end);
       r.outcome.durable_end = entries[i].record.end;
+      if (auto work = r.log->take_deferred_work()) {
+        const std::lock_guard lock{mutex_};
+        deferred_.push_back(std::move(work));
+      }
     } else {
       PESSOA_PROBE("journal_failed");
       sync(r); // the journal is over, the segments are not
     }
   }
   trim_if_wanted();
+}
+
+// One job at a time, so that rounds always find a thread.
+void group_commit::post_deferred_work() {
+  const std::lock_guard lock{mutex_};
+  if (deferred_.empty() || runs_deferred_ || stopping_) return;
+  runs_deferred_ = true;
+  pool_.post([this, alive = std::make_shared<job_count>(*this), all = std::exchange(deferred_, {})] {
+    for (const auto& work : all)
+      work();
+    {
+      const std::lock_guard ended{mutex_};
+      runs_deferred_ = false;
+    }
+    post_deferred_work();
+  });
 }
 
 void group_commit::trim_if_wanted() {

@@ -77,6 +77,7 @@ result<uint64_t> journal::write(std::vector<entry>& round) {
   // Only this function writes the newest file's size and chain, under append_.
   std::vector<uint8_t> headers(round.size() * journal_record_header_size);
   std::vector<byte_view> parts;
+  parts.reserve(4 * round.size()); // a record header and the three pieces of a frame
   uint64_t bytes = 0;
   auto previous_crc = to->last_crc;
   for (size_t i = 0; i < round.size(); ++i) {

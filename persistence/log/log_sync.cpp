@@ -101,6 +101,11 @@ result<offset> background_log_sync::synced_end() {
   return log_->synced_end;
 }
 
+void background_log_sync::write_deferred_snapshot() {
+  const mutex_lock attached{mutex_};
+  if (log_ != nullptr && log_->check_writable()) log_->producers.write_deferred_snapshot();
+}
+
 void background_log_sync::detach() {
   mutex_lock attached{mutex_};
   log_ = nullptr;

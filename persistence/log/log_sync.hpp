@@ -19,6 +19,7 @@ public:
   result<offset> sync() override;
   void start_write_back() override;
   result<offset> synced_end() override;
+  void write_deferred_snapshot();
   // Before the log is destroyed. Waits for a running sync.
   void detach();
 

@@ -129,6 +129,7 @@ result<void> log_trimmer::save_producers_for_cut(const segment_list& segments, o
   const auto state = log_.current_state();
   const auto first_base = segments[0].base();
   if (state.evicted_to == offset{0} || first_base == offset{0}) return {};
+  log_.producers.write_deferred_snapshot();
   producer_snapshots snapshots{log_.directory.env(), log_.directory.path()};
   bool lost = false;
   auto [at, table] = snapshots.load(end, lost);

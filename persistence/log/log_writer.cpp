@@ -325,9 +325,10 @@ void log_writer::note_durable_in_journal(offset end) {
     journalled_bytes_ += piece.size();
   if (journalled_bytes_ >= write_back_bytes) {
     journalled_bytes_ = 0;
-    if (auto file = log_.active_segment().file->file()) (*file)->start_write_back();
+    write_back_due_ = true;
   }
-  after_durable();
+  written_.clear();
+  snapshot_producers_if_due(timing::deferred);
 }
 
 void log_writer::after_durable() {
@@ -337,7 +338,7 @@ void log_writer::after_durable() {
 
 // -- producer snapshots ---
 
-void log_writer::snapshot_producers_if_due() {
+void log_writer::snapshot_producers_if_due(timing when) {
   const auto settings = log_.current_settings();
   if (recovering_ || !log_.producers.snapshot_is_due(settings, log_.directory.key().index)) return;
   // The size bounds the pause too, because the wall clock may stand still or go back.
@@ -352,26 +353,28 @@ void log_writer::snapshot_producers_if_due() {
     all_durable = log_.durable_end == log_.log_end;
   }
   // The table includes the next commit, if that is written already. Its own sync reports an error.
-  if (all_durable || sync_segments(log_).ok()) snapshot_producers();
+  if (all_durable || sync_segments(log_).ok()) snapshot_producers(when);
 }
 
-void log_writer::snapshot_producers() {
+void log_writer::snapshot_producers(timing when) {
   snapshot_time_ = log_.active_segment().facts.last_append;
   log_.producers.expire(snapshot_time_, log_.current_settings());
   // A failed snapshot only makes the next start slower.
-  if (!save_producers(false).ok()) return;
+  const auto saved = when == timing::now ? save_producers(false)
+                                         : log_.producers.defer_snapshot(first_base(), log_.current_end());
+  if (!saved.ok()) return;
+  if (when == timing::deferred) snapshot_due_ = true;
   PESSOA_PROBE("producers_saved");
   tail_.index_soon = true;
 }
 
+offset log_writer::first_base() const {
+  const mutex_lock lock{log_.mutex};
+  return log_.segments[0].base();
+}
+
 result<void> log_writer::save_producers(bool durable) {
-  offset first_base, log_end;
-  {
-    mutex_lock lock{log_.mutex};
-    first_base = log_.segments[0].base();
-    log_end = log_.log_end;
-  }
-  return log_.producers.save_snapshot(first_base, log_end, durable);
+  return log_.producers.save_snapshot(first_base(), log_.current_end(), durable);
 }
 
 result<void> log_writer::save_producers_for_removal(offset start) {
@@ -399,6 +402,7 @@ result<void> log_writer::checkpoint() {
   PESSOA_CHECK(sync());
   const auto active = log_.active_segment();
   active.file->index().sync();
+  log_.producers.write_deferred_snapshot();
   if (log_.producers.lag().written_bytes > 0 || log_.producers.size() > 0)
     PESSOA_CHECK(save_producers(false));
   return log_.directory.save_checkpoint({.generation = log_.current_state().generation,

@@ -6,6 +6,8 @@
 #include "persistence/log/segment_tail.hpp"
 #include "persistence/log/shared_log.hpp"
 
+#include <atomic>
+
 namespace pessoa::persistence {
 
 class log_writer {
@@ -18,6 +20,9 @@ public:
   std::optional<offset> end_without_sync();
   void note_durable_in_journal(offset end);
   [[nodiscard]] const std::vector<bytes>& last_written_frames() const { return written_; }
+  // Whether the journalled commits have left these to another thread since the last call.
+  bool take_due_write_back() { return write_back_due_.exchange(false); }
+  bool take_due_snapshot() { return snapshot_due_.exchange(false); }
   result<void> checkpoint();
   void release_files();
 
@@ -68,8 +73,10 @@ private:
   [[nodiscard]] undo_point current_undo_point() const;
   result<void> undo(const undo_point& before);
   void after_durable();
-  void snapshot_producers_if_due();
-  void snapshot_producers();
+  enum class timing : uint8_t { now, deferred };
+  void snapshot_producers_if_due(timing when = timing::now);
+  void snapshot_producers(timing when = timing::now);
+  [[nodiscard]] offset first_base() const;
   void prepare_for_idle();
 
   shared_log& log_;
@@ -80,6 +87,7 @@ private:
   uint64_t journalled_bytes_ = 0; // since the last write-back began
   offset transactional_end_{0};   // never acknowledged without a sync
   timestamp snapshot_time_{0};    // the append time of the last producer snapshot
+  std::atomic<bool> write_back_due_{false}, snapshot_due_{false};
   bool recovering_ = true;
 };
 

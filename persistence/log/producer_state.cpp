@@ -86,9 +86,31 @@ bool producer_state::needs_segments_below(offset first_base) const {
   return durable_snapshot_end_ < first_base && size() > 0;
 }
 
-result<void> producer_state::save_snapshot(offset first_base, offset log_end, bool durable) {
+bool producer_state::needs_durable_snapshot(offset first_base) const {
   bool frames_gone = first_base > offset{0};
-  durable = durable || (frames_gone && durable_snapshot_end_ == offset{0});
+  return frames_gone && durable_snapshot_end_ == offset{0};
+}
+
+result<void> producer_state::defer_snapshot(offset first_base, offset log_end) {
+  if (needs_durable_snapshot(first_base) || log_end == durable_snapshot_end_)
+    return save_snapshot(first_base, log_end, false);
+  deferred_snapshot newest{log_end, durable_snapshot_end_, encode()};
+  lag_ = {log_end};
+  const mutex_lock lock{deferred_mutex_};
+  deferred_ = std::move(newest);
+  return {};
+}
+
+void producer_state::write_deferred_snapshot() {
+  const mutex_lock lock{deferred_mutex_};
+  // A failure only makes the next start slower.
+  if (const auto due = std::exchange(deferred_, std::nullopt))
+    static_cast<void>(snapshots_.write(due->end, due->table, false, due->kept));
+}
+
+result<void> producer_state::save_snapshot(offset first_base, offset log_end, bool durable) {
+  write_deferred_snapshot();
+  durable = durable || needs_durable_snapshot(first_base);
   if (log_end != durable_snapshot_end_) // else it exists, and replacing it would risk it
     PESSOA_CHECK(snapshots_.write(log_end, encode(), durable, durable_snapshot_end_));
   lag_ = {log_end};
@@ -97,10 +119,12 @@ result<void> producer_state::save_snapshot(offset first_base, offset log_end, bo
 }
 
 result<void> producer_state::save_snapshot_ahead(offset at, const producer_table& table) {
+  write_deferred_snapshot();
   return snapshots_.write(at, table.encode(), true, durable_snapshot_end_);
 }
 
 result<void> producer_state::drop_snapshots_above(offset end) {
+  write_deferred_snapshot(); // or it would appear later, with the producers of removed batches
   if (durable_snapshot_end_ > end) durable_snapshot_end_ = offset{0};
   return snapshots_.remove_above(end);
 }

@@ -39,6 +39,10 @@ public:
   // Writes the snapshot of a log with the segments [first_base, log_end). Blocking. Requires: all that was
   // written is durable.
   result<void> save_snapshot(offset first_base, offset log_end, bool durable);
+  // As save_snapshot() without `durable`, but usually leaves the file to write_deferred_snapshot().
+  result<void> defer_snapshot(offset first_base, offset log_end);
+  // Any thread; blocking. Every other change of the snapshots calls it first, so that they keep their order.
+  void write_deferred_snapshot();
   // Writes a durable snapshot for an offset at which the log is about to begin anew. Blocking.
   result<void> save_snapshot_ahead(offset at, const producer_table& table);
   // Blocking. Durable after a sync of the directory.
@@ -46,9 +50,17 @@ public:
 
 private:
   [[nodiscard]] std::vector<uint8_t> encode() const;
+  [[nodiscard]] bool needs_durable_snapshot(offset first_base) const;
 
   mutable checked_mutex mutex_; // never held over I/O
   producer_table table_ PESSOA_GUARDED_BY(mutex_);
+
+  struct deferred_snapshot {
+    offset end, kept;
+    std::vector<uint8_t> table;
+  };
+  checked_mutex deferred_mutex_; // held while it is written
+  std::optional<deferred_snapshot> deferred_ PESSOA_GUARDED_BY(deferred_mutex_);
 
   producer_snapshots snapshots_;
   snapshot_lag lag_;

@@ -49,6 +49,15 @@ result<void> segmented_log::open(bool clean_stop, const journal_frames& journal,
   return {};
 }
 
+std::function<void()> segmented_log::take_deferred_work() {
+  const bool write_back = writer_.take_due_write_back(), snapshot = writer_.take_due_snapshot();
+  if (!write_back && !snapshot) return {};
+  return [handle = background_sync_, write_back, snapshot] {
+    if (write_back) handle->start_write_back();
+    if (snapshot) handle->write_deferred_snapshot();
+  };
+}
+
 // -- facts ---
 
 timestamp segmented_log::evicted_time() const {

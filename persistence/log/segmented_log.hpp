@@ -54,6 +54,7 @@ public:
   result<offset> sync() override { return writer_.sync(); }
   std::optional<offset> end_without_sync() override;
   void note_durable_in_journal(offset end) override { writer_.note_durable_in_journal(end); }
+  std::function<void()> take_deferred_work() override;
   [[nodiscard]] std::vector<bytes> last_written_frames() const override {
     return writer_.last_written_frames();
   }

@@ -39,6 +39,7 @@ TEST_CASE_METHOD(log_fixture, "log: recovery reads once what was not known to be
     for (int i = 0; i < batches; ++i) {
       append(1, 1, leader_epoch{0}, value_bytes);
       log->note_durable_in_journal(log->log_end());
+      if (const auto work = log->take_deferred_work()) work();
     }
   };
   open();

@@ -28,6 +28,35 @@ TEST_CASE_METHOD(log_fixture, "log: a busy log pauses between producer snapshots
   CHECK(commit(600, 6000) > second);
 }
 
+TEST_CASE_METHOD(log_fixture, "log: a journalled commit defers its producer snapshot", "[persistence]") {
+  settings.producer_snapshot_bytes = 1024;
+  open();
+  const auto has_snapshot = [&] {
+    return disk.env().exists(directory + "/"
+                             + persistence::file_name(offset{20}, persistence::producers_suffix));
+  };
+  append(20, 1, leader_epoch{0}, 200);
+  log->note_durable_in_journal(log->log_end());
+  const auto work = log->take_deferred_work();
+  REQUIRE(work);
+  CHECK_FALSE(has_snapshot());
+  CHECK_FALSE(log->take_deferred_work());
+  SECTION("the work writes it") {
+    work();
+    CHECK(has_snapshot());
+  }
+  SECTION("it does not appear behind a truncation") {
+    log->truncate(offset{10}).value();
+    work();
+    CHECK_FALSE(has_snapshot());
+  }
+  SECTION("it does not appear after the log was closed") {
+    log.reset();
+    work();
+    CHECK_FALSE(has_snapshot());
+  }
+}
+
 TEST_CASE_METHOD(log_fixture, "log: a start after a kill reads few heads of large frames", "[persistence]") {
   settings.segment_bytes = 1 << 20;
   settings.index_interval_bytes = 16 << 10;
