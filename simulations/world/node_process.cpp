@@ -59,6 +59,8 @@ void node_process::begin() {
   seams.fatal = [this](const std::string& what) {
     if (!fatal_) fatal_ = what;
   };
+  seams.direct_delivery = options_.direct_delivery;
+  seams.ran_directly = [this](caf::abstract_actor& actor) { note_ran_directly(actor); };
   seams.feature_level = options_.feature_level;
   loop().enter([&] {
     auto started =

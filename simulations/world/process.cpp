@@ -44,6 +44,7 @@ process::process(timeline& time, machine& on, std::string name)
 
 void process::set_scheduler(coordinator* scheduler) {
   ran_ = nullptr;
+  ran_directly_.clear();
   scheduler_ = scheduler;
   if (scheduler_ != nullptr) scheduler_->clock().current_time = caf_now(on_);
 }
@@ -103,6 +104,20 @@ size_t process::longest_mailbox() const {
 caf::abstract_actor* process::ran_actor() const {
   auto* actor = ran_ ? ran_->get() : nullptr;
   return actor != nullptr && !actor->getf(caf::abstract_actor::is_terminated_flag) ? actor : nullptr;
+}
+
+void process::note_ran_directly(caf::abstract_actor& actor) {
+  caf::strong_actor_ptr ran{actor.ctrl()};
+  if (scheduler_ != nullptr
+      && std::find(ran_directly_.begin(), ran_directly_.end(), ran) == ran_directly_.end())
+    ran_directly_.push_back(std::move(ran));
+}
+
+bool process::next_ran_actor() {
+  if (ran_directly_.empty()) return false;
+  ran_ = std::move(ran_directly_.back());
+  ran_directly_.pop_back();
+  return true;
 }
 
 std::optional<world_time> process::next_deadline() {

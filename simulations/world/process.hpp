@@ -37,6 +37,8 @@ public:
 
   // The actor whose message the last step was, if it lives on; null after any other step.
   [[nodiscard]] caf::abstract_actor* ran_actor() const;
+  // A step may also run actors by direct delivery. This makes the next of them the ran_actor(); false if none is left.
+  bool next_ran_actor();
 
   // When something of it is due next; nullopt: never. Paused: not before the end of the pause.
   [[nodiscard]] std::optional<world_time> next_deadline();
@@ -67,6 +69,7 @@ public:
 protected:
   // Work of a pool, to be run as a step.
   void add_io(std::function<void()> work) { io_.push_back(std::move(work)); }
+  void note_ran_directly(caf::abstract_actor& actor);
   void set_scheduler(coordinator* scheduler);
   [[nodiscard]] coordinator* scheduler() { return scheduler_; }
   void drop_io() { io_.clear(); }
@@ -83,6 +86,7 @@ private:
   coordinator* scheduler_ = nullptr;
   std::vector<std::function<void()>> io_;
   caf::strong_actor_ptr ran_;
+  std::vector<caf::strong_actor_ptr> ran_directly_;
   world_time paused_until_ = 0, busy_until_ = 0, step_cost_ = 0, peers_stalled_until_ = 0;
 };
 

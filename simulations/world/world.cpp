@@ -26,7 +26,9 @@ const actors::environment* node_place::environment() const {
 }
 
 node_process::options node_place::process_options() {
-  return {settings_, speed_, feature_level_, &world_.bucket()};
+  // The other seeds have more orders of messages.
+  const bool direct_delivery = seeded_random{world_.seed() ^ 0x646972656374}.below(3) == 0;
+  return {settings_, speed_, feature_level_, &world_.bucket(), direct_delivery};
 }
 
 void node_place::start() {
@@ -222,8 +224,11 @@ bool world::step(world_time end) {
     trace_.mix(chosen.of->label());
     auto& ran = *chosen.of;
     ran.run(chosen);
-    for (auto& check : after_step)
-      check(ran);
+    if (ran.ran_actor() == nullptr) ran.next_ran_actor();
+    do {
+      for (auto& check : after_step)
+        check(ran);
+    } while (ran.next_ran_actor());
     for (auto& node : nodes_)
       node.look_after();
     return true;
