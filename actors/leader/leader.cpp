@@ -9,9 +9,13 @@ leader_actor::behavior_type leader(leader_actor::stateful_pointer<leader_state> 
                                    leader_options options) {
   supervise(self, options.env, "leader");
   self->state.start(std::move(options));
+  // CAF compares the type names in this order, so the messages of a commit come first.
   return {
+      [self](const ptr<peer_word>& m) { self->state.hear(*m); },
       [self](const ptr<produce_command>& m) { self->state.produce(m); },
       [self](const ptr<fetch_command>& m) { self->state.fetch(m); },
+      [self](const ptr<commit_done>& m) { self->state.commit_finished(*m); },
+      [self](const ptr<commit_written>& m) { self->state.on_written(m->end); },
       [self](const ptr<fetch_abandoned>& m) { self->state.abandon(m->command); },
       [self](const ptr<offset_query>& m) { self->state.query(m); },
       [self](const ptr<epoch_query>& m) { self->state.query(m); },
@@ -22,14 +26,11 @@ leader_actor::behavior_type leader(leader_actor::stateful_pointer<leader_state> 
       [self](make_room_atom) { self->state.make_room(); },
       [self](const ptr<archive_request>& m) { self->state.serve(*m); },
       [self](log_used_atom) { self->state.note_log_used(); },
-      [self](const ptr<peer_word>& m) { self->state.hear(*m); },
       [self](const ptr<role_command>& m) { self->state.learn(*m); },
       [self](const ptr<links_changed>& m) { self->state.learn(*m); },
       [self](const ptr<transaction_message>& m) { self->state.receive(*m); },
       [self](routes_atom) { self->state.on_routes(); },
       [self](retire_atom) { self->state.retire(); },
-      [self](const ptr<commit_written>& m) { self->state.on_written(m->end); },
-      [self](const ptr<commit_done>& m) { self->state.commit_finished(*m); },
       [self](const ptr<upkeep_done>& m) { self->state.upkeep_finished(*m); },
       [self](const ptr<compaction_done>& m) { self->state.compacted(*m); },
       [self](compact_atom) { self->state.compact_again(); },

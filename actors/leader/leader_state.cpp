@@ -261,7 +261,7 @@ void leader_state::apply(const topic_config& config) {
 void leader_state::carry_out(protocol::effects effects) {
   perform(std::move(effects));
   announce_deletions();
-  tail_.drop_below(leader_->high_watermark());
+  trim_tail();
   log_->marks().note_high_watermark(leader_->high_watermark());
   reporter_->update(leader_->transactions());
   if (archiver_ != nullptr) archiver_->update();
@@ -339,6 +339,14 @@ void leader_state::perform(answer_produce& answer) {
                       && command->batch != nullptr;
   command->reply->answer(std::move(answer.outcome));
   if (!still_needed) open_.erase(found);
+}
+
+// Only the log knows what compaction has removed, which transactions were aborted, and how to skip gaps.
+void leader_state::trim_tail() {
+  has_tail_readers_ = has_tail_readers_ || leader_->parked_fetches() > 0;
+  const bool keeps = has_tail_readers_ && !config_.compacts() && tail_cache::has_spare_memory();
+  const auto committed = leader_->high_watermark();
+  tail_.drop_below(keeps ? std::min(tail_.plain_from(), committed) : committed);
 }
 
 bool leader_state::answer_from_tail(const read_log& read, fetch_command& command) {
@@ -436,7 +444,8 @@ bool leader_state::may_write_on() const {
 
 std::vector<persistence::frame_input> leader_state::take_waiting() {
   used_since_upkeep_ = files_open_ = true;
-  if (!leader_->in_sync().followers().empty() || leader_->parked_fetches() > 0) tail_.add(waiting_);
+  if (!leader_->in_sync().followers().empty() || has_tail_readers_)
+    tail_.add(waiting_, leader_->high_watermark());
   waiting_bytes_ = 0;
   return std::exchange(waiting_, {});
 }
@@ -496,6 +505,8 @@ void leader_state::upkeep() {
   if (auto why = log_->failed(); why && commits_ == 0 && !upkeep_running_ && !leader_->failure())
     return log_failed(*why);
   upkeep_due_ = true;
+  has_tail_readers_ = false;
+  tail_.drop_below(leader_->high_watermark());
   if (archiver_ != nullptr) {
     archiver_->retry_eviction();
     archiver_->tell();

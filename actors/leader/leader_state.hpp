@@ -141,6 +141,7 @@ private:
   void send_with_producers(node_id follower, peer::replica_diverged diverged);
 
   bool answer_from_tail(const protocol::read_log& read, fetch_command& command);
+  void trim_tail();
   void answer_paced_fetches();
   void tell_of_late_syncs() const;
   void next_job();
@@ -176,6 +177,7 @@ private:
   std::vector<persistence::frame_input> waiting_;                 // stamped, in order of offset
   size_t waiting_bytes_ = 0;
   tail_cache tail_;
+  bool has_tail_readers_ = false; // a consumer has waited at the end since the last upkeep
   std::multimap<instant, ptr<paced_fetch>> paced_fetches_; // by due time
   std::map<node_id, added_replica> added_;                 // by a move
   size_t commits_ = 0;                                     // in flight

@@ -13,21 +13,44 @@ std::atomic<size_t> total_bytes{0};
 
 void append(std::vector<uint8_t>& to, byte_view data) { to.insert(to.end(), data.begin(), data.end()); }
 
+// The position in a commit's data at which a batch begins at `at`.
+std::optional<size_t> position_in(const persistence::read_batches& commit, offset at) {
+  if (at == commit.next) return commit.data.size();
+  size_t position = 0;
+  auto reached = commit.first;
+  while (reached < at && position < commit.data.size()) {
+    const auto header = parse_batch_header(commit.data.view().subspan(position)).value();
+    position += header.size();
+    reached = header.next_offset();
+  }
+  return reached == at ? std::optional{position} : std::nullopt;
+}
+
 } // namespace
 
-void tail_cache::add(const std::vector<persistence::frame_input>& frames) {
+bool tail_cache::has_spare_memory() { return total_bytes < total_bytes_max / 2; }
+
+void tail_cache::add(const std::vector<persistence::frame_input>& frames, offset high_watermark) {
   size_t size = 0;
   for (auto& frame : frames)
     size += frame.batch.size();
-  if (commits_.size() == commits_max || bytes_ + size > bytes_max || total_bytes + size > total_bytes_max)
-    return;
+  const auto fits = [&] {
+    return commits_.size() < commits_max && bytes_ + size <= bytes_max
+           && total_bytes + size <= total_bytes_max;
+  };
+  // A quarter at a time, because the others are moved.
+  while (!fits() && !commits_.empty() && commits_.front().next <= high_watermark)
+    drop_below(std::min(commits_[commits_.size() / 4].next, high_watermark));
+  if (!fits()) return;
   auto& commit = commits_.emplace_back();
   commit.first = parse_batch_header(frames.front().batch).value().base_offset;
-  commit.next = parse_batch_header(frames.back().batch).value().next_offset();
   // A copy, because a batch pins its whole request and that request's share of the memory budget.
   std::vector<uint8_t> data;
   data.reserve(size);
   for (auto& frame : frames) {
+    const auto header = parse_batch_header(frame.batch).value();
+    commit.next = header.next_offset();
+    if (header.transactional() || header.record_count == 0) plain_from_ = std::max(plain_from_, commit.next);
     append(data, frame.batch);
     commit.append_time = std::max(commit.append_time, frame.append_time);
   }
@@ -38,20 +61,29 @@ void tail_cache::add(const std::vector<persistence::frame_input>& frames) {
 
 std::optional<persistence::read_batches> tail_cache::read(offset from, offset limit,
                                                           size_t read_bytes_max) const {
-  auto begin = std::find_if(commits_.begin(), commits_.end(), [&](auto& c) { return c.first == from; });
-  auto end = begin;
-  persistence::read_batches out{{}, from, from};
-  size_t size = 0;
-  for (; end != commits_.end() && end->first == out.next && out.next < limit; ++end) {
-    out.next = end->next;
-    out.append_time = std::max(out.append_time, end->append_time);
-    size += end->data.size();
+  const auto begin = std::ranges::upper_bound(commits_, from, {}, &persistence::read_batches::next);
+  if (begin == commits_.end() || from >= limit) return std::nullopt;
+  auto last = begin;
+  persistence::read_batches out{{}, from, limit, last->append_time};
+  size_t size_before_last = 0;
+  while (last->next < limit) {
+    const auto& before = *last++;
+    if (last == commits_.end() || last->first != before.next) return std::nullopt;
+    size_before_last += before.data.size();
+    out.append_time = std::max(out.append_time, last->append_time);
   }
-  if (begin == end || out.next != limit || size > read_bytes_max) return std::nullopt;
-  if (end - begin == 1) return *begin;
+  const auto skipped = position_in(*begin, from), in_last = position_in(*last, limit);
+  if (!skipped || !in_last) return std::nullopt;
+  const auto size = size_before_last + *in_last - *skipped;
+  if (size > read_bytes_max) return std::nullopt;
+  // A part is copied: a slice would keep more memory than its reader is charged for.
+  if (begin == last && size == begin->data.size()) return *begin;
   std::vector<uint8_t> data;
   data.reserve(size);
-  std::for_each(begin, end, [&](auto& commit) { append(data, commit.data); });
+  for (auto commit = begin; data.size() < size; ++commit) {
+    const auto rest = commit->data.view().subspan(commit == begin ? *skipped : 0);
+    append(data, rest.first(std::min(rest.size(), size - data.size())));
+  }
   out.data = bytes::take(std::move(data));
   return out;
 }

@@ -10,13 +10,15 @@ replica_actor::behavior_type replica(replica_actor::stateful_pointer<replica_sta
   supervise(self, env, "replica");
   self->set_down_handler([self](const caf::down_msg& down) { self->state.on_down(down); });
   self->state.start(env, std::move(broker), std::move(*log), std::move(config));
+  // CAF compares the type names in this order, so the messages of a commit come first.
   return {
+      [self](const ptr<peer_word>& m) { self->state.hear(m); },
+      [self](const ptr<log_job_done>& m) { self->state.job_done(*m); },
       [self](const ptr<role_command>& m) { self->state.take_role(m); },
       [self](const ptr<status_query>& m) { self->state.status(m); },
       [self](const ptr<settings_change>& m) { self->state.apply(m->config); },
       [self](upkeep_atom) { self->state.upkeep(); },
       [self](make_room_atom) { self->state.make_room(); },
-      [self](const ptr<peer_word>& m) { self->state.hear(m); },
       [self](const ptr<peer_linked>& m) { self->state.link_changed(*m); },
       [self](const ptr<fetch_command>& m) { self->state.fetch(m); },
       [self](const ptr<fetch_abandoned>& m) { self->state.abandon(m->command); },
@@ -26,7 +28,6 @@ replica_actor::behavior_type replica(replica_actor::stateful_pointer<replica_sta
       [self](const ptr<log_returned>& m) { self->state.log_back(m); },
       [self](const ptr<epoch_failed>& m) { self->state.failed(m->why, m->damaged); },
       [self](const ptr<verify_command>& m) { self->state.verify(m); },
-      [self](const ptr<log_job_done>& m) { self->state.job_done(*m); },
       [self](const ptr<compaction_done>& m) { self->state.compacted(*m); },
       [self](compact_atom) { self->state.compact(); },
       [self](const ptr<table_query>& m) { self->state.query_table(m); },

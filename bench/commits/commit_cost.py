@@ -19,7 +19,7 @@ from steady_runs import (argument_parser, batches_appended, built, empty_cluster
                          run_main, scratch_directory)
 
 # The budget: for all three nodes together, with the minimal client. Lower it whenever a change lowers a count.
-BUDGET = {WAKE_UPS: 28, SYSTEM_CALLS: 78, ALLOCATIONS: 460}
+BUDGET = {WAKE_UPS: 27, SYSTEM_CALLS: 54, ALLOCATIONS: 380}
 
 RATE = 80  # a commit's short timers expire before the next record
 IDLE_SECONDS = 0.5

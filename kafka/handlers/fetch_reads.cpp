@@ -14,6 +14,8 @@ constexpr size_t share_min = 64u << 10;
 constexpr size_t measured_at_first = 8, measured_growth = 4;
 
 kj::Promise<void> all_of(std::vector<kj::Promise<void>> promises) {
+  if (promises.empty()) return kj::READY_NOW;
+  if (promises.size() == 1) return kj::mv(promises.front());
   auto list = kj::heapArrayBuilder<kj::Promise<void>>(promises.size());
   for (auto& p : promises)
     list.add(kj::mv(p));
@@ -90,9 +92,10 @@ bool fetch_reads::done() const {
 }
 
 kj::Promise<void> fetch_reads::gather() {
-  return find_divergence().then([this] { return next_round(); }).then([this] {
-    return ask_again_if_ahead();
-  });
+  const bool compares_epochs =
+      std::ranges::any_of(all_, [](const auto& p) { return p.last_epoch.has_value(); });
+  auto rounds = compares_epochs ? find_divergence().then([this] { return next_round(); }) : next_round();
+  return rounds.then([this] { return ask_again_if_ahead(); });
 }
 
 // The wait may end before a follower has answered. It may have caught up meanwhile; otherwise it refuses now.
@@ -101,7 +104,6 @@ kj::Promise<void> fetch_reads::ask_again_if_ahead() {
   std::vector<kj::Promise<void>> asked;
   for (auto& p : all_)
     if (p.is_ahead()) asked.push_back(ask(p, 0, false));
-  if (asked.empty()) return kj::READY_NOW;
   return all_of(std::move(asked));
 }
 
@@ -138,6 +140,11 @@ kj::Promise<void> fetch_reads::next_round() {
     p.read = false;
     p.published_in.reset();
   }
+  // A consumer that keeps up finds nothing to read, and skips the steps below.
+  const auto is_at_end = [this](auto& p) {
+    return !p.settled() && take_published_offsets(p) && !p.has_data();
+  };
+  if (std::all_of(all_.begin(), all_.end(), is_at_end) && !done()) return wait();
   return first_wave()
       .then([this] { return hand_out_room(true, measured_at_first); })
       .then([this] { return ask_held_back_for_facts(); })
@@ -311,8 +318,7 @@ kj::Promise<void> fetch_reads::wait() {
   return kj::mv(bell->promise)
       .exclusiveJoin(kj::mv(late))
       .attach(kj::mv(bell)) // also when no partition is left to ring it
-      .then([] { return kj::evalLater([] {}); })
-      .then([this] { return woken(); });
+      .then([this] { return all_.size() == 1 ? woken() : kj::evalLater([this] { return woken(); }); });
 }
 
 kj::Promise<void> fetch_reads::woken() {

@@ -91,7 +91,7 @@ error frame_stream::begin_frame() {
   head_ = *head;
   had_ = 0;
   buffer_begin_ += frame_head_bytes;
-  body_.reset(new uint8_t[head->body_bytes()]); // not zeroed: every byte is read into
+  body_ = std::make_shared_for_overwrite<uint8_t[]>(head->body_bytes());
   return {};
 }
 

@@ -99,16 +99,16 @@ private:
   }
 
   void send_waiting() {
-    std::vector<std::pair<node_id, peer::message>> all;
+    KJ_DEFER(sending_.clear());
     {
       std::lock_guard guard{mutex_};
-      all.swap(waiting_);
+      sending_.swap(waiting_);
     }
     if (!room_) {
-      shared_->dropped += all.size();
+      shared_->dropped += sending_.size();
       return;
     }
-    for (auto& [to, what] : all)
+    for (auto& [to, what] : sending_)
       room_->send(to, what);
   }
 
@@ -118,6 +118,8 @@ private:
   std::vector<std::pair<node_id, peer::message>> waiting_; // under it; in the order of sending
 
   // On the loop:
+  std::vector<std::pair<node_id, peer::message>>
+      sending_;                          // changes places with `waiting_`, to reuse its memory
   std::map<node_id, std::string> early_; // told before the start
   bool ended_ = false;
   std::unique_ptr<link_room> room_;

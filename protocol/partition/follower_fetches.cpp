@@ -7,7 +7,8 @@
 
 namespace pessoa::protocol {
 
-const duration follower_fetches::news_delay = std::chrono::milliseconds{5};
+// News wake three threads here and one on each follower, so they must be much rarer than commits.
+const duration follower_fetches::news_delay = std::chrono::milliseconds{250};
 
 bool follower_fetches::state::may_answer() const {
   return parked && !reading && (unsynced_bytes == 0 || unsynced_bytes < parked->window_bytes);

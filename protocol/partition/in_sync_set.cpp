@@ -196,6 +196,7 @@ std::vector<node_id> in_sync_set::wanted(offset log_start, offset needed, offset
                                          instant now, bool& swap) const {
   std::vector<node_id> out;
   auto& state = committed_.state;
+  out.reserve(state.replicas.size());
   // A follower that lags already would have to leave again at once.
   auto joins = [&](node_id node) {
     if (enough() && has(committed_.full, node)) return false; // the controller would take it out again

@@ -208,6 +208,30 @@ TEST_CASE_METHOD(replica_fixture, "replica: a parked fetch wakes when its record
   CHECK_FALSE(heard->front()->batches.empty());
 }
 
+TEST_CASE_METHOD(replica_fixture,
+                 "replica: a consumer that returns after a commit reads from memory, until upkeep",
+                 "[actors][partition]") {
+  lead(0);
+  fetch(leader(), 0);
+  for (const auto* value : {"a", "b"}) {
+    produce(leader(), value);
+    commits.finish();
+    run();
+  }
+  const auto is_answered_without_pool = [&] {
+    auto [heard, reply] = listen<fetched>();
+    auto command = std::make_shared<fetch_command>();
+    command->from = offset{1};
+    command->reply = std::move(reply);
+    caf::anon_send(leader(), std::move(command));
+    run();
+    return !heard->empty() && heard->front()->next == offset{2};
+  };
+  CHECK(is_answered_without_pool());
+  look_after();
+  CHECK_FALSE(is_answered_without_pool());
+}
+
 TEST_CASE_METHOD(replica_fixture, "replica: a parked fetch is answered empty at its deadline",
                  "[actors][partition]") {
   lead(0);

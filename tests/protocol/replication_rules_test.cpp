@@ -196,8 +196,8 @@ TEST_CASE_METHOD(replicated_fixture,
   report(3, 1);
   told.clear();
   REQUIRE(leader->next_deadline());
-  CHECK(*leader->next_deadline() <= now + 5ms);
-  pass(5);
+  CHECK(*leader->next_deadline() <= now + 250ms);
+  pass(250);
   REQUIRE(told.size() == 1);
   CHECK(std::get<peer::replica_data>(told[0].what).high_watermark == offset{1});
 }
