@@ -348,6 +348,7 @@ client::result<client::cluster> connect_within(const target& to, const produce_o
 
 int produce(console& term, produce_options& o) {
   if (o.files.empty()) o.files.emplace_back("-");
+  o.input.is_typed_later = o.schemas.encode.values.has_value();
   auto format = input_format::choose(o.format, o.input);
   if (!format) return term.usage(format.error().message, "pessoa produce");
   if (!o.format && format->is(input_format::syntax::text))

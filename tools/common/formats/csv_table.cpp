@@ -2,6 +2,7 @@
 
 #include "schema/base/json_string.hpp"
 #include "schema/topic_config.hpp"
+#include "sql/text/number_text.hpp"
 #include "tools/common/formats/csv_numbers.hpp"
 #include "tools/common/formats/record_format.hpp"
 #include "tools/common/formats/record_json.hpp"
@@ -187,6 +188,16 @@ void csv_table::warn_unless_data(const csv_row& row) {
                                     row.line, units ? "units" : "totals"));
 }
 
+void csv_table::warn_of_gaps(size_t column, std::string_view text, uint64_t line) {
+  auto& types = types_[column];
+  (text.empty() ? types.has_gaps : sql::split_number(text) ? types.has_digits : types.has_words) = true;
+  warned_of_gaps_ = types.has_gaps && types.has_digits;
+  if (warned_of_gaps_)
+    warnings_.push_back(fmt::format("line {}: column {} has empty cells among numbers, which are stored as "
+                                    "empty text; -Z '' stores them as null",
+                                    line, pessoa::quoted(names_[column])));
+}
+
 result<void> csv_table::append_cell(std::string& out, size_t column, std::string_view text, uint64_t line) {
   auto& types = types_[column];
   if (types.needs_numbers) {
@@ -199,6 +210,8 @@ result<void> csv_table::append_cell(std::string& out, size_t column, std::string
     out += *number;
     return {};
   }
+  if (!options_.numbers && !options_.is_typed_later && !types.has_words && !warned_of_gaps_)
+    warn_of_gaps(column, text, line);
   const bool is_number = options_.numbers && is_plain_number(text);
   if (is_number)
     out += text;

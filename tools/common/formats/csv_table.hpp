@@ -28,10 +28,13 @@ private:
   struct column_types {
     bool needs_numbers = false;
     bool has_numbers = false, has_strings = false; // so far
+    bool has_digits = false, has_words = false,
+         has_gaps = false; // among the strings: numbers, other text, empty cells
   };
 
   result<void> find_number_columns(uint64_t line);
   result<void> append_cell(std::string& out, size_t column, std::string_view text, uint64_t line);
+  void warn_of_gaps(size_t column, std::string_view text, uint64_t line);
   result<void> read_header(const csv_row& row);
   [[nodiscard]] result<void> check_cell_count(const csv_row& row) const;
   [[nodiscard]] bool repeats_header(const csv_row& row) const;
@@ -48,6 +51,7 @@ private:
   bool has_records_ = false;
   bool warned_of_repeated_header_ = false;
   bool warned_of_totals_ = false;
+  bool warned_of_gaps_ = false;
   std::vector<std::string> warnings_;
 };
 

@@ -20,6 +20,7 @@ struct input_options {
   std::optional<uint64_t> header_line;          // of csv, from 1; detected if absent
   bool numbers = false;                         // of csv: every cell that is a plain number is stored as one
   std::vector<std::string> number_columns = {}; // of csv: their cells must be numbers, or empty for null
+  bool is_typed_later = false;                  // of csv: a schema will decide what an empty cell means
 };
 
 // An ASCII character other than a letter, a digit, a quote or a line end.

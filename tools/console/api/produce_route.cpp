@@ -50,6 +50,7 @@ result<input_options> parse_input_options(const request& from) {
   }
   PESSOA_TRY(options.header_line, integer_parameter(from, "headerLine", 1, INT32_MAX));
   PESSOA_TRY(options.numbers, flag_parameter(from, "numbers"));
+  options.is_typed_later = from.query.contains("encode");
   return options;
 }
 

@@ -19,6 +19,7 @@ std::string without_flags(std::string advice) {
       {"--numbers and --number-column need", "storing numbers needs"},
       {"-Z '' makes empty cells null, and --number-column chooses",
        "'pessoa produce' can make empty cells null, and choose"},
+      {"-Z '' stores them", "'pessoa produce' can store them"},
       {"-f csv", "the format csv"},
       {"-f json", "the format json"}};
   for (const auto& [flag, control] : replacements)
