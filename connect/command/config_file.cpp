@@ -15,9 +15,8 @@
 #include "tools/common/worker/expression_tokens.hpp"
 
 #include <algorithm>
-#include <toml++/toml.h>
-
 #include <filesystem>
+#include <toml++/toml.h>
 
 namespace pessoa::connect {
 
@@ -155,6 +154,23 @@ bool keeps_rows(const definition& of) {
   return of.type.ends_with(" postgres") || of.type == "sink elasticsearch";
 }
 
+bool only_appends(const definition& of) { return of.type.ends_with(" file") || of.type == "sink s3"; }
+
+void warn_of_stale_rows(const definition& of, settings& given, config_file& out) {
+  if (!given.has("where") || given.flag("delete_unmatched")
+      || !cli::find_column_uses(given.text("where")).reads_value)
+    return;
+  const auto warning = joined(of.name,
+                              ": where reads value, so a row that changes and stops matching is not deleted, "
+                              "and keeps its last values; ",
+                              only_appends(of) || given.has("key") ? "" : "set delete_unmatched = true, or ",
+                              "filter only by members that never change");
+  if (keeps_rows(of))
+    out.warnings.push_back(warning);
+  else
+    out.table_warnings[of.name] = warning;
+}
+
 result<definition> define(settings given, const std::string& section, const registry& types,
                           const conversion_reader& read_conversion, std::vector<std::string>& warnings) {
   definition out{given.name(), section + ' ' + given.text("type", ""), routing_digest(given.entries())};
@@ -180,6 +196,8 @@ result<definition> define(settings given, const std::string& section, const regi
                       : policy == "skip" ? bad_record_policy::skip
                                          : bad_record_policy::dead_letter;
   out.transform = read_expressions(given, warnings);
+  if (given.flag("delete_unmatched") && only_appends(out))
+    given.refuse("delete_unmatched", "needs a connector that deletes by key, and this one only appends");
   if (!out.is_source()) out.make_repeat_filter = read_repeat_setting(given);
   if (read_conversion) {
     out.make_conversion = read_conversion(given, out.is_source());
@@ -225,11 +243,7 @@ result<void> add_connectors(const std::string& path, const std::string& section,
     settings own{path, section, name, std::move(given)};
     PESSOA_TRY(auto made, define(own, section, types, read_conversion, out.warnings));
     if (own.has("key") && cli::find_column_uses(own.text("key")).reads_value) out.keyed_by_value.insert(name);
-    if (keeps_rows(made) && own.has("where") && cli::find_column_uses(own.text("where")).reads_value)
-      out.warnings.push_back(
-          name
-          + ": where reads value, so a row that changes and stops matching is not deleted, and keeps its "
-            "last values; filter only by members that never change");
+    warn_of_stale_rows(made, own, out);
     out.connectors.push_back(std::make_shared<definition>(std::move(made)));
   }
   return {};

@@ -14,6 +14,8 @@ struct config_file {
   std::map<std::string, std::string> client_settings;
   std::set<std::string> keyed_by_value; // connectors whose `key` expression reads `value`
   std::vector<std::string> warnings;
+  std::map<std::string, std::string>
+      table_warnings; // by sink; for one that turns out to read a compacted topic
 };
 
 // Reads the settings for schemas. A program that has none leaves their names to its connectors.

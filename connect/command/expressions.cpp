@@ -2,6 +2,7 @@
 
 #include "tools/common/worker/absence_watch.hpp"
 #include "tools/common/worker/record_query.hpp"
+#include "tools/common/worker/unmatched_rows.hpp"
 
 #include <cstdio>
 
@@ -64,6 +65,18 @@ prepared_expression prepare_expression(settings& given, const std::string& key,
   return out;
 }
 
+std::optional<cli::unmatched_rows> read_deletions(settings& given, bool has_filter) {
+  constexpr const char* name = "delete_unmatched";
+  if (!given.flag(name)) return std::nullopt;
+  if (!given.has("where")) given.refuse(name, "needs where");
+  if (given.has("key")) given.refuse(name, "needs a copy that keeps its keys; leave out key");
+  if (!has_filter) return std::nullopt;
+  const auto prepared = cli::unmatched_rows::prepare({"expression", given.text("where")});
+  if (prepared) return *prepared;
+  given.refuse(name, "does not fit where: " + prepared.error().message);
+  return std::nullopt;
+}
+
 std::optional<std::string> new_key(const prepared_expression& key, const client::received& record) {
   if (!key.query) return std::optional<std::string>{record.key};
   if (record.value) return cli::bytes_of(key.of(record), "key");
@@ -83,6 +96,7 @@ record_transform read_expressions(settings& given, std::vector<std::string>& war
   const auto where = prepare_expression(given, "where", warnings),
              key = prepare_expression(given, "key", warnings),
              value = prepare_expression(given, "value", warnings);
+  const auto deletions = read_deletions(given, where.query != nullptr);
   if (!where.query && !key.query && !value.query) return {};
   const auto watch = std::make_shared<field_watch>(given);
   for (const auto& [name, prepared] : {std::pair{"where", &where}, {"key", &key}, {"value", &value}}) {
@@ -90,12 +104,16 @@ record_transform read_expressions(settings& given, std::vector<std::string>& war
     if (const auto watched = watch->absences.watch_fields({name, given.text(name)}); !watched)
       given.refuse(name, "is no expression: " + watched.error().message);
   }
-  return [where, key, value, watch](const client::received& record) -> result<std::optional<key_and_value>> {
+  return [where, key, value, deletions,
+          watch](const client::received& record) -> result<std::optional<key_and_value>> {
     if (record.value) watch->absences.add_record(record);
     try {
       const auto& filter = record.value ? where.query : where.for_tombstones;
-      if (filter && !filter->evaluate(record)) return std::optional<key_and_value>{};
-      return std::optional{key_and_value{new_key(key, record), new_value(value, record)}};
+      if (!filter || filter->evaluate(record))
+        return std::optional{key_and_value{new_key(key, record), new_value(value, record)}};
+      if (deletions && record.value && deletions->may_have_matched(record))
+        return std::optional{key_and_value{new_key(key, record), std::nullopt}};
+      return std::optional<key_and_value>{};
     } catch (const std::runtime_error& e) {
       return {ec::invalid_record, std::string{"an expression fails: "} + e.what()};
     }

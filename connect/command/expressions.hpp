@@ -1,4 +1,4 @@
-// The settings `where`, `key` and `value`: SQLite's expressions, as in `pessoa streams`.
+// The settings `where` with `delete_unmatched`, `key` and `value`: SQLite's expressions, as in `pessoa streams`.
 #pragma once
 
 #include "connect/runtime/definition.hpp"

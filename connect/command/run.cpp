@@ -7,6 +7,7 @@
 #include "connect/runtime/worker.hpp"
 #include "tools/common/program/interrupt.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/compaction_catch_up.hpp"
 #include "tools/common/worker/metrics_page.hpp"
 
 #include <sys/resource.h>
@@ -31,12 +32,14 @@ public:
       : term_(term), cluster_(cluster), home_(*cluster.internals()), page_(page), ends_(ends) {}
 
   // Returns when all have ended. One that fails stops the others.
-  void run(const definitions& connectors, size_t memory_bytes) {
+  void run(const definitions& connectors, const config_file& config) {
     std::vector<std::jthread> threads;
     threads.reserve(connectors.size());
     for (const auto& each : connectors)
-      threads.emplace_back([this, each, &connectors, share = memory_bytes / connectors.size()] {
+      threads.emplace_back([this, each, &connectors, &config,
+                            share = config.memory_bytes / connectors.size()] {
         if (connectors.front()->is_source()) await_topics(*each);
+        warn_of_tables(*each, config);
         const auto of = std::make_shared<definition>(with_positions(*each, committed_positions(cluster_)));
         if (of->make_conversion) of->conversion = of->make_conversion(cluster_);
         if (of->make_repeat_filter) of->passes_repeat = of->make_repeat_filter(cluster_);
@@ -55,6 +58,17 @@ private:
     for (const auto& name : of.topics)
       while (!stopped() && home_.core->now() < until && !cluster_.topic(name))
         std::this_thread::sleep_for(std::chrono::milliseconds{100});
+  }
+
+  void warn_of_tables(const definition& of, const config_file& config) {
+    const auto warning = config.table_warnings.find(of.name);
+    const auto is_table = [this](const std::string& name) {
+      const auto topic = cluster_.topic(name);
+      return topic && cli::is_compacted(*topic);
+    };
+    if (warning == config.table_warnings.end() || std::ranges::none_of(of.topics, is_table)) return;
+    const std::lock_guard lock{mutex_};
+    term_.warn(warning->second);
   }
 
   void work(const std::shared_ptr<const definition>& of, size_t memory_bytes) {
@@ -128,8 +142,8 @@ int run_connectors(cli::console& term, const command_options& o, const config_fi
   // With -e, a sink's end is known only when the sources have reached theirs.
   const auto& all = config.connectors;
   const auto second = o.ends ? std::ranges::find_if_not(all, &definition::is_source) : all.end();
-  workers.run({all.begin(), second}, config.memory_bytes);
-  if (!workers.stopped()) workers.run({second, all.end()}, config.memory_bytes);
+  workers.run({all.begin(), second}, config);
+  if (!workers.stopped()) workers.run({second, all.end()}, config);
   const auto& failure = workers.failure();
   if (failure) cli::fail(term, *failure);
   return failure ? cli::exit_failed : cli::exit_ok;

@@ -27,7 +27,9 @@ uint64_t transform_batch(const record_transform& transform, source_batch& batch,
           transform({each.topic, -1, -1, record.timestamp_ms.value_or(now_ms), record.key, record.value, {}});
       if (!changed) {
         each.refusal = changed.error().message;
-      } else if (auto& output = *changed) {
+      } else if (auto& output = *changed; output && (output->value || !record.value || !each.only_marks)) {
+        // A row that has become a tombstone neither survives a sweep nor repeats an earlier row.
+        each.is_compared = each.is_compared && output->value;
         record.key = std::move(output->key);
         record.value = std::move(output->value);
       } else {

@@ -135,6 +135,27 @@ class Migrations(CaptureWorld):
         self.after("TRUNCATE t; INSERT INTO t VALUES (2, 60), (3, 30)", **settings)
         self.assertEqual(self.ids("keyed"), [3, 99])
 
+    def test_delete_unmatched_removes_a_row_that_stops_matching(self):
+        where = {"where": "value->>'v' < 50"}
+        self.assertIn("set delete_unmatched = true", self.catch_up(self.sink(**where)))
+        self.after("UPDATE t SET v = 60 WHERE id = 1")
+        self.assertNotIn("warning", self.catch_up(self.sink(**where, delete_unmatched=True)))
+        self.assertEqual(self.sql("SELECT id FROM copy"), ["2"])
+        self.after("UPDATE t SET v = 70 WHERE id = 2; INSERT INTO t VALUES (3, 30)", **where, delete_unmatched=True)
+        self.assertEqual(self.ids(), [1, 3])
+        self.request_snapshot(self.source(**where, delete_unmatched=True))
+        self.catch_up(self.source(**where, delete_unmatched=True))
+        self.assertEqual(self.ids(), [3])
+        self.catch_up(self.sink(**where, delete_unmatched=True))
+        self.assertEqual(self.sql("SELECT id FROM copy"), ["3"])
+
+        files = {"type": "file", "topics": ["shop.t"], "directory": self.path(""), "repeated_rows": "keep", **where}
+        self.assertIn("stops matching is not deleted", self.catch_up({"sink.files": files}))
+        for sections, reason in (({"sink.files": {**files, "delete_unmatched": True}}, "only appends"),
+                                 (self.sink(delete_unmatched=True), "needs where"),
+                                 (self.sink(**where, delete_unmatched=True, key="key"), "leave out key")):
+            self.fails(2, reason, "connect", "run", self.config(sections), "-e")
+
     def test_a_key_from_the_value_makes_tombstones_bad_records(self):
         self.sql("DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (3, 30)")
         self.is_blocked(self.source(key="value->>'id'"), "bad record .* has no key")
