@@ -16,15 +16,6 @@ error no_application(const std::string& application) {
                      "pessoa streams list shows all applications");
 }
 
-result<topology_record> fetch_record(const client::cluster& cluster, const std::string& application) {
-  const client::topic_partition at{topology_topic(application), 0};
-  if (!check_topic_name(at.topic)) return no_application(application);
-  topology_record recorded;
-  const auto read = read_partition(cluster, at, [&](const auto& record) { return recorded.apply(record); });
-  if (read) return recorded;
-  return read.error().code == ec::unknown_topic ? no_application(application) : read.error();
-}
-
 // An application that has never joined has no group.
 result<client::group_description> fetch_group(const client::admin& admin, const std::string& application) {
   auto group = admin.describe_group(application);
@@ -53,6 +44,15 @@ void add_lag(const client::topic_description& input, const client::group_descrip
 }
 
 } // namespace
+
+result<topology_record> fetch_record(const client::cluster& cluster, const std::string& application) {
+  const client::topic_partition at{topology_topic(application), 0};
+  if (!check_topic_name(at.topic)) return no_application(application);
+  topology_record recorded;
+  const auto read = read_partition(cluster, at, [&](const auto& record) { return recorded.apply(record); });
+  if (read) return recorded;
+  return read.error().code == ec::unknown_topic ? no_application(application) : read.error();
+}
 
 result<application_description> describe(const client::cluster& cluster, const std::string& application) {
   PESSOA_TRY(const auto recorded, fetch_record(cluster, application));

@@ -44,7 +44,8 @@ result<std::string> define(const aggregate_node& node) {
   const bool sessions = node.windows == aggregate_node::shape::session;
   PESSOA_CHECK(check_span(node.name, sessions ? "gap" : "size", node.size, 1));
   PESSOA_CHECK(check_span(node.name, "grace", node.grace, 0));
-  const auto rest = joined(", grace ", node.grace, " ms", codec);
+  const auto rest =
+      joined(", grace ", node.grace, node.calendar ? calendar_prefix + node.calendar->name : " ms", codec);
   if (sessions) return joined("session, gap ", node.size, " ms", rest);
   PESSOA_CHECK(check_span(node.name, "advance", node.advance, 1));
   if (node.advance > node.size || node.size / node.advance > windows_per_record_max)
@@ -207,6 +208,7 @@ result<std::shared_ptr<const plan>> plan::make(const detail::graph& from) {
   auto out = std::make_shared<plan>();
   out->graph = from;
   out->dead_letter_topic = from.application + ".dead";
+  out->uses_event_time = std::ranges::any_of(from.nodes, needs_event_time);
   PESSOA_CHECK(planner{*out}.run());
   for (const auto& [name, text] : from.tags)
     if (name != statement_tag && out->find(name) == nullptr)

@@ -27,6 +27,9 @@ struct stage {
   std::vector<std::string> outputs; // topics, those of repartitions too
 };
 
+// In the definition of windows, before the name of their calendar.
+inline constexpr const char* calendar_prefix = " ms, in days of ";
+
 struct named_part {
   std::string name;
   std::string definition; // everything that its stored data depends on, but for the partition count
@@ -44,6 +47,7 @@ struct plan {
   std::vector<named_part> names;
   std::set<std::string> outputs; // topics of write()
   std::set<std::string> marked;  // repartitions with an operator behind them that needs event time
+  bool uses_event_time = false;
   std::string dead_letter_topic;
 
   [[nodiscard]] const std::string& application() const { return graph.application; }

@@ -6,6 +6,9 @@ namespace pessoa::streams {
 
 namespace {
 
+// Half of the default max.request.size. It also bounds the copies of a record that has many results.
+constexpr size_t carried_bytes_max = 512 << 10;
+
 class source_operator final : public stream_operator {
 public:
   using stream_operator::stream_operator;
@@ -74,9 +77,20 @@ public:
     key_.clear();
     if (!node_.key(record, key_)) return context_.count(context_.counts.nulls);
     if (sends_marks_ && !known_active_) send_marks(marked_time_, false);
+    const auto value = encoded(node_.encode, record.value, value_);
+    auto headers = record.headers;
+    auto source = sends_marks_ ? context_.provenance_for_letters() : std::nullopt;
+    if (source) {
+      context_.carried_bytes += source->content_bytes();
+      if (context_.carried_bytes + key_.size() + value_.size() > carried_bytes_max)
+        source->has_content = false;
+      headers_.assign(headers.begin(), headers.end());
+      source->append_for_repartition(headers_);
+      headers = headers_;
+    }
     context_.out.add(
         {topic_, partition_of_key(as_bytes(key_), partitions_).value(), record.time, context_.present}, key_,
-        encoded(node_.encode, record.value, value_), record.headers);
+        value, headers);
   }
 
   [[nodiscard]] bool has_changes() const override {
@@ -112,6 +126,7 @@ private:
   bool marked_idle_ = false;
   bool known_active_ = false; // a new task cannot know whether its predecessor's last mark was idle
   std::string key_, value_;
+  std::vector<client::header_ref> headers_;
 };
 
 } // namespace

@@ -40,22 +40,31 @@ void task_context::reject(ec code, std::string reason, const std::string& remedy
     throw task_failure{with_remedy(code, describe(present) + ": " + reason,
                                    remedy + ", or " + remedy_text(remedy_code::tolerate_bad_records))};
   // Several operators may refuse one record.
-  if (counts.bad.count > 0 && counts.bad.last.input == present.input
-      && counts.bad.last.offset == present.offset)
-    return;
+  if (is_counted(counts.bad)) return;
   count(counts.bad);
   counts.last_bad_reason = reason;
-  if (options.on_bad_record == bad_record_policy::skip) return;
-  const auto partition = std::to_string(options.partition), offset = std::to_string(present.offset),
-             time = std::to_string(original->timestamp_ms);
-  auto headers = original->headers;
-  headers.insert(headers.end(), {{"pessoa.topic", stage().inputs[present.input].topic},
-                                 {"pessoa.partition", partition},
-                                 {"pessoa.offset", offset},
-                                 {"pessoa.timestamp", time},
-                                 {"pessoa.reason", reason}});
-  out.add({.topic = &options.of->dead_letter_topic, .cause = present}, original->key, original->value,
-          headers);
+  if (const auto record = provenance_for_letters()) write_dead_letter(*record, reason);
+}
+
+void task_context::note_late(bool is_handled) {
+  if (const auto record = provenance_for_letters(); record && !is_handled && !is_counted(counts.late))
+    write_dead_letter(*record, "it is late: event time had moved on by more than the grace");
+  count(counts.late);
+}
+
+std::optional<provenance> task_context::provenance_for_letters() const {
+  if (options.on_bad_record != bad_record_policy::dead_letter || original == nullptr) return std::nullopt;
+  return stage().inputs[present.input].written_by ? provenance::carried_by(*original)
+                                                  : provenance::of(*original);
+}
+
+void task_context::write_dead_letter(const provenance& record, const std::string& reason) {
+  const auto whole_reason =
+      record.has_content ? reason : reason + "; its key and value are left out for their size";
+  std::vector<client::header_ref> headers{record.headers.begin(), record.headers.end()};
+  record.append_place(headers);
+  headers.push_back({"pessoa.reason", whole_reason});
+  out.add({.topic = &options.of->dead_letter_topic, .cause = present}, record.key, record.value, headers);
 }
 
 bool task_context::admits(const std::optional<std::string_view>& key, const void* value) {

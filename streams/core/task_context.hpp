@@ -5,6 +5,7 @@
 #include "schema/seams/clock.hpp"
 #include "streams/core/event_time.hpp"
 #include "streams/core/plan.hpp"
+#include "streams/core/provenance.hpp"
 
 namespace pessoa::streams {
 
@@ -47,6 +48,10 @@ public:
   void count(record_counts::skipped& kind) const { kind = {kind.count + 1, present}; }
   // Applies the policy to the record in hand. Throws task_failure if that is to stop.
   void reject(ec code, std::string reason, const std::string& remedy);
+  // Counts the record in hand as late. Unless the application handles it, it becomes a dead letter under that policy.
+  void note_late(bool is_handled);
+  // Of the record in hand. None unless there is one, and the policy is to keep dead letters.
+  [[nodiscard]] std::optional<provenance> provenance_for_letters() const;
   // Whether an operator with state can take a record with this key and value. Counts or rejects it otherwise.
   bool admits(const std::optional<std::string_view>& key, const void* value);
 
@@ -63,8 +68,15 @@ public:
   const client::received* original = nullptr; // of `present`; null while windows close
   outbox out;
   record_counts counts;
-  size_t state_bytes = 0; // changed since the last commit, by estimate
-  bool finishing = false; // no record can come any more
+  size_t state_bytes = 0;   // changed since the last commit, by estimate
+  bool finishing = false;   // no record can come any more
+  size_t carried_bytes = 0; // of the record in hand, in its results for repartitions
+
+private:
+  [[nodiscard]] bool is_counted(const record_counts::skipped& kind) const {
+    return kind.count > 0 && kind.last.input == present.input && kind.last.offset == present.offset;
+  }
+  void write_dead_letter(const provenance& record, const std::string& reason);
 };
 
 } // namespace pessoa::streams

@@ -28,6 +28,15 @@ void task_input::feed(client::records records, std::optional<int64_t> position,
   if (at_end_as_of && !quiet_since_) quiet_since_ = now;
 }
 
+void task_input::confirm_end(std::optional<instant> as_of) {
+  if (as_of) {
+    confirmed_as_of_ = *as_of;
+  } else {
+    at_end_as_of_.reset();
+    quiet_since_.reset();
+  }
+}
+
 bool task_input::was_at_end_for(const task_input& other) const {
   return at_end_as_of_ && *at_end_as_of_ + context_.options.end_validity >= other.fed_at_;
 }
@@ -35,6 +44,7 @@ bool task_input::was_at_end_for(const task_input& other) const {
 void task_input::take_in_hand() {
   context_.present = {index_, records_[next_].offset};
   context_.original = &records_[next_];
+  context_.carried_bytes = 0;
 }
 
 bool task_input::decode_next(timestamp wall) {
@@ -99,7 +109,9 @@ void task_input::process_next() {
     }
     // Decoded state has no size until it is encoded: it is taken to grow by its input.
     if (record.value && !context_.stage().stores.empty()) context_.state_bytes += record.value->size();
-    source_.push({record.key, head_->value.get(), head_->time, record.headers}, 0);
+    source_.push({record.key, head_->value.get(), head_->time,
+                  spec_.written_by ? without_provenance(record.headers) : std::span{record.headers}},
+                 0);
   }
   head_.reset();
   ++next_;
@@ -111,7 +123,9 @@ progress task_input::current() const {
   const auto& options = context_.options;
   progress out{.time = time_, .quiet_ms = 0};
   const bool at_end = empty() && at_end_as_of_ && quiet_since_;
-  if (at_end) out.quiet_ms = std::max<int64_t>(0, (*at_end_as_of_ - *quiet_since_) / milliseconds{1});
+  if (at_end)
+    out.quiet_ms =
+        std::max<int64_t>(0, (std::min(*at_end_as_of_, confirmed_as_of_) - *quiet_since_) / milliseconds{1});
   if (marks_ && context_.waits_for_idle_tasks())
     return {marks_->least_time(), marks_->least_time(), false, out.quiet_ms};
   if (marks_) return {marks_->time(), marks_->idle() ? never : marks_->time(), marks_->idle(), out.quiet_ms};

@@ -16,6 +16,9 @@ public:
   // Requires: empty(). `position` lies behind the records, of which there may be none. `at_end_as_of`: see partition_read.
   void feed(client::records records, std::optional<int64_t> position, std::optional<instant> at_end_as_of,
             instant now);
+  // After a feed that has reached the last stable offset: when the log was last known to have nothing beyond it. None: an
+  // open transaction may hide records, so the input is not at its end.
+  void confirm_end(std::optional<instant> as_of);
   // The first offset that is not processed; none: nothing was fed yet.
   [[nodiscard]] std::optional<int64_t> position() const {
     return empty() ? position_ : records_[next_].offset;
@@ -57,6 +60,7 @@ private:
 
   int64_t time_ = no_time; // the greatest of its records
   std::optional<instant> at_end_as_of_;
+  instant confirmed_as_of_ = instant::max();
   std::optional<instant> quiet_since_;
 };
 

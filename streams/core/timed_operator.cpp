@@ -34,7 +34,7 @@ int64_t timed_operator::observe(int64_t time) {
 }
 
 void timed_operator::late(const element& record, output to) {
-  context_.count(context_.counts.late);
+  context_.note_late(!edges(to).empty());
   forward(to, record);
 }
 

@@ -5,12 +5,16 @@ namespace pessoa::streams {
 
 namespace {
 
+constexpr int64_t day_ms = 86'400'000;
+
 // The index is the state: a window is the entry at its closing time and key.
 class window_operator final : public timed_operator {
 public:
   window_operator(task_context& context, const detail::aggregate_node& node, store& state,
                   time_origins origins)
-      : timed_operator(context, state, std::move(origins), node.size + node.grace), node_(node) {
+      : timed_operator(context, state, std::move(origins),
+                       node.size + node.grace + (node.calendar ? day_ms : 0)),
+        node_(node) {
     state.set_type('x', node.type);
   }
 
@@ -19,11 +23,12 @@ public:
     if (!context_.admits(record.key, value)) return;
     const auto now = observe(record.time);
     bool entered = false;
-    const auto first =
-        std::max<int64_t>(0, record.time - node_.size + node_.advance) / node_.advance * node_.advance;
-    for (auto start = first; start <= record.time; start += node_.advance) {
-      const auto end = start + node_.size;
-      if (end + node_.grace <= now) continue;
+    const auto position = position_of(record.time);
+    auto end = no_time;
+    for (auto start = first_start(position); start <= position; start += node_.advance) {
+      // Where a calendar skips a day, two windows can end together.
+      const auto previous_end = std::exchange(end, time_at(start + node_.size));
+      if (end == previous_end || end + node_.grace <= now) continue;
       entered = true;
       const auto window = state_.put(index_key(end + node_.grace, *record.key));
       if (!window->value) {
@@ -38,6 +43,17 @@ public:
   }
 
 private:
+  // Windows lie on a scale on which every day has 24 hours. Without a calendar, that is time itself.
+  [[nodiscard]] int64_t position_of(int64_t time) const {
+    return node_.calendar ? node_.calendar->day_of(time) * day_ms : time;
+  }
+  [[nodiscard]] int64_t time_at(int64_t position) const {
+    return node_.calendar ? node_.calendar->start_of(position / day_ms) : position;
+  }
+  [[nodiscard]] int64_t first_start(int64_t position) const {
+    return std::max<int64_t>(0, position - node_.size + node_.advance) / node_.advance * node_.advance;
+  }
+
   void expire(store::slot window, int64_t due) override {
     const auto key = std::string_view{window.key()}.substr(index_prefix_bytes);
     emit(output::main, {key, window->value.get(), window->time}, due - node_.grace);
@@ -47,7 +63,7 @@ private:
   void emit(output to, const element& result, int64_t end) const {
     if (edges(to).empty()) return;
     forwarder out{*this, to, result};
-    node_.emit_windowed(end - node_.size, end, result.value, out);
+    node_.emit_windowed(time_at(first_start(position_of(end - 1))), end, result.value, out);
   }
 
   [[nodiscard]] bool holds_results() const override { return !edges(output::main).empty(); }

@@ -11,7 +11,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr size_t commit_bytes_min = 64 << 10, commit_bytes_max = 8 << 20;
-constexpr duration deletion_interval = 10s, gate_interval = 1ms;
+constexpr duration deletion_interval = 10s, gate_interval = 1ms, probe_interval = 400ms,
+                   silent_block_max = 3s;
 
 } // namespace
 
@@ -127,11 +128,23 @@ result<void> task_runner::feed(session& at) {
       auto slice = at.readers[i].read();
       if (!slice) return on_read_error(at, i, slice.error());
       input.feed(std::move(slice->records), slice->position, slice->at_end_as_of, worker_.cluster.now());
+      if (slice->at_end_as_of) confirm_end(at, i, slice->position.value_or(0));
     }
     lag_ += static_cast<uint64_t>(
         std::max<int64_t>(0, at.readers[i].end() - std::max(at.committed[i], input.position().value_or(0))));
   }
   return {};
+}
+
+// S11. A repartition has marks instead.
+void task_runner::confirm_end(session& at, size_t input, int64_t position) {
+  if (!worker_.of->uses_event_time || stage_.inputs[input].written_by) return;
+  const auto& partition = at.readers[input].at();
+  auto& probe = at.probes.try_emplace(input, worker_.cluster, partition, probe_interval).first->second;
+  at.core->input(input).confirm_end(probe.confirm(position));
+  if (probe.blocked_for() >= silent_block_max)
+    worker_.log_sparingly("open transaction", "event time waits for an open transaction in "
+                                                  + to_string(partition) + "; pessoa txn list shows it");
 }
 
 // A successor may have deleted what it has committed: only a position that opening gives again is lost.
@@ -202,7 +215,8 @@ void task_runner::report(const session& at, const record_counts& counts) {
                                             at.core->context().describe(kind.last), reason));
   };
   const bool keeps = worker_.options.on_bad_record == bad_record_policy::dead_letter;
-  tell(counts.late, "late records", totals.late_records);
+  tell(counts.late, "late records", totals.late_records,
+       keeps ? "; see the dead letters in " + worker_.of->dead_letter_topic : "");
   tell(counts.nulls, "records skipped for a null key or value", totals.null_records);
   tell(counts.bad, keeps ? "bad records sent to " + worker_.of->dead_letter_topic : "bad records skipped",
        totals.bad_records, ": " + counts.last_bad_reason);

@@ -6,6 +6,7 @@
 // other recovery.
 #pragma once
 
+#include "streams/worker/end_probe.hpp"
 #include "streams/worker/local_state.hpp"
 #include "streams/worker/task_writer.hpp"
 #include "streams/worker/topic_setup.hpp"
@@ -51,7 +52,8 @@ private:
     task_writer writer;
     std::unique_ptr<task> core;
     std::deque<partition_reader> readers;
-    std::vector<int64_t> committed; // offsets of the inputs; -1: none
+    std::map<size_t, end_probe> probes; // by input; for those that can become idle
+    std::vector<int64_t> committed;     // offsets of the inputs; -1: none
   };
 
   routine<void> live();
@@ -63,6 +65,7 @@ private:
   result<void> start(session& at, const std::vector<client::group_position>& offsets);
   [[nodiscard]] task::limits limits() const;
   result<void> feed(session& at);
+  void confirm_end(session& at, size_t input, int64_t position);
   result<void> on_read_error(session& at, size_t input, const error& why);
   routine<void> commit(session& at);
   result<void> apply_to_tables(const commit_batch& batch, const std::vector<int64_t>& ends);

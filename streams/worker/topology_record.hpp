@@ -1,7 +1,7 @@
 // The content of the topic APP.topology: what each name meant when its state was made. docs/internals/formats/streams.md
 #pragma once
 
-#include "pessoa/record.hpp"
+#include "pessoa/client.hpp"
 #include "streams/core/plan.hpp"
 
 namespace pessoa::streams {
@@ -38,5 +38,8 @@ struct topology_record {
   // Error: invalid_config, with each name that has changed, or has vanished without being forgotten.
   [[nodiscard]] result<void> check_successor(const topology_record& next, const plan& of) const;
 };
+
+// For a thread that may block. Error also: not_found.
+result<topology_record> fetch_record(const client::cluster& cluster, const std::string& application);
 
 } // namespace pessoa::streams

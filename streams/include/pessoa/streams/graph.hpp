@@ -91,6 +91,13 @@ struct repartition_node {
   int version = 1;
 };
 
+// Days whose lengths vary, numbered from 1 January 1970. Times are milliseconds.
+struct day_calendar {
+  std::string name; // a part of the definition of stored state
+  std::function<int64_t(int64_t day)> start_of;
+  std::function<int64_t(int64_t time)> day_of; // the last that begins at or before it
+};
+
 struct aggregate_node {
   enum class shape : uint8_t { unwindowed, hopping, session };
   std::string name;
@@ -102,6 +109,7 @@ struct aggregate_node {
   std::function<void(void* state, const void* value)> add;
   std::function<void(void* state, const void* later)> merge;
   void (*emit_windowed)(int64_t start, int64_t end, const void* state, emitter&) = nullptr;
+  std::optional<day_calendar> calendar = {}; // each 24 hours of size and advance stand for one of its days
 };
 
 struct table_node {

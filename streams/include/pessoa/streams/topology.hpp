@@ -301,12 +301,16 @@ public:
     return aggregate(std::move(name), int64_t{0}, detail::increment);
   }
 
-  [[nodiscard]] windowed_stream<K, V> window(const hopping& w) const requires detail::keyed<K> {
+  // `calendar` serves --time-zone of the commands, and requires a size and an advance of whole days.
+  [[nodiscard]] windowed_stream<K, V>
+  window(const hopping& w,
+         std::optional<detail::day_calendar> calendar = {}) const requires detail::keyed<K> {
     return {at_,
             {.windows = detail::aggregate_node::shape::hopping,
              .size = w.size.ms,
              .advance = w.advance.ms,
-             .grace = w.grace.ms}};
+             .grace = w.grace.ms,
+             .calendar = std::move(calendar)}};
   }
   [[nodiscard]] windowed_stream<K, V> window(const tumbling& w) const requires detail::keyed<K> {
     return window(hopping{w.size, w.size, w.grace});
